@@ -70,7 +70,7 @@ run_namespaces() {
     build release
     say "Cutting, killing and stopping between namespaces, ${ROUNDS:-5} rounds, seed $SIM_FIRST"
     BARNABASD=build/release/broker/barnabasd BARNABAS=build/release/console/barnabas \
-        WRITER=build/release/tests/integration/writer NETWORK=build/release/tests/integration/network \
+        HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/network \
         ROUNDS=${ROUNDS:-5} SEED=$SIM_FIRST python3 -B tests/integration/test_namespaces.py
     count $? "namespaces, seed $SIM_FIRST"
 }
@@ -78,7 +78,7 @@ run_namespaces() {
 run_kills() {
     build release
     say "Killing a broker 50 times under load"
-    BARNABASD=build/release/broker/barnabasd NUMBERS=build/release/tests/integration/numbers KILLS=50 COUNT=400000 \
+    BARNABASD=build/release/broker/barnabasd SEQUENCE_PRODUCER=build/release/tests/integration/sequence_producer KILLS=50 COUNT=400000 \
         python3 -B tests/integration/test_durability.py Kill9
     count $? "50 kills"
 }
@@ -88,7 +88,7 @@ integration() {
     local script=$1
     shift
     env BARNABASD=build/release/broker/barnabasd BARNABAS=build/release/console/barnabas \
-        WRITER=build/release/tests/integration/writer NUMBERS=build/release/tests/integration/numbers "$@" \
+        HISTORY_PRODUCER=build/release/tests/integration/history_producer SEQUENCE_PRODUCER=build/release/tests/integration/sequence_producer "$@" \
         python3 -B "tests/integration/$script.py"
     count $? "$script $*"
 }
@@ -98,7 +98,7 @@ run_restarts() {
     say "Restarting and killing brokers of three: leaders, controllers, coordinators, all"
     integration test_rolling ROUNDS=5 KILLS=20
     integration test_controller_kills KILLS=50
-    integration test_eaten_answers COUNT=50000
+    integration test_dropped_responses COUNT=50000
     integration test_group_failover KILLS=20 MEMBERS=50 CHURN_SECONDS=600
 }
 
@@ -106,7 +106,7 @@ run_soak() {
     build release
     say "Mixed load for ${SOAK_SECONDS:-7200} s under faults in random order, seed $SIM_FIRST"
     BARNABASD=build/release/broker/barnabasd BARNABAS=build/release/console/barnabas \
-        WRITER=build/release/tests/integration/writer NETWORK=build/release/tests/integration/network \
+        HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/network \
         HEAP_USE_LIBRARY=build/release/tests/integration/libheap_use.so \
         SOAK_SECONDS=${SOAK_SECONDS:-7200} SEED=$SIM_FIRST python3 -B tests/integration/soak.py
     count $? "soak, seed $SIM_FIRST"
@@ -131,11 +131,11 @@ run_damage() {
 run_full() {
     build release
     say "Filling a broker's disk for a minute, twice"
-    BARNABASD=build/release/broker/barnabasd NUMBERS=build/release/tests/integration/numbers FULL_SECONDS=60 \
+    BARNABASD=build/release/broker/barnabasd SEQUENCE_PRODUCER=build/release/tests/integration/sequence_producer FULL_SECONDS=60 \
         python3 -B tests/integration/test_disk_full.py
     count $? "a full disk"
     say "Lives with disks that are often full, ten minutes each, seed $SIM_FIRST"
-    integration full_lives LIFE_SECONDS=600 SEED="$SIM_FIRST"
+    integration disk_full_random RUN_SECONDS=600 SEED="$SIM_FIRST"
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2

@@ -1,4 +1,4 @@
-"""The few requests that tests and benches of failover send themselves, at versions without tags."""
+"""A minimal Kafka client for tests and benchmarks. It uses only API versions without tagged fields."""
 import socket
 import struct
 
@@ -27,7 +27,7 @@ class Reader:
 
 
 class Conn:
-    """One connection; a request at a time. Raises OSError when the broker is not there or gone."""
+    """A blocking connection with one request in flight. Raises OSError if the broker is unreachable."""
 
     def __init__(self, address, seconds=60):
         host, port = address.rsplit(':', 1)
@@ -48,7 +48,7 @@ class Conn:
             data += piece
         return bytes(data)
 
-    def ask(self, key, version, body):
+    def request(self, key, version, body):
         frame = struct.pack('>hhi', key, version, 1) + text('tests') + body
         self.sock.sendall(struct.pack('>i', len(frame)) + frame)
         reader = Reader(self.receive(struct.unpack('>i', self.receive(4))[0]))
@@ -56,67 +56,67 @@ class Conn:
         return reader
 
     def create_topic(self, name, partitions, replicas, configs=(), timeout_ms=30000):
-        """Kafka's error code; 0 made, 36 is there already."""
+        """Returns the Kafka error code: 0 on success, 36 for TOPIC_ALREADY_EXISTS."""
         body = struct.pack('>i', 1) + text(name) + struct.pack('>ihii', partitions, replicas, 0, len(configs))
         for key, value in configs:
             body += text(key) + text(value)
-        answer = self.ask(19, 4, body + struct.pack('>i?', timeout_ms, False))
-        answer.take('i')
-        return answer.array(lambda: (answer.text(), answer.take('h'), answer.text()))[0][1]
+        response = self.request(19, 4, body + struct.pack('>i?', timeout_ms, False))
+        response.take('i')
+        return response.array(lambda: (response.text(), response.take('h'), response.text()))[0][1]
 
     def create_topics(self, names, partitions, replicas, timeout_ms=60000):
-        """{name: error code}"""
+        """Returns {topic name: error code}."""
         body = struct.pack('>i', len(names))
         for name in names:
             body += text(name) + struct.pack('>ihii', partitions, replicas, 0, 0)
-        answer = self.ask(19, 4, body + struct.pack('>i?', timeout_ms, False))
-        answer.take('i')
-        return {row[0]: row[1] for row in answer.array(lambda: (answer.text(), answer.take('h'), answer.text()))}
+        response = self.request(19, 4, body + struct.pack('>i?', timeout_ms, False))
+        response.take('i')
+        return {row[0]: row[1] for row in response.array(lambda: (response.text(), response.take('h'), response.text()))}
 
     def delete_topic(self, name, timeout_ms=30000):
-        """Kafka's error code; 0 gone, 3 is not there."""
-        answer = self.ask(20, 1, struct.pack('>i', 1) + text(name) + struct.pack('>i', timeout_ms))
-        answer.take('i')
-        return answer.array(lambda: (answer.text(), answer.take('h')))[0][1]
+        """Returns the Kafka error code: 0 on success, 3 for UNKNOWN_TOPIC_OR_PARTITION."""
+        response = self.request(20, 1, struct.pack('>i', 1) + text(name) + struct.pack('>i', timeout_ms))
+        response.take('i')
+        return response.array(lambda: (response.text(), response.take('h')))[0][1]
 
     def produce(self, topic, batches, timeout_ms=30000):
-        """Of {partition: batch}, with acks=all: {partition: (error code, first offset)}"""
+        """Produces {partition: batch} with acks=all. Returns {partition: (error code, base offset)}."""
         body = struct.pack('>hhii', -1, -1, timeout_ms, 1) + text(topic) + struct.pack('>i', len(batches))
         body += b''.join(struct.pack('>ii', partition, len(batch)) + batch for partition, batch in batches.items())
-        answer = self.ask(0, 3, body)
-        topics = answer.array(lambda: (answer.text(), answer.array(lambda: answer.take('ihqq'))))
+        response = self.request(0, 3, body)
+        topics = response.array(lambda: (response.text(), response.array(lambda: response.take('ihqq'))))
         return {partition: (error, offset) for partition, error, offset, _ in topics[0][1]}
 
     def elect_preferred(self, timeout_ms=10000):
-        """Of every partition that has another leader."""
-        return self.ask(43, 1, struct.pack('>bii', 0, -1, timeout_ms)).take('ih')[1]
+        """Runs a preferred leader election for all partitions. Returns the top-level error code."""
+        return self.request(43, 1, struct.pack('>bii', 0, -1, timeout_ms)).take('ih')[1]
 
     def leaders(self, *topics):
-        """{(topic, partition): leader's id, -1 none}; of all topics when none is named."""
+        """Returns {(topic, partition): leader id or -1} for the given topics, by default all topics."""
         return {key: leader for key, (leader, _) in self.partitions(*topics).items()}
 
     def in_sync(self, topic, partition=0):
         return self.partitions(topic)[topic, partition][1]
 
     def partitions(self, *topics):
-        """{(topic, partition): (leader's id, ids in sync)}"""
+        """Returns {(topic, partition): (leader id, ISR)}."""
         body = struct.pack('>i', len(topics) or -1) + b''.join(text(name) for name in topics) + struct.pack('>?', False)
-        answer = self.ask(3, 4, body)
-        answer.take('i')
-        answer.array(lambda: (answer.take('i'), answer.text(), answer.take('i'), answer.text()))
-        answer.text(), answer.take('i')
+        response = self.request(3, 4, body)
+        response.take('i')
+        response.array(lambda: (response.take('i'), response.text(), response.take('i'), response.text()))
+        response.text(), response.take('i')
         found = {}
 
         def partition(topic):
-            _, number, leader = answer.take('hii')
-            answer.array(lambda: answer.take('i'))
-            found[topic, number] = leader, answer.array(lambda: answer.take('i'))
+            _, number, leader = response.take('hii')
+            response.array(lambda: response.take('i'))
+            found[topic, number] = leader, response.array(lambda: response.take('i'))
 
         def one_topic():
-            answer.take('h')
-            topic = answer.text()
-            answer.take('?')
-            answer.array(lambda: partition(topic))
+            response.take('h')
+            topic = response.text()
+            response.take('?')
+            response.array(lambda: partition(topic))
 
-        answer.array(one_topic)
+        response.array(one_topic)
         return found

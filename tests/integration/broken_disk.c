@@ -1,6 +1,6 @@
-/* A library to be loaded before others (LD_PRELOAD): while the file that BROKEN_DISK names is
- * there, its content is a directory, and whatever is to be done to files below that fails with EIO,
- * as on a disk that has died. Locks go on to be held, and what is open can be closed. */
+/* An LD_PRELOAD library that simulates a failed disk. BROKEN_DISK names a control file containing a
+ * directory path. While the control file exists, file operations under that directory fail with
+ * EIO. Locks stay held, and close() still works. */
 #define _GNU_SOURCE
 #include <dirent.h>
 #include <dlfcn.h>

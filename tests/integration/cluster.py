@@ -1,4 +1,4 @@
-"""Starts and stops real brokers for tests. Standard library only; nothing outlives the test."""
+"""Starts and stops broker processes for tests. Remaining brokers are killed when the script exits."""
 import atexit
 import json
 import os
@@ -27,16 +27,16 @@ def wait_for(description, condition, seconds=60):
     while not (result := condition()):
         if time.monotonic() > end:
             logs = ''.join('\nnode %d:\n%s' % (node.node_id, node.log()[-2000:]) for node in LIVE if node.starts > 0)
-            raise AssertionError('not within %d s: %s%s' % (seconds, description, logs))
+            raise AssertionError('timed out after %d s waiting for: %s%s' % (seconds, description, logs))
         time.sleep(0.02)
     return result
 
 
-class Count:
-    """How many whole lines of a growing file begin with a word; reads what is new since it was asked last."""
+class LineCounter:
+    """Counts the complete lines of a growing file that start with a prefix. Each call reads only the new data."""
 
-    def __init__(self, path, word):
-        self.path, self.word = path, word
+    def __init__(self, path, prefix):
+        self.path, self.prefix = path, prefix
         self.at = self.lines = 0
 
     def __call__(self):
@@ -45,19 +45,21 @@ class Count:
             new = file.read()
         new = new[:new.rfind(b'\n') + 1]
         self.at += len(new)
-        self.lines += sum(line.startswith(self.word) for line in new.split(b'\n'))
+        self.lines += sum(line.startswith(self.prefix) for line in new.split(b'\n'))
         return self.lines
 
 
 def free_ports(count):
-    """Ports nobody listens on. Held open together so that they differ. Not from those which the system gives to
-    connections: a broker that is killed finds its port again, and nobody who dials it meets himself there."""
-    first_given = int(read('/proc/sys/net/ipv4/ip_local_port_range').split()[0])
+    """Returns distinct unused ports below the ephemeral range.
+
+    An outgoing connection could take an ephemeral port while its broker is down, or connect to itself on it.
+    """
+    first_ephemeral = int(read('/proc/sys/net/ipv4/ip_local_port_range').split()[0])
     held = []
     while len(held) < count:
         sock = socket.socket()
         try:
-            sock.bind(('127.0.0.1', random.randrange(12000, max(first_given, 20000))))
+            sock.bind(('127.0.0.1', random.randrange(12000, max(first_ephemeral, 20000))))
             held.append(sock)
         except OSError:
             sock.close()
@@ -68,7 +70,7 @@ def free_ports(count):
 
 
 class Broker:
-    """One barnabasd on loopback with a directory of its own."""
+    """A barnabasd process on loopback with a temporary data directory."""
 
     def __init__(self, *settings, data_dir=None):
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
@@ -82,10 +84,10 @@ class Broker:
         LIVE.append(self)
 
     def arguments(self):
-        words = [BARNABASD, '--data-dir', self.data, '--set', 'listeners=PLAINTEXT://' + self.address]
+        args = [BARNABASD, '--data-dir', self.data, '--set', 'listeners=PLAINTEXT://' + self.address]
         for setting in self.settings:
-            words += ['--set', setting]
-        return words
+            args += ['--set', setting]
+        return args
 
     def start(self, wait=True):
         self.starts += 1
@@ -118,7 +120,7 @@ class Broker:
         self.process.wait()
 
     def stop(self, seconds=60):
-        """SIGTERM; returns the exit code."""
+        """Sends SIGTERM and returns the exit code."""
         if self.process.poll() is None:
             self.process.send_signal(signal.SIGTERM)
         return self.process.wait(seconds)
@@ -131,17 +133,16 @@ class Broker:
         if self in LIVE:
             LIVE.remove(self)
 
-    # kcat: the client every Debian has.
-    def kcat(self, *words, data=None, seconds=120):
-        done = subprocess.run(['kcat', '-b', self.address] + list(words), input=data, capture_output=True,
+    def kcat(self, *args, data=None, seconds=120):
+        done = subprocess.run(['kcat', '-b', self.address] + list(args), input=data, capture_output=True,
                               timeout=seconds)
         if done.returncode != 0:
-            raise AssertionError('kcat %s: %s\nbroker:\n%s' % (' '.join(words), done.stderr.decode(errors='replace'),
+            raise AssertionError('kcat %s: %s\nbroker:\n%s' % (' '.join(args), done.stderr.decode(errors='replace'),
                                                               self.log()[-4000:]))
         return done.stdout
 
-    def console(self, view, *words, seconds=30):
-        done = subprocess.run([BARNABAS, '-b', self.address, '--once', view, '--format', 'json'] + list(words),
+    def console(self, view, *args, seconds=30):
+        done = subprocess.run([BARNABAS, '-b', self.address, '--once', view, '--format', 'json'] + list(args),
                               capture_output=True, timeout=seconds)
         if done.returncode != 0:
             raise AssertionError('barnabas --once %s: %s' % (view, done.stderr.decode()))
@@ -149,7 +150,7 @@ class Broker:
 
 
 class Cluster:
-    """Several nodes, each broker and controller in one, on loopback. `brokers` are in the order of their ids."""
+    """A cluster of combined broker/controller nodes on loopback. `brokers` is ordered by node id."""
     broker_type = Broker
 
     def __init__(self, count, *settings):
@@ -181,44 +182,44 @@ class Cluster:
     def logs(self):
         return '\n'.join('broker %d:\n%s' % (b.node_id, b.log()[-3000:]) for b in self.brokers if b.starts > 0)
 
-    def kcat(self, *words, data=None, seconds=120):
-        done = subprocess.run(['kcat', '-b', self.bootstrap] + list(words), input=data, capture_output=True, timeout=seconds)
+    def kcat(self, *args, data=None, seconds=120):
+        done = subprocess.run(['kcat', '-b', self.bootstrap] + list(args), input=data, capture_output=True, timeout=seconds)
         if done.returncode != 0:
-            raise AssertionError('kcat %s: %s\n%s' % (' '.join(words), done.stderr.decode(errors='replace'), self.logs()))
+            raise AssertionError('kcat %s: %s\n%s' % (' '.join(args), done.stderr.decode(errors='replace'), self.logs()))
         return done.stdout
 
-    def console(self, view, *words):
-        """What one snapshot shows, or None when nobody answered."""
-        done = subprocess.run([BARNABAS, '-b', self.bootstrap, '--once', view, '--format', 'json'] + list(words),
+    def console(self, view, *args):
+        """Returns the JSON output of `barnabas --once VIEW`, or None if the cluster is unreachable."""
+        done = subprocess.run([BARNABAS, '-b', self.bootstrap, '--once', view, '--format', 'json'] + list(args),
                               capture_output=True, timeout=60)
         if done.returncode not in (0, 3):
             raise AssertionError('barnabas --once %s: %s' % (view, done.stderr.decode()))
         return json.loads(done.stdout) if done.returncode == 0 else None
 
-    def until(self, what, ask, seconds=60):
-        """Asks until the answer is true, and returns it."""
+    def until(self, description, condition, seconds=60):
+        """Polls until the condition returns a true value, and returns that value."""
         end = time.monotonic() + seconds
         while True:
-            answer = ask()
-            if answer:
-                return answer
+            result = condition()
+            if result:
+                return result
             if time.monotonic() > end:
-                raise AssertionError('not within %d s: %s\n%s\n%s' % (seconds, what, self.console('partitions'), self.logs()))
+                raise AssertionError('timed out after %d s waiting for: %s\n%s\n%s' % (seconds, description, self.console('partitions'), self.logs()))
             time.sleep(0.1)
 
     def partitions(self, topic):
-        """The topic's rows of the console's partitions, by number; {} when it is not there."""
+        """Returns {partition: row of the console's partitions view}, which is empty for an unknown topic."""
         return {row['partition']: row for row in self.console('partitions') or [] if row['topic'] == topic}
 
     def wait_in_sync(self, topic, count, replicas=None, seconds=60):
-        """Until each of `count` partitions has a leader and as many replicas in sync (all nodes)."""
+        """Waits until `count` partitions each have a leader and an ISR of size `replicas` (default: all nodes)."""
         want = replicas or len(self.brokers)
 
-        def settled():
+        def all_in_sync():
             rows = self.partitions(topic)
             return len(rows) == count and all(
                 row['leader'] and sum(r['in_sync'] for r in row['replicas']) == want for row in rows.values()) and rows
-        return self.until('%s: %d partitions with %d in sync' % (topic, count, want), settled, seconds)
+        return self.until('%s: %d partitions with %d in sync' % (topic, count, want), all_in_sync, seconds)
 
     def active_controller(self):
         quorum = self.until('a quorum leader', lambda: (self.console('quorum') or {}).get('leader'))
@@ -239,7 +240,7 @@ atexit.register(close_all)
 
 
 def need(*programs):
-    """Skips the whole script, by name, when a program is missing."""
+    """Skips the script (exit code 77) if a required program is missing."""
     missing = [name for name in programs if shutil.which(name) is None]
     if missing:
         print('SKIPPED: needs ' + ', '.join(missing))

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# conf/demo.sh as a newcomer without a terminal runs it, and broken off in the middle: it must show what it
-# promises and leave no process and no file behind.
+# Tests conf/demo.sh with and without a terminal, and interrupted by signals. The demo must show a healthy cluster
+# and leave no processes or files behind.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-demotest.XXXXXX") || exit 1
@@ -13,7 +13,7 @@ fail() {
     exit 1
 }
 
-# What the demo started carries its working directory in its arguments or its environment.
+# Lists leftover demo processes, recognized by the TMPDIR in their environment.
 left_over() {
     local pid found=
     for pid in /proc/[0-9]*; do
@@ -36,17 +36,17 @@ check_clean() {
     [ -z "$(find "$WORK" -mindepth 1 -maxdepth 1 -name 'barnabas-demo.*')" ] || fail "files left after $1"
 }
 
-conf/demo.sh </dev/null >"$WORK/out" 2>&1 || fail "ended with $?"
-[ "$(grep -cE '^letters +[0-5] +[123] .* ok' "$WORK/out")" -eq 6 ] || fail 'no six partitions with leader'
-[ "$(grep -E '^letters +[0-5] +[123] ' "$WORK/out" | awk '{ print $3 }' | sort -u | wc -l)" -eq 3 ] || fail 'the brokers do not share the leaders'
-[ "$(grep -E '^letters +[0-5] ' "$WORK/out" | grep -cE '( +[123],[123],[123]){2} ')" -eq 6 ] || fail 'not three replicas in sync'
-grep -qE '^readers +Stable +classic +range +[123] +2 +[0-9]+ ' "$WORK/out" || fail 'no stable group of two'
+conf/demo.sh </dev/null >"$WORK/out" 2>&1 || fail "exited with code $?"
+[ "$(grep -cE '^letters +[0-5] +[123] .* ok' "$WORK/out")" -eq 6 ] || fail 'expected six partitions with a leader'
+[ "$(grep -E '^letters +[0-5] +[123] ' "$WORK/out" | awk '{ print $3 }' | sort -u | wc -l)" -eq 3 ] || fail 'leaders are not spread over all brokers'
+[ "$(grep -E '^letters +[0-5] ' "$WORK/out" | grep -cE '( +[123],[123],[123]){2} ')" -eq 6 ] || fail 'expected three replicas in sync'
+grep -qE '^readers +Stable +classic +range +[123] +2 +[0-9]+ ' "$WORK/out" || fail 'expected a stable group with two members'
 [ "$(grep -cE '^letters +[0-5] +[0-9]+ +[0-9]+ +[0-9]+ .* reader-[12]' "$WORK/out")" -eq 6 ] || fail 'no committed offsets'
 grep -q 'reader-1' "$WORK/out" && grep -q 'reader-2' "$WORK/out" || fail 'one member has no partitions'
-check_clean 'its end'
+check_clean 'a normal exit'
 
 for signal in INT TERM HUP; do
-    # A background job of a script ignores SIGINT; the demo must get it as a terminal would send it.
+    # Shell background jobs ignore SIGINT, so Python starts the demo and signals its process group.
     python3 - "$signal" "$WORK/out" <<'PY' || fail "did not end on SIG$signal"
 import os, signal, subprocess, sys, time
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -55,7 +55,7 @@ with open(sys.argv[2], 'w') as out:
     end = time.monotonic() + 120
     while '\nbrokers ' not in open(sys.argv[2]).read():
         if time.monotonic() > end or demo.poll() is not None:
-            sys.exit('the demo did not get as far as its broker')
+            sys.exit('the demo did not start its brokers')
         time.sleep(0.02)
     time.sleep(0.3)
     os.killpg(demo.pid, getattr(signal, 'SIG' + sys.argv[1]))
@@ -64,11 +64,11 @@ PY
     check_clean "SIG$signal"
 done
 
-python3 -B tests/integration/demo_live.py >"$WORK/out" 2>&1 || fail 'on a terminal, with brokers killed and started'
+python3 -B tests/integration/demo_live.py >"$WORK/out" 2>&1 || fail 'the interactive test failed'
 check_clean 'kill and start'
 
-# The usual ports taken: it says by whom and takes the next ones.
-python3 - "$WORK/out" <<'PY' || fail 'a taken port'
+# If the default port is in use, the demo reports the owning process and chooses other ports.
+python3 - "$WORK/out" <<'PY' || fail 'a port conflict was not handled'
 import re, socket, subprocess, sys
 taken = socket.socket()
 taken.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -83,4 +83,4 @@ text = open(sys.argv[1]).read()
 ok = code == 0 and re.search(r'in use by .*\(pid \d+\)|in use by another process', text) and re.search(r'/barnabas -b 127\.0\.0\.1:\d+', text)
 sys.exit(0 if ok else 1)
 PY
-check_clean 'a taken port'
+check_clean 'a port conflict'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Start, traffic, stop: nothing may be left allocated. The asan build's leak check runs when the broker ends.
+# Starts the ASan build of the broker, sends traffic and stops it. LeakSanitizer must report no leaks at exit.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-leaks.XXXXXX") || exit 1
@@ -13,16 +13,16 @@ for _ in $(seq 100); do grep -q ^address "$WORK/out" && break; sleep 0.1; done
 seq 1 50000 | kcat -P -b "127.0.0.1:$PORT" -t leaks -X enable.idempotence=true || exit 1
 [ "$(timeout 60 kcat -b "127.0.0.1:$PORT" -X auto.offset.reset=earliest -c 50000 -G group leaks 2>/dev/null | wc -l)" -eq 50000 ] || exit 1
 build/asan/console/barnabas -b "127.0.0.1:$PORT" --once groups >/dev/null || exit 1
-# One client is cut off in a long poll, another in a group, when the broker stops.
+# Leave a consumer waiting in a long poll while the broker shuts down.
 kcat -C -b "127.0.0.1:$PORT" -t leaks -o end >/dev/null 2>&1 &
-CUT=$!
+CONSUMER_PID=$!
 sleep 1
 kill "$PID"
 wait "$PID"
 STATUS=$?
 PID=
-kill "$CUT" 2>/dev/null
-wait "$CUT" 2>/dev/null
+kill "$CONSUMER_PID" 2>/dev/null
+wait "$CONSUMER_PID" 2>/dev/null
 if [ "$STATUS" -ne 0 ] || grep -q 'LeakSanitizer\|AddressSanitizer' "$WORK/log"; then
     tail -n 60 "$WORK/log"
     exit 1

@@ -1,6 +1,7 @@
-"""Nodes in network namespaces of their own, joined by veth and a switch of ours (network.c) that cuts, loses and delays.
+"""Runs each node in a network namespace, connected by a switch (network.c) that can drop and delay frames.
 
-enter() starts the script again in namespaces of its own, network and mounts: whatever is made there is gone with it."""
+enter() re-executes the script in private network and mount namespaces, so the kernel cleans up on exit.
+"""
 import ctypes
 import fcntl
 import os
@@ -14,33 +15,33 @@ import cluster
 
 NETWORK = os.environ.get('NETWORK', 'build/debug/tests/integration/network')
 INSIDE = 'BARNABAS_TEST_INSIDE'
-CLIENTS = 0  # the place of the clients; node N is at place N
+CLIENTS = 0  # The switch port of the clients. Node N uses switch port N.
 
 
 def enter():
-    """Returns inside. Says why and ends with 77 where it is not allowed."""
+    """Re-executes the script in new namespaces, or skips it (exit code 77) if that is not permitted."""
     if INSIDE in os.environ:
         return
     cluster.need('unshare', 'nsenter', 'ip')
-    words = ['unshare', '--net', '--mount'] + (['--user', '--map-root-user'] if os.geteuid() else [])
-    # In the first mount: ip keeps its names of namespaces under /run.
+    args = ['unshare', '--net', '--mount'] + (['--user', '--map-root-user'] if os.geteuid() else [])
+    # A private /run is needed because `ip netns` stores namespace names there.
     inside = 'mount -t tmpfs none /run && mkdir /run/netns && ip link set lo up'
-    tried = subprocess.run(words + ['sh', '-c', inside + ' && ip netns add try && ip link add e0 type veth peer name p0'],
+    tried = subprocess.run(args + ['sh', '-c', inside + ' && ip netns add try && ip link add e0 type veth peer name p0'],
                            capture_output=True)
     if tried.returncode != 0:
         print('SKIPPED: no network namespaces here: ' + tried.stderr.decode().strip())
         sys.exit(77)
     os.environ[INSIDE] = '1'
-    os.execvp(words[0], words + ['sh', '-c', 'mount -t tmpfs none /run && ip link set lo up && exec "$@"', 'sh',
+    os.execvp(args[0], args + ['sh', '-c', 'mount -t tmpfs none /run && ip link set lo up && exec "$@"', 'sh',
                                  sys.executable, '-B'] + sys.argv)
 
 
-def ip(*words):
-    subprocess.run(['ip'] + list(words), check=True)
+def ip(*args):
+    subprocess.run(['ip'] + list(args), check=True)
 
 
-def without_offload(name):
-    """Frames leave whole: small ones, and with their checksums."""
+def disable_offload(name):
+    """Disables segmentation and checksum offload, so that the switch sees complete, valid frames."""
     with socket.socket() as sock:
         for command in (0x17, 0x1f, 0x24, 0x2c):  # ETHTOOL_STXCSUM, _STSO, _SGSO, _SGRO
             value = ctypes.create_string_buffer(struct.pack('II', command, 0))
@@ -48,82 +49,82 @@ def without_offload(name):
 
 
 class Network:
-    """Places 0 (this namespace, the clients) to count - 1 (namespaces n1, n2, ...); place N has the address 10.77.0.N+1."""
+    """A switch with `count` ports: 0 for the clients and N for namespace nN. Port N has address 10.77.0.(N+1)."""
 
     def __init__(self, count):
         self.count = count
         ip('netns', 'add', 'switch')
         ports = []
-        for place in range(count):
-            ends = ['e%d' % place, 'p%d' % place]
+        for port in range(count):
+            ends = ['e%d' % port, 'p%d' % port]
             ip('link', 'add', ends[0], 'type', 'veth', 'peer', 'name', ends[1])
             for end in ends:
-                without_offload(end)
+                disable_offload(end)
             ip('link', 'set', ends[1], 'netns', 'switch')
             ip('-n', 'switch', 'link', 'set', ends[1], 'up')
             ports.append(ends[1])
             at = []
-            if place:
-                ip('netns', 'add', 'n%d' % place)
-                ip('link', 'set', ends[0], 'netns', 'n%d' % place)
-                at = ['-n', 'n%d' % place]
+            if port:
+                ip('netns', 'add', 'n%d' % port)
+                ip('link', 'set', ends[0], 'netns', 'n%d' % port)
+                at = ['-n', 'n%d' % port]
                 ip(*at, 'link', 'set', 'lo', 'up')
-            ip(*at, 'address', 'add', self.host(place) + '/24', 'dev', ends[0])
+            ip(*at, 'address', 'add', self.host(port) + '/24', 'dev', ends[0])
             ip(*at, 'link', 'set', ends[0], 'up')
         self.switch = subprocess.Popen(['nsenter', '--net=/run/netns/switch', NETWORK] + ports, stdin=subprocess.PIPE,
                                        stdout=subprocess.PIPE, text=True, bufsize=1)
         assert self.switch.stdout.readline() == 'ready\n'
 
     @staticmethod
-    def host(place):
-        return '10.77.0.%d' % (place + 1)
+    def host(port):
+        return '10.77.0.%d' % (port + 1)
 
-    def way(self, start, end, loss=0, delay_ms=0, jitter_ms=0):
-        line = '%d %d %g %g %g\n' % (start, end, loss, delay_ms, jitter_ms)
+    def set_link(self, source, target, loss=0, delay_ms=0, jitter_ms=0):
+        line = '%d %d %g %g %g\n' % (source, target, loss, delay_ms, jitter_ms)
         self.switch.stdin.write(line)
         assert self.switch.stdout.readline() == line
 
-    def cut(self, start, end):
-        """One way only."""
-        self.way(start, end, loss=100)
+    def block(self, source, target):
+        """Drops all frames from `source` to `target`. The opposite direction is unaffected."""
+        self.set_link(source, target, loss=100)
 
-    def cut_off(self, place, places):
-        """From these places, both ways."""
-        for other in places:
-            self.cut(place, other)
-            self.cut(other, place)
+    def isolate(self, port, peers):
+        """Drops all frames between `port` and `peers`, in both directions."""
+        for other in peers:
+            self.block(port, other)
+            self.block(other, port)
 
-    def every_way(self, **how):
-        for start in range(self.count):
-            for end in range(self.count):
-                if start != end:
-                    self.way(start, end, **how)
+    def set_all_links(self, **options):
+        for source in range(self.count):
+            for target in range(self.count):
+                if source != target:
+                    self.set_link(source, target, **options)
 
     def heal(self):
-        self.every_way()
+        self.set_all_links()
 
     def close(self):
         self.switch.stdin.close()
         self.switch.wait()
         self.switch.stdout.close()
-        for name in ['switch'] + ['n%d' % place for place in range(1, self.count)]:
+        for name in ['switch'] + ['n%d' % port for port in range(1, self.count)]:
             ip('netns', 'delete', name)
 
 
 class Broker(cluster.Broker):
-    """In the namespace of its node id."""
+    """A broker that runs in the network namespace of its node id."""
 
     def arguments(self):
         return ['nsenter', '--net=/run/netns/n%d' % self.node_id] + super().arguments()
 
 
 class Cluster(cluster.Cluster):
-    """Several nodes, each broker and controller in one, each in its namespace."""
+    """A cluster of combined broker/controller nodes, each in its own network namespace."""
 
     def __init__(self, count, *settings):
         self.network = Network(count + 1)
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
-        hosts = [Network.host(place) for place in range(1, count + 1)]
+        hosts = [Network.host(port) for port in range(1, count + 1)]
         voters = ','.join('%d@%s:9093' % (i + 1, host) for i, host in enumerate(hosts))
         self.brokers = []
         for i, host in enumerate(hosts):

@@ -1,18 +1,16 @@
-/* network: the cables and the switch between network namespaces, for tests: one end of a veth pair
- * for each place, frames carried by this program. tc's netem does the same for links, but not every
- * kernel has it, and a switch of the kernel has no cut from one place to another.
+/* A user-space Ethernet switch that injects faults between network namespaces. It replaces tc
+ * netem, which some kernels lack, and can block traffic between a single pair of ports.
  *
  *   network INTERFACE...
  *
- * Reads lines from stdin; places count from 0, a line is in force when it is echoed on stdout:
+ * Each interface is a port, numbered from 0. A line on stdin configures one direction of a link,
+ * and is echoed on stdout once it is in effect:
  *
- *   FROM TO LOSS DELAY JITTER      of the way from one place to another
+ *   FROM TO LOSS DELAY JITTER
  *
- * LOSS in percent (100: cut), DELAY and JITTER (added by chance) in milliseconds. Frames of one way
- * never overtake each other. Ends with the end of stdin.
- *
- * Nothing is known of what frames hold but the two addresses in front; a place learns its address
- * from what it sends. */
+ * LOSS is a percentage. DELAY and JITTER (a random extra delay) are in milliseconds. Frames on a
+ * link are never reordered. The switch learns MAC addresses from incoming frames, and exits when
+ * stdin closes. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/if_packet.h>
@@ -28,7 +26,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { PLACES = 8, FRAME_BYTES = 65536, QUEUE_FRAMES = 10000, BURST = 64 };
+enum { PORTS_MAX = 8, FRAME_BYTES = 65536, QUEUE_FRAMES = 10000, BURST = 64 };
 
 struct frame {
     STAILQ_ENTRY(frame) next;
@@ -37,19 +35,19 @@ struct frame {
     unsigned char bytes[];
 };
 
-struct way {
+struct link {
     double loss;
     int64_t delay_us;
     int64_t jitter_us;
-    int64_t last_us; /* when the last frame is due */
+    int64_t last_us; /* Delivery time of the last queued frame. */
     int queued;
     STAILQ_HEAD(, frame) frames;
 };
 
-static int sockets[PLACES];
-static unsigned char addresses[PLACES][ETH_ALEN];
-static struct way ways[PLACES][PLACES];
-static int places;
+static int sockets[PORTS_MAX];
+static unsigned char addresses[PORTS_MAX][ETH_ALEN];
+static struct link links[PORTS_MAX][PORTS_MAX];
+static int port_count;
 
 static int64_t now_us(void)
 {
@@ -58,7 +56,7 @@ static int64_t now_us(void)
     return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
-static double chance(void)
+static double random_fraction(void)
 {
     return (double)random() / ((double)RAND_MAX + 1);
 }
@@ -73,12 +71,12 @@ static int open_interface(const char *name)
 {
     int fd = socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK, htons(ETH_P_ALL));
     int yes = 1;
-    int room = 4 << 20;
+    int buffer_bytes = 4 << 20;
     if (fd < 0 || setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &yes, sizeof yes) != 0) {
         fail("watch", name);
     }
-    setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &room, sizeof room);
-    setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room);
+    setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer_bytes, sizeof buffer_bytes);
+    setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer_bytes, sizeof buffer_bytes);
     struct sockaddr_ll at = {.sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ALL)};
     at.sll_ifindex = (int)if_nametoindex(name);
     if (at.sll_ifindex == 0 || bind(fd, (struct sockaddr *)&at, sizeof at) != 0) {
@@ -89,25 +87,26 @@ static int open_interface(const char *name)
 
 static void deliver(int to, const unsigned char *bytes, size_t size)
 {
-    /* A full queue loses the frame, as a cable's would. */
+    /* A full socket buffer drops the frame, as a real switch would. */
     if (send(sockets[to], bytes, size, 0) < 0 && errno != EAGAIN && errno != ENOBUFS &&
         errno != ENETDOWN) {
-        fprintf(stderr, "network: %zu bytes to place %d: %s\n", size, to, strerror(errno));
+        fprintf(stderr, "network: cannot send %zu bytes to port %d: %s\n", size, to,
+                strerror(errno));
     }
 }
 
-static void carry(int from, int to, const unsigned char *bytes, size_t size)
+static void forward_frame(int from, int to, const unsigned char *bytes, size_t size)
 {
-    struct way *way = &ways[from][to];
-    if ((way->loss > 0 && chance() * 100 < way->loss) || way->queued >= QUEUE_FRAMES) {
+    struct link *link = &links[from][to];
+    if ((link->loss > 0 && random_fraction() * 100 < link->loss) || link->queued >= QUEUE_FRAMES) {
         return;
     }
     int64_t now = now_us();
-    int64_t due_us = now + way->delay_us + (int64_t)(chance() * (double)way->jitter_us);
-    if (due_us < way->last_us) {
-        due_us = way->last_us;
+    int64_t due_us = now + link->delay_us + (int64_t)(random_fraction() * (double)link->jitter_us);
+    if (due_us < link->last_us) {
+        due_us = link->last_us;
     }
-    if (way->queued == 0 && due_us <= now) {
+    if (link->queued == 0 && due_us <= now) {
         deliver(to, bytes, size);
         return;
     }
@@ -115,30 +114,30 @@ static void carry(int from, int to, const unsigned char *bytes, size_t size)
     if (frame == NULL) {
         return;
     }
-    frame->due_us = way->last_us = due_us;
+    frame->due_us = link->last_us = due_us;
     frame->size = size;
     memcpy(frame->bytes, bytes, size);
-    STAILQ_INSERT_TAIL(&way->frames, frame, next);
-    way->queued++;
+    STAILQ_INSERT_TAIL(&link->frames, frame, next);
+    link->queued++;
 }
 
-static void take(int from, const unsigned char *bytes, size_t size)
+static void route_frame(int from, const unsigned char *bytes, size_t size)
 {
     memcpy(addresses[from], bytes + ETH_ALEN, ETH_ALEN);
     int to = 0;
-    while (to < places && (bytes[0] & 1 || memcmp(addresses[to], bytes, ETH_ALEN) != 0)) {
+    while (to < port_count && (bytes[0] & 1 || memcmp(addresses[to], bytes, ETH_ALEN) != 0)) {
         to++;
     }
-    if (to < places) {
+    if (to < port_count) {
         if (to != from) {
-            carry(from, to, bytes, size);
+            forward_frame(from, to, bytes, size);
         }
         return;
     }
-    /* To all, or to somebody who has not spoken yet. */
-    for (to = 0; to < places; to++) {
+    /* Flood broadcasts and frames for unknown MAC addresses to all other ports. */
+    for (to = 0; to < port_count; to++) {
         if (to != from) {
-            carry(from, to, bytes, size);
+            forward_frame(from, to, bytes, size);
         }
     }
 }
@@ -152,23 +151,23 @@ static void receive(int from)
             return;
         }
         if (size >= (ssize_t)sizeof(struct ether_header)) {
-            take(from, bytes, (size_t)size);
+            route_frame(from, bytes, (size_t)size);
         }
     }
 }
 
-/* Sends what is due; returns when the next is, INT64_MAX never. */
+/* Delivers the frames that are due. Returns the next delivery time, or INT64_MAX if none. */
 static int64_t send_due(void)
 {
     int64_t next_us = INT64_MAX;
     int64_t now = now_us();
-    for (int i = 0; i < places * places; i++) {
-        struct way *way = &ways[i / places][i % places];
+    for (int i = 0; i < port_count * port_count; i++) {
+        struct link *link = &links[i / port_count][i % port_count];
         struct frame *frame;
-        while ((frame = STAILQ_FIRST(&way->frames)) != NULL && frame->due_us <= now) {
-            deliver(i % places, frame->bytes, frame->size);
-            STAILQ_REMOVE_HEAD(&way->frames, next);
-            way->queued--;
+        while ((frame = STAILQ_FIRST(&link->frames)) != NULL && frame->due_us <= now) {
+            deliver(i % port_count, frame->bytes, frame->size);
+            STAILQ_REMOVE_HEAD(&link->frames, next);
+            link->queued--;
             free(frame);
         }
         if (frame != NULL && frame->due_us < next_us) {
@@ -178,23 +177,23 @@ static int64_t send_due(void)
     return next_us;
 }
 
-static void obey(const char *line)
+static void apply_command(const char *line)
 {
     int from, to;
     double loss, delay_ms, jitter_ms;
     if (sscanf(line, "%d %d %lf %lf %lf", &from, &to, &loss, &delay_ms, &jitter_ms) != 5 ||
-        from < 0 || from >= places || to < 0 || to >= places) {
-        fprintf(stderr, "network: not FROM TO LOSS DELAY JITTER: %s\n", line);
+        from < 0 || from >= port_count || to < 0 || to >= port_count) {
+        fprintf(stderr, "network: expected FROM TO LOSS DELAY JITTER, got: %s\n", line);
         exit(2);
     }
-    ways[from][to].loss = loss;
-    ways[from][to].delay_us = (int64_t)(delay_ms * 1000);
-    ways[from][to].jitter_us = (int64_t)(jitter_ms * 1000);
+    links[from][to].loss = loss;
+    links[from][to].delay_us = (int64_t)(delay_ms * 1000);
+    links[from][to].jitter_us = (int64_t)(jitter_ms * 1000);
     printf("%s\n", line);
     fflush(stdout);
 }
 
-/* False at the end of stdin. */
+/* Applies pending commands from stdin. Returns 0 at end of file. */
 static int read_commands(void)
 {
     static char text[4096];
@@ -208,7 +207,7 @@ static int read_commands(void)
     char *line = text;
     for (char *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
         *end = '\0';
-        obey(line);
+        apply_command(line);
     }
     held -= (size_t)(line - text);
     memmove(text, line, held);
@@ -217,20 +216,20 @@ static int read_commands(void)
 
 int main(int argc, char **argv)
 {
-    if (argc < 2 || argc - 1 > PLACES) {
-        fprintf(stderr, "usage: network INTERFACE...    at most %d\n", PLACES);
+    if (argc < 2 || argc - 1 > PORTS_MAX) {
+        fprintf(stderr, "usage: network INTERFACE...    at most %d\n", PORTS_MAX);
         return 2;
     }
-    struct pollfd watched[PLACES + 1];
-    places = argc - 1;
-    for (int i = 0; i < places; i++) {
+    struct pollfd watched[PORTS_MAX + 1];
+    port_count = argc - 1;
+    for (int i = 0; i < port_count; i++) {
         sockets[i] = open_interface(argv[i + 1]);
         watched[i] = (struct pollfd){.fd = sockets[i], .events = POLLIN};
-        for (int j = 0; j < places; j++) {
-            STAILQ_INIT(&ways[i][j].frames);
+        for (int j = 0; j < port_count; j++) {
+            STAILQ_INIT(&links[i][j].frames);
         }
     }
-    watched[places] = (struct pollfd){.fd = STDIN_FILENO, .events = POLLIN};
+    watched[port_count] = (struct pollfd){.fd = STDIN_FILENO, .events = POLLIN};
     printf("ready\n");
     fflush(stdout);
     for (;;) {
@@ -238,15 +237,15 @@ int main(int argc, char **argv)
         int64_t wait_us = next_us == INT64_MAX ? 60000000 : next_us - now_us();
         struct timespec wait = {.tv_sec = wait_us > 0 ? wait_us / 1000000 : 0,
                                 .tv_nsec = wait_us > 0 ? wait_us % 1000000 * 1000 : 0};
-        if (ppoll(watched, (nfds_t)places + 1, &wait, NULL) <= 0) {
+        if (ppoll(watched, (nfds_t)port_count + 1, &wait, NULL) <= 0) {
             continue;
         }
-        for (int i = 0; i < places; i++) {
+        for (int i = 0; i < port_count; i++) {
             if (watched[i].revents) {
                 receive(i);
             }
         }
-        if (watched[places].revents && !read_commands()) {
+        if (watched[port_count].revents && !read_commands()) {
             return 0;
         }
     }

@@ -1,4 +1,4 @@
-"""Batches of records (KIP-98) for tests and benches that write them themselves."""
+"""Builds v2 record batches (KIP-98) for tests and benchmarks."""
 import os
 import struct
 import time
@@ -26,7 +26,7 @@ def varint(value):
 
 
 def batch_of(values):
-    """A batch with a record for each of the values, which are bytes."""
+    """Returns a batch with one record for each byte string in `values`."""
     records = bytearray()
     for i, value in enumerate(values):
         record = b'\0\0' + varint(i) + b'\1' + varint(len(value)) + value + b'\0'

@@ -1,5 +1,4 @@
-"""Several nodes, one cluster: whichever broker is asked, the active controller decides, wherever it is; nodes die, hang,
-are kept apart by role, and stop in order or all at once."""
+"""Multi-node tests: forwarding to the active controller, node failures, dedicated roles and shutdown."""
 import json
 import os
 import signal
@@ -20,7 +19,7 @@ def text(value):
 
 
 def create(broker, name, replication_factor=1, partitions=1, timeout_ms=20000, configs=()):
-    """CreateTopics, asked at this broker and no other; the error code of its answer."""
+    """Sends CreateTopics to the given broker and returns the error code."""
     body = struct.pack('>i', 1) + text(name) + struct.pack('>ihii', partitions, replication_factor, 0, len(configs))
     body += b''.join(text(key) + text(value) for key, value in configs)
     body += struct.pack('>i?', timeout_ms, False)
@@ -28,20 +27,20 @@ def create(broker, name, replication_factor=1, partitions=1, timeout_ms=20000, c
     host, port = broker.address.split(':')
     with socket.create_connection((host, int(port)), timeout=60) as sock:
         sock.sendall(struct.pack('>i', len(data)) + data)
-        answer = sock.makefile('rb')
-        size = struct.unpack('>i', answer.read(4))[0]
-        answer = answer.read(size)
-    correlation, _throttle, count, length = struct.unpack_from('>iiih', answer)
-    assert (correlation, count) == (7, 1), answer
-    assert answer[14:14 + length] == name.encode(), answer
-    return struct.unpack_from('>h', answer, 14 + length)[0]
+        response = sock.makefile('rb')
+        size = struct.unpack('>i', response.read(4))[0]
+        response = response.read(size)
+    correlation, _throttle, count, length = struct.unpack_from('>iiih', response)
+    assert (correlation, count) == (7, 1), response
+    assert response[14:14 + length] == name.encode(), response
+    return struct.unpack_from('>h', response, 14 + length)[0]
 
 
 def metadata(broker):
-    """What this broker says of the cluster: the ids of the brokers, and each topic's replicas."""
-    said = json.loads(broker.kcat('-L', '-J'))
-    topics = {t['topic']: [[r['id'] for r in p['replicas']] for p in t['partitions']] for t in said['topics']}
-    return sorted(b['id'] for b in said['brokers']), topics
+    """Returns this broker's view of the cluster: (broker ids, {topic: replica lists})."""
+    listing = json.loads(broker.kcat('-L', '-J'))
+    topics = {t['topic']: [[r['id'] for r in p['replicas']] for p in t['partitions']] for t in listing['topics']}
+    return sorted(b['id'] for b in listing['brokers']), topics
 
 
 class Nodes(unittest.TestCase):
@@ -56,19 +55,19 @@ class Nodes(unittest.TestCase):
         return self.servers.brokers
 
     def wait_seen(self, brokers, ids, topics=()):
-        """Until each of these brokers tells of exactly these brokers, and of these topics."""
+        """Waits until each broker's metadata lists exactly the brokers `ids` and includes `topics`."""
         for broker in brokers:
             def seen():
-                there, known = metadata(broker)
-                return there == ids and all(name in known for name in topics) and (known,)
-            (known,) = self.servers.until('broker %d tells of brokers %s, topics %s' % (broker.node_id, ids, topics), seen, 30)
+                broker_ids, known = metadata(broker)
+                return broker_ids == ids and all(name in known for name in topics) and (known,)
+            (known,) = self.servers.until('broker %d reports brokers %s, topics %s' % (broker.node_id, ids, topics), seen, 30)
         return known
 
-    def create_at(self, brokers, word, replication_factor):
-        """One topic through each; every broker learns of them all."""
+    def create_at(self, brokers, prefix, replication_factor):
+        """Creates one topic through each broker and checks that every broker sees all of them."""
         names = []
         for broker in brokers:
-            name = '%s-%d' % (word, broker.node_id)
+            name = '%s-%d' % (prefix, broker.node_id)
             names.append(name)
             self.assertEqual(create(broker, name, replication_factor), NONE, self.servers.logs())
             self.assertEqual(create(broker, name, replication_factor), EXISTS)
@@ -77,7 +76,7 @@ class Nodes(unittest.TestCase):
             self.assertEqual([len(set(replicas)) for replicas in known[name]], [replication_factor])
 
     def stop_all(self, *brokers):
-        """SIGTERM to all of them; how long each took. Every one ends well."""
+        """Sends SIGTERM to the brokers, checks for a clean shutdown and returns the seconds that each took."""
         started = time.monotonic()
         for broker in brokers:
             broker.process.send_signal(signal.SIGTERM)
@@ -89,8 +88,8 @@ class Nodes(unittest.TestCase):
         return took
 
 
-class Cooperation(Nodes):
-    def test_every_broker_takes_what_the_controller_decides(self):
+class Forwarding(Nodes):
+    def test_every_broker_forwards_to_the_controller(self):
         brokers = self.run_cluster()
         self.wait_seen(brokers, [1, 2, 3])
         self.create_at(brokers, 'one', 1)
@@ -99,8 +98,8 @@ class Cooperation(Nodes):
             self.assertNotRegex(broker.log().split('address')[-1],
                                 '(registration of|producer ids|log director).*; retrying')
 
-    def test_offsets_are_kept_three_times(self):
-        """Also when a group is the first that comes, and nobody said how often."""
+    def test_offsets_topic_has_three_replicas(self):
+        """The auto-created __consumer_offsets topic has replication factor 3 by default."""
         brokers = self.run_cluster()
         self.assertEqual(create(brokers[0], 't', 3), NONE)
         brokers[1].kcat('-P', '-t', 't', data=b'x\n')
@@ -109,7 +108,7 @@ class Cooperation(Nodes):
         self.assertEqual([sorted(replicas) for replicas in offsets], [[1, 2, 3]] * 3)
 
     def test_producer_ids_differ(self):
-        """Each broker's blocks come from the controller: no two producers share an id."""
+        """The controller allocates producer id blocks, so ids are unique across brokers."""
         brokers = self.run_cluster('default.replication.factor=3')
         self.assertEqual(create(brokers[0], 't', 3), NONE)
         for broker in brokers:
@@ -136,7 +135,7 @@ class Cooperation(Nodes):
         self.create_at(brokers, 'after', 3)
 
     def test_active_controller_hangs(self):
-        """It keeps its connections and says nothing: the others find a new one, and what waits goes there."""
+        """A paused controller keeps its connections open. Pending requests must move to its successor."""
         brokers = self.run_cluster()
         self.wait_seen(brokers, [1, 2, 3])
         victim = self.servers.active_controller()
@@ -151,7 +150,7 @@ class Cooperation(Nodes):
         self.create_at(brokers, 'after', 3)
 
     def test_no_controller(self):
-        """Alone among three, a broker says within the request's time that nothing is to be had, and can be stopped."""
+        """Without a quorum, a broker returns REQUEST_TIMED_OUT on time and can still shut down."""
         brokers = self.run_cluster()
         self.wait_seen(brokers, [1, 2, 3])
         brokers[0].kill9()
@@ -170,7 +169,7 @@ class Stopping(Nodes):
         return brokers
 
     def test_in_order(self):
-        """Each but the last hands over what it leads; a restart finds everything."""
+        """Each broker except the last transfers its leaderships, and all replicas recover after a restart."""
         brokers = self.load()
         for broker in brokers:
             took = self.stop_all(broker)[0]
@@ -209,8 +208,8 @@ class Stopping(Nodes):
         self.assertLess(time.monotonic() - started, 3)
 
 
-class Apart(unittest.TestCase):
-    """Three controllers and two brokers, each a process of one role."""
+class DedicatedRoles(unittest.TestCase):
+    """Three dedicated controllers and two dedicated brokers."""
 
     def setUp(self):
         ports = cluster.free_ports(5)
@@ -237,8 +236,8 @@ class Apart(unittest.TestCase):
         end = time.monotonic() + 30
         for broker in self.brokers:
             while True:
-                there, known = metadata(broker)
-                if there == [4, 5] and all(name in known for name in names):
+                broker_ids, known = metadata(broker)
+                if broker_ids == [4, 5] and all(name in known for name in names):
                     break
                 self.assertLess(time.monotonic(), end, broker.log()[-3000:])
                 time.sleep(0.05)
@@ -247,7 +246,7 @@ class Apart(unittest.TestCase):
     def leader(self):
         return self.brokers[0].console('quorum')['leader']
 
-    def test_roles_apart(self):
+    def test_dedicated_roles(self):
         for broker in self.brokers:
             self.assertEqual(create(broker, 'a-%d' % broker.node_id, 2), NONE, broker.log()[-3000:])
         known = self.until_seen(['a-4', 'a-5'])
@@ -262,7 +261,7 @@ class Apart(unittest.TestCase):
         self.brokers[0].start()
         self.until_seen(['b-4', 'b-5'])
         started = time.monotonic()
-        for node in self.controllers + self.brokers:  # as a machine does that goes down
+        for node in self.controllers + self.brokers:  # Stop all nodes at once, as a host shutdown does.
             node.process.send_signal(signal.SIGTERM)
         for node in self.controllers + self.brokers:
             self.assertEqual(node.process.wait(60), 0, node.log()[-3000:])

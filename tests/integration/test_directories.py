@@ -1,7 +1,8 @@
-"""Two log directories a broker: one dies while the brokers run, is still dead when its broker starts again, and is
-replaced by itself, well again; bytes rot in a file; nothing acknowledged is lost.
+"""JBOD tests with two log directories per broker. Directory failure, repair and segment corruption must not lose
+acknowledged records.
 
-A directory dies by a library that is loaded before others (broken_disk.c): what is done to its files fails with EIO."""
+broken_disk.c simulates the failure by returning EIO.
+"""
 import glob
 import os
 import shutil
@@ -14,7 +15,7 @@ import cluster
 from admin import Conn, text
 from cluster import Broker, Cluster
 
-NUMBERS = os.environ.get('NUMBERS', 'build/debug/tests/integration/numbers')
+SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 BROKEN_DISK = os.environ.get('BROKEN_DISK_LIBRARY', 'build/debug/tests/integration/libbroken_disk.so')
 NONE, UNKNOWN, STORAGE_ERROR = 0, -1, 56
 
@@ -38,43 +39,43 @@ class TwoDirs(Broker):
     def repair(self):
         os.unlink(self.broken)
 
-    def holds(self, partition):
-        """Which of its directories has it; None: neither."""
+    def dir_index(self, partition):
+        """Returns the index of the log directory that contains the partition, or None."""
         found = [i for i in range(2) if os.path.isdir(os.path.join(self.dirs[i], partition))]
-        assert len(found) < 2, 'both hold ' + partition
+        assert len(found) < 2, 'both log directories contain ' + partition
         return found[0] if found else None
 
-    def aside(self, partition):
+    def stray_dirs(self, partition):
         return [path for directory in self.dirs for path in glob.glob(os.path.join(directory, partition + '.*-stray'))]
 
-    def described(self):
-        """The error codes that DescribeLogDirs has for the two."""
+    def log_dir_errors(self):
+        """Returns the DescribeLogDirs error code of each log directory."""
         with Conn(self.address) as conn:
-            answer = conn.ask(35, 1, struct.pack('>i', -1))
-            answer.take('i')
+            response = conn.request(35, 1, struct.pack('>i', -1))
+            response.take('i')
 
             def one_dir():
-                error, path = answer.take('h'), answer.text()
-                answer.array(lambda: (answer.text(), answer.array(lambda: answer.take('iqq?'))))
+                error, path = response.take('h'), response.text()
+                response.array(lambda: (response.text(), response.array(lambda: response.take('iqq?'))))
                 return path, error
-            found = dict(answer.array(one_dir))
+            found = dict(response.array(one_dir))
         return [found[path] for path in self.dirs]
 
     def offline(self, topic):
-        """{partition: (leader, replicas that Metadata calls offline)}"""
+        """Returns {partition: (leader, offline replicas)} from a Metadata response."""
         with Conn(self.address) as conn:
-            answer = conn.ask(3, 5, struct.pack('>i', 1) + text(topic) + struct.pack('>?', False))
-            answer.take('i')
-            answer.array(lambda: (answer.take('i'), answer.text(), answer.take('i'), answer.text()))
-            answer.text(), answer.take('i')
+            response = conn.request(3, 5, struct.pack('>i', 1) + text(topic) + struct.pack('>?', False))
+            response.take('i')
+            response.array(lambda: (response.take('i'), response.text(), response.take('i'), response.text()))
+            response.text(), response.take('i')
             found = {}
 
             def partition():
-                _, number, leader = answer.take('hii')
-                answer.array(lambda: answer.take('i'))
-                answer.array(lambda: answer.take('i'))
-                found[number] = leader, answer.array(lambda: answer.take('i'))
-            answer.array(lambda: (answer.take('h'), answer.text(), answer.take('?'), answer.array(partition)))
+                _, number, leader = response.take('hii')
+                response.array(lambda: response.take('i'))
+                response.array(lambda: response.take('i'))
+                found[number] = leader, response.array(lambda: response.take('i'))
+            response.array(lambda: (response.take('h'), response.text(), response.take('?'), response.array(partition)))
         return found
 
 
@@ -82,15 +83,15 @@ class TwoDirCluster(Cluster):
     broker_type = TwoDirs
 
 
-def wait(what, reached, log, seconds=30):
+def wait(description, reached, log, seconds=30):
     end = time.monotonic() + seconds
     while not reached():
         if time.monotonic() > end:
-            raise AssertionError('not within %d s: %s\n%s' % (seconds, what, log()))
+            raise AssertionError('timed out after %d s waiting for: %s\n%s' % (seconds, description, log()))
         time.sleep(0.05)
 
 
-class OneOfThree(unittest.TestCase):
+class ThreeBrokers(unittest.TestCase):
     COUNT = 20000
     PER_SECOND = 4000
 
@@ -106,7 +107,7 @@ class OneOfThree(unittest.TestCase):
     def acked(self):
         return len(cluster.read(self.acked_path).split('\n')) - 1
 
-    def test_a_directory_dies_and_bytes_rot(self):
+    def test_directory_failure_and_corruption(self):
         c = self.cluster
         with Conn(c.brokers[0].address) as conn:
             self.assertEqual(conn.create_topic('n', 1, 3), 0)
@@ -115,51 +116,51 @@ class OneOfThree(unittest.TestCase):
         c.kcat('-P', '-t', 'm', '-p', '1', data=b'one\n')
         self.acked_path = os.path.join(c.root, 'acked')
         with open(self.acked_path, 'w') as out:
-            producer = subprocess.Popen([NUMBERS, c.bootstrap, 'n', str(self.COUNT), str(self.PER_SECOND)], stdout=out,
+            producer = subprocess.Popen([SEQUENCE_PRODUCER, c.bootstrap, 'n', str(self.COUNT), str(self.PER_SECOND)], stdout=out,
                                         stderr=subprocess.PIPE)
         wait('numbers are acknowledged', lambda: self.acked() > 2000, c.logs)
         with Conn(c.brokers[0].address) as conn:
             victim = c.broker(conn.leaders('n')['n', 0])
         other = c.broker(victim.node_id % 3 + 1)
-        dead = victim.holds('n-0')
+        dead = victim.dir_index('n-0')
         if dead == 0:
-            self.skipTest('it lies with the metadata log, without which there is no broker')
+            self.skipTest('the partition shares its directory with the metadata log')
         victim.break_dir(dead)
         began = time.monotonic()
-        wait('another leads', lambda: other.offline('n')[0][0] not in (-1, victim.node_id), c.logs)
-        print('another led %.2f s after the directory had died' % (time.monotonic() - began))
+        wait('another broker becomes leader', lambda: other.offline('n')[0][0] not in (-1, victim.node_id), c.logs)
+        print('leadership moved %.2f s after the directory failed' % (time.monotonic() - began))
         self.assertIn(victim.node_id, other.offline('n')[0][1])
         before = self.acked()
         wait('numbers are acknowledged again', lambda: self.acked() > before + 2000, c.logs)
         self.assertIsNone(victim.process.poll())
-        self.assertEqual(victim.described()[dead], STORAGE_ERROR)
-        self.assertEqual(victim.described()[1 - dead], NONE)
-        for number in range(2):  # of m, what lies in the other directory is in sync as before
-            gone = victim.holds('m-%d' % number) == dead
+        self.assertEqual(victim.log_dir_errors()[dead], STORAGE_ERROR)
+        self.assertEqual(victim.log_dir_errors()[1 - dead], NONE)
+        for number in range(2):  # Only the replicas in the failed directory are offline.
+            gone = victim.dir_index('m-%d' % number) == dead
             self.assertEqual(victim.node_id in other.offline('m')[number][1], gone)
         victim.kill9()
-        victim.start()  # with the directory as it is
+        victim.start()  # The directory is still broken at this restart.
         self.assertIn('is offline', victim.log())
         self.assertIn(victim.node_id, other.offline('n')[0][1])
-        self.assertEqual(victim.described()[dead], STORAGE_ERROR)
+        self.assertEqual(victim.log_dir_errors()[dead], STORAGE_ERROR)
         victim.repair()
         self.assertEqual(victim.stop(), 0)
         victim.start()
         c.wait_in_sync('n', 1)
-        self.assertEqual(victim.described(), [NONE, NONE])
-        self.assertEqual(victim.holds('n-0'), dead)
-        self.rot(victim)
-        _, said = producer.communicate(timeout=200)
-        self.assertEqual(producer.returncode, 0, said.decode())
-        self.assertEqual(self.stored(), list(range(self.COUNT)), 'every number once and in order')
+        self.assertEqual(victim.log_dir_errors(), [NONE, NONE])
+        self.assertEqual(victim.dir_index('n-0'), dead)
+        self.check_corruption_recovery(victim)
+        _, stderr = producer.communicate(timeout=200)
+        self.assertEqual(producer.returncode, 0, stderr.decode())
+        self.assertEqual(self.stored(), list(range(self.COUNT)), 'records must be stored once and in order')
         c.wait_in_sync('n', 1)
         c.wait_in_sync('m', 2)
 
-    def rot(self, victim):
-        """What was acknowledged and flushed is damaged on one: it fetches it again from the others."""
-        time.sleep(6)  # high watermarks are written down
+    def check_corruption_recovery(self, victim):
+        """Corrupts a flushed segment and checks that the broker replicates the partition again."""
+        time.sleep(6)  # Wait for the high watermark checkpoint.
         victim.kill9()
-        directory = os.path.join(victim.dirs[victim.holds('n-0')], 'n-0')
+        directory = os.path.join(victim.dirs[victim.dir_index('n-0')], 'n-0')
         with open(os.path.join(directory, '%020d.log' % 0), 'r+b') as file:
             file.seek(5000)
             byte = file.read(1)
@@ -167,12 +168,12 @@ class OneOfThree(unittest.TestCase):
             file.write(bytes([byte[0] ^ 0x10]))
         victim.start()
         self.cluster.wait_in_sync('n', 1)
-        self.assertEqual(len(victim.aside('n-0')), 1, victim.log()[-3000:])
+        self.assertEqual(len(victim.stray_dirs('n-0')), 1, victim.log()[-3000:])
         self.assertIn('directory was renamed to', victim.log())
-        self.assertIsNotNone(victim.holds('n-0'))
+        self.assertIsNotNone(victim.dir_index('n-0'))
 
 
-class Alone(unittest.TestCase):
+class SingleBroker(unittest.TestCase):
     def setUp(self):
         self.broker = TwoDirs('num.partitions=1').start()
 
@@ -182,43 +183,43 @@ class Alone(unittest.TestCase):
     def read(self, topic):
         return self.broker.kcat('-C', '-t', topic, '-e', '-q')
 
-    def refused(self, topic):
+    def rejected(self, topic):
         done = subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', topic, '-X', 'message.timeout.ms=1000'],
                               input=b'x\n', capture_output=True)
         return done.returncode != 0
 
-    def test_the_other_goes_on(self):
+    def test_healthy_directory_stays_online(self):
         b = self.broker
         with Conn(b.address) as conn:
             for topic in ('one', 'two'):
                 self.assertEqual(conn.create_topic(topic, 1, 1), 0)
         for topic in ('one', 'two'):
             b.kcat('-P', '-t', topic, '-X', 'acks=all', data=b'kept\n')
-        lost, served = ('one', 'two') if b.holds('one-0') == 1 else ('two', 'one')
-        self.assertEqual((b.holds(lost + '-0'), b.holds(served + '-0')), (1, 0))
+        lost, served = ('one', 'two') if b.dir_index('one-0') == 1 else ('two', 'one')
+        self.assertEqual((b.dir_index(lost + '-0'), b.dir_index(served + '-0')), (1, 0))
         b.break_dir(1)
-        self.assertTrue(self.refused(lost))
-        for life in range(2):
-            wait('it is led by nobody', lambda: b.offline(lost)[0] == (-1, [1]), b.log)
-            self.assertTrue(self.refused(lost))
-            self.assertEqual(b.described(), [NONE, STORAGE_ERROR])
+        self.assertTrue(self.rejected(lost))
+        for run_number in range(2):
+            wait('the partition is offline', lambda: b.offline(lost)[0] == (-1, [1]), b.log)
+            self.assertTrue(self.rejected(lost))
+            self.assertEqual(b.log_dir_errors(), [NONE, STORAGE_ERROR])
             b.kcat('-P', '-t', served, '-X', 'acks=all', data=b'more\n')
-            self.assertEqual(self.read(served), b'kept\n' + b'more\n' * (life + 1))
+            self.assertEqual(self.read(served), b'kept\n' + b'more\n' * (run_number + 1))
             with Conn(b.address) as conn:
-                self.assertEqual(conn.create_topic('new%d' % life, 1, 1), 0)
-            wait('a new one goes to what is left', lambda: b.offline('new%d' % life)[0] == (1, []), b.log)
+                self.assertEqual(conn.create_topic('new%d' % run_number, 1, 1), 0)
+            wait('a new partition uses the healthy directory', lambda: b.offline('new%d' % run_number)[0] == (1, []), b.log)
             self.assertEqual(b.stop(), 0)
-            if life == 0:
+            if run_number == 0:
                 b.start()
         b.repair()
         b.start()
-        wait('it is led again', lambda: b.offline(lost)[0] == (1, []), b.log)
+        wait('the partition is online', lambda: b.offline(lost)[0] == (1, []), b.log)
         self.assertEqual(self.read(lost), b'kept\n')
         b.kcat('-P', '-t', lost, '-X', 'acks=all', data=b'more\n')
         self.assertEqual(self.read(lost), b'kept\nmore\n')
-        self.assertEqual(b.described(), [NONE, NONE])
+        self.assertEqual(b.log_dir_errors(), [NONE, NONE])
 
-    def test_what_metadata_does_not_list(self):
+    def test_unassigned_partition_becomes_stray(self):
         b = self.broker
         with Conn(b.address) as conn:
             self.assertEqual(conn.create_topic('kept', 1, 1), 0)
@@ -230,13 +231,13 @@ class Alone(unittest.TestCase):
             file.write('version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAABkA\n')
         shutil.copy(os.path.join(stray, 'partition.metadata'), os.path.join(stray, '%020d.log' % 0))
         b.start()
-        wait('it is set aside', lambda: not os.path.exists(stray), b.log)
-        self.assertEqual(len(b.aside('unheard-of-0')), 1)
-        self.assertEqual(sorted(os.listdir(b.aside('unheard-of-0')[0])), ['%020d.log' % 0, 'partition.metadata'])
-        wait('it says why', lambda: 'unheard-of-0: the metadata does not assign it' in b.log(), b.log)
+        wait('the directory is renamed to -stray', lambda: not os.path.exists(stray), b.log)
+        self.assertEqual(len(b.stray_dirs('unheard-of-0')), 1)
+        self.assertEqual(sorted(os.listdir(b.stray_dirs('unheard-of-0')[0])), ['%020d.log' % 0, 'partition.metadata'])
+        wait('the reason is logged', lambda: 'unheard-of-0: the metadata does not assign it' in b.log(), b.log)
         self.assertEqual(b.stop(), 0)
         b.start()
-        self.assertEqual(len(b.aside('unheard-of-0')), 1)
+        self.assertEqual(len(b.stray_dirs('unheard-of-0')), 1)
         self.assertEqual(self.read('kept'), b'kept\n')
 
 

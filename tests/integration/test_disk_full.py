@@ -1,8 +1,8 @@
-"""A disk that fills up and is freed again, under an idempotent acks=all producer: nothing acknowledged is lost or
-twice there, reading goes on, and writing goes on without a restart.
+"""Fills and frees the disk under an idempotent acks=all producer. No acknowledged record may be lost or
+duplicated, fetches must keep working, and writes must resume without a restart.
 
-The disk is a small tmpfs in a mount namespace of the test's own. FULL_SECONDS: how long it stays full (2; a minute in
-tests/long.sh)."""
+The disk is a small tmpfs in a private mount namespace. It stays full for FULL_SECONDS (default 2).
+"""
 import errno
 import os
 import subprocess
@@ -15,7 +15,7 @@ import admin
 import cluster
 from cluster import Broker
 
-NUMBERS = os.environ.get('NUMBERS', 'build/debug/tests/integration/numbers')
+SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 DISK_BYTES = 64 << 20
 COUNT = 150000
 PER_SECOND = 12000
@@ -25,7 +25,7 @@ FIRST_AFTER_SECONDS = 10
 
 
 def in_namespace():
-    """Runs this script again where it may mount; skips in words where that is not allowed."""
+    """Re-executes the script in a private mount namespace, or skips it if that is not permitted."""
     if os.environ.get('DISK_FULL_INSIDE'):
         return
     can = subprocess.run(['unshare', '--mount', '--propagation', 'private', 'mount', '-t', 'tmpfs', '-o', 'size=1m',
@@ -38,12 +38,12 @@ def in_namespace():
 
 
 class Disk:
-    """For a test: a disk with room for a broker's `data`, and for a `filler` that leaves it none."""
+    """Test mixin: a small file system with the broker's `data` directory and a `filler` file to use up space."""
 
-    def mount(self, *words):
+    def mount(self, *args):
         self.disk = tempfile.mkdtemp(prefix='barnabas-disk.')
         self.addCleanup(os.rmdir, self.disk)
-        subprocess.run(['mount'] + list(words) + [self.disk], check=True)
+        subprocess.run(['mount'] + list(args) + [self.disk], check=True)
         self.addCleanup(subprocess.run, ['umount', '-l', self.disk], check=True)
         self.filler = os.path.join(self.disk, 'filler')
         self.data = os.path.join(self.disk, 'data')
@@ -52,7 +52,7 @@ class Disk:
         self.mount('-t', 'tmpfs', '-o', 'size=%d' % DISK_BYTES, 'tmpfs')
 
     def fill(self, leave):
-        """All but `leave` bytes. The broker writes meanwhile: what was free a moment ago may be taken."""
+        """Fills the disk except for `leave` bytes. Retries because the broker is writing concurrently."""
         with open(self.filler, 'wb') as file:
             for _ in range(100):
                 free = os.statvfs(self.disk)
@@ -75,89 +75,89 @@ class DiskFull(Disk, unittest.TestCase):
     def acked(self):
         return [int(line) for line in cluster.read(self.acked_path).split('\n')[:-1]]
 
-    def wait(self, what, reached, seconds=30):
+    def wait(self, description, reached, seconds=30):
         end = time.monotonic() + seconds
         while not reached():
-            self.assertLess(time.monotonic(), end, what + '\n' + self.broker.log()[-3000:])
+            self.assertLess(time.monotonic(), end, description + '\n' + self.broker.log()[-3000:])
             self.assertIsNone(self.broker.process.poll(), self.broker.log()[-3000:])
             time.sleep(0.05)
 
     def stored(self):
-        """Of each partition, in the order in which they are there."""
+        """Returns the stored numbers of each partition, in offset order."""
         lists = [[] for _ in range(PARTITIONS)]
         for line in self.broker.kcat('-C', '-t', 'n', '-e', '-q', '-f', '%p %s\n').split(b'\n')[:-1]:
             partition, number = line.split()
             lists[int(partition)].append(int(number))
         return lists
 
-    def every(self, count):
+    def expected_numbers(self, count):
         return [list(range(partition, count, PARTITIONS)) for partition in range(PARTITIONS)]
 
-    def refused(self, topic, *words):
-        done = subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', topic, '-X', 'acks=all'] + list(words),
+    def rejected(self, topic, *args):
+        done = subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', topic, '-X', 'acks=all'] + list(args),
                               input=b'x', capture_output=True)
         self.assertNotEqual(done.returncode, 0)
         return done.stderr.decode(errors='replace')
 
-    def serves_what_is_acknowledged(self, acked):
+    def check_acked_records(self, acked):
         stored = self.stored()
         for partition, numbers in enumerate(stored):
             self.assertEqual(numbers, list(range(partition, partition + PARTITIONS * len(numbers), PARTITIONS)))
         missing = set(acked) - {number for numbers in stored for number in numbers}
-        self.assertFalse(missing, 'acknowledged, and not there')
+        self.assertFalse(missing, 'acknowledged records are missing')
 
     def stay_full(self):
-        """Nothing is acknowledged, all that was is served, all the while."""
+        """Checks that a full disk acknowledges no new records and still serves the acknowledged ones."""
         time.sleep(2)
         stuck = self.acked()
         end = time.monotonic() + FULL_SECONDS
         while time.monotonic() < end:
-            self.serves_what_is_acknowledged(stuck)
+            self.check_acked_records(stuck)
             time.sleep(1)
-        self.assertEqual(len(self.acked()), len(stuck), 'nothing is acknowledged without room')
+        self.assertEqual(len(self.acked()), len(stuck), 'records were acknowledged on a full disk')
         return len(stuck)
 
     def test_filled_and_freed(self):
         self.acked_path = os.path.join(self.broker.root, 'acked')
         self.broker.kcat('-P', '-t', 'old', '-p', '0', data=b'kept\n')
         with open(self.acked_path, 'w') as out:
-            producer = subprocess.Popen([NUMBERS, self.broker.address, 'n', str(COUNT), str(PER_SECOND), str(PARTITIONS)],
+            producer = subprocess.Popen([SEQUENCE_PRODUCER, self.broker.address, 'n', str(COUNT), str(PER_SECOND), str(PARTITIONS)],
                                         stdout=out, stderr=subprocess.PIPE)
         for round_number in range(1, 3):
             before = len(self.acked())
             self.wait('numbers are acknowledged', lambda: len(self.acked()) > before + 10000)
             self.fill(leave=100000)
-            self.wait('the broker says that the disk is full',
+            self.wait('the broker logs that the disk is full',
                       lambda: self.broker.log().count(self.data + ' is full') >= 1 and
                       os.statvfs(self.disk).f_bavail < 32)
             stuck = self.stay_full()
-            # KAFKA_STORAGE_ERROR, in librdkafka's words; to an idempotent producer it is one to try again.
-            self.assertIn('Disk error', self.refused('old', '-p', '0', '-X', 'retries=0'))
+            # "Disk error" is librdkafka's text for the retriable KAFKA_STORAGE_ERROR.
+            self.assertIn('Disk error', self.rejected('old', '-p', '0', '-X', 'retries=0'))
             self.assertEqual(self.broker.kcat('-C', '-t', 'old', '-p', '0', '-e', '-q'), b'kept\n')
             # The metadata log is on this disk too.
-            self.refused('new%d' % round_number, '-X', 'message.timeout.ms=1500')
+            self.rejected('new%d' % round_number, '-X', 'message.timeout.ms=1500')
             self.assertIn(b'broker 1', self.broker.kcat('-L'))
             os.unlink(self.filler)
             freed = time.monotonic()
             self.wait('numbers are acknowledged again', lambda: len(self.acked()) > stuck, FIRST_AFTER_SECONDS)
-            print('round %d: %d numbers acknowledged when full, the next %.1f s after there was room' %
+            print('round %d: %d numbers acknowledged when full, the next %.1f s after space was freed' %
                   (round_number, stuck, time.monotonic() - freed))
             self.broker.kcat('-P', '-t', 'new%d' % round_number, '-X', 'acks=all', data=b'y\n')
-        _, said = producer.communicate(timeout=200)
-        self.assertEqual(producer.returncode, 0, said.decode())
+        _, stderr = producer.communicate(timeout=200)
+        self.assertEqual(producer.returncode, 0, stderr.decode())
         self.assertEqual(len(self.acked()), COUNT)
-        self.assertEqual(self.stored(), self.every(COUNT), 'every number once and in order')
+        self.assertEqual(self.stored(), self.expected_numbers(COUNT), 'records must be stored once and in order')
         self.assertNotIn('is offline', self.broker.log())
         self.assertEqual(self.broker.stop(), 0)
         self.broker.start()
-        self.assertEqual(self.stored(), self.every(COUNT))
+        self.assertEqual(self.stored(), self.expected_numbers(COUNT))
 
-    def test_a_topic_made_on_a_full_disk(self):
+    def test_create_topic_on_a_full_disk(self):
         self.broker.kcat('-P', '-t', 'old', data=b'kept\n')
         self.fill(leave=0)
-        refused = subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', 'new', '-X', 'message.timeout.ms=2000'],
+        rejected = subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', 'new', '-X', 'message.timeout.ms=2000'],
                                  input=b'x', capture_output=True)
-        self.assertNotEqual(refused.returncode, 0)
+        self.assertNotEqual(rejected.returncode, 0)
         self.assertEqual(self.broker.kcat('-C', '-t', 'old', '-e', '-q'), b'kept\n')
         os.unlink(self.filler)
         self.broker.kcat('-P', '-t', 'new', '-X', 'message.timeout.ms=60000', data=b'y\n')
@@ -170,7 +170,7 @@ class DiskFull(Disk, unittest.TestCase):
         self.fill(leave=0)
         self.broker.stop()
         self.broker.start(wait=False)
-        self.wait('it says what it waits for', lambda: 'cannot vote or become leader until quorum-state is written' in self.broker.log())
+        self.wait('the blocked write is logged', lambda: 'cannot vote or become leader until quorum-state is written' in self.broker.log())
         os.unlink(self.filler)
         self.broker.wait_ready()
         self.assertEqual(self.stored()[0], list(range(20000)))
@@ -178,8 +178,8 @@ class DiskFull(Disk, unittest.TestCase):
         self.assertEqual(self.stored()[0], list(range(20001)))
         self.assertEqual(self.broker.stop(), 0)
 
-    def test_deletion_makes_room(self):
-        """What an operator is told to do must be possible: the metadata log is on the full disk, too."""
+    def test_deletion_frees_space(self):
+        """Deleting a topic must free space even when the metadata log is on the full disk."""
         lines = (b'x' * 5000 + b'\n') * 2000
         self.broker.kcat('-P', '-t', 'old', data=lines)
         self.fill(leave=100000)

@@ -1,4 +1,4 @@
-"""What kcat wrote comes back byte for byte; what was acknowledged survives kill -9, once and in order."""
+"""Records round-trip unchanged through kcat, and acknowledged records survive kill -9 exactly once and in order."""
 import os
 import random
 import subprocess
@@ -8,7 +8,7 @@ import unittest
 import cluster
 from cluster import Broker
 
-NUMBERS = os.environ.get('NUMBERS', 'build/debug/tests/integration/numbers')
+SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 
 
 class RoundTrip(unittest.TestCase):
@@ -63,18 +63,18 @@ class Kill9(unittest.TestCase):
         broker = Broker('num.partitions=1').start()
         acked_path = os.path.join(broker.root, 'acked')
         with open(acked_path, 'w') as out:
-            producer = subprocess.Popen([NUMBERS, broker.address, 'n', str(self.COUNT), '15000'], stdout=out,
+            producer = subprocess.Popen([SEQUENCE_PRODUCER, broker.address, 'n', str(self.COUNT), '15000'], stdout=out,
                                         stderr=subprocess.PIPE)
         for _ in range(self.KILLS):
             time.sleep(0.2 + rng.random() * 0.5)
             broker.kill9()
             broker.start()
-        _, said = producer.communicate(timeout=200)
-        self.assertEqual(producer.returncode, 0, said.decode())
+        _, stderr = producer.communicate(timeout=200)
+        self.assertEqual(producer.returncode, 0, stderr.decode())
         acked = [int(line) for line in cluster.read(acked_path).split()]
         self.assertEqual(len(acked), self.COUNT)
         stored = [int(line) for line in broker.kcat('-C', '-t', 'n', '-e', '-q').split()]
-        self.assertEqual(stored, list(range(self.COUNT)), 'every number once and in order')
+        self.assertEqual(stored, list(range(self.COUNT)), 'records must be stored once and in order')
         self.assertEqual(broker.stop(), 0)
         broker.close()
 

@@ -1,7 +1,8 @@
-"""Brokers are killed with -9 under an idempotent acks=all producer of numbers: every number it was acknowledged is
-there once and in order, and every partition has its three replicas in sync again.
+"""Kills brokers under an idempotent acks=all producer. Every acknowledged record must be stored once and in order,
+and every ISR must recover.
 
-ROUNDS (1): how often each broker, the active controller and the whole cluster are killed."""
+ROUNDS sets the number of repetitions (default 1).
+"""
 import os
 import signal
 import subprocess
@@ -11,26 +12,26 @@ import unittest
 import cluster
 from cluster import Cluster
 
-NUMBERS = os.environ.get('NUMBERS', 'build/debug/tests/integration/numbers')
+SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 ROUNDS = int(os.environ.get('ROUNDS', '1'))
 PER_SECOND = int(os.environ.get('PER_SECOND', '2000'))
 PARTITIONS = 3
 
 
 class Load:
-    """The producer, running until it is told to end."""
+    """A sequence_producer process that runs until end() is called."""
 
     def __init__(self, servers, topic, root):
         self.path = os.path.join(root, 'acked-' + topic)
-        with open(self.path, 'w') as out, open(self.path + '.said', 'w') as said:
-            self.process = subprocess.Popen([NUMBERS, servers.bootstrap, topic, '1000000000', str(PER_SECOND), str(PARTITIONS)],
-                                            stdout=out, stderr=said)
+        with open(self.path, 'w') as out, open(self.path + '.stderr', 'w') as stderr:
+            self.process = subprocess.Popen([SEQUENCE_PRODUCER, servers.bootstrap, topic, '1000000000', str(PER_SECOND), str(PARTITIONS)],
+                                            stdout=out, stderr=stderr)
 
     def acked(self):
         return [int(line) for line in cluster.read(self.path).split('\n')[:-1]]
 
     def wait_more(self, seconds=60):
-        """Until every partition has acknowledged numbers drawn after this; returns how long that took."""
+        """Waits until new records are acknowledged on every partition. Returns the elapsed seconds."""
         started = time.monotonic()
         beyond = max(self.acked(), default=-1) + PER_SECOND // 4
         missing = set(range(PARTITIONS))
@@ -41,18 +42,18 @@ class Load:
                 for line in lines:
                     if int(line) > beyond:
                         missing.discard(int(line) % PARTITIONS)
-                assert self.process.poll() is None, self.said()
+                assert self.process.poll() is None, self.stderr()
                 assert time.monotonic() < started + seconds, 'partitions %s: nothing acknowledged for %d s' % (missing, seconds)
                 time.sleep(0.005)
         return time.monotonic() - started
 
     def end(self):
         self.process.send_signal(signal.SIGTERM)
-        assert self.process.wait(150) == 0, self.said()
+        assert self.process.wait(150) == 0, self.stderr()
         return self.acked()
 
-    def said(self):
-        return cluster.read(self.path + '.said')[-3000:]
+    def stderr(self):
+        return cluster.read(self.path + '.stderr')[-3000:]
 
     def close(self):
         if self.process.poll() is None:
@@ -72,7 +73,7 @@ class Failover(unittest.TestCase):
         self.servers.close()
 
     def kill_and_restart(self, *brokers):
-        """The rest goes on without them, if it can; then they are back in every ISR."""
+        """Kills and restarts the brokers and waits for full ISRs. Writes must continue if only one is down."""
         for broker in brokers:
             broker.kill9()
         blocked = self.load.wait_more() if len(brokers) == 1 else 0
@@ -87,13 +88,13 @@ class Failover(unittest.TestCase):
         print('killed %s: acknowledged again after %.2f s, ISR 3 %.2f s after the restart' %
               (','.join(str(b.node_id) for b in brokers), blocked, back), flush=True)
 
-    def judge(self):
+    def verify(self):
         acked = self.load.end()
-        self.assertEqual(sorted(acked), list(range(len(acked))), 'what was sent was acknowledged, once')
+        self.assertEqual(sorted(acked), list(range(len(acked))), 'each record must be acknowledged once')
         for partition in range(PARTITIONS):
             stored = self.servers.kcat('-C', '-t', 'n', '-p', str(partition), '-o', 'beginning', '-e', '-q').split()
             self.assertEqual([int(line) for line in stored], list(range(partition, len(acked), PARTITIONS)),
-                             'every number once and in order')
+                             'records must be stored once and in order')
         for broker in self.servers.brokers:
             self.assertEqual(broker.stop(), 0, broker.log()[-3000:])
 
@@ -101,19 +102,19 @@ class Failover(unittest.TestCase):
         for _ in range(ROUNDS):
             for broker in self.servers.brokers:
                 self.kill_and_restart(broker)
-        self.judge()
+        self.verify()
 
     def test_active_controller(self):
         for _ in range(ROUNDS + 1):
             before = self.servers.active_controller()
             self.kill_and_restart(before)
             self.assertIsNot(self.servers.active_controller(), before)
-        self.judge()
+        self.verify()
 
     def test_all_at_once(self):
         for _ in range(ROUNDS):
             self.kill_and_restart(*self.servers.brokers)
-        self.judge()
+        self.verify()
 
 
 if __name__ == '__main__':

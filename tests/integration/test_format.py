@@ -1,4 +1,4 @@
-"""`barnabasd format`: a directory becomes a node's before its first start."""
+"""Tests `barnabasd format`, which initializes a data directory before the first start."""
 import os
 import re
 import shutil
@@ -11,8 +11,8 @@ from cluster import BARNABASD, Broker, read
 ID = 'mFZsW4_ASlaEuyGE7pJNvA'
 
 
-def run(*words):
-    done = subprocess.run([BARNABASD] + list(words), capture_output=True, text=True, timeout=60)
+def run(*args):
+    done = subprocess.run([BARNABASD] + list(args), capture_output=True, text=True, timeout=60)
     return done.returncode, done.stdout, done.stderr
 
 
@@ -43,7 +43,7 @@ class Format(unittest.TestCase):
         self.assertEqual((code, out), (3, ''))
         self.assertIn('already formatted for node 7 of cluster ' + ID, err)
 
-    def test_without_a_cluster_id_one_is_made(self):
+    def test_generates_a_cluster_id(self):
         code, out, err = run('format', '--data-dir', self.data)
         self.assertEqual(code, 0, err)
         self.assertRegex(out, r'^formatted for cluster [A-Za-z0-9_-]{22}: ')
@@ -56,7 +56,7 @@ class Format(unittest.TestCase):
         self.assertIn('add --cluster-id ID', err)
         self.assertFalse(os.path.exists(os.path.join(self.data, 'meta.properties')))
 
-    def test_what_is_wrong_is_said(self):
+    def test_invalid_arguments(self):
         code, _, err = run('format', '--cluster-id', 'two words', '--data-dir', self.data)
         self.assertEqual(code, 2)
         self.assertIn('cluster.id', err)

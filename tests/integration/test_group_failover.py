@@ -1,9 +1,8 @@
-"""Two kcat consumers share a topic's partitions, written to all the time; they commit every 5 s, which kcat does not let
-change. One is killed: the other goes on from the committed offsets. The coordinator's broker is killed: the group goes
-on with what it had committed. Members come, go, die and are stopped for longer than their session, all the time: a
-partition never has two owners, and no committed offset goes back.
+"""Consumer group tests under load: member failure, coordinator failure and membership churn. A partition must
+never have two members owners, and committed offsets must never decrease. kcat commits every 5 s.
 
-KILLS (1): of coordinators. MEMBERS (5), CHURN_SECONDS (15): who come and go, and for how long."""
+KILLS sets the number of coordinator kills (default 1). MEMBERS (5) and CHURN_SECONDS (15) size the churn test.
+"""
 import os
 import random
 import signal
@@ -14,7 +13,7 @@ import unittest
 import cluster
 from cluster import Cluster
 
-NUMBERS = os.environ.get('NUMBERS', 'build/debug/tests/integration/numbers')
+SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 KILLS = int(os.environ.get('KILLS', '1'))
 MEMBERS = int(os.environ.get('MEMBERS', '5'))
 SESSION_S = 6
@@ -23,18 +22,18 @@ PARTITIONS = 6
 
 
 class Member:
-    """A kcat in the group; what it read is in a file, as lines of partition and offset."""
+    """A kcat group member that writes the partition and offset of each record to a file."""
 
     def __init__(self, servers, name):
         self.path = os.path.join(servers.root, name)
-        with open(self.path, 'w') as out, open(self.path + '.said', 'w') as said:
+        with open(self.path, 'w') as out, open(self.path + '.stderr', 'w') as stderr:
             self.process = subprocess.Popen(
                 ['kcat', '-E', '-u', '-b', servers.bootstrap, '-X', 'client.id=' + name, '-X', 'session.timeout.ms=%d' % (1000 * SESSION_S),
                  '-X', 'heartbeat.interval.ms=300', '-X', 'auto.offset.reset=earliest', '-X', 'reconnect.backoff.max.ms=200', '-f', '%p %o\n', '-G', 'readers', 'n'],
-                stdin=subprocess.DEVNULL, stdout=out, stderr=said)
+                stdin=subprocess.DEVNULL, stdout=out, stderr=stderr)
 
     def read(self):
-        """[(partition, offset)] in the order in which it read them."""
+        """Returns [(partition, offset)] in the order consumed."""
         return [tuple(map(int, line.split())) for line in cluster.read(self.path).split('\n')[:-1]]
 
     def kill9(self):
@@ -47,11 +46,11 @@ class GroupFailover(unittest.TestCase):
         self.servers = Cluster(3, 'num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'min.insync.replicas=2',
                                'offsets.topic.num.partitions=3', 'offsets.topic.replication.factor=3',
                                'group.initial.rebalance.delay.ms=200').start()
-        self.producer = subprocess.Popen([NUMBERS, self.servers.bootstrap, 'n', '1000000000', '600', str(PARTITIONS)],
+        self.producer = subprocess.Popen([SEQUENCE_PRODUCER, self.servers.bootstrap, 'n', '1000000000', '600', str(PARTITIONS)],
                                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.servers.wait_in_sync('n', PARTITIONS)
         self.members = [Member(self.servers, 'reader-%d' % i) for i in (1, 2)]
-        self.servers.until('two members share the partitions', self.shared)
+        self.servers.until('two members share the partitions', self.balanced_group)
         self.servers.wait_in_sync('__consumer_offsets', 3)
 
     def tearDown(self):
@@ -65,8 +64,8 @@ class GroupFailover(unittest.TestCase):
         groups = [g for g in self.servers.console('groups') or [] if g['group'] == 'readers']
         return groups[0] if groups and groups[0]['members'] is not None and groups[0]['offsets'] is not None else None
 
-    def shared(self, members=2):
-        """The group, once `members` have all partitions among them and each partition a committed offset."""
+    def balanced_group(self, members=2):
+        """Returns the group if it is stable with `members` members and every partition is assigned and committed."""
         group = self.group()
         if not group or group['state'] != 'Stable' or len(group['members']) != members:
             return None
@@ -79,16 +78,15 @@ class GroupFailover(unittest.TestCase):
         return {o['partition']: o['committed'] for o in group['offsets'] if o['committed']}
 
     def wait_beyond(self, offsets):
-        """Until the group has committed more than `offsets` in every partition."""
+        """Waits until the committed offset of every partition exceeds `offsets`."""
         def beyond():
             group = self.group()
             now = self.committed(group) if group else {}
             return all(now.get(p, 0) > offset for p, offset in offsets.items()) and now
         return self.servers.until('committed beyond %s' % offsets, beyond)
 
-    def first_new(self, member, offsets):
-        """By partition, the first offset that `member` reads once it holds all, if it is not the next of what it read
-        before: where it took over."""
+    def takeover_offsets(self, member, offsets):
+        """Returns {partition: offset at which `member` took over}, detected as a jump in its consumed offsets."""
         taken = {}
         last = {}
         for partition, offset in member.read():
@@ -97,8 +95,8 @@ class GroupFailover(unittest.TestCase):
             last[partition] = offset
         return {p: taken[p] for p in offsets if p in taken}
 
-    def judge_all_read(self):
-        """Nothing is left out; what is read twice lies within what a commit may be behind."""
+    def check_all_consumed(self):
+        """Checks that no record was skipped and that redeliveries are fewer than half of the reads."""
         seen = {}
         for member in self.members:
             for partition, offset in member.read():
@@ -111,29 +109,29 @@ class GroupFailover(unittest.TestCase):
 
     def test_member_is_killed(self):
         first, second = self.members
-        group = self.shared()
+        group = self.balanced_group()
         of_first = {p['partition'] for m in group['members'] if m['client_id'] == 'reader-1' for p in m['partitions']}
         self.wait_beyond(self.committed(group))
         first.kill9()
         at_kill = self.committed(self.group())
         started = time.monotonic()
-        self.servers.until('one member holds all', lambda: self.shared(members=1))
-        print('a member was killed: the other holds all after %.2f s' % (time.monotonic() - started), flush=True)
+        self.servers.until('one member owns all partitions', lambda: self.balanced_group(members=1))
+        print('a member was killed: the other owns all partitions after %.2f s' % (time.monotonic() - started), flush=True)
         self.wait_beyond(self.committed(self.group()))
         last_of_first = dict(first.read())
-        taken = self.first_new(second, of_first)
+        taken = self.takeover_offsets(second, of_first)
         for partition in of_first:
             self.assertIn(partition, taken)
-            self.assertLessEqual(at_kill[partition], taken[partition], 'not from the committed offset on')
-            self.assertLessEqual(taken[partition], last_of_first[partition] + 1, 'something was left out')
-        self.judge_all_read()
+            self.assertLessEqual(at_kill[partition], taken[partition], 'resumed before the committed offset')
+            self.assertLessEqual(taken[partition], last_of_first[partition] + 1, 'records were skipped')
+        self.check_all_consumed()
 
-    def test_members_come_and_go(self):
-        """Each step: one joins, or one is killed, told to leave, or stopped for a session and a half."""
+    def test_membership_churn(self):
+        """Each step adds a member, or kills, terminates or pauses one. A pause lasts 1.5 session timeouts."""
         random.seed(1)
         end = time.monotonic() + CHURN_S
         last = self.committed(self.group())
-        stopped = {}  # member: until when
+        stopped = {}  # Maps a paused member to the time at which it resumes.
         generations = changes = 0
         while time.monotonic() < end:
             running = [member for member in self.members if member.process.poll() is None and member not in stopped]
@@ -156,35 +154,35 @@ class GroupFailover(unittest.TestCase):
                     continue
                 generations += group['state'] == 'Stable'
                 held = [p['partition'] for m in group['members'] for p in m['partitions']]
-                self.assertEqual(len(held), len(set(held)), 'two own a partition: %s' % group['members'])
+                self.assertEqual(len(held), len(set(held)), 'two members own a partition: %s' % group['members'])
                 now = self.committed(group)
-                self.assertTrue(all(now.get(p, 0) >= offset for p, offset in last.items()), 'from %s back to %s' % (last, now))
+                self.assertTrue(all(now.get(p, 0) >= offset for p, offset in last.items()), 'offsets fell from %s to %s' % (last, now))
                 last.update(now)
         for member in stopped:
             member.process.send_signal(signal.SIGCONT)
         self.wait_beyond(last)
         seen = {row for member in self.members for row in member.read()}
-        # Who is killed may have committed the one record that it was about to print.
+        # A killed member may have committed one record that it had not printed yet.
         killed = sum(member.process.poll() == -signal.SIGKILL for member in self.members)
         ends = {partition: max(offset for p, offset in seen if p == partition) + 1 for partition in range(PARTITIONS)}
-        self.assertLessEqual(sum(ends.values()) - len(seen), killed, 'records were left out')
-        print('%d members came, %d changes, seen stable %d times' % (len(self.members), changes, generations), flush=True)
+        self.assertLessEqual(sum(ends.values()) - len(seen), killed, 'records were skipped')
+        print('%d members joined, %d changes, seen stable %d times' % (len(self.members), changes, generations), flush=True)
 
     def test_coordinators_broker_is_killed(self):
         for _ in range(KILLS):
             self.kill_coordinator()
-        self.judge_all_read()
+        self.check_all_consumed()
 
     def kill_coordinator(self):
-        before = self.wait_beyond(self.committed(self.shared()))
+        before = self.wait_beyond(self.committed(self.balanced_group()))
         coordinator = self.servers.broker(self.group()['coordinator'])
         coordinator.kill9()
         started = time.monotonic()
         after = self.wait_beyond(before)
-        print("the coordinator's broker was killed: commits go on after %.2f s" % (time.monotonic() - started), flush=True)
+        print("the coordinator's broker was killed: commits resume after %.2f s" % (time.monotonic() - started), flush=True)
         for partition, offset in before.items():
             self.assertGreater(after[partition], offset)
-        group = self.servers.until('both members share again', self.shared)
+        group = self.servers.until('both members have partitions again', self.balanced_group)
         self.assertNotEqual(group['coordinator'], coordinator.node_id)
         coordinator.start()
         self.servers.wait_in_sync('__consumer_offsets', 3)

@@ -1,6 +1,6 @@
-"""A follower is stopped with SIGSTOP under a producer that waits for the ISR: it leaves the ISR for being behind, not
-for being dead, and writing goes on; after SIGCONT it catches up to lag 0 and is back. How the console draws this is
-tests/console/test_cluster.py."""
+"""Pauses a follower under an acks=all producer. The follower must leave the ISR because of lag, without being
+fenced, and rejoin after SIGCONT. tests/console/test_cluster.py checks how the console displays this.
+"""
 import os
 import signal
 import subprocess
@@ -10,20 +10,20 @@ import unittest
 import cluster
 from cluster import Cluster
 
-NUMBERS = os.environ.get('NUMBERS', 'build/debug/tests/integration/numbers')
+SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 
 
 class Lag(unittest.TestCase):
     def setUp(self):
         self.servers = Cluster(3, 'num.partitions=1', 'default.replication.factor=3', 'min.insync.replicas=2',
                                'replica.lag.time.max.ms=2000', 'broker.session.timeout.ms=60000').start()
-        self.producer = subprocess.Popen([NUMBERS, self.servers.bootstrap, 'n', '1000000000', '500'],
+        self.producer = subprocess.Popen([SEQUENCE_PRODUCER, self.servers.bootstrap, 'n', '1000000000', '500'],
                                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.stopped = None
-        # The producer is at work: who it still waits for before its first record may be the one that is stopped.
+        # Wait for the first record, or the producer's initialization could block on the paused broker.
         self.servers.until('writing', lambda: (self.servers.partitions('n').get(0) or {}).get('high_watermark'))
         row = self.servers.wait_in_sync('n', 1)[0]
-        # The leader goes on and so does the active controller: what is stopped is a follower and nothing else.
+        # Choose a follower that is not the active controller.
         busy = {row['leader'], self.servers.active_controller().node_id}
         self.follower = [r['broker'] for r in row['replicas'] if r['broker'] not in busy][0]
 
@@ -48,7 +48,7 @@ class Lag(unittest.TestCase):
         print('stopped: out of the ISR after %.1f s' % (time.monotonic() - started), flush=True)
         self.assertLess(time.monotonic() - started, 30)
         leader, high_watermark = self.row()['leader'], self.row()['high_watermark']
-        self.servers.until('writing goes on', lambda: self.row()['high_watermark'] > high_watermark + 1000)
+        self.servers.until('writes continue', lambda: self.row()['high_watermark'] > high_watermark + 1000)
         self.assertEqual(self.row()['leader'], leader)
         self.stopped.send_signal(signal.SIGCONT)
         self.stopped = None

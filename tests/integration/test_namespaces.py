@@ -1,9 +1,8 @@
-"""Three brokers in three network namespaces under writers and readers: ways between them are cut, one way and both,
-lossy and slow; leader, controller, both and all are killed and stopped. What clients saw is judged by history.py, the
-logs of the replicas are compared byte by byte, and after every fault all replicas are in sync within a bounded time.
+"""Injects network partitions, packet loss, delays, kills and pauses into three brokers under load. The ISRs must
+recover after each fault, client histories must pass history_checker.py, and replica logs must be identical.
 
-    ROUNDS=5 SEED=7 test_namespaces.py      five rounds of every fault in an order drawn from 7, with Kafka's default times
-    FAULTS='ring kill_all'                  of these only
+    ROUNDS=5 SEED=7 test_namespaces.py      five shuffled rounds of all faults, with Kafka's default timeouts
+    FAULTS='ring kill_all'                  only the named faults
 """
 import glob
 import os
@@ -15,44 +14,44 @@ import time
 import unittest
 
 import cluster
-import history
+import history_checker
 import namespaces
 from admin import Conn
 from cluster import read
 
-WRITER = os.environ.get('WRITER', 'build/debug/tests/integration/writer')
-ROUNDS = int(os.environ.get('ROUNDS', '0'))  # 0: the short form
+HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
+ROUNDS = int(os.environ.get('ROUNDS', '0'))  # 0 selects the short run.
 SEED = int(os.environ.get('SEED', '1'))
 PARTITIONS = 3
 PER_SECOND = 300
-# The short form has shorter times, so that a fault need not last long.
+# The short run lowers the timeouts so that brief faults trigger a failover.
 SHORT = ('broker.session.timeout.ms=1500', 'broker.heartbeat.interval.ms=300', 'replica.lag.time.max.ms=1500',
          'controller.quorum.fetch.timeout.ms=600', 'controller.quorum.election.timeout.ms=300')
-# In the long form a new controller and then the session of a broker that hangs (9 s) fit in, with time to get on after them.
+# In a long run, a fault outlasts a controller election plus a broker session timeout (9 s).
 FAULT_S = 20 if ROUNDS else 2.5
-# From the end of a fault to three replicas in sync everywhere, and to every client having something acknowledged: the
-# system of a client that was cut off tries again after as long as the cut was.
+# Time limits after a fault for ISR recovery and for producer progress. Producers get longer because TCP
+# retransmission backs off for about as long as the outage lasted.
 IN_SYNC_S = 15
 HEAL_S = 40 if ROUNDS else 15
-# Of the controllers, in one fault and its end: who is cut off must not make epochs rise (KIP-996).
-MOST_ELECTIONS = 4
+# Limit on controller elections per fault. An isolated voter must not keep raising the epoch (KIP-996).
+MAX_ELECTIONS = 4
 
 
 class Client:
-    """A process that writes lines to a file."""
+    """A client process whose stdout and stderr go to files."""
 
-    def __init__(self, words, path, end_signal):
-        self.words, self.path, self.end_signal = words, path, end_signal
-        with open(path, 'w') as out, open(path + '.said', 'w') as said:
-            self.process = subprocess.Popen(words, stdout=out, stderr=said)
-        self.acked = cluster.Count(path, b'ok ')
+    def __init__(self, args, path, end_signal):
+        self.args, self.path, self.end_signal = args, path, end_signal
+        with open(path, 'w') as out, open(path + '.stderr', 'w') as stderr:
+            self.process = subprocess.Popen(args, stdout=out, stderr=stderr)
+        self.acked = cluster.LineCounter(path, b'ok ')
 
     def lines(self):
-        """Whole lines."""
+        """Returns the complete output lines so far."""
         return read(self.path).split('\n')[:-1]
 
-    def said(self):
-        return read(self.path + '.said')[-3000:]
+    def stderr(self):
+        return read(self.path + '.stderr')[-3000:]
 
     def end(self):
         if self.process.poll() is None:
@@ -60,49 +59,50 @@ class Client:
         self.process.wait(90)
 
 
-class Creator(threading.Thread):
-    """Creates topics one after the other, and deletes every other one again, by whichever broker has its turn; keeps
-    account of what it was promised. What was asked in vain may have been done or not."""
+class TopicCreator(threading.Thread):
+    """Creates topics through each broker in rotation, deletes every second one, and records the acknowledged
+    results.
+    """
 
     def __init__(self, addresses):
         super().__init__(daemon=True)
         self.addresses = addresses
-        self.enough = threading.Event()
-        self.there = set()
-        self.gone = set()
-        self.asked = 0
-        self.in_vain = 0  # of the tries for the present one
+        self.stopping = threading.Event()
+        self.retained = set()
+        self.deleted = set()
+        self.requested = 0
+        self.failures = 0  # Failed requests for the current topic; their outcome is unknown.
 
-    def ask(self, request, done):
-        """True when it was done, by this or by an earlier try."""
+    def retry(self, request, done):
+        """Tries up to three brokers. Returns True on success, or on error `done` (an earlier attempt succeeded)."""
         for i in range(3):
             try:
-                with Conn(self.addresses[(self.asked + i) % len(self.addresses)], seconds=3) as conn:
+                with Conn(self.addresses[(self.requested + i) % len(self.addresses)], seconds=3) as conn:
                     code = request(conn)
                     if code in (0, done):
                         return True
-                    self.in_vain += 1
+                    self.failures += 1
             except OSError:
-                self.in_vain += 1
-            if self.enough.wait(0.1):
+                self.failures += 1
+            if self.stopping.wait(0.1):
                 break
         return False
 
     def run(self):
-        while not self.enough.wait(0.3):
-            name = 'm-%d' % self.asked
-            self.asked += 1
-            self.in_vain = 0
-            if not self.ask(lambda conn: conn.create_topic(name, 1, 3, timeout_ms=2000), 36):
+        while not self.stopping.wait(0.3):
+            name = 'm-%d' % self.requested
+            self.requested += 1
+            self.failures = 0
+            if not self.retry(lambda conn: conn.create_topic(name, 1, 3, timeout_ms=2000), 36):
                 continue
-            if self.asked % 2:
-                self.there.add(name)
-            # A try in vain may be carried out after all, when what was cut is whole again.
-            elif self.ask(lambda conn: conn.delete_topic(name, timeout_ms=2000), 3) and self.in_vain == 0:
-                self.gone.add(name)
+            if self.requested % 2:
+                self.retained.add(name)
+            # A failed CreateTopics may still take effect after the network heals, and recreate the topic.
+            elif self.retry(lambda conn: conn.delete_topic(name, timeout_ms=2000), 3) and self.failures == 0:
+                self.deleted.add(name)
 
     def end(self):
-        self.enough.set()
+        self.stopping.set()
         self.join()
 
 
@@ -115,33 +115,32 @@ class Namespaces(unittest.TestCase):
         with Conn(self.servers.brokers[0].address) as conn:
             self.assertEqual(conn.create_topic('h', PARTITIONS, 3), 0)
         self.servers.wait_in_sync('h', PARTITIONS)
-        # The idempotent ones wait for what a hanging broker owes them, for a minute by default, and for as long write
-        # nothing new; with less, librdkafka 2.0 loses count of what it sent. The third one does not wait.
+        # Idempotent producers keep the default 60 s timeout, because librdkafka 2.0 loses track of sequences with
+        # a shorter one. Producer c times out quickly, so it makes progress while a broker hangs.
         self.writers = {'a': self.write('a', 'enable.idempotence=true'),
                         'b': self.write('b', 'enable.idempotence=true'),
                         'c': self.write('c', 'message.timeout.ms=3000', 'socket.timeout.ms=3000', 'retries=0')}
-        # A producer that has no id yet waits for it as long as who was asked hangs.
-        self.wait_more('every writer writes')
-        self.creator = Creator([broker.address for broker in self.servers.brokers])
+        # Wait until the producers have ids, because InitProducerId blocks on a paused broker.
+        self.wait_more('every producer makes progress')
+        self.creator = TopicCreator([broker.address for broker in self.servers.brokers])
         self.creator.start()
-        self.addCleanup(self.creator.enough.set)
+        self.addCleanup(self.creator.stopping.set)
         self.readers = {'r%d' % i: self.read('r%d' % i) for i in range(2)}
 
     def write(self, name, *settings):
-        words = [WRITER, self.servers.bootstrap, 'h', str(PARTITIONS), str(PER_SECOND), name, 'reconnect.backoff.max.ms=500']
-        return self.run_client(words + list(settings), name, signal.SIGTERM)
+        args = [HISTORY_PRODUCER, self.servers.bootstrap, 'h', str(PARTITIONS), str(PER_SECOND), name, 'reconnect.backoff.max.ms=500']
+        return self.run_client(args + list(settings), name, signal.SIGTERM)
 
     def read(self, name):
         return self.run_client(['kcat', '-C', '-E', '-u', '-b', self.servers.bootstrap, '-t', 'h', '-o', 'beginning', '-f',
                                 '%p %o %s\n', '-X', 'reconnect.backoff.max.ms=500'], name, signal.SIGTERM)
 
-    def run_client(self, words, name, end_signal):
-        client = Client(words, os.path.join(self.servers.root, name), end_signal)
+    def run_client(self, args, name, end_signal):
+        client = Client(args, os.path.join(self.servers.root, name), end_signal)
         self.addCleanup(client.process.wait)
         self.addCleanup(client.process.kill)
         return client
 
-    # ---- who is who ----
 
     def leader(self):
         """The leader of partition 0."""
@@ -152,71 +151,71 @@ class Namespaces(unittest.TestCase):
         return [other for other in self.servers.brokers if other is not broker]
 
     def acked(self):
-        """{writer: how many records}"""
+        """Returns {producer name: number of acknowledged records}."""
         return {name: writer.acked() for name, writer in self.writers.items()}
 
     def wait_more(self, why):
-        """Until every writer has had acknowledgements after this."""
+        """Waits until every producer has received new acknowledgements."""
         at = self.acked()
         try:
             self.servers.until(why, lambda: all(now > at[name] + PER_SECOND // 4 for name, now in self.acked().items()), HEAL_S)
         except AssertionError as error:
-            raise AssertionError('\n'.join([str(error)] + ['writer %s: %s\n%s' % (name, writer.lines()[-3:], writer.said())
+            raise AssertionError('\n'.join([str(error)] + ['writer %s: %s\n%s' % (name, writer.lines()[-3:], writer.stderr())
                                                             for name, writer in self.writers.items()]))
 
     def epoch(self):
         return self.servers.until('the quorum', lambda: self.servers.console('quorum'))['leader_epoch']
 
-    # ---- faults: each says what it did, lasts, and is undone ----
+    # Each fault method injects its fault and returns (description, function that undoes it).
 
-    def cut_leader(self):
+    def isolate_leader(self):
         leader = self.leader()
-        self.network.cut_off(leader.node_id, [other.node_id for other in self.others(leader)])
-        return 'leader %d cut off from its peers' % leader.node_id, self.network.heal
+        self.network.isolate(leader.node_id, [other.node_id for other in self.others(leader)])
+        return 'leader %d isolated from its peers' % leader.node_id, self.network.heal
 
-    def cut_controller_from_all(self):
+    def isolate_controller(self):
         active = self.servers.active_controller()
-        self.network.cut_off(active.node_id, [place for place in range(4) if place != active.node_id])
-        return 'controller %d cut off from everybody' % active.node_id, self.network.heal
+        self.network.isolate(active.node_id, [port for port in range(4) if port != active.node_id])
+        return 'controller %d fully isolated' % active.node_id, self.network.heal
 
-    def cut_one_way(self, broker, outwards):
+    def block_one_way(self, broker, outwards):
         for other in self.others(broker):
             ends = (broker.node_id, other.node_id)
-            self.network.cut(*(ends if outwards else reversed(ends)))
+            self.network.block(*(ends if outwards else reversed(ends)))
 
-    def controller_unheard(self):
+    def block_controller_outbound(self):
         active = self.servers.active_controller()
-        self.cut_one_way(active, True)
-        return 'controller %d not heard by its peers' % active.node_id, self.network.heal
+        self.block_one_way(active, True)
+        return 'controller %d cannot send to its peers' % active.node_id, self.network.heal
 
-    def controller_deaf(self):
+    def block_controller_inbound(self):
         active = self.servers.active_controller()
-        self.cut_one_way(active, False)
-        return 'controller %d does not hear its peers' % active.node_id, self.network.heal
+        self.block_one_way(active, False)
+        return 'controller %d cannot receive from its peers' % active.node_id, self.network.heal
 
-    def leader_deaf(self):
+    def block_leader_inbound(self):
         leader = self.leader()
-        self.cut_one_way(leader, False)
-        return 'leader %d does not hear its peers' % leader.node_id, self.network.heal
+        self.block_one_way(leader, False)
+        return 'leader %d cannot receive from its peers' % leader.node_id, self.network.heal
 
     def ring(self):
-        """1 hears 2, 2 hears 3, 3 hears 1, and nobody hears anybody else."""
+        """Leaves only one-way links: from 2 to 1, from 3 to 2 and from 1 to 3."""
         for start, end in ((1, 2), (2, 3), (3, 1)):
-            self.network.cut(start, end)
-        return 'each hears one other only', self.network.heal
+            self.network.block(start, end)
+        return 'one-way links in a ring', self.network.heal
 
     def lossy(self):
-        self.network.every_way(loss=5, delay_ms=10, jitter_ms=20)
+        self.network.set_all_links(loss=5, delay_ms=10, jitter_ms=20)
         return '5% lost, 10 to 30 ms each way', self.network.heal
 
     def slow(self):
         leader = self.leader()
         for other in self.others(leader):
-            self.network.way(leader.node_id, other.node_id, delay_ms=200, jitter_ms=100)
-            self.network.way(other.node_id, leader.node_id, delay_ms=200, jitter_ms=100)
+            self.network.set_link(leader.node_id, other.node_id, delay_ms=200, jitter_ms=100)
+            self.network.set_link(other.node_id, leader.node_id, delay_ms=200, jitter_ms=100)
         return 'leader %d 200 to 300 ms away from its peers' % leader.node_id, self.network.heal
 
-    def kill(self, brokers, what):
+    def kill(self, brokers, description):
         for broker in brokers:
             broker.process.kill()
         for broker in brokers:
@@ -227,16 +226,16 @@ class Namespaces(unittest.TestCase):
                 broker.start(wait=False)
             for broker in brokers:
                 broker.wait_ready()
-        return 'killed ' + what, undo
+        return 'killed ' + description, undo
 
-    def stop(self, brokers, what):
+    def stop(self, brokers, description):
         for broker in brokers:
             broker.process.send_signal(signal.SIGSTOP)
 
         def undo():
             for broker in brokers:
                 broker.process.send_signal(signal.SIGCONT)
-        return 'stopped ' + what, undo
+        return 'stopped ' + description, undo
 
     def leader_and_controller(self):
         return list({broker.node_id: broker for broker in (self.leader(), self.servers.active_controller())}.values())
@@ -265,21 +264,21 @@ class Namespaces(unittest.TestCase):
     def stop_all(self):
         return self.stop(self.servers.brokers, 'all')
 
-    def clients_cut_off(self):
+    def isolate_clients(self):
         leader = self.leader()
-        self.network.cut_off(leader.node_id, [namespaces.CLIENTS])
-        return 'clients cut off from leader %d' % leader.node_id, self.network.heal
+        self.network.isolate(leader.node_id, [namespaces.CLIENTS])
+        return 'clients isolated from leader %d' % leader.node_id, self.network.heal
 
-    # Where the rest is a majority that clients reach, they get on meanwhile.
-    GO_ON = (cut_leader, cut_controller_from_all, lossy, slow, kill_leader, kill_controller, stop_leader, stop_controller)
-    ALL = GO_ON + (controller_unheard, controller_deaf, leader_deaf, ring, kill_both, kill_all, stop_both, stop_all,
-                   clients_cut_off)
-    SHORT = (cut_leader, controller_deaf, lossy, kill_all)
+    # These faults leave a reachable majority, so producers must make progress during them.
+    TOLERATED = (isolate_leader, isolate_controller, lossy, slow, kill_leader, kill_controller, stop_leader, stop_controller)
+    ALL = TOLERATED + (block_controller_outbound, block_controller_inbound, block_leader_inbound, ring, kill_both, kill_all, stop_both, stop_all,
+                   isolate_clients)
+    SHORT = (isolate_leader, block_controller_inbound, lossy, kill_all)
 
-    def strike(self, fault):
+    def inject(self, fault):
         before = sum(self.acked().values())
         epoch = self.epoch()
-        words, undo = fault(self)
+        label, undo = fault(self)
         lasts = 0.3 if fault is Namespaces.kill_all else FAULT_S
         time.sleep(lasts)
         meanwhile = sum(self.acked().values()) - before
@@ -287,22 +286,21 @@ class Namespaces(unittest.TestCase):
         started = time.monotonic()
         self.servers.wait_in_sync('h', PARTITIONS, seconds=IN_SYNC_S)
         in_sync = time.monotonic() - started
-        self.wait_more('every writer writes after: ' + words)
+        self.wait_more('every producer makes progress after: ' + label)
         elections = self.epoch() - epoch
         print('%s, %.1f s: %d acknowledged meanwhile, all in sync %.1f s and acknowledged %.1f s after, %d elections' %
-              (words, lasts, meanwhile, in_sync, time.monotonic() - started, elections), flush=True)
-        if ROUNDS:  # the short form's times are shorter than what a busy machine may hold a process up
-            self.assertLessEqual(elections, MOST_ELECTIONS, words + '\n' + self.servers.logs())
-        if ROUNDS and fault in self.GO_ON:
-            self.assertGreater(meanwhile, 100, words + '\n' + self.servers.logs())
+              (label, lasts, meanwhile, in_sync, time.monotonic() - started, elections), flush=True)
+        if ROUNDS:  # With the short run's timeouts, a busy machine can cause extra elections.
+            self.assertLessEqual(elections, MAX_ELECTIONS, label + '\n' + self.servers.logs())
+        if ROUNDS and fault in self.TOLERATED:
+            self.assertGreater(meanwhile, 100, label + '\n' + self.servers.logs())
 
-    # ---- judgement ----
 
     def read_all(self):
-        return history.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
+        return history_checker.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
                                    .decode().split('\n')[:-1])
 
-    def judge(self):
+    def verify(self):
         for client in self.writers.values():
             client.end()
         self.servers.wait_in_sync('h', PARTITIONS, seconds=HEAL_S)
@@ -310,32 +308,32 @@ class Namespaces(unittest.TestCase):
         for client in self.readers.values():
             self.servers.until('a reader at the end', lambda: len(client.lines()) >= len(final), 30)
             client.end()
-        writers = [history.Writer(name, client.lines(), idempotent=name != 'c') for name, client in self.writers.items()]
-        reads = {name: history.parse_reads(client.lines()) for name, client in self.readers.items()}
-        found = history.judge(writers, reads, final)
-        self.assertEqual(found, {}, '\n' + history.explain(found) + '\n' + self.servers.logs())
+        writers = [history_checker.Writer(name, client.lines(), idempotent=name != 'c') for name, client in self.writers.items()]
+        reads = {name: history_checker.parse_reads(client.lines()) for name, client in self.readers.items()}
+        found = history_checker.verify(writers, reads, final)
+        self.assertEqual(found, {}, '\n' + history_checker.explain(found) + '\n' + self.servers.logs())
         for writer in writers:
             print('writer %s: %d sent, %d acknowledged, %d failed, %d unknown' %
                   (writer.name, len(writer.sent), len(writer.acked), len(writer.failed), len(writer.unknown)))
             if writer.idempotent:
-                self.assertEqual(len(writer.acked), len(writer.sent), 'nobody gives up within the default time')
+                self.assertEqual(len(writer.acked), len(writer.sent), 'an idempotent producer failed a delivery')
 
-    def judge_topics(self):
-        """Every broker knows the topics that were promised, none that was promised to be gone, and all the same ones."""
+    def check_topics(self):
+        """Checks that all brokers list the same topics and reflect every acknowledged creation and deletion."""
         self.creator.end()
         for broker in self.servers.brokers:
             with Conn(broker.address) as conn:
-                self.servers.until('every broker knows the topics', lambda: self.topics_of(conn) >= self.creator.there, 10)
+                self.servers.until('every broker knows the topics', lambda: self.topics_of(conn) >= self.creator.retained, 10)
         time.sleep(1)
         known = []
         for broker in self.servers.brokers:
             with Conn(broker.address) as conn:
                 known.append(self.topics_of(conn))
         self.assertTrue(known[0] == known[1] == known[2], known)
-        self.assertEqual(known[0] & self.creator.gone, set())
-        print('topics: %d asked for, %d there, %d deleted again' %
-              (self.creator.asked, len(self.creator.there), len(self.creator.gone)))
-        self.assertGreater(len(self.creator.there), self.creator.asked // 10)
+        self.assertEqual(known[0] & self.creator.deleted, set())
+        print('topics: %d requested, %d retained, %d deleted again' %
+              (self.creator.requested, len(self.creator.retained), len(self.creator.deleted)))
+        self.assertGreater(len(self.creator.retained), self.creator.requested // 10)
 
     @staticmethod
     def topics_of(conn):
@@ -362,9 +360,9 @@ class Namespaces(unittest.TestCase):
             if ROUNDS:
                 random.shuffle(faults)
             for fault in faults:
-                self.strike(fault)
-        self.judge()
-        self.judge_topics()
+                self.inject(fault)
+        self.verify()
+        self.check_topics()
         self.compare_logs()
 
 

@@ -1,6 +1,7 @@
-"""A consumer in the rack of a follower (client.rack, KIP-392) reads from that follower and not from the leader: what was
-there, and what comes. librdkafka says whom it fetches from. (When that broker dies librdkafka 2.0 waits for it for
-minutes, whatever Metadata says; the Java client asks the leader again.)"""
+"""A consumer whose client.rack matches a follower must fetch from that follower (KIP-392). The test reads the
+fetch target from librdkafka's debug log. Follower failure is not tested, because librdkafka 2.0 takes minutes
+to fall back to the leader.
+"""
 import re
 import subprocess
 import tempfile
@@ -30,7 +31,7 @@ class Racks(unittest.TestCase):
         self.servers.kcat('-P', '-t', 'r', '-p', '0', '-X', 'acks=all', data=b''.join(b'%d\n' % n for n in range(first, end)))
 
     def fetched_from(self):
-        return [int(node) for node in FETCH.findall(read(self.said.name))]
+        return [int(node) for node in FETCH.findall(read(self.stderr.name))]
 
     def wait_read(self, count):
         def all_there():
@@ -42,18 +43,18 @@ class Racks(unittest.TestCase):
         self.write(0, 1000)
         leader = self.servers.wait_in_sync('r', 1)[0]['leader']
         near = next(b for b in self.servers.brokers if b.node_id not in (leader, self.servers.active_controller().node_id))
-        self.got, self.said = tempfile.NamedTemporaryFile('w'), tempfile.NamedTemporaryFile('w')
+        self.got, self.stderr = tempfile.NamedTemporaryFile('w'), tempfile.NamedTemporaryFile('w')
         self.consumer = subprocess.Popen(
             ['kcat', '-b', self.servers.bootstrap, '-C', '-t', 'r', '-p', '0', '-o', 'beginning', '-u', '-X',
-             'client.rack=rack-%d' % near.node_id, '-X', 'debug=fetch'], stdout=self.got, stderr=self.said)
+             'client.rack=rack-%d' % near.node_id, '-X', 'debug=fetch'], stdout=self.got, stderr=self.stderr)
         self.wait_read(1000)
-        self.servers.until('it fetches from its rack', lambda: near.node_id in self.fetched_from())
+        self.servers.until('the consumer fetches from its rack', lambda: near.node_id in self.fetched_from())
         before = len(self.fetched_from())
         self.write(1000, 2000)
         self.wait_read(2000)
-        self.servers.until('it fetches again', lambda: len(self.fetched_from()) > before + 2)
+        self.servers.until('the consumer fetches again', lambda: len(self.fetched_from()) > before + 2)
         self.assertEqual(set(self.fetched_from()[before + 1:]), {near.node_id})
-        self.assertEqual(self.fetched_from()[0], leader)  # who named the other
+        self.assertEqual(self.fetched_from()[0], leader)  # The leader names the preferred read replica.
 
 
 if __name__ == '__main__':

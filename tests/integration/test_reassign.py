@@ -1,6 +1,6 @@
-"""Partitions move to other brokers under an idempotent acks=all producer of numbers, and a broker is killed in mid-way:
-every number it was acknowledged is there once and in order, the new replicas are in sync, and those who gave a
-partition up have it no more."""
+"""Reassigns partitions under an idempotent acks=all producer, with and without broker failures. Acknowledged
+records must be stored once and in order, new replicas must join the ISR, and old replicas must be deleted.
+"""
 import os
 import signal
 import socket
@@ -31,18 +31,18 @@ def ids(numbers):
 
 
 def connect(addresses):
-    """To the first that is there."""
+    """Connects to the first address that accepts."""
     for address in addresses:
         try:
             host, port = address.split(':')
             return socket.create_connection((host, int(port)), 30)
         except ConnectionRefusedError:
             continue
-    raise AssertionError('nobody listens at ' + ', '.join(addresses))
+    raise AssertionError('no broker listens at ' + ', '.join(addresses))
 
 
 def exchange(addresses, key, version, body):
-    """One request with a flexible header, and the answer behind its."""
+    """Sends a request with a flexible header and returns the response body."""
     request = struct.pack('>hhih', key, version, 1, 4) + b'test' + b'\0' + body
     with connect(addresses) as sock:
         sock.sendall(struct.pack('>i', len(request)) + request)
@@ -51,26 +51,28 @@ def exchange(addresses, key, version, body):
 
 
 def reassign(servers, topic, targets):
-    """`targets`: by partition, None takes it back. Returns the whole's error and the partitions'."""
+    """`targets` maps a partition to its replicas, or to None to cancel. Returns (top-level error, partition
+    errors).
+    """
     parts = b''.join(struct.pack('>i', p) + ids(target) + b'\0' for p, target in targets.items())
     body = struct.pack('>i', 30000) + varint(2) + compact(topic) + varint(len(targets) + 1) + parts + b'\0' + b'\0'
-    answer = exchange(servers.bootstrap.split(','), ALTER, 0, body)
-    error, at = struct.unpack_from('>h', answer, 4)[0], 6
-    at += max(answer[at], 1)                           # error message
-    assert answer[at] == 2, answer                     # one topic
-    at += 1 + answer[at + 1]
-    codes, count, at = [], answer[at] - 1, at + 1
+    response = exchange(servers.bootstrap.split(','), ALTER, 0, body)
+    error, at = struct.unpack_from('>h', response, 4)[0], 6
+    at += max(response[at], 1)                           # Skip the error message.
+    assert response[at] == 2, response                     # A compact array with one topic.
+    at += 1 + response[at + 1]
+    codes, count, at = [], response[at] - 1, at + 1
     for _ in range(count):
-        codes.append(struct.unpack_from('>h', answer, at + 4)[0])
-        at += 6 + max(answer[at + 6], 1) + 1           # an error message, tags
+        codes.append(struct.unpack_from('>h', response, at + 4)[0])
+        at += 6 + max(response[at + 6], 1) + 1           # Also skip the error message and tagged fields.
     return error, codes
 
 
-def under_way(servers):
-    """How many topics have partitions on the move, by any broker's word."""
-    answer = exchange(servers.bootstrap.split(',')[::-1], LIST, 0, struct.pack('>i', 30000) + b'\0' + b'\0')
-    assert answer[4:7] == b'\0\0\0', answer
-    return answer[7] - 1
+def reassigning_topics(servers):
+    """Returns the number of topics in a ListPartitionReassignments response."""
+    response = exchange(servers.bootstrap.split(',')[::-1], LIST, 0, struct.pack('>i', 30000) + b'\0' + b'\0')
+    assert response[4:7] == b'\0\0\0', response
+    return response[7] - 1
 
 
 class Reassign(unittest.TestCase):
@@ -88,53 +90,53 @@ class Reassign(unittest.TestCase):
         return {p: [r['broker'] for r in row['replicas']] for p, row in self.servers.partitions('n').items()}
 
     def wait_moved(self, targets):
-        self.servers.until('no reassignment under way', lambda: under_way(self.servers) == 0)
+        self.servers.until('no reassignment under way', lambda: reassigning_topics(self.servers) == 0)
         self.servers.until('replicas %s' % targets, lambda: all(
             sorted(self.replicas().get(p, [])) == sorted(target) for p, target in targets.items()))
         self.servers.wait_in_sync('n', PARTITIONS, 3)
         for p, target in targets.items():
             for broker in self.servers.brokers:
                 if broker.node_id not in target:
-                    self.servers.until('broker %d has given up n-%d' % (broker.node_id, p),
+                    self.servers.until('broker %d has deleted n-%d' % (broker.node_id, p),
                                        lambda: not os.path.exists(os.path.join(broker.data, 'n-%d' % p)))
 
-    def judge(self):
+    def verify(self):
         acked = self.load.end()
-        self.assertEqual(sorted(acked), list(range(len(acked))), 'what was sent was acknowledged, once')
+        self.assertEqual(sorted(acked), list(range(len(acked))), 'each record must be acknowledged once')
         for partition in range(PARTITIONS):
             stored = self.servers.kcat('-C', '-t', 'n', '-p', str(partition), '-o', 'beginning', '-e', '-q').split()
             self.assertEqual([int(line) for line in stored], list(range(partition, len(acked), PARTITIONS)),
-                             'every number once and in order')
+                             'records must be stored once and in order')
         for broker in self.servers.brokers:
             broker.process.send_signal(signal.SIGTERM)
         for broker in self.servers.brokers:
             self.assertEqual(broker.process.wait(60), 0, broker.log()[-3000:])
 
-    def others(self):
-        """Each partition led by the one broker that has not held it, in place of its leader."""
+    def replace_leaders(self):
+        """Returns target assignments that replace each leader with the broker that has no replica."""
         now = {p: [r['broker'] for r in row['replicas']] for p, row in self.rows.items()}
         return {p: [({1, 2, 3, 4} - set(held)).pop()] + [n for n in held if n != self.rows[p]['leader']] for p, held in now.items()}
 
     def test_under_load(self):
-        targets = self.others()
+        targets = self.replace_leaders()
         started = time.monotonic()
         self.assertEqual(reassign(self.servers, 'n', targets), (0, [0] * PARTITIONS))
         self.load.wait_more()
         self.wait_moved(targets)
         print('moved %d partitions in %.2f s' % (PARTITIONS, time.monotonic() - started), flush=True)
-        self.assertEqual(reassign(self.servers, 'n', {0: None}), (0, [85]), 'nothing to take back')
+        self.assertEqual(reassign(self.servers, 'n', {0: None}), (0, [85]), 'expected NO_REASSIGNMENT_IN_PROGRESS')
         self.load.wait_more()
-        self.judge()
+        self.verify()
 
     def test_a_new_replica_is_killed_and_the_controller_too(self):
-        targets = self.others()
+        targets = self.replace_leaders()
         victim = self.servers.broker(targets[0][0])
         victim.kill9()
         started = time.monotonic()
         self.assertEqual(reassign(self.servers, 'n', targets), (0, [0] * PARTITIONS))
         self.load.wait_more()
-        self.assertEqual(under_way(self.servers), 1)
-        self.servers.active_controller().kill9()       # of four voters two are left: none decides
+        self.assertEqual(reassigning_topics(self.servers), 1)
+        self.servers.active_controller().kill9()       # Two of four voters remain, so the quorum is lost.
         victim.start(wait=False)
         for broker in self.servers.brokers:
             if broker.process.poll() is not None:
@@ -144,7 +146,7 @@ class Reassign(unittest.TestCase):
         self.wait_moved(targets)
         print('moved, two killed in between, in %.2f s' % (time.monotonic() - started), flush=True)
         self.load.wait_more()
-        self.judge()
+        self.verify()
 
 
 if __name__ == '__main__':

@@ -1,4 +1,4 @@
-"""Three brokers on loopback: a group outlives its coordinator, and new partitions do not wait for replication."""
+"""Three-broker tests: a group survives coordinator failure, and new partitions start replicating promptly."""
 import subprocess
 import threading
 import time
@@ -12,7 +12,7 @@ SETTINGS = ('default.replication.factor=3', 'min.insync.replicas=2', 'offsets.to
 
 
 class Member(threading.Thread):
-    """A kcat -G; keeps the numbers it read."""
+    """A kcat group member that collects the numbers it consumes."""
 
     def __init__(self, bootstrap, group, topic):
         super().__init__(daemon=True)
@@ -34,7 +34,7 @@ class Member(threading.Thread):
         self.process.stdout.close()
 
 
-class Three(unittest.TestCase):
+class ThreeBrokers(unittest.TestCase):
     partitions = 1
 
     def setUp(self):
@@ -47,9 +47,9 @@ class Three(unittest.TestCase):
         self.assertEqual(codes, [0, 0, 0], logs)
 
 
-class Newcomers(Three):
+class NewPartitions(ThreeBrokers):
     def test_the_first_record_does_not_wait(self):
-        """A topic made while the followers' fetches are parked (500 ms) takes its first acks=all at once."""
+        """The first acks=all write to a new topic must not wait for the followers' delayed fetches (500 ms)."""
         self.cluster.kcat('-P', '-t', 'first', '-X', 'acks=all', data=b'x\n')
         took = []
         for i in range(8):
@@ -64,7 +64,7 @@ class Newcomers(Three):
             self.assertEqual(self.cluster.kcat('-C', '-t', 't%d' % i, '-e', '-q'), b'x\n')
 
 
-class Groups(Three):
+class Groups(ThreeBrokers):
     partitions = 4
 
     def setUp(self):
@@ -81,8 +81,8 @@ class Groups(Three):
         rows = [g for g in self.cluster.console('groups') or [] if g['group'] == 'g']
         return rows[0] if rows else None
 
-    def shared(self):
-        """The group, when two members have two partitions each."""
+    def balanced_group(self):
+        """Returns the group if two members own two partitions each, otherwise None."""
         group = self.group()
         fits = group and group['state'] == 'Stable' and group['members'] and len(group['members']) == 2 and all(
             len(m['partitions']) == 2 for m in group['members'])
@@ -93,31 +93,31 @@ class Groups(Three):
         rows = group['offsets'] if group else None
         return rows and all(row['lag'] == 0 for row in rows)
 
-    def feed(self, first, count):
+    def produce(self, first, count):
         for p in range(self.partitions):
             self.cluster.kcat('-P', '-t', 't', '-p', str(p), '-X', 'acks=all',
                               data=b''.join(b'%d\n' % n for n in range(first + p, first + count, self.partitions)))
 
-    def got(self):
+    def consumed(self):
         return sorted(n for member in self.members for n in member.numbers)
 
     def test_the_coordinator_dies(self):
-        self.feed(0, 1000)
+        self.produce(0, 1000)
         self.cluster.wait_in_sync('t', 4)
         self.members = [Member(self.cluster.bootstrap, 'g', 't') for _ in range(2)]
-        self.cluster.until('all is read', lambda: self.got() == list(range(1000)))
-        stable = self.cluster.until('two members share four partitions', self.shared)
-        self.cluster.until('all is committed', self.committed)
+        self.cluster.until('all records are consumed', lambda: self.consumed() == list(range(1000)))
+        stable = self.cluster.until('two members share four partitions', self.balanced_group)
+        self.cluster.until('all offsets are committed', self.committed)
         self.cluster.wait_in_sync('__consumer_offsets', 3)
         coordinator = self.cluster.broker(stable['coordinator'])
         coordinator.kill9()
-        self.feed(1000, 1000)
-        # From the committed offsets: nothing again, nothing left out.
-        self.cluster.until('the group goes on', lambda: len(self.got()) >= 2000)
-        self.assertEqual(self.got(), list(range(2000)))
-        self.cluster.until('another coordinates', lambda: (self.group() or {}).get('coordinator') not in
+        self.produce(1000, 1000)
+        # Consumption must continue without duplicates or gaps.
+        self.cluster.until('the group resumes consuming', lambda: len(self.consumed()) >= 2000)
+        self.assertEqual(self.consumed(), list(range(2000)))
+        self.cluster.until('the coordinator moves', lambda: (self.group() or {}).get('coordinator') not in
                            (None, stable['coordinator']))
-        after = self.cluster.until('the members are there', self.shared)
+        after = self.cluster.until('both members have partitions', self.balanced_group)
         self.assertEqual({m['member_id'] for m in after['members']}, {m['member_id'] for m in stable['members']})
         coordinator.start()
         self.cluster.wait_in_sync('__consumer_offsets', 3)

@@ -1,20 +1,20 @@
-"""Brokers are restarted under two idempotent writers and a group of two readers. Told to stop, one after the other: every
-record is acknowledged, the group never rebalances, and has read each record once. Killed with -9, always the leader of the
-same partition: every record is acknowledged and read.
+"""Restarts brokers under two idempotent producers and a group of two consumers. Every record must be acknowledged
+and consumed. A rolling restart must also cause no rebalance and no redelivery.
 
-ROUNDS (1): how often the whole cluster is restarted so. KILLS (2): how many leaders die; after 20 nobody may have waited for
-longer than 3 s."""
+ROUNDS sets the number of rolling restarts (default 1) and KILLS the number of leader kills (default 2). With 20
+or more kills, no producer may stall for over 3 s.
+"""
 import os
 import signal
 import subprocess
 import unittest
 
 import cluster
-import history
+import history_checker
 from admin import Conn
 from cluster import Cluster, read
 
-WRITER = os.environ.get('WRITER', 'build/debug/tests/integration/writer')
+HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
 ROUNDS = int(os.environ.get('ROUNDS', '1'))
 KILLS = int(os.environ.get('KILLS', '2'))
 LONGEST_GAP_S = 3
@@ -31,19 +31,19 @@ class Rolling(unittest.TestCase):
         with Conn(self.servers.brokers[0].address) as conn:
             self.assertEqual(conn.create_topic('h', PARTITIONS, 3), 0)
         self.servers.wait_in_sync('h', PARTITIONS)
-        # By default librdkafka waits up to ten seconds before it dials who was away; here they lead again at once.
-        self.writers = {name: self.run_client(name, WRITER, self.servers.bootstrap, 'h', str(PARTITIONS), str(PER_SECOND), name,
+        # Lower librdkafka's 10 s maximum reconnect backoff, because restarted brokers become leaders immediately.
+        self.writers = {name: self.run_client(name, HISTORY_PRODUCER, self.servers.bootstrap, 'h', str(PARTITIONS), str(PER_SECOND), name,
                                               'enable.idempotence=true', 'reconnect.backoff.max.ms=100') for name in 'ab'}
         self.readers = {name: self.run_client(name, 'kcat', '-E', '-u', '-b', self.servers.bootstrap, '-f', '%p %o %s\n', '-X',
                                               'auto.offset.reset=earliest', '-G', 'readers', 'h') for name in ('r0', 'r1')}
-        self.acked = {name: cluster.Count(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
-        self.servers.until('two readers share the partitions', self.shared)
+        self.acked = {name: cluster.LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
+        self.servers.until('two readers share the partitions', self.balanced_group)
         self.servers.wait_in_sync('__consumer_offsets', 3)
 
-    def run_client(self, name, *words):
+    def run_client(self, name, *args):
         path = os.path.join(self.servers.root, name)
-        with open(path, 'w') as out, open(path + '.said', 'w') as said:
-            process = subprocess.Popen(words, stdout=out, stderr=said, stdin=subprocess.DEVNULL)
+        with open(path, 'w') as out, open(path + '.stderr', 'w') as stderr:
+            process = subprocess.Popen(args, stdout=out, stderr=stderr, stdin=subprocess.DEVNULL)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process
@@ -51,63 +51,63 @@ class Rolling(unittest.TestCase):
     def lines(self, name):
         return read(os.path.join(self.servers.root, name)).split('\n')[:-1]
 
-    def shared(self):
+    def balanced_group(self):
         groups = [g for g in self.servers.console('groups') or [] if g['group'] == 'readers' and g['members'] is not None]
         held = [len(member['partitions']) for member in groups[0]['members']] if groups else []
         return held == [PARTITIONS // 2] * 2
 
     def rebalances(self):
-        return {name: sum('rebalanced' in line for line in self.lines(name + '.said')) for name in self.readers}
+        return {name: sum('rebalanced' in line for line in self.lines(name + '.stderr')) for name in self.readers}
 
     def longest_gap(self, writer):
         times = sorted(writer.ok_times)
         return max(after - before for before, after in zip(times, times[1:]))
 
     def wait_more(self):
-        enough = {name: acked() + PER_SECOND for name, acked in self.acked.items()}
-        self.servers.until('writing goes on', lambda: all(acked() > enough[name] for name, acked in self.acked.items()))
+        targets = {name: acked() + PER_SECOND for name, acked in self.acked.items()}
+        self.servers.until('writes continue', lambda: all(acked() > targets[name] for name, acked in self.acked.items()))
 
-    def back(self, broker):
+    def restart(self, broker):
         broker.start()
         self.servers.wait_in_sync('h', PARTITIONS)
         self.servers.wait_in_sync('__consumer_offsets', 3)
 
-    def test_nobody_notices(self):
+    def test_rolling_restart_is_transparent(self):
         before = self.rebalances()
         for broker in self.servers.brokers * ROUNDS:
             self.assertEqual(broker.stop(), 0, broker.log()[-3000:])
-            self.back(broker)
+            self.restart(broker)
             with Conn(self.servers.brokers[0].address) as conn:
                 conn.elect_preferred()
-        rows, final, _ = self.judge()
-        self.assertEqual(self.rebalances(), before, '\n'.join(read(os.path.join(self.servers.root, n + '.said')) for n in self.readers))
-        self.assertEqual(sorted(rows), sorted(final), 'each record once')
+        rows, final, _ = self.verify()
+        self.assertEqual(self.rebalances(), before, '\n'.join(read(os.path.join(self.servers.root, n + '.stderr')) for n in self.readers))
+        self.assertEqual(sorted(rows), sorted(final), 'each record must be consumed once')
 
     def test_leaders_are_killed(self):
         for _ in range(KILLS):
             leader = self.servers.broker(self.servers.partitions('h')[0]['leader'])
             leader.kill9()
             self.wait_more()
-            self.back(leader)
-        rows, final, gap = self.judge()
-        self.assertEqual(set(rows), set(final), 'each record')
-        if KILLS >= 20:  # by itself on its machine
+            self.restart(leader)
+        rows, final, gap = self.verify()
+        self.assertEqual(set(rows), set(final), 'each record must be consumed')
+        if KILLS >= 20:  # Check latency only in long runs, which have the machine to themselves.
             self.assertLessEqual(gap, LONGEST_GAP_S)
 
-    def judge(self):
-        """What the group has read, what is there, and the longest time that a writer had no acknowledgement."""
+    def verify(self):
+        """Checks the history. Returns (consumed records, stored records, longest acknowledgement gap in seconds)."""
         for process in self.writers.values():
             process.send_signal(signal.SIGTERM)
             self.assertEqual(process.wait(90), 0)
-        final = history.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
+        final = history_checker.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
                                     .decode().split('\n')[:-1])
 
         def rows():
-            return [row for name in self.readers for row in history.parse_reads(self.lines(name))]
-        self.servers.until('all is read', lambda: len(set(rows())) >= len(final))
-        writers = [history.Writer(name, self.lines(name)) for name in self.writers]
-        found = history.judge(writers, {}, final)
-        self.assertEqual(found, {}, '\n' + history.explain(found))
+            return [row for name in self.readers for row in history_checker.parse_reads(self.lines(name))]
+        self.servers.until('all records are consumed', lambda: len(set(rows())) >= len(final))
+        writers = [history_checker.Writer(name, self.lines(name)) for name in self.writers]
+        found = history_checker.verify(writers, {}, final)
+        self.assertEqual(found, {}, '\n' + history_checker.explain(found))
         for writer in writers:
             self.assertEqual(len(writer.acked), len(writer.sent), 'every record was acknowledged')
         gap = max(map(self.longest_gap, writers))

@@ -1,5 +1,4 @@
-"""Metadata snapshots between real processes: the log begins behind them, who comes late, was away or lost its disk fetches
-one, and a cluster that was killed whole begins with its own."""
+"""Metadata snapshots: the log is trimmed, new, lagging and wiped nodes fetch a snapshot, and restarts load one."""
 import glob
 import os
 import re
@@ -20,7 +19,7 @@ def checkpoints(broker):
 
 
 def log_start(broker):
-    """Where its metadata log begins, as it last said."""
+    """Returns the metadata log start offset that the broker logged last."""
     starts = re.findall(r'begins (?:at|anew at) offset (\d+)', broker.log())
     return int(starts[-1]) if starts else 0
 
@@ -37,7 +36,7 @@ class Snapshots(unittest.TestCase):
             self.late.close()
         self.cluster.close()
 
-    def make_topics(self, count, broker):
+    def create_topics(self, count, broker):
         for _ in range(count):
             self.topics += 1
             self.assertEqual(create(broker, 'topic%d' % self.topics, 1, 3), 0)
@@ -52,9 +51,9 @@ class Snapshots(unittest.TestCase):
         self.cluster.until('broker %d knows every topic' % broker.node_id,
                            lambda: self.names() <= set(metadata(broker)[1]))
 
-    def test_who_comes_late_or_back_fetches_a_snapshot(self):
+    def test_new_and_lagging_nodes_fetch_a_snapshot(self):
         brokers = self.cluster.brokers
-        self.make_topics(12, brokers[0])
+        self.create_topics(12, brokers[0])
         self.wait_trimmed(brokers, 0)
         voters = [s for s in brokers[0].settings if s.startswith('controller.quorum.voters=')]
         self.late = Broker('node.id=4', 'process.roles=broker', 'controller.listener.names=CONTROLLER', *voters, *SMALL)
@@ -64,26 +63,26 @@ class Snapshots(unittest.TestCase):
         self.assertEqual(metadata(self.late)[0], [1, 2, 3, 4])
 
         leader = self.cluster.active_controller()
-        away = next(b for b in brokers if b is not leader)
+        lagging = next(b for b in brokers if b is not leader)
         end = log_start(leader)
-        away.kill9()
-        others = [b for b in brokers if b is not away]
-        self.make_topics(12, leader)
+        lagging.kill9()
+        others = [b for b in brokers if b is not lagging]
+        self.create_topics(12, leader)
         self.wait_trimmed(others, end + 20)
-        away.start()
-        self.assertIn('has fetched snapshot', away.log())
-        self.wait_known(away)
+        lagging.start()
+        self.assertIn('has fetched snapshot', lagging.log())
+        self.wait_known(lagging)
 
-        away.kill9()
-        shutil.rmtree(away.data)
-        away.start()
-        self.assertIn('has fetched snapshot', away.log())
-        self.wait_known(away)
-        self.cluster.until('it votes again', lambda: 'can now vote' in away.log())
+        lagging.kill9()
+        shutil.rmtree(lagging.data)
+        lagging.start()
+        self.assertIn('has fetched snapshot', lagging.log())
+        self.wait_known(lagging)
+        self.cluster.until('the wiped node can vote again', lambda: 'can now vote' in lagging.log())
 
-    def test_a_cluster_that_was_killed_begins_with_its_snapshots(self):
+    def test_restart_loads_local_snapshots(self):
         brokers = self.cluster.brokers
-        self.make_topics(15, brokers[0])
+        self.create_topics(15, brokers[0])
         self.wait_trimmed(brokers, 0)
         for broker in brokers:
             self.assertRegex(checkpoints(broker)[-1], r'^\d{20}-\d{10}\.checkpoint$')
@@ -93,7 +92,7 @@ class Snapshots(unittest.TestCase):
         for broker in brokers:
             self.assertIn('loaded a metadata snapshot', broker.log())
             self.wait_known(broker)
-        self.make_topics(1, brokers[1])
+        self.create_topics(1, brokers[1])
         self.wait_known(brokers[2])
 
 

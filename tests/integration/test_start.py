@@ -1,4 +1,4 @@
-"""Arguments, first lines, exit codes, and what keeps a broker from starting."""
+"""Tests barnabasd's arguments, startup output, exit codes and handling of malformed requests."""
 import os
 import shutil
 import signal
@@ -12,8 +12,8 @@ import cluster
 from cluster import BARNABASD, Broker
 
 
-def run(*words, seconds=30):
-    return subprocess.run([BARNABASD] + list(words), capture_output=True, text=True, timeout=seconds,
+def run(*args, seconds=30):
+    return subprocess.run([BARNABASD] + list(args), capture_output=True, text=True, timeout=seconds,
                           stdin=subprocess.DEVNULL)
 
 
@@ -69,7 +69,7 @@ class Arguments(unittest.TestCase):
         self.assertEqual(done.returncode, 0)
         self.assertRegex(done.stderr, r'^.* 2 ignored.*: num.io.threads, num.network.threads\n$')
 
-    def test_check_config_is_silent_about_the_disk(self):
+    def test_check_config_writes_nothing(self):
         root = cluster.tempfile.mkdtemp(prefix='barnabas-test.')
         done = run('--check-config', '--data-dir', os.path.join(root, 'd'))
         self.assertEqual(done.returncode, 0)
@@ -78,7 +78,7 @@ class Arguments(unittest.TestCase):
         shutil.rmtree(root)
 
 
-class Life(unittest.TestCase):
+class Lifecycle(unittest.TestCase):
     def setUp(self):
         self.broker = Broker()
 
@@ -109,25 +109,25 @@ class Life(unittest.TestCase):
         self.broker.stop()
         self.assertEqual(self.broker.start().out().splitlines()[1], first)
 
-    def refused(self, *settings, words=()):
+    def startup_error(self, *settings, args=()):
         done = run('--data-dir', self.broker.data, '--set', 'listeners=PLAINTEXT://127.0.0.1:0',
-                   *[w for s in settings for w in ('--set', s)], *words)
+                   *[w for s in settings for w in ('--set', s)], *args)
         self.assertEqual(done.returncode, 3, done.stderr)
-        said = [line for line in done.stderr.splitlines() if line.startswith('barnabasd: ')]
-        self.assertEqual(len(said), 1, done.stderr)
-        return said[0]
+        errors = [line for line in done.stderr.splitlines() if line.startswith('barnabasd: ')]
+        self.assertEqual(len(errors), 1, done.stderr)
+        return errors[0]
 
     def test_second_process_on_the_directory(self):
         self.broker.start()
-        self.assertIn(self.broker.data, self.refused())
+        self.assertIn(self.broker.data, self.startup_error())
         self.assertIsNone(self.broker.process.poll())
 
     def test_directory_of_another_node_or_cluster(self):
         self.broker.start()
         self.broker.stop()
-        self.assertIn('node 1', self.refused('node.id=7'))
-        self.assertIn('cluster', self.refused('cluster.id=AAAAAAAAAAAAAAAAAAAAAQ'))
-        self.assertEqual(self.broker.start().stop(), 0, 'nothing was harmed')
+        self.assertIn('node 1', self.startup_error('node.id=7'))
+        self.assertIn('cluster', self.startup_error('cluster.id=AAAAAAAAAAAAAAAAAAAAAQ'))
+        self.assertEqual(self.broker.start().stop(), 0, 'the data directory must still be usable')
 
     def test_port_in_use(self):
         holder = socket.socket()
@@ -142,7 +142,7 @@ class Life(unittest.TestCase):
 
     def test_address_of_another_machine(self):
         self.assertIn('192.0.2.1:9092: Cannot assign requested address: this machine has no such address',
-                      self.refused('listeners=PLAINTEXT://192.0.2.1:9092'))
+                      self.startup_error('listeners=PLAINTEXT://192.0.2.1:9092'))
 
     def test_unwritable_directory(self):
         path = os.path.join(self.broker.root, 'file')
@@ -161,7 +161,7 @@ class BadInput(unittest.TestCase):
     def tearDownClass(cls):
         cls.broker.close()
 
-    def closes_with(self, data, words):
+    def closes_with(self, data, fragments):
         before = self.broker.log()
         with socket.create_connection(('127.0.0.1', self.broker.port)) as sock:
             sock.settimeout(10)
@@ -174,9 +174,9 @@ class BadInput(unittest.TestCase):
             time.sleep(0.01)
         lines = [l for l in self.broker.log()[len(before):].splitlines() if name in l]
         self.assertEqual(len(lines), 1)
-        for word in words:
+        for word in fragments:
             self.assertIn(word, lines[0])
-        self.assertIn(b'broker 1', self.broker.kcat('-L'), 'others are served')
+        self.assertIn(b'broker 1', self.broker.kcat('-L'), 'other clients must still be served')
 
     def request(self, key, version, body):
         data = struct.pack('>hhih', key, version, 7, -1) + body
@@ -200,11 +200,13 @@ class BadInput(unittest.TestCase):
     def test_huge_array_count(self):
         self.closes_with(self.request(1, 4, struct.pack('>iiiibi', -1, 0, 0, 0, 0, 0x7ffffff0)), ['Fetch'])
 
-    def test_noise(self):
+    def test_http_request(self):
         self.closes_with(b'GET / HTTP/1.1\r\n\r\n', ['larger'])
 
     def test_api_versions_of_the_future(self):
-        """KIP-511: answered in version 0 with UNSUPPORTED_VERSION and our range."""
+        """An unknown ApiVersions version gets a v0 response with UNSUPPORTED_VERSION and the valid range
+        (KIP-511).
+        """
         with socket.create_connection(('127.0.0.1', self.broker.port)) as sock:
             sock.sendall(self.request(18, 77, b'whatever'))
             size = struct.unpack('>i', sock.recv(4))[0]
@@ -227,7 +229,7 @@ class Quorum(unittest.TestCase):
         raise AssertionError('no leader: ' + '\n'.join(n.log()[-500:] for n in nodes.values()))
 
     def wait_all_vote(self, nodes):
-        """A voter with an empty disk may have lost what it promised: it votes once it has heard from all others."""
+        """Waits until all nodes can vote. A voter with an empty disk must first contact every other voter."""
         end = time.monotonic() + 30
         for number, node in nodes.items():
             while 'node %d can now vote' % number not in node.log():

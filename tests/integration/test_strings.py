@@ -141,7 +141,7 @@ class Protocol(Fixture):
             self.assertEqual(self.fetch('limit'), (1, character * limit))
 
     def test_coordinator_partition(self):
-        """With offsets.topic.num.partitions=7."""
+        """The expected partitions assume offsets.topic.num.partitions=7."""
         def end_offsets():
             body = pack('i', -1) + array(string('__consumer_offsets') + array(*(pack('iq', n, -1) for n in range(7))))
             response = skip(self.call(LIST_OFFSETS, 1, body), 'is')
@@ -197,7 +197,7 @@ class Protocol(Fixture):
         self.assertEqual(self.set_config('t', 'retention.ms', '1\0x'), INVALID_CONFIG)
         self.assertEqual(self.set_config('t', '\u20ac' * 200, '1'), INVALID_CONFIG)
         self.assertEqual(self.describe_config('t', 'retention.ms\0x'), (0, None))
-        self.assertEqual(self.set_config('t', 'retention.ms', '7654321\0'), 0)  # trimmed like a space
+        self.assertEqual(self.set_config('t', 'retention.ms', '7654321\0'), 0)  # Kafka trims NUL like whitespace.
         self.restart()
         self.wait_until(lambda: self.describe_config('t', 'retention.ms')[1].startswith('7654321'))
 

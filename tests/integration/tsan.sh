@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Traffic, kill -9 and stop with the brokers, one and three, under the thread sanitizer: any report ends it with code 66, which the
-# tests see.
+# Runs the durability, failover and OS-layer tests under ThreadSanitizer. A report makes the process exit with
+# code 66, which fails the test.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-cmake --preset tsan >/dev/null && cmake --build --preset tsan --target barnabasd barnabas numbers >/dev/null || exit 1
+cmake --preset tsan >/dev/null && cmake --build --preset tsan --target barnabasd barnabas sequence_producer >/dev/null || exit 1
 export TSAN_OPTIONS="halt_on_error=1 exitcode=66 second_deadlock_stack=1"
 export BARNABASD=$PWD/build/tsan/broker/barnabasd BARNABAS=$PWD/build/tsan/console/barnabas
-export NUMBERS=$PWD/build/tsan/tests/integration/numbers KILLS=2
+export SEQUENCE_PRODUCER=$PWD/build/tsan/tests/integration/sequence_producer KILLS=2
 status=0
 python3 -B tests/integration/test_durability.py || status=1
 python3 -B tests/integration/test_failover.py Failover.test_each_broker_in_turn || status=1

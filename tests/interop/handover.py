@@ -129,7 +129,7 @@ class TransactionalOffsets:
         deadline = time.monotonic() + 60
         while True:
             with Conn(self.broker.address) as conn:
-                response = conn.ask(key, version, body).data[4:]
+                response = conn.request(key, version, body).data[4:]
             error, = struct.unpack_from('>h', response, error_at)
             if error == 0:
                 return response

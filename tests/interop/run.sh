@@ -83,7 +83,7 @@ kcat_round() {
 }
 
 numbers_round() {
-    "$BUILD"/tests/integration/numbers "$ADDRESS" interop-librdkafka 20000 0 >"$WORK/acked" || return 1
+    "$BUILD"/tests/integration/sequence_producer "$ADDRESS" interop-librdkafka 20000 0 >"$WORK/acked" || return 1
     kcat -C -b "$ADDRESS" -t interop-librdkafka -e -q -o beginning | cmp - <(seq 0 19999)
 }
 
@@ -229,9 +229,9 @@ dump_logs() {
 packages_need $PACKAGES_BUILD $PACKAGES_TEST || exit 2
 if [ -n "$PRESET" ]; then
     [ -f "$BUILD/build.ninja" ] || cmake --preset "$PRESET" >"$WORK/configure.out" 2>&1 || { cat "$WORK/configure.out"; exit 1; }
-    cmake --build --preset "$PRESET" --target barnabasd barnabas numbers log_export log_import tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
+    cmake --build --preset "$PRESET" --target barnabasd barnabas sequence_producer log_export log_import tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
 fi
-export TLS_FILES=$BUILD/tests/support/tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas NUMBERS=$BUILD/tests/integration/numbers LOG_IMPORT=$BUILD/tests/unit/log/log_import
+export TLS_FILES=$BUILD/tests/support/tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas SEQUENCE_PRODUCER=$BUILD/tests/integration/sequence_producer LOG_IMPORT=$BUILD/tests/unit/log/log_import
 export CACHE JARS=$CACHE/java/jars CLASSES=$WORK/classes
 mkdir -p "$CACHE"
 start_broker

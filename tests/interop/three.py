@@ -7,7 +7,7 @@
     tests/interop/three.py apache     an Apache Kafka broker joins, follows and leads
     tests/interop/three.py joins      a broker of ours joins a cluster that Apache Kafka controls
 
-In the environment: BARNABASD and NUMBERS, and what tests/interop/run.sh has made: JARS (Kafka's, a directory), CLASSES,
+In the environment: BARNABASD and SEQUENCE_PRODUCER, and what tests/interop/run.sh has made: JARS (Kafka's, a directory), CLASSES,
 CACHE (where python, go and node have what they need).
 """
 import concurrent.futures
@@ -29,7 +29,7 @@ import cluster  # noqa: E402  (found through the line above)
 from cluster import Broker, Cluster  # noqa: E402
 from test_cluster import create  # noqa: E402
 
-NUMBERS = os.environ.get('NUMBERS', 'build/asan/tests/integration/numbers')
+SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/asan/tests/integration/sequence_producer')
 LOG_IMPORT = os.environ.get('LOG_IMPORT', 'build/asan/tests/unit/log/log_import')
 JAVA = ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.showDateTime=true',
         '-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS']
@@ -346,7 +346,7 @@ class Load:
         self.bootstrap, self.topic = bootstrap, topic
         self.acked = tempfile.NamedTemporaryFile('r', prefix='barnabas-test.')
         with open(self.acked.name, 'w') as out:
-            self.process = subprocess.Popen([NUMBERS, bootstrap, topic, '1000000', '1000', '2'], stdout=out, stderr=subprocess.DEVNULL)
+            self.process = subprocess.Popen([SEQUENCE_PRODUCER, bootstrap, topic, '1000000', '1000', '2'], stdout=out, stderr=subprocess.DEVNULL)
         cluster.LIVE.append(self)
 
     def close(self):

@@ -1,12 +1,12 @@
 #!/bin/bash
-# Run by systemd inside the tree that nspawn.sh boots: three instances reach active, serve as one cluster, come back
-# after a crash and stop in order. Says "inside: passed" last.
+# Runs inside the container that nspawn.sh boots. Three service instances must start, form a cluster, restart
+# after a crash and stop cleanly. Prints "inside: passed" on success.
 set -u
 
-say() { printf '%3d s  %s\n' "$SECONDS" "$*"; }
+log() { printf '%3d s  %s\n' "$SECONDS" "$*"; }
 
 fail() {
-    say "FAILED: $*"
+    log "FAILED: $*"
     systemctl --no-pager --full status 'barnabasd@*'
     journalctl --no-pager -u 'barnabasd@*' | tail -n 60
     exit 1
@@ -21,7 +21,7 @@ all_active() {
     done
 }
 
-# Asked of the first broker: every broker is up, every voter follows.
+# Succeeds if broker $1 reports all three brokers as up.
 one_cluster() {
     local up
     up=$(barnabas -b 127.0.0.1:909"$1" --once brokers 2>&1 | grep -cE '^ *[123] .* up( |$)')
@@ -32,21 +32,22 @@ until_true() {
     local tries=0
     until "$@"; do
         tries=$((tries + 1))
-        [ "$tries" -lt 100 ] || fail "not within 20 s: $*"
+        [ "$tries" -lt 100 ] || fail "timed out after 20 s: $*"
         sleep 0.2
     done
 }
 
 start_all() {
     systemctl start barnabasd@1 barnabasd@2 barnabasd@3 || fail 'systemctl start'
-    all_active || fail 'not all are active'
-    say 'three are active'
+    all_active || fail 'not all services are active'
+    log 'three services are active'
     for node in 1 2 3; do until_true one_cluster "$node"; done
-    say 'three are one cluster'
+    log 'the brokers formed a cluster'
 }
 
-# Which pages of a file are in memory: without that the broker would wait for the disk where it must not (broker/os/prefetch.c).
-may_see_pages() {
+# The unit's system call filter must allow mincore(), which the broker uses to avoid blocking on disk reads
+# (broker/os/prefetch.c).
+mincore_allowed() {
     local number=27
     [ "$(uname -m)" = x86_64 ] || number=232
     cat >/run/mincore.pl <<'END'
@@ -59,7 +60,7 @@ END
         perl /run/mincore.pl "$number"
 }
 
-came_back() { [ "$(property 2 NRestarts)" = 1 ] && all_active; }
+restarted() { [ "$(property 2 NRestarts)" = 1 ] && all_active; }
 
 stop_in_order() {
     local node started
@@ -67,33 +68,33 @@ stop_in_order() {
         started=$SECONDS
         systemctl stop "barnabasd@$node" || fail "systemctl stop barnabasd@$node"
         [ "$(property "$node" ActiveState)/$(property "$node" Result)/$(property "$node" ExecMainStatus)" = inactive/success/0 ] ||
-            fail "barnabasd@$node did not stop well"
+            fail "barnabasd@$node did not exit successfully"
         [ -f "/var/lib/barnabas/$node/.kafka_cleanshutdown" ] || fail "barnabasd@$node did not stop cleanly"
         [ $((SECONDS - started)) -le 15 ] || fail "barnabasd@$node took $((SECONDS - started)) s to stop"
-        [ "$node" = 3 ] || [ "$(property 3 ActiveState)" = active ] || fail 'another one stopped too'
-        say "barnabasd@$node stopped after $((SECONDS - started)) s"
+        [ "$node" = 3 ] || [ "$(property 3 ActiveState)" = active ] || fail 'another instance stopped too'
+        log "barnabasd@$node stopped after $((SECONDS - started)) s"
     done
 }
 
-id barnabas >/dev/null || fail 'systemd-sysusers made no user'
-say 'booted'
+id barnabas >/dev/null || fail 'systemd-sysusers did not create the user'
+log 'booted'
 start_all
-[ "$(stat -c '%U %a' /var/lib/barnabas/1)" = 'barnabas 700' ] || fail 'the data directory is not the service'"'"'s own'
+[ "$(stat -c '%U %a' /var/lib/barnabas/1)" = 'barnabas 700' ] || fail 'the data directory has the wrong owner or mode'
 [ "$(stat -c %U "/proc/$(property 1 MainPID)")" = barnabas ] || fail 'the broker does not run as its user'
 
-may_see_pages || fail 'the service may not call mincore'
+mincore_allowed || fail 'the service may not call mincore'
 
 systemctl kill -s KILL barnabasd@2
-until_true came_back
+until_true restarted
 until_true one_cluster 1
-say 'a killed one came back'
+log 'the killed broker was restarted'
 
-systemctl start barnabasd@wrong 2>/dev/null && fail 'wrong settings started'
+systemctl start barnabasd@wrong 2>/dev/null && fail 'the service started with an invalid config'
 [ "$(property wrong ActiveState)/$(property wrong NRestarts)/$(property wrong ExecMainStatus)" = failed/0/2 ] ||
-    fail 'wrong settings: neither said nor left alone'
-say 'wrong settings stay down'
+    fail 'an invalid config must give exit code 2 and no restart'
+log 'the service with an invalid config was not restarted'
 
 stop_in_order
 start_all
-say 'left running for the power-off'
+log 'left running for the power-off'
 echo 'inside: passed'

@@ -1,16 +1,14 @@
 #!/usr/bin/env bash
-# Three brokers as systemd services on a Debian of their own: the release build is installed into a debootstrap tree,
-# systemd-nspawn boots it, and tests/service/inside.sh looks at the services from within. What they said and how they
-# stopped at power-off is judged here.
+# Runs three brokers as systemd services in a Debian container. This script installs the release build into a
+# debootstrap tree, boots it with systemd-nspawn, runs inside.sh there and checks the shutdown at power-off.
 #
-# The tree of packages is kept in ${BARNABAS_SERVICE_CACHE:-~/.cache/barnabas-service}.
-# Needs root, namespaces and the packages systemd-container and debootstrap; debootstrap asks the mirror that apt uses.
-# Ends 77, with words, where that is not to be had.
+# The tree is cached in ${BARNABAS_SERVICE_CACHE:-~/.cache/barnabas-service}. The test needs root, namespaces,
+# systemd-container and debootstrap, and is skipped (exit code 77) without them.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . conf/packages.sh
 
-KEPT=${BARNABAS_SERVICE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/barnabas-service}
+CACHE=${BARNABAS_SERVICE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/barnabas-service}
 WORK=
 BOOT_SECONDS=150
 
@@ -32,7 +30,7 @@ fail() {
     exit 1
 }
 
-# systemd-nspawn makes two control groups below ours and leaves them.
+# Removes the two cgroups that systemd-nspawn leaves behind.
 remove_groups() {
     local controllers path root
     while IFS=: read -r _ controllers path; do
@@ -45,22 +43,22 @@ remove_groups() {
     done </proc/self/cgroup
 }
 
-look_around() {
+check_prerequisites() {
     local program
     [ "$(id -u)" -eq 0 ] || skip 'systemd-nspawn and debootstrap need root'
     for program in debootstrap systemd-nspawn journalctl; do
         command -v "$program" >/dev/null ||
-            skip "$program is not here: apt-get install debootstrap systemd-container systemd"
+            skip "$program is not installed: apt-get install debootstrap systemd-container systemd"
     done
     unshare --mount --pid --net --ipc --uts --fork true 2>/dev/null || skip 'namespaces cannot be made here'
 }
 
-# A Debian with systemd and what our programs need, as a tar file; made once.
+# Builds and caches a tar file of a minimal Debian with systemd and the runtime dependencies.
 make_tree() {
     local suite mirror packages name
     suite=$(. /etc/os-release && printf '%s' "${VERSION_CODENAME:-}")
     packages=$(printf 'systemd,systemd-sysv,dbus'; printf ',%s' $PACKAGES_RUN)
-    name=$KEPT/tree-$suite-$(printf '%s' "$packages" | cksum | cut -d ' ' -f 1).tar
+    name=$CACHE/tree-$suite-$(printf '%s' "$packages" | cksum | cut -d ' ' -f 1).tar
     TREE=$name
     [ ! -f "$name" ] || return 0
     mirror=$(apt-get indextargets --format '$(CODENAME) $(REPO_URI)' 'Created-By: Packages' 2>/dev/null |
@@ -72,7 +70,7 @@ make_tree() {
         skip "debootstrap could not make a tree"
     fi
     rm -rf "$WORK/base/var/cache/apt/archives" "$WORK/base/var/lib/apt/lists" "$WORK/base/usr/share/doc"
-    mkdir -p "$KEPT" && tar --numeric-owner -C "$WORK/base" -cf "$name.new" . && mv "$name.new" "$name" || exit 1
+    mkdir -p "$CACHE" && tar --numeric-owner -C "$WORK/base" -cf "$name.new" . && mv "$name.new" "$name" || exit 1
     rm -rf "$WORK/base"
 }
 
@@ -94,7 +92,7 @@ controller.quorum.voters = 1@127.0.0.1:9191,2@127.0.0.1:9192,3@127.0.0.1:9193
 INI
 }
 
-furnish() {
+prepare_container() {
     local node unit=$WORK/tree/etc/systemd/system
     mkdir -p "$WORK/tree" "$WORK/result"
     tar -C "$WORK/tree" -xf "$TREE" || exit 1
@@ -105,13 +103,13 @@ furnish() {
     cp tests/service/inside.sh "$WORK/tree/inside.sh"
     cat >"$unit/inside.service" <<'UNIT'
 [Unit]
-Description=Looks at the brokers
+Description=Broker service test
 [Service]
 Type=oneshot
 ExecStart=/bin/bash /inside.sh
 StandardOutput=append:/result/log
 StandardError=inherit
-# As logind would; there is none in so small a tree.
+# Start poweroff.target directly, because the minimal container has no logind.
 ExecStopPost=/bin/systemctl --no-block --job-mode=replace-irreversibly start poweroff.target
 UNIT
     mkdir -p "$unit/multi-user.target.wants"
@@ -137,8 +135,8 @@ fail_with_journal() {
     fail "$*"
 }
 
-# The brokers were running when the machine was powered off: they end by themselves, before the network does.
-judge_power_off() {
+# At power-off, the brokers must shut down cleanly before the network stops.
+check_power_off() {
     local node
     for node in 1 2 3; do
         [ -f "$WORK/tree/var/lib/barnabas/$node/.kafka_cleanshutdown" ] ||
@@ -146,16 +144,16 @@ judge_power_off() {
     done
     awk '/Stopped target.* network-online.target/ { network = NR }
         /Stopped barnabasd@[123].service/ { last = NR }
-        END { exit !(last > 0 && network > last) }' "$WORK/journal" || fail_with_journal 'the network ended before the brokers'
-    ! grep -qE 'barnabasd@[123].*(timed out|SIGABRT|core-dump)' "$WORK/journal" || fail_with_journal 'a broker did not end by itself'
+        END { exit !(last > 0 && network > last) }' "$WORK/journal" || fail_with_journal 'the network stopped before the brokers'
+    ! grep -qE 'barnabasd@[123].*(timed out|SIGABRT|core-dump)' "$WORK/journal" || fail_with_journal 'a broker timed out or crashed during shutdown'
     printf 'power-off: clean\n'
 }
 
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-nspawn.XXXXXX") || exit 1
-look_around
+check_prerequisites
 build
 make_tree
-furnish
+prepare_container
 boot
-grep -q '^inside: passed$' "$WORK/result/log" || fail 'the services are not as they should be'
-judge_power_off
+grep -q '^inside: passed$' "$WORK/result/log" || fail 'the checks in inside.sh failed'
+check_power_off

@@ -19,7 +19,7 @@ cost        CPU time of the three processes for one change beside 100, 1,000 and
 
 Brokers have default settings but for min.insync.replicas=2; the topic three partitions, three replicas; a producer of
 500 records a second with its defaults (which are acks=all and a linger of 5 ms): `ours` is producer.c on common/client
-with KIP-951, `no-951` the same without, `librdkafka` tests/integration/writer.c, whose release 2.0 does not know KIP-951
+with KIP-951, `no-951` the same without, `librdkafka` tests/integration/history_producer.c, whose release 2.0 does not know KIP-951
 and waits up to ten seconds before it dials a broker again. "elected" is when a Metadata answer of another broker has the
 new leader. Between the runs the dead come back, preferred replicas lead and the producer is level.
 """
@@ -43,7 +43,7 @@ from test_reassign import reassign  # noqa: E402
 
 CLIENTS = {'ours': (os.path.join(BUILD, 'tests/bench/failover/bench_producer'), ()),
            'no-951': (os.path.join(BUILD, 'tests/bench/failover/bench_producer'), ('no-951',)),
-           'librdkafka': (os.path.join(BUILD, 'tests/integration/writer'), ())}
+           'librdkafka': (os.path.join(BUILD, 'tests/integration/history_producer'), ())}
 RUNS = int(sys.argv[2]) if len(sys.argv) > 2 else 20
 PER_SECOND = 500
 TOPIC = 'f'

@@ -4,8 +4,9 @@
  *
  *   bench_producer BROKERS TOPIC PARTITIONS PER_SECOND NAME [no-951]
  *
- * Speaks and ends as tests/integration/writer.c does. An answer that names the new leader (KIP-951)
- * moves the batch there at once; with no-951 Produce is held at version 9, which does not.
+ * Speaks and ends as tests/integration/history_producer.c does. An answer that names the new leader
+ * (KIP-951) moves the batch there at once; with no-951 Produce is held at version 9, which does
+ * not.
  *
  * Happy path: a tick makes the numbers that are due and sends what idle partitions have; the answer
  * acknowledges them. Failure: whatever a broker or a connection says, Metadata is asked for at once

@@ -1,8 +1,8 @@
-"""A proxy before each broker eats every EVERY-th answer to Produce, and the connection with it: what was written is sent
-again, to the same leader, to the next one, to brokers that have started again since. Two idempotent writers have each of
-their records stored once, in order, and where the acknowledgement says.
+"""Tests idempotence with a proxy that drops every fifth Produce response and closes the connection. Across
+retries, leader changes and restarts, each record must be stored once, in order, at its acknowledged offset.
 
-COUNT (12000): records each writer has acknowledged before it ends."""
+COUNT sets the number of records per producer (default 12000).
+"""
 import os
 import signal
 import socket
@@ -12,28 +12,28 @@ import threading
 import unittest
 
 import cluster
-import history
+import history_checker
 from admin import Conn
 from cluster import Cluster, free_ports, read
 
-WRITER = os.environ.get('WRITER', 'build/debug/tests/integration/writer')
+HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
 COUNT = int(os.environ.get('COUNT', '12000'))
 PER_SECOND = 1500
 PARTITIONS = 3
-EVERY = 5
+DROP_INTERVAL = 5
 PRODUCE = 0
 
 
 class Proxy(threading.Thread):
-    """Between clients and one broker; knows frames, and which of them answer a Produce."""
+    """A TCP proxy for one broker that recognizes Produce responses by correlation id."""
 
     def __init__(self, port):
         super().__init__(daemon=True)
         self.port = port
         self.listener = socket.create_server(('127.0.0.1', 0))
         self.address = '127.0.0.1:%d' % self.listener.getsockname()[1]
-        self.answers = 0
-        self.eaten = 0
+        self.responses = 0
+        self.dropped = 0
         self.start()
 
     def run(self):
@@ -48,15 +48,15 @@ class Proxy(threading.Thread):
                 return
             produces = set()
             with broker:
-                back = threading.Thread(target=self.pass_on, args=(broker, client, lambda frame: self.answer(frame, produces)),
+                back = threading.Thread(target=self.forward, args=(broker, client, lambda frame: self.on_response(frame, produces)),
                                         daemon=True)
                 back.start()
-                self.pass_on(client, broker, lambda frame: self.ask(frame, produces))
+                self.forward(client, broker, lambda frame: self.on_request(frame, produces))
                 back.join()
 
     @staticmethod
-    def pass_on(start, end, passes):
-        """Frame by frame, until one side is gone or a frame is eaten."""
+    def forward(start, end, passes):
+        """Forwards frames until either side disconnects or `passes` rejects a frame."""
         with start.makefile('rb') as file:
             try:
                 while True:
@@ -74,21 +74,21 @@ class Proxy(threading.Thread):
                 pass
 
     @staticmethod
-    def ask(frame, produces):
+    def on_request(frame, produces):
         key, _, correlation = struct.unpack_from('>hhi', frame)
         if key == PRODUCE:
             produces.add(correlation)
         return True
 
-    def answer(self, frame, produces):
+    def on_response(self, frame, produces):
         if struct.unpack_from('>i', frame)[0] not in produces:
             return True
-        self.answers += 1
-        self.eaten += self.answers % EVERY == 0
-        return self.answers % EVERY != 0
+        self.responses += 1
+        self.dropped += self.responses % DROP_INTERVAL == 0
+        return self.responses % DROP_INTERVAL != 0
 
 
-class EatenAnswers(unittest.TestCase):
+class DroppedResponses(unittest.TestCase):
     def setUp(self):
         self.servers = Cluster(3, 'min.insync.replicas=2', 'inter.broker.listener.name=PLAINTEXT',
                                'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,PROXIED:PLAINTEXT')
@@ -104,14 +104,14 @@ class EatenAnswers(unittest.TestCase):
             self.assertEqual(conn.create_topic('h', PARTITIONS, 3), 0)
         self.servers.wait_in_sync('h', PARTITIONS)
         self.writers = {name: self.write(name) for name in 'ab'}
-        self.acked = {name: cluster.Count(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
+        self.acked = {name: cluster.LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
 
     def write(self, name):
         path = os.path.join(self.servers.root, name)
-        with open(path, 'w') as out, open(path + '.said', 'w') as said:
-            process = subprocess.Popen([WRITER, ','.join(proxy.address for proxy in self.proxies), 'h', str(PARTITIONS),
+        with open(path, 'w') as out, open(path + '.stderr', 'w') as stderr:
+            process = subprocess.Popen([HISTORY_PRODUCER, ','.join(proxy.address for proxy in self.proxies), 'h', str(PARTITIONS),
                                         str(PER_SECOND), name, 'enable.idempotence=true', 'reconnect.backoff.max.ms=100'],
-                                       stdout=out, stderr=said)
+                                       stdout=out, stderr=stderr)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process
@@ -120,13 +120,13 @@ class EatenAnswers(unittest.TestCase):
         return read(os.path.join(self.servers.root, name)).split('\n')[:-1]
 
     def wait_acked(self, count):
-        def enough():
+        def all_acked():
             for name, process in self.writers.items():
-                self.assertIsNone(process.poll(), read(os.path.join(self.servers.root, name + '.said'))[-3000:])
+                self.assertIsNone(process.poll(), read(os.path.join(self.servers.root, name + '.stderr'))[-3000:])
             return all(acked() >= count for acked in self.acked.values())
-        self.servers.until('%d records acknowledged' % count, enough, 60 + count // 100)
+        self.servers.until('%d records acknowledged' % count, all_acked, 60 + count // 100)
 
-    def back(self, *brokers):
+    def restart(self, *brokers):
         for broker in brokers:
             broker.start(wait=False)
         for broker in brokers:
@@ -135,29 +135,29 @@ class EatenAnswers(unittest.TestCase):
         with Conn(self.servers.brokers[0].address) as conn:
             conn.elect_preferred()
 
-    def test_each_is_there_once(self):
+    def test_each_record_is_stored_once(self):
         first, second, third = self.servers.brokers
         steps = ((first.kill9,), (second.stop,), (third.kill9,), tuple(broker.stop for broker in self.servers.brokers))
         for i, step in enumerate(steps):
             self.wait_acked(COUNT * (i + 1) // (len(steps) + 1))
             for end in step:
                 end()
-            self.back(*(end.__self__ for end in step))
+            self.restart(*(end.__self__ for end in step))
         self.wait_acked(COUNT)
         for process in self.writers.values():
             process.send_signal(signal.SIGTERM)
         for process in self.writers.values():
             self.assertEqual(process.wait(90), 0)
-        final = history.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
+        final = history_checker.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
                                     .decode().split('\n')[:-1])
-        writers = [history.Writer(name, self.lines(name)) for name in self.writers]
-        found = history.judge(writers, {}, final)
-        self.assertEqual(found, {}, '\n' + history.explain(found) + '\n' + self.servers.logs())
+        writers = [history_checker.Writer(name, self.lines(name)) for name in self.writers]
+        found = history_checker.verify(writers, {}, final)
+        self.assertEqual(found, {}, '\n' + history_checker.explain(found) + '\n' + self.servers.logs())
         for writer in writers:
             self.assertEqual(len(writer.acked), len(writer.sent), writer.failed | writer.unknown)
-        eaten = sum(proxy.eaten for proxy in self.proxies)
-        print('%d records, %d of %d answers eaten' % (len(final), eaten, sum(proxy.answers for proxy in self.proxies)), flush=True)
-        self.assertGreater(eaten, 20)
+        dropped = sum(proxy.dropped for proxy in self.proxies)
+        print('%d records, %d of %d responses dropped' % (len(final), dropped, sum(proxy.responses for proxy in self.proxies)), flush=True)
+        self.assertGreater(dropped, 20)
 
 
 if __name__ == '__main__':

@@ -1,12 +1,13 @@
-"""Random lives of a broker whose disk is small, and often full. By hand, or as tests/long.sh full:
+"""Runs random operations on a broker whose small disk is often full. Run it with `tests/long.sh full`, or:
 
-    LIFE_SECONDS=60 SEED=7 full_lives.py
+    RUN_SECONDS=60 SEED=7 disk_full_random.py
 
-Topics are written, deleted and made again, cut off by retention and compacted; the disk fills up and is freed; the broker
-is killed and stopped, full or not. All the while the topic `kept`, which nothing deletes, has every record that was
-acknowledged, and no log and no directory is given up. In the end there is room, and everything works.
+The test produces, deletes and recreates topics, fills and frees the disk, and restarts the broker, with
+retention and compaction active. The topic `kept` must retain every acknowledged record, and no log or directory
+may go offline.
 
-Once on a tmpfs and once on ext4 in a file, in a mount namespace of the test's own."""
+It runs on tmpfs and on a loop-mounted ext4 image, in a private mount namespace.
+"""
 import os
 import random
 import subprocess
@@ -20,43 +21,43 @@ import records
 import test_disk_full as full
 from cluster import Broker
 
-SECONDS = float(os.environ.get('LIFE_SECONDS', 60))
+SECONDS = float(os.environ.get('RUN_SECONDS', 60))
 SEED = int(os.environ.get('SEED', random.randrange(1 << 30)))
-ROOM_S = 25  # until what was refused for want of room is done, once there is some
-GONE = 3  # UNKNOWN_TOPIC_OR_PARTITION
-MADE = 36  # TOPIC_ALREADY_EXISTS
+RECOVERY_S = 25  # Time allowed for a request to succeed after disk space is freed.
+UNKNOWN_TOPIC = 3
+TOPIC_EXISTS = 36
 TOPICS = {'cut': (('retention.bytes', '2097152'),), 'plain': (),
           'compacted': (('cleanup.policy', 'compact'), ('min.cleanable.dirty.ratio', '0.01'))}
 SETTINGS = ('log.segment.bytes=1048576', 'log.retention.check.interval.ms=1000', 'log.cleaner.backoff.ms=500',
             'log.segment.delete.delay.ms=1000')
 
 
-class Lives(full.Disk, unittest.TestCase):
+class RandomOperations(full.Disk, unittest.TestCase):
     def begin(self):
         self.random = random.Random(SEED)
         self.broker = Broker(*SETTINGS, data_dir=self.data).start()
         self.addCleanup(self.broker.close)
         self.acked = {}
         self.written = 0
-        self.insist(lambda conn: conn.create_topic('kept', 1, 1))
+        self.retry(lambda conn: conn.create_topic('kept', 1, 1))
         for name in TOPICS:
-            self.make(name)
+            self.create(name)
 
-    def insist(self, ask):
-        """Asks until it is done: an answer that was lost may have been carried out."""
-        end = time.monotonic() + ROOM_S
-        answer = None
-        while answer not in (0, GONE, MADE):
-            self.assertLess(time.monotonic(), end, '%s\n%s' % (answer, self.broker.log()[-3000:]))
+    def retry(self, request):
+        """Retries a request until it succeeds, or until its error shows that an earlier attempt succeeded."""
+        end = time.monotonic() + RECOVERY_S
+        response = None
+        while response not in (0, UNKNOWN_TOPIC, TOPIC_EXISTS):
+            self.assertLess(time.monotonic(), end, '%s\n%s' % (response, self.broker.log()[-3000:]))
             try:
-                with admin.Conn(self.broker.address, ROOM_S) as conn:
-                    answer = ask(conn)
+                with admin.Conn(self.broker.address, RECOVERY_S) as conn:
+                    response = request(conn)
             except OSError as error:
-                answer = error
+                response = error
             time.sleep(0.05)
 
-    def make(self, name):
-        self.insist(lambda conn: conn.create_topic(name, 3, 1, TOPICS[name]))
+    def create(self, name):
+        self.retry(lambda conn: conn.create_topic(name, 3, 1, TOPICS[name]))
 
     def write_kept(self, conn):
         values = [b'%d' % (self.written + i) for i in range(5)]
@@ -68,13 +69,12 @@ class Lives(full.Disk, unittest.TestCase):
 
     def read_kept(self):
         lines = self.broker.kcat('-C', '-t', 'kept', '-e', '-q', '-f', '%o %s\n').split(b'\n')[:-1]
-        there = {int(offset): value for offset, value in (line.split() for line in lines)}
-        lost = [offset for offset, value in self.acked.items() if there.get(offset) != value]
-        self.assertEqual(lost, [], 'acknowledged, and not there')
+        stored = {int(offset): value for offset, value in (line.split() for line in lines)}
+        lost = [offset for offset, value in self.acked.items() if stored.get(offset) != value]
+        self.assertEqual(lost, [], 'acknowledged records are missing')
 
-    # ---- what may happen ----
 
-    def keep(self):
+    def produce_kept(self):
         with admin.Conn(self.broker.address) as conn:
             for _ in range(self.random.randrange(1, 30)):
                 self.write_kept(conn)
@@ -84,13 +84,13 @@ class Lives(full.Disk, unittest.TestCase):
         lines = b''.join(b'%d|%s\n' % (self.random.randrange(50), b'x' * self.random.randrange(100, 4000))
                          for _ in range(self.random.randrange(100, 2500)))
         subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', name, '-K', '|', '-X', 'message.timeout.ms=1500'],
-                       input=lines, capture_output=True, timeout=60)  # it may be refused
+                       input=lines, capture_output=True, timeout=60)  # A full disk may reject the records.
 
     def fill_up(self):
-        self.make_room()
+        self.free_space()
         self.fill(leave=self.random.choice((0, 0, 4096, 50000, 1000000)))
 
-    def make_room(self):
+    def free_space(self):
         if os.path.exists(self.filler):
             os.unlink(self.filler)
 
@@ -99,45 +99,45 @@ class Lives(full.Disk, unittest.TestCase):
         with admin.Conn(self.broker.address) as conn:
             conn.delete_topic(name, 8000)
         if self.random.random() < 0.7:
-            self.make_room()
-            self.make(name)
+            self.free_space()
+            self.create(name)
 
     def restart(self):
         if self.random.random() < 0.6:
             self.broker.kill9()
         else:
-            free = os.statvfs(self.disk)  # without room it says that it could not end as it should
-            no_room = free.f_bavail * free.f_frsize < 4 << 20
-            self.assertIn(self.broker.stop(), (0, 1) if no_room else (0,), self.broker.log()[-3000:])
+            free = os.statvfs(self.disk)  # On a full disk, shutdown may fail with exit code 1.
+            disk_is_full = free.f_bavail * free.f_frsize < 4 << 20
+            self.assertIn(self.broker.stop(), (0, 1) if disk_is_full else (0,), self.broker.log()[-3000:])
         if self.random.random() < 0.5:
-            self.make_room()
+            self.free_space()
         self.broker.start(wait=False)
         time.sleep(self.random.random() * 2)
-        self.make_room()
+        self.free_space()
         self.broker.wait_ready()
         self.read_kept()
 
-    def live(self):
+    def run_scenario(self):
         self.begin()
-        steps = (self.keep,) * 35 + (self.write,) * 25 + (self.fill_up,) * 10 + (self.make_room,) * 10 + (
+        steps = (self.produce_kept,) * 35 + (self.write,) * 25 + (self.fill_up,) * 10 + (self.free_space,) * 10 + (
             self.delete,) * 10 + (self.restart,) * 10
         end = time.monotonic() + SECONDS
         while time.monotonic() < end:
             self.random.choice(steps)()
             self.assertIsNone(self.broker.process.poll(), self.broker.log()[-3000:])
-            for words in ('is offline', 'stays offline'):
-                self.assertNotIn(words, self.broker.log())
-        self.make_room()
+            for message in ('is offline', 'stays offline'):
+                self.assertNotIn(message, self.broker.log())
+        self.free_space()
         for name in TOPICS:
-            self.insist(lambda conn: conn.delete_topic(name))
-        self.insist(self.write_kept)
+            self.retry(lambda conn: conn.delete_topic(name))
+        self.retry(self.write_kept)
         self.read_kept()
         print('seed %d: %d records acknowledged of %d, %d starts' % (SEED, len(self.acked), self.written,
                                                                     self.broker.starts))
 
     def test_tmpfs(self):
         self.mount_tmpfs()
-        self.live()
+        self.run_scenario()
 
     def test_ext4(self):
         image = tempfile.NamedTemporaryFile(prefix='barnabas-disk.')
@@ -145,7 +145,7 @@ class Lives(full.Disk, unittest.TestCase):
         image.truncate(full.DISK_BYTES)
         subprocess.run(['mkfs.ext4', '-q', image.name], check=True)
         self.mount('-o', 'loop', image.name)
-        self.live()
+        self.run_scenario()
 
 
 if __name__ == '__main__':

@@ -1,35 +1,36 @@
-"""Judges what clients have seen: the histories of writers (writer.c), of readers, and of one who read everything at the
-end. The anomalies have the names that Jepsen's Kafka workload gave them, where it has one.
+"""Checks producer histories (history_producer.c) and consumer histories against the final log contents. Anomaly
+names follow Jepsen's Kafka workload where possible.
 
-lost-write            acknowledged, gone, though somebody has read beyond it
-unseen                acknowledged, and not there at the end
-wrong-offset          stored elsewhere than the acknowledgement said
-inconsistent-offsets  one offset had two values
-duplicate             one value at two offsets
-phantom               read, and never sent to that partition
-G1a                   read, though its writer was told that it certainly had not been stored
-lost-read             somebody has read it, and it is not there at the end
-nonmonotonic-send     a writer's later record was acknowledged at a lower offset
-reordered             a writer's records stand in another order than they were sent
-nonmonotonic-poll     a reader went back
-poll-skip             a reader jumped over a record
-hole                  an offset below the end that holds nothing
+lost-write            An acknowledged record is missing, and a later offset was read.
+unseen                An acknowledged record is missing from the end of the log.
+wrong-offset          A record is stored at a different offset than was acknowledged.
+inconsistent-offsets  One offset had two values.
+duplicate             One value is stored at two offsets.
+phantom               A consumed record was never sent to that partition.
+G1a                   A record was consumed although its write definitely failed.
+lost-read             A consumed record is missing from the final log.
+nonmonotonic-send     A producer's later record was acknowledged at a lower offset.
+reordered             A producer's records are stored out of order.
+nonmonotonic-poll     A consumer's offset moved backwards.
+poll-skip             A consumer skipped a record.
+hole                  The final log has an offset gap.
 
-duplicate, nonmonotonic-send and reordered are promises to idempotent writers only."""
+duplicate, nonmonotonic-send and reordered apply only to idempotent producers.
+"""
 
 ANOMALIES = ('lost-write', 'unseen', 'wrong-offset', 'inconsistent-offsets', 'duplicate', 'phantom', 'G1a', 'lost-read',
              'nonmonotonic-send', 'reordered', 'nonmonotonic-poll', 'poll-skip', 'hole')
-SHOWN = 10
+MAX_EXAMPLES = 10
 
 
 class Writer:
-    """One writer's history. Values are NAME:NUMBER."""
+    """The parsed history of one producer. Record values have the form NAME:NUMBER."""
 
     def __init__(self, name, lines, idempotent=True):
         self.name = name
         self.idempotent = idempotent
-        self.sent = {}    # value: (number, partition)
-        self.acked = {}   # value: offset; negative: the client knows only that it is stored
+        self.sent = {}    # Maps a record value to (sequence number, partition).
+        self.acked = {}   # Maps a record value to its offset, which is negative if unknown.
         self.failed = set()
         self.unknown = set()
         self.ok_times = []
@@ -50,34 +51,34 @@ class Writer:
 
 
 def parse_reads(lines):
-    """[(partition, offset, value)] of lines "PARTITION OFFSET VALUE"."""
+    """Parses "PARTITION OFFSET VALUE" lines into [(partition, offset, value)]."""
     rows = (line.split(' ', 2) for line in lines)
     return [(int(partition), int(offset), value) for partition, offset, value in rows]
 
 
-class Judge:
+class Checker:
     def __init__(self, writers, readers, final):
         self.writers = writers
-        self.readers = readers  # {name: [(partition, offset, value)]}
-        self.final = final      # the same, of who read everything at the end
+        self.readers = readers  # Maps a consumer name to [(partition, offset, value)].
+        self.final = final      # The final log contents, as [(partition, offset, value)].
         self.found = {}
         self.sent = {}
         for writer in writers:
             self.sent.update({value: (writer, *where) for value, where in writer.sent.items()})
         self.stored = {(partition, offset): value for partition, offset, value in final}
-        self.places = {}
+        self.offsets = {}
         for partition, offset, value in final:
-            self.places.setdefault((partition, value), []).append(offset)
+            self.offsets.setdefault((partition, value), []).append(offset)
 
-    def report(self, anomaly, words, *values):
+    def report(self, anomaly, details, *values):
         assert anomaly in ANOMALIES
-        self.found.setdefault(anomaly, []).append(words % values)
+        self.found.setdefault(anomaly, []).append(details % values)
 
     def check_reads(self):
-        """Every value read, whoever read it, is one, was sent there and not told to be in vain."""
+        """Checks that consumers agree on each offset, and that each record was sent, not rejected, and retained."""
         seen = {}
-        everybody = dict(self.readers, final=self.final)
-        for name, rows in everybody.items():
+        all_reads = dict(self.readers, final=self.final)
+        for name, rows in all_reads.items():
             for partition, offset, value in rows:
                 first = seen.setdefault((partition, offset), value)
                 if first != value:
@@ -99,12 +100,12 @@ class Judge:
         for writer in self.writers:
             for value, offset in writer.acked.items():
                 partition = writer.sent[value][1]
-                places = self.places.get((partition, value), ())
-                if not places:
+                offsets = self.offsets.get((partition, value), ())
+                if not offsets:
                     beyond = highest.get(partition, -1) > offset
                     self.report('lost-write' if beyond else 'unseen', '%d@%d: %s', partition, offset, value)
-                elif offset >= 0 and offset not in places:
-                    self.report('wrong-offset', '%s: acknowledged at %d@%d, stored at %s', value, partition, offset, places)
+                elif offset >= 0 and offset not in offsets:
+                    self.report('wrong-offset', '%s: acknowledged at %d@%d, stored at %s', value, partition, offset, offsets)
 
     def check_order(self):
         for writer in (writer for writer in self.writers if writer.idempotent):
@@ -116,12 +117,12 @@ class Judge:
                         self.report('nonmonotonic-send', '%s: at %d@%d after %d', value, partition, offset, last[partition])
                     last[partition] = offset
         last = {}
-        for (partition, value), places in self.places.items():
+        for (partition, value), offsets in self.offsets.items():
             writer, number, _ = self.sent.get(value, (None, None, None))
             if writer is None or not writer.idempotent:
                 continue
-            if len(places) > 1:
-                self.report('duplicate', '%s: at %d@%s', value, partition, places)
+            if len(offsets) > 1:
+                self.report('duplicate', '%s: at %d@%s', value, partition, offsets)
         for partition, offset, value in sorted(self.final):
             writer, number, _ = self.sent.get(value, (None, None, None))
             if writer is None or not writer.idempotent:
@@ -149,7 +150,7 @@ class Judge:
                         if (partition, missing) in self.stored:
                             self.report('poll-skip', '%s: %d@%d, from %d to %d', name, partition, missing, before, offset)
 
-    def judge(self):
+    def verify(self):
         seen = self.check_reads()
         self.check_acked(seen)
         self.check_order()
@@ -157,14 +158,14 @@ class Judge:
         return self.found
 
 
-def judge(writers, readers, final):
-    """{anomaly: [words]}; empty when every promise was kept."""
-    return Judge(writers, readers, final).judge()
+def verify(writers, readers, final):
+    """Returns {anomaly: [description]}, which is empty for a valid history."""
+    return Checker(writers, readers, final).verify()
 
 
 def explain(found):
     lines = []
     for anomaly in ANOMALIES:
-        words = found.get(anomaly, ())
-        lines += ['%s (%d)' % (anomaly, len(words))] * bool(words) + ['    ' + word for word in words[:SHOWN]]
+        details = found.get(anomaly, ())
+        lines += ['%s (%d)' % (anomaly, len(details))] * bool(details) + ['    ' + detail for detail in details[:MAX_EXAMPLES]]
     return '\n'.join(lines)

@@ -1,17 +1,15 @@
-/* writer: an acks=all producer (librdkafka) that keeps a history, for history.py and the failover
- * bench.
+/* An acks=all producer (librdkafka) that prints a history for history_checker.py and the failover
+ * benchmark.
  *
- *   writer BROKERS TOPIC PARTITIONS PER_SECOND NAME [KEY=VALUE...]
+ *   history_producer BROKERS TOPIC PARTITIONS PER_SECOND NAME [KEY=VALUE...]
  *
- * Writes the records NAME:0, NAME:1, ... in turn to each partition until SIGTERM, then waits for
- * what is under way. All settings are librdkafka's defaults but for those named. Lines, times in
- * microseconds of CLOCK_MONOTONIC:
+ * It sends NAME:0, NAME:1, ... round-robin until SIGTERM, then flushes. KEY=VALUE sets a librdkafka
+ * config. Output lines, with times in microseconds of CLOCK_MONOTONIC:
  *
  *   send NUMBER PARTITION TIME
- *   ok NUMBER PARTITION OFFSET TIME      acknowledged
- *   fail NUMBER PARTITION TIME WHY       not stored (by the last attempt: certain with retries=0)
- *   info NUMBER PARTITION TIME WHY       given up: may be stored
- */
+ *   ok NUMBER PARTITION OFFSET TIME     acknowledged
+ *   fail NUMBER PARTITION TIME ERROR    last attempt rejected (definite with retries=0)
+ *   info NUMBER PARTITION TIME ERROR    outcome unknown */
 #include <librdkafka/rdkafka.h>
 #include <signal.h>
 #include <stdio.h>
@@ -19,12 +17,12 @@
 #include <string.h>
 #include <time.h>
 
-static volatile sig_atomic_t enough;
+static volatile sig_atomic_t stopping;
 
 static void on_term(int signum)
 {
     (void)signum;
-    enough = 1;
+    stopping = 1;
 }
 
 static long now_us(void)
@@ -44,18 +42,19 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *message, void 
                now_us());
         return;
     }
-    /* Refused before it was written; NOT_LEADER may come after that, and a timeout any time. */
-    int never = message->err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS ||
-                message->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
-    printf("%s %ld %d %ld %s\n", never ? "fail" : "info", number, message->partition, now_us(),
+    /* Only these errors prove that nothing was appended. NOT_LEADER_OR_FOLLOWER and timeouts can
+     * occur after the append. */
+    int rejected = message->err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS ||
+                   message->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
+    printf("%s %ld %d %ld %s\n", rejected ? "fail" : "info", number, message->partition, now_us(),
            rd_kafka_err2str(message->err));
 }
 
 static void set(rd_kafka_conf_t *conf, const char *name, const char *value)
 {
-    char why[256];
-    if (rd_kafka_conf_set(conf, name, value, why, sizeof why) != RD_KAFKA_CONF_OK) {
-        fprintf(stderr, "%s: %s\n", name, why);
+    char reason[256];
+    if (rd_kafka_conf_set(conf, name, value, reason, sizeof reason) != RD_KAFKA_CONF_OK) {
+        fprintf(stderr, "%s: %s\n", name, reason);
         exit(2);
     }
 }
@@ -74,10 +73,10 @@ static rd_kafka_t *producer_new(char **argv)
         set(conf, *setting, value);
     }
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
-    char why[256];
-    rd_kafka_t *rk = rd_kafka_new(RD_KAFKA_PRODUCER, conf, why, sizeof why);
+    char reason[256];
+    rd_kafka_t *rk = rd_kafka_new(RD_KAFKA_PRODUCER, conf, reason, sizeof reason);
     if (rk == NULL) {
-        fprintf(stderr, "%s\n", why);
+        fprintf(stderr, "%s\n", reason);
         exit(2);
     }
     return rk;
@@ -96,7 +95,7 @@ static int produce(rd_kafka_t *rk, char **argv, long number, int32_t partition)
         if (!error) {
             return 0;
         }
-        if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL || enough) {
+        if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL || stopping) {
             printf("fail %ld %d %ld %s\n", number, partition, now_us(), rd_kafka_err2str(error));
             return error == RD_KAFKA_RESP_ERR__QUEUE_FULL ? 0 : 1;
         }
@@ -107,7 +106,9 @@ static int produce(rd_kafka_t *rk, char **argv, long number, int32_t partition)
 int main(int argc, char **argv)
 {
     if (argc < 6 || atoi(argv[3]) < 1 || atol(argv[4]) < 1) {
-        fprintf(stderr, "usage: writer BROKERS TOPIC PARTITIONS PER_SECOND NAME [KEY=VALUE...]\n");
+        fprintf(
+            stderr,
+            "usage: history_producer BROKERS TOPIC PARTITIONS PER_SECOND NAME [KEY=VALUE...]\n");
         return 2;
     }
     signal(SIGTERM, on_term);
@@ -118,16 +119,16 @@ int main(int argc, char **argv)
     rd_kafka_t *rk = producer_new(argv);
     long started_us = now_us();
     int status = 0;
-    /* The pace is kept by the clock: a late one does not make the next ones late. */
-    for (long number = 0; !enough && !status; number++) {
+    /* Sends follow a fixed schedule, so one late record does not delay the following ones. */
+    for (long number = 0; !stopping && !status; number++) {
         long due_us = started_us + number * 1000000 / per_second;
-        for (long left_us = due_us - now_us(); !enough; left_us = due_us - now_us()) {
+        for (long left_us = due_us - now_us(); !stopping; left_us = due_us - now_us()) {
             rd_kafka_poll(rk, left_us > 0 ? (int)((left_us + 999) / 1000) : 0);
             if (left_us <= 0) {
                 break;
             }
         }
-        if (!enough) {
+        if (!stopping) {
             status = produce(rk, argv, number, (int32_t)(number % partitions));
         }
     }

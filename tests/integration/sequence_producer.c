@@ -1,11 +1,10 @@
-/* numbers: an idempotent acks=all producer (librdkafka) of the numbers 0..COUNT-1, one a record,
- * number N to partition N modulo PARTITIONS (1).
+/* An idempotent acks=all producer (librdkafka) that sends the numbers 0 to COUNT-1, one per record.
+ * Number N goes to partition N modulo PARTITIONS (default 1).
  *
- *   numbers BROKERS TOPIC COUNT PER_SECOND [PARTITIONS]
+ *   sequence_producer BROKERS TOPIC COUNT PER_SECOND [PARTITIONS]
  *
- * Prints each number when, and only when, the broker has acknowledged it. Goes on through broker
- * restarts; exits 1 when librdkafka gives up on a record. SIGTERM: no further number, the rest is
- * waited for. */
+ * It prints each number once it is acknowledged, retries across broker restarts, and exits with 1
+ * if a delivery fails. On SIGTERM it flushes outstanding records and exits. */
 #include <librdkafka/rdkafka.h>
 #include <signal.h>
 #include <stdio.h>
@@ -14,12 +13,12 @@
 #include <time.h>
 
 static int failed;
-static volatile sig_atomic_t enough;
+static volatile sig_atomic_t stopping;
 
 static void on_term(int signum)
 {
     (void)signum;
-    enough = 1;
+    stopping = 1;
 }
 
 static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *message, void *ctx)
@@ -38,9 +37,9 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *message, void 
 
 static void set(rd_kafka_conf_t *conf, const char *name, const char *value)
 {
-    char why[256];
-    if (rd_kafka_conf_set(conf, name, value, why, sizeof why) != RD_KAFKA_CONF_OK) {
-        fprintf(stderr, "%s: %s\n", name, why);
+    char reason[256];
+    if (rd_kafka_conf_set(conf, name, value, reason, sizeof reason) != RD_KAFKA_CONF_OK) {
+        fprintf(stderr, "%s: %s\n", name, reason);
         exit(2);
     }
 }
@@ -52,20 +51,20 @@ static long now_ms(void)
     return now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* A poll ends with the first event it serves: the pace needs as many as it takes. */
+/* Polls for the full duration, since rd_kafka_poll() returns after the first event. */
 static void poll_for(rd_kafka_t *rk, long ms)
 {
     long end_ms = now_ms() + ms;
     do {
         long left_ms = end_ms - now_ms();
         rd_kafka_poll(rk, left_ms > 0 ? (int)left_ms : 0);
-    } while (now_ms() < end_ms && !enough);
+    } while (now_ms() < end_ms && !stopping);
 }
 
 int main(int argc, char **argv)
 {
     if (argc != 5 && argc != 6) {
-        fprintf(stderr, "usage: numbers BROKERS TOPIC COUNT PER_SECOND [PARTITIONS]\n");
+        fprintf(stderr, "usage: sequence_producer BROKERS TOPIC COUNT PER_SECOND [PARTITIONS]\n");
         return 2;
     }
     signal(SIGTERM, on_term);
@@ -79,13 +78,13 @@ int main(int argc, char **argv)
     set(conf, "reconnect.backoff.max.ms", "200");
     set(conf, "message.timeout.ms", "120000");
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
-    char why[256];
-    rd_kafka_t *rk = rd_kafka_new(RD_KAFKA_PRODUCER, conf, why, sizeof why);
+    char reason[256];
+    rd_kafka_t *rk = rd_kafka_new(RD_KAFKA_PRODUCER, conf, reason, sizeof reason);
     if (rk == NULL) {
-        fprintf(stderr, "%s\n", why);
+        fprintf(stderr, "%s\n", reason);
         return 2;
     }
-    for (long i = 0; i < count && !failed && !enough; i++) {
+    for (long i = 0; i < count && !failed && !stopping; i++) {
         char text[24];
         int size = snprintf(text, sizeof text, "%ld", i);
         rd_kafka_resp_err_t error;

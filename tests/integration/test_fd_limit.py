@@ -1,5 +1,6 @@
-"""Fetches over many more cold partitions than files may be open: none fails, everybody gets everything in turns, a
-consumer that does not read keeps no other waiting, and writing goes on."""
+"""Fetches from more partitions than the file descriptor limit allows to be open. Every partition must be served,
+and a stalled consumer must not block other consumers or producers.
+"""
 import resource
 import socket
 import struct
@@ -15,11 +16,11 @@ FILES = 64
 PARTITIONS = 120
 BATCH_BYTES = 20000
 NOT_LEADER = 6
-BATCHES = 3  # together more than is copied of a partition
+BATCHES = 3  # Enough data per partition that the broker sends it from the file instead of copying it.
 
 
 def produce(conn, partitions, batch):
-    """The errors, one for each partition; a new one is led a little later than CreateTopics is answered."""
+    """Returns one error code per partition. Retries while a new partition's leader is not ready."""
     errors = {partition: error for partition, (error, _) in conn.produce('t', dict.fromkeys(partitions, batch)).items()}
     early = [partition for partition, error in errors.items() if error == NOT_LEADER]
     if early:
@@ -34,36 +35,36 @@ def fetch_body(offsets, session=0, epoch=-1, max_bytes=50 << 20):
     return struct.pack('>iiiibii', -1, 500, 1, max_bytes, 0, session, epoch) + topics + struct.pack('>i', 0)
 
 
-def read_answer(answer):
-    """(session id, {partition: (error, next offset or None)})"""
-    _, error, session = answer.take('ihi')
+def parse_fetch(response):
+    """Parses a Fetch response into (session id, {partition: (error, next offset or None)})."""
+    _, error, session = response.take('ihi')
     assert error == 0, error
     found = {}
 
     def partition():
-        index, error, _, _, _ = answer.take('ihqqq')
-        answer.array(lambda: answer.take('qq'))
-        size = max(answer.take('i'), 0)
-        end = answer.at + size
-        following = None
-        while answer.at + 61 <= end:
-            base, length = struct.unpack_from('>qi', answer.data, answer.at)
-            following = base + struct.unpack_from('>i', answer.data, answer.at + 23)[0] + 1
-            answer.at += 12 + length
-        answer.at = end
-        found[index] = (error, following)
+        index, error, _, _, _ = response.take('ihqqq')
+        response.array(lambda: response.take('qq'))
+        size = max(response.take('i'), 0)
+        end = response.at + size
+        next_offset = None
+        while response.at + 61 <= end:
+            base, length = struct.unpack_from('>qi', response.data, response.at)
+            next_offset = base + struct.unpack_from('>i', response.data, response.at + 23)[0] + 1
+            response.at += 12 + length
+        response.at = end
+        found[index] = (error, next_offset)
 
-    answer.array(lambda: (answer.text(), answer.array(partition)))
+    response.array(lambda: (response.text(), response.array(partition)))
     return session, found
 
 
-class FewFiles(unittest.TestCase):
+class FileDescriptorLimit(unittest.TestCase):
     def setUp(self):
         self.limits = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (FILES, self.limits[1]))
         self.broker = Broker('log.cleaner.enable=false')
-        words = self.broker.arguments
-        self.broker.arguments = lambda: ['prlimit', '--nofile=%d:%d' % (FILES, FILES)] + words()
+        args = self.broker.arguments
+        self.broker.arguments = lambda: ['prlimit', '--nofile=%d:%d' % (FILES, FILES)] + args()
         self.broker.start()
         batch = records.batch(1, BATCH_BYTES)
         with admin.Conn(self.broker.address) as conn:
@@ -81,27 +82,27 @@ class FewFiles(unittest.TestCase):
         resource.setrlimit(resource.RLIMIT_NOFILE, self.limits)
 
     def fetch_all(self, conn):
-        """In one session. How many answers it took."""
+        """Reads all partitions in one fetch session. Returns the number of responses."""
         offsets = dict.fromkeys(range(PARTITIONS), 0)
         changed = dict(offsets)
-        session, epoch, answers = 0, 0, 0
+        session, epoch, responses = 0, 0, 0
         while any(at < BATCHES for at in offsets.values()):
-            session, found = read_answer(conn.ask(1, 7, fetch_body(changed, session, epoch, 2 << 20)))
+            session, found = parse_fetch(conn.request(1, 7, fetch_body(changed, session, epoch, 2 << 20)))
             changed = {}
-            for partition, (error, following) in found.items():
+            for partition, (error, next_offset) in found.items():
                 self.assertEqual(error, 0)
-                if following is not None:
-                    offsets[partition] = changed[partition] = following
+                if next_offset is not None:
+                    offsets[partition] = changed[partition] = next_offset
             epoch += 1
-            answers += 1
-            self.assertLess(answers, 200, 'some partition never gets its turn')
-        return answers
+            responses += 1
+            self.assertLess(responses, 200, 'a partition is starved')
+        return responses
 
     def test_cold(self):
         slow = admin.Conn(self.broker.address)
         slow.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
         frame = struct.pack('>hhi', 1, 7, 1) + admin.text('slow') + fetch_body(dict.fromkeys(range(PARTITIONS), 0))
-        slow.sock.sendall(struct.pack('>i', len(frame)) + frame)  # and does not read
+        slow.sock.sendall(struct.pack('>i', len(frame)) + frame)  # This client leaves the response unread.
         time.sleep(1)
         with admin.Conn(self.broker.address) as conn:
             began = time.monotonic()
@@ -114,13 +115,13 @@ class FewFiles(unittest.TestCase):
             self.assertLess(time.monotonic() - began, 10)
         reader = admin.Reader(slow.receive(struct.unpack('>i', slow.receive(4))[0]))
         reader.take('i')
-        _, found = read_answer(reader)
-        served = [p for p, (_, following) in found.items() if following is not None]
+        _, found = parse_fetch(reader)
+        served = [p for p, (_, next_offset) in found.items() if next_offset is not None]
         self.assertEqual({error for error, _ in found.values()}, {0})
         self.assertGreater(len(served), FILES // 4)
         slow.sock.close()
-        for words in 'Too many open files', 'damaged', 'STORAGE':
-            self.assertNotIn(words, self.broker.log())
+        for message in 'Too many open files', 'damaged', 'STORAGE':
+            self.assertNotIn(message, self.broker.log())
         self.broker.stop()
 
 
