@@ -1,4 +1,4 @@
-# With BARNABAS_CLUSTER=HOST:PORT in the environment the screens are tried on that cluster too.
+# Set BARNABAS_CLUSTER=HOST:PORT to also test the screens against that cluster.
 add_test(NAME console_terminal
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/terminal.sh $<TARGET_FILE:barnabas>)
 set_tests_properties(console_terminal PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
@@ -10,17 +10,17 @@ add_test(NAME console_cluster
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cluster.py -v)
 add_test(NAME console_evacuate
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_evacuate.py -v)
-add_test(NAME console_questions
-  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_questions.py -v)
-set_tests_properties(console_cluster console_evacuate console_questions PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
+add_test(NAME console_operator_tasks
+  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_operator_tasks.py -v)
+set_tests_properties(console_cluster console_evacuate console_operator_tasks PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 
 add_test(NAME console_mock COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_mock.py)
 set_tests_properties(console_mock PROPERTIES TIMEOUT 300
   ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>")
-add_test(NAME console_figures COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_figures.py)
-set_tests_properties(console_figures PROPERTIES TIMEOUT 300
+add_test(NAME console_resource_use COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_resource_use.py)
+set_tests_properties(console_resource_use PROPERTIES TIMEOUT 300
   ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>;SANITIZED=${BARNABAS_SANITIZE}")
 
 # ctest starts the tests with the highest cost first.
-set_tests_properties(console_mock console_cluster console_figures console_evacuate PROPERTIES COST 100)
+set_tests_properties(console_mock console_cluster console_resource_use console_evacuate PROPERTIES COST 100)

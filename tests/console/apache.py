@@ -1,6 +1,7 @@
-"""Three Apache Kafka brokers in the place of ours, so that the console's tests say the same of both.
+"""Apache Kafka versions of the Broker and Cluster fixtures, so that console tests can run against both brokers.
 
-APACHE_KAFKA_JARS names the directory of the jars of Apache Kafka 4.x; java 17 runs them."""
+APACHE_KAFKA_JARS is the directory of the Kafka 4.x jars. Java 17 is required.
+"""
 import os
 import subprocess
 import sys
@@ -11,25 +12,25 @@ import cluster
 
 JARS = os.environ.get('APACHE_KAFKA_JARS', '')
 CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw'
-OFTEN = {'controller.listener.names': 'CONTROLLER', 'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
+DEFAULTS = {'controller.listener.names': 'CONTROLLER', 'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
          'inter.broker.listener.name': 'PLAINTEXT', 'group.initial.rebalance.delay.ms': '0'}
 
 
-def java(*words):
-    return ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', JARS + '/*'] + list(words)
+def java(*args):
+    return ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', JARS + '/*'] + list(args)
 
 
 class ApacheBroker(cluster.Broker):
-    format_words = []  # what StorageTool is to put in
+    format_args = []  # Extra arguments for `kafka-storage format`.
 
     def arguments(self):
         path = os.path.join(self.root, 'server.properties')
-        settings = dict(OFTEN, **dict(setting.split('=', 1) for setting in self.settings))
+        settings = dict(DEFAULTS, **dict(setting.split('=', 1) for setting in self.settings))
         settings['log.dirs'] = self.data
         with open(path, 'w') as file:
             file.writelines('%s=%s\n' % pair for pair in settings.items())
         if self.starts == 1:
-            subprocess.run(java('kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', path, *self.format_words), check=True,
+            subprocess.run(java('kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', path, *self.format_args), check=True,
                            capture_output=True)
         return java('kafka.Kafka', path)
 

@@ -1,4 +1,4 @@
-"""A SOCKS 5 proxy that knows names which nobody else does, for tests. One thread a connection."""
+"""A SOCKS5 proxy for tests, with a private host name table and one thread per connection."""
 import select
 import socket
 import threading
@@ -7,7 +7,7 @@ import threading
 class Proxy:
     def __init__(self, names):
         self.names = names
-        self.asked = []
+        self.requests = []
         self.listener = socket.create_server(('127.0.0.1', 0))
         self.address = '127.0.0.1:%d' % self.listener.getsockname()[1]
         threading.Thread(target=self.run, daemon=True).start()
@@ -29,7 +29,7 @@ class Proxy:
             kind = stream.read(4)[3]
             host = stream.read(stream.read(1)[0]).decode() if kind == 3 else socket.inet_ntoa(stream.read(4))
             port = int.from_bytes(stream.read(2), 'big')
-            self.asked.append('%s:%d' % (host, port))
+            self.requests.append('%s:%d' % (host, port))
             try:
                 target = socket.create_connection((self.names.get(host, host), port))
             except OSError:

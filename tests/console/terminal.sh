@@ -1,10 +1,10 @@
 #!/bin/bash
-# The console on a real terminal, under tmux: it starts, shows, obeys, and leaves the terminal as it was.
+# Runs the console under tmux and checks input, resizing, signals and that terminal modes are restored.
 #
 #   terminal.sh PATH-OF-BARNABAS [HOST:PORT]
 #
-# Without HOST:PORT, given or in BARNABAS_CLUSTER, nothing listens where it asks: what needs no cluster is tested. With one, the screens
-# are visited too. Exit: 0 good, 1 a check failed, 77 tmux is not installed.
+# Cluster screens are tested only if HOST:PORT or BARNABAS_CLUSTER is given. The exit code is 0 on success, 1 on
+# failure and 77 if tmux is not installed.
 set -u
 console=$1
 cluster=${2:-${BARNABAS_CLUSTER:-}}
@@ -44,11 +44,11 @@ gone() {
     done
     return 1
 }
-start() { # environment and arguments
+start() { # start ENVIRONMENT ARGUMENTS
     keys "clear; $1 $console -b $where $2; echo left-with-\$?" Enter
     expect 'barnabas (overview|brokers|topics|partitions|groups)' || expect 'needs 60x15'
 }
-flags() { # of the terminal and of the shell's descriptors
+flags() { # Saves the terminal modes and file descriptor flags to the file $1.
     keys "clear; stty -a > $scratch/$1; grep flags /proc/self/fdinfo/[012] >> $scratch/$1; echo flags-written" Enter
     expect '^flags-written'
 }
@@ -80,7 +80,7 @@ mux resize-window -t test -x 50 -y 12
 expect 'needs 60x15'
 mux resize-window -t test -x 120 -y 40
 expect 'barnabas topics'
-# A storm of sizes: what stands there at the end is what a whole repaint shows.
+# After many rapid resizes, the screen must match a full repaint.
 keys '?'
 expect 'what it does'
 for _ in 1 2 3 4 5 6 7 8; do
@@ -94,7 +94,7 @@ expect '^key +what it does'
 settled=$(screen)
 keys C-l
 expect '^key +what it does'
-[ "$(screen)" = "$settled" ] || fail "a repaint shows something else than the resized screen did: $settled"
+[ "$(screen)" = "$settled" ] || fail "a repaint differs from the resized screen: $settled"
 mux resize-window -t test -x 80 -y 24
 keys '?'
 expect 'barnabas topics'
@@ -124,20 +124,20 @@ expect 'left-with-1'
 flags after
 same_flags 'Ctrl-\'
 
-# ncurses 6.4 itself loses a block when it is asked for a terminal it does not know.
+# Leak detection is off because ncurses 6.4 leaks on an unknown terminal type.
 start "TERM=no-such-terminal ASAN_OPTIONS=detect_leaks=0" ""
 expect 'unknown terminal type TERM=no-such-terminal'
 keys C-c
 expect 'left-with-0'
 
-# What has no cursor to place shows one line over another.
+# The console rejects terminals without cursor positioning.
 keys "clear; TERM=dumb $console -b $where; echo left-with-\$?" Enter
 expect 'left-with-2'
 expect 'TERM=dumb does not support cursor positioning'
 flags after
 same_flags "TERM=dumb"
 
-# Whether this system knows it or not.
+# xterm-kitty must work whether or not its terminfo entry is installed.
 start "TERM=xterm-kitty ASAN_OPTIONS=detect_leaks=0" ""
 infocmp xterm-kitty >/dev/null 2>&1 || expect 'unknown terminal type TERM=xterm-kitty; using xterm-256color'
 keys 4
@@ -147,7 +147,7 @@ expect 'left-with-0'
 flags after
 same_flags "TERM=xterm-kitty"
 
-# Pasted text presses no keys; where something is typed it is typed.
+# Pasted text is accepted in input fields but never interpreted as key commands.
 start "TERM=xterm-256color" ""
 mux set-buffer 'q4'
 mux paste-buffer -p -t test
@@ -160,7 +160,7 @@ expect 'barnabas topics'
 keys q
 expect 'left-with-0'
 
-# Stopped by Ctrl-S it leaves frames out, and lives on.
+# The console survives flow control (Ctrl-S, Ctrl-Q).
 start "" ""
 keys C-s 4 C-q
 expect 'barnabas partitions'
@@ -174,7 +174,7 @@ keys q
 expect 'left-with-0'
 
 start "LC_ALL=C" ""
-screen | LC_ALL=C grep -q '[^ -~]' && fail "the C locale and a character that is not ASCII"
+screen | LC_ALL=C grep -q '[^ -~]' && fail "non-ASCII output in the C locale"
 keys q
 expect 'left-with-0'
 
@@ -195,11 +195,11 @@ if [ -n "$cluster" ]; then
     expect 'left-with-0'
 fi
 
-# The terminal goes away: so does the console, within a second, SIGHUP ignored or not.
+# The console exits within a second of losing its terminal, even if SIGHUP is ignored.
 start "" ""
 console_pid=$(pid)
 mux kill-session -t test
-gone "$console_pid" || { echo "FAILED: lives on without its terminal"; failures=$((failures + 1)); }
+gone "$console_pid" || { echo "FAILED: the console outlived its terminal"; failures=$((failures + 1)); }
 
 mux new-session -d -s test -x 80 -y 24 "env PS1='$ ' LC_ALL=C.UTF-8 bash --norc --noprofile -i"
 expect '\$'
@@ -207,7 +207,7 @@ keys "trap '' HUP" Enter
 start "" ""
 console_pid=$(pid)
 mux kill-session -t test
-gone "$console_pid" || { echo "FAILED: lives on without its terminal, SIGHUP ignored"; failures=$((failures + 1)); }
+gone "$console_pid" || { echo "FAILED: the console outlived its terminal, SIGHUP ignored"; failures=$((failures + 1)); }
 
-[ "$failures" = 0 ] && echo "the console behaves on a terminal"
+[ "$failures" = 0 ] && echo "all terminal checks passed"
 exit $((failures > 0))

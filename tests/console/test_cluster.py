@@ -1,7 +1,7 @@
-"""The console on a cluster of three, in a terminal, with keys alone: it elects the preferred leader of a partition that
-was moved, and only when asked in earnest; and it shows what a follower that stopped owes.
+"""Drives the console in tmux against three brokers: elections, reassignment, offset resets, lag and playback.
 
-With APACHE_KAFKA_JARS (apache.py) the cluster is Apache Kafka's."""
+Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache.py).
+"""
 import json
 import os
 import re
@@ -16,14 +16,14 @@ import apache
 import cluster
 from tmux import Terminal
 
-TOPIC = 'aa-orders'  # the first row of the screen
-# Nothing but the keys may move a leader back; and a stopped broker is to be fenced soon.
+TOPIC = 'aa-orders'  # This name sorts first on the screen.
+# Disable automatic leader rebalancing, and fence paused brokers quickly.
 SETTINGS = ['num.partitions=1', 'default.replication.factor=3', 'offsets.topic.replication.factor=3', 'min.insync.replicas=2',
             'auto.leader.rebalance.enable=false', 'replica.lag.time.max.ms=4000', 'broker.session.timeout.ms=6000']
 
 
 class Writer:
-    """Ten messages every tenth of a second, until it is told to end."""
+    """Produces ten records every 100 ms until end() is called."""
 
     def __init__(self, servers, broker):
         self.servers = servers
@@ -41,7 +41,7 @@ class Writer:
         self.thread.join()
 
 
-class ConsoleOnThree(unittest.TestCase):
+class ThreeBrokers(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         kind = apache.ApacheCluster if apache.JARS else cluster.Cluster
@@ -65,20 +65,20 @@ class ConsoleOnThree(unittest.TestCase):
     def row(self):
         return self.servers.partitions(TOPIC)[0]
 
-    def leader_as_others_see_it(self):
+    def leader_from_kcat(self):
         listed = self.servers.kcat('-L', '-t', TOPIC).decode()
         return int(re.search(r'partition 0, leader (-?\d+)', listed).group(1))
 
     def address(self, node_id):
         return '%d@%s' % (node_id, self.servers.broker(node_id).address)
 
-    def move_away(self):
-        """Takes the leadership from the preferred leader by restarting it; returns both brokers' ids."""
+    def move_leadership(self):
+        """Restarts the preferred leader so that leadership moves. Returns (preferred id, new leader id)."""
         preferred = self.row()['preferred_leader']
         self.servers.broker(preferred).stop()
         moved = self.servers.until('another leader', lambda: self.row()['leader'] not in (None, preferred) and self.row())
         self.terminal.expect(r'^%s +0 +%d not %d .* under-replicated$' % (TOPIC, moved['leader'], preferred))
-        # What cannot be is said before, and nothing comes of saying yes to it.
+        # The preview explains why the election is impossible, and confirming it has no effect.
         self.terminal.keys('e')
         self.terminal.expect('Cannot elect: broker %d is (down|not in the ISR)' % preferred)
         self.terminal.keys('y')
@@ -90,7 +90,7 @@ class ConsoleOnThree(unittest.TestCase):
 
     def test_keys_alone_elect_the_preferred_leader(self):
         terminal = self.terminal
-        preferred, leader = self.move_away()
+        preferred, leader = self.move_leadership()
         before = self.row()
         self.assertEqual(before['leader'], leader)
         for key in 'n', 'Enter', 'Escape', 'q', 'Y', 'C-y':
@@ -103,11 +103,11 @@ class ConsoleOnThree(unittest.TestCase):
             terminal.expect('^y: elect +Any other key: cancel')
             terminal.keys(key)
             terminal.expect('nothing was changed')
-        terminal.keys('e', 'y')  # as pasted text would come
+        terminal.keys('e', 'y')  # Keys that arrive together, like pasted text, must not confirm.
         terminal.expect('nothing was changed')
         after = self.row()
         self.assertEqual((after['leader'], after['leader_epoch']), (leader, before['leader_epoch']))
-        self.assertEqual(self.leader_as_others_see_it(), leader)
+        self.assertEqual(self.leader_from_kcat(), leader)
 
         terminal.keys('e')
         terminal.expect('^y: elect')
@@ -117,7 +117,7 @@ class ConsoleOnThree(unittest.TestCase):
         terminal.expect(r'^%s +0 +%d +[^n]' % (TOPIC, preferred), seconds=3)
         after = self.row()
         self.assertEqual((after['leader'], after['leader_epoch']), (preferred, before['leader_epoch'] + 1))
-        self.assertEqual(self.leader_as_others_see_it(), preferred)
+        self.assertEqual(self.leader_from_kcat(), preferred)
 
         terminal.keys('Enter')
         terminal.expect_gone('Press any key to close')
@@ -127,14 +127,14 @@ class ConsoleOnThree(unittest.TestCase):
         terminal.expect('nothing was changed')
         self.assertEqual(self.row()['leader_epoch'], before['leader_epoch'] + 1)
 
-    def test_what_changed_since_is_asked_anew(self):
-        preferred, leader = self.move_away()
+    def test_stale_plan_needs_new_confirmation(self):
+        preferred, leader = self.move_leadership()
         terminal = self.terminal
         terminal.keys('Z')
         terminal.expect('PAUSED')
         terminal.keys('e')
         terminal.expect('^y: elect')
-        # Somebody else was faster.
+        # A second console runs the election first.
         other = Terminal('%s -b %s --interval 0.5' % (cluster.BARNABAS, self.servers.bootstrap))
         other.expect('barnabas overview')
         other.keys('4', 'g')
@@ -145,7 +145,8 @@ class ConsoleOnThree(unittest.TestCase):
         other.expect('^leader +%s' % self.address(preferred))
         other.close()
         epoch = self.row()['leader_epoch']
-        terminal.expect('^from +%s, the current leader' % self.address(leader))  # paused: it has not heard
+        # The paused console still shows the old leader.
+        terminal.expect('^from +%s, the current leader' % self.address(leader))
         terminal.keys('y')
         terminal.expect('The cluster changed, so nothing was sent')
         terminal.expect('Nothing to do: broker %d is the preferred leader' % preferred)
@@ -153,15 +154,15 @@ class ConsoleOnThree(unittest.TestCase):
         terminal.expect('nothing was changed')
         self.assertEqual(self.row()['leader_epoch'], epoch)
 
-    def test_every_broker_tells_of_the_quorum(self):
-        told = {}
+    def test_every_broker_describes_the_quorum(self):
+        leaders = {}
         for broker in self.servers.brokers:
-            told[broker.node_id] = self.servers.until('broker %d tells the quorum' % broker.node_id,
+            leaders[broker.node_id] = self.servers.until('broker %d reports the quorum leader' % broker.node_id,
                                                       lambda b=broker: b.console('quorum')['leader'], seconds=20)
-        self.assertEqual(len(set(told.values())), 1, told)
+        self.assertEqual(len(set(leaders.values())), 1, leaders)
 
     def stopped_lag(self, node_id, above, older_than):
-        """The lag drawn for a broker whose sample ages, once it and its age have grown so far; with its marks."""
+        """Waits until the displayed lag and sample age exceed the limits. Returns (lag, out of ISR, age)."""
         end = time.monotonic() + 30
         while True:
             shown = self.terminal.expect(r'^%s .*\b%d:<?(\d+)(!?)@(\d+)s' % (TOPIC, node_id))
@@ -182,13 +183,14 @@ class ConsoleOnThree(unittest.TestCase):
         try:
             lag, out, age = self.stopped_lag(follower, 0, 0)
             began = time.monotonic()
-            terminal.keys('?')  # nobody who answers late holds up a key
+            terminal.keys('?')  # An unresponsive broker must not delay key handling.
             terminal.expect('what it does')
             terminal.keys('?')
             terminal.expect('follower lag')
             self.assertLess(time.monotonic() - began, 2)
             lag, out, age = self.stopped_lag(follower, lag + 20, age)
-            terminal.expect(r'^%s .*\b%d:<?\d+!@\d+s' % (TOPIC, follower), seconds=30)  # out of the ISR, and still counted
+            # Lag is still shown after the follower leaves the ISR.
+            terminal.expect(r'^%s .*\b%d:<?\d+!@\d+s' % (TOPIC, follower), seconds=30)
             lag, out, age = self.stopped_lag(follower, lag + 20, age)
             self.assertTrue(out)
             terminal.keys('2')
@@ -199,7 +201,7 @@ class ConsoleOnThree(unittest.TestCase):
             writer.end()
         terminal.expect(r'^%s .*\b%d:0( |$).* ok$' % (TOPIC, follower), seconds=30)
 
-    def replicas_as_others_see_them(self):
+    def replicas_from_kcat(self):
         listed = self.servers.kcat('-L', '-t', TOPIC).decode()
         return [int(i) for i in re.search(r'partition 0, leader -?\d+, replicas: ([\d,]+), isr', listed).group(1).split(',')]
 
@@ -210,7 +212,7 @@ class ConsoleOnThree(unittest.TestCase):
         leader = self.row()['leader']
         fewer = [leader] + [b for b in before if b != leader][:1]
         gone = next(b for b in before if b not in fewer)
-        erase = ['BSpace'] * 5  # "a,b,c", which stands there to be edited
+        erase = ['BSpace'] * 5  # Erases the prefilled replica list "a,b,c".
         for key in 'n', 'Enter', 'Escape':
             terminal.keys('m')
             terminal.expect('^:reassign %s' % ','.join(map(str, before)))
@@ -221,13 +223,13 @@ class ConsoleOnThree(unittest.TestCase):
             terminal.expect('^removes +%d, once the target replicas are in the ISR' % gone)
             terminal.keys(key)
             terminal.expect('nothing was changed')
-        self.assertEqual(self.replicas_as_others_see_them(), before)
+        self.assertEqual(self.replicas_from_kcat(), before)
         terminal.keys('m', *erase, '%d,%d' % tuple(fewer), 'Enter')
         terminal.expect('^y: apply')
         terminal.keys('y')
         terminal.expect('^Reassignment started: %s-0' % TOPIC)
         terminal.expect('^replicas +%d,%d, leader' % tuple(fewer))
-        self.assertEqual(self.replicas_as_others_see_them(), fewer)
+        self.assertEqual(self.replicas_from_kcat(), fewer)
         terminal.keys('Enter', 'm')
         terminal.expect('^:reassign %d,%d' % tuple(fewer))
         terminal.keys(',%d' % gone, 'Enter')
@@ -235,7 +237,7 @@ class ConsoleOnThree(unittest.TestCase):
         terminal.keys('y')
         terminal.expect('^replicas +%d,%d,%d, leader %d$' % (*fewer, gone, leader))
         self.servers.wait_in_sync(TOPIC, 1)
-        self.assertEqual(self.replicas_as_others_see_them(), fewer + [gone])
+        self.assertEqual(self.replicas_from_kcat(), fewer + [gone])
 
     def group(self, name):
         return next((g for g in self.servers.brokers[0].console('groups') if g['group'] == name), None)
@@ -245,15 +247,15 @@ class ConsoleOnThree(unittest.TestCase):
         return group and [o['committed'] for o in group['offsets'] if o['topic'] == TOPIC]
 
     def caught_up(self, name):
-        """What it has committed, once it is the end of what the test wrote."""
+        """Returns the committed offset once the group has no lag, otherwise a false value."""
         group = self.group(name)
         offsets = [o for o in group['offsets'] if o['topic'] == TOPIC] if group else []
         return offsets and offsets[0]['lag'] == 0 and offsets[0]['committed'] >= 20 and offsets[0]['committed']
 
-    def test_what_was_seen_can_be_seen_again(self):
+    def test_session_playback(self):
         terminal = self.terminal
         terminal.expect('^%s +0 +\\d.* 0 ' % TOPIC)
-        time.sleep(1.5)  # for two snapshots at least to be recorded
+        time.sleep(1.5)  # Let the console record at least two snapshots.
         terminal.keys('[')
         terminal.expect('PLAYBACK \\d\\d:\\d\\d:\\d\\d, \\d+s ago, \\d+ of \\d+')
         terminal.expect('^%s +0 +\\d' % TOPIC)
@@ -272,15 +274,15 @@ class ConsoleOnThree(unittest.TestCase):
         replay.expect('PLAYBACK .* 1 of \\d+')
         replay.keys('4')
         replay.expect('^%s +0 +\\d' % TOPIC)
-        replay.expect('PLAYBACK .* 2 of \\d+')  # it plays by itself
+        replay.expect('PLAYBACK .* 2 of \\d+')  # Playback advances automatically.
         replay.keys('g', 'e')
         replay.expect('actions are disabled in a recording')
         replay.close()
 
-    def test_messages_can_be_looked_at(self):
+    def test_message_browser(self):
         terminal = self.terminal
-        words = json.dumps({'order': 7, 'by': 'Olga', 'pad': 'x' * 300})  # worth compressing
-        self.servers.kcat('-P', '-t', TOPIC, '-p', '0', '-k', 'peeked', '-z', 'lz4', '-H', 'trace=9', data=words.encode())
+        value = json.dumps({'order': 7, 'by': 'Olga', 'pad': 'x' * 300})  # The padding makes kcat compress the batch.
+        self.servers.kcat('-P', '-t', TOPIC, '-p', '0', '-k', 'peeked', '-z', 'lz4', '-H', 'trace=9', data=value.encode())
         terminal.keys('g', 'Enter')
         terminal.expect('^last 100, following; log offsets 0 to \\d+')
         terminal.expect(r'^ +\d+ .* peeked +\{"order": 7')
@@ -296,9 +298,9 @@ class ConsoleOnThree(unittest.TestCase):
                               capture_output=True, text=True)
         self.assertEqual((once.returncode, once.stderr), (0, ''))
         last = json.loads(once.stdout)[-1]
-        self.assertEqual((last['key'], last['value'], last['compression']), ('peeked', words, 'lz4'))
+        self.assertEqual((last['key'], last['value'], last['compression']), ('peeked', value, 'lz4'))
 
-    def test_other_clusters_are_a_key_away(self):
+    def test_opening_another_context(self):
         with tempfile.TemporaryDirectory() as home:
             os.mkdir(home + '/barnabas')
             with open(home + '/barnabas/console.ini', 'w') as file:
@@ -329,9 +331,9 @@ class ConsoleOnThree(unittest.TestCase):
                                      '-X', 'auto.commit.interval.ms=200', TOPIC], stdout=subprocess.DEVNULL,
                                     stderr=subprocess.DEVNULL)
         try:
-            end = self.servers.until('a commit at the end', lambda: self.caught_up(name), seconds=30)
+            end = self.servers.until('the group catches up', lambda: self.caught_up(name), seconds=30)
             terminal.keys('5', 'g')
-            terminal.expect('^%s +Stable .* 0 +0s ' % name)  # its lag, and so its offsets, were read
+            terminal.expect('^%s +Stable .* 0 +0s ' % name)  # A displayed lag shows that the offsets are loaded.
             terminal.keys('o')
             terminal.expect('^:reset-offsets')
             terminal.keys(*'5', 'Enter')
@@ -364,19 +366,19 @@ class ConsoleOnThree(unittest.TestCase):
         terminal.expect('1 of 1 partition at the target offset')
         self.assertEqual(self.committed(name), [end])
 
-    def check(self, *words):
-        done = subprocess.run([cluster.BARNABAS, '-b', self.servers.bootstrap, *words], capture_output=True, text=True)
+    def check(self, *args):
+        done = subprocess.run([cluster.BARNABAS, '-b', self.servers.bootstrap, *args], capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
 
-    def test_a_script_can_ask_whether_all_is_well(self):
+    def test_a_script_can_check_health(self):
         self.assertEqual(self.check('--wait-healthy', '--timeout', '30')[0], 0)
-        status, said = self.check('--check')
-        self.assertRegex(said, '^ok +cluster [A-Za-z0-9_-]{22}\n$')
+        status, message = self.check('--check')
+        self.assertRegex(message, '^ok +cluster [A-Za-z0-9_-]{22}\n$')
         self.assertEqual(status, 0)
         follower = next(r['broker'] for r in self.row()['replicas'] if r['broker'] != self.row()['leader'])
         self.servers.broker(follower).stop()
-        status, said = self.check('--check')
-        self.assertRegex(said, '^warning .*\nwarning +broker %d (fenced|missing); .*: start (the missing )?brokers' % follower)
+        status, message = self.check('--check')
+        self.assertRegex(message, '^warning .*\nwarning +broker %d (fenced|missing); .*: start (the missing )?brokers' % follower)
         self.assertEqual(status, 1)
         document = json.loads(self.check('--check', '--format', 'json')[1])
         self.assertEqual(document['verdict'], 'warning')
@@ -384,72 +386,72 @@ class ConsoleOnThree(unittest.TestCase):
         waited = subprocess.Popen([cluster.BARNABAS, '-b', self.servers.bootstrap, '--wait-healthy', '--timeout', '60'],
                                   stdout=subprocess.PIPE, text=True)
         other = next(b for b in self.servers.brokers if b.process.poll() is None)
-        other.kill9()  # two of three: min.insync.replicas is 2, and the quorum has no majority
-        self.servers.until('more than a warning', lambda: self.check('--check')[0] in (2, 3), seconds=40)
+        other.kill9()  # With two of three nodes down, both min ISR and the quorum are lost.
+        self.servers.until('health is critical or unknown', lambda: self.check('--check')[0] in (2, 3), seconds=40)
         self.assertIsNone(waited.poll())
         other.start(wait=False)
         self.servers.broker(follower).start(wait=False)
         self.assertEqual(waited.wait(60), 0)
         self.assertRegex(waited.stdout.read(), '^ok ')
         waited.stdout.close()
-        status, said = self.check('--check', '-b', '127.0.0.1:1', '--timeout', '0.5')
-        self.assertRegex(said, '^barnabas: gave up after 0.5 s: .*127.0.0.1:1')
+        status, message = self.check('--check', '-b', '127.0.0.1:1', '--timeout', '0.5')
+        self.assertRegex(message, '^barnabas: gave up after 0.5 s: .*127.0.0.1:1')
         self.assertEqual(status, 3)
 
-    def test_the_command_line_does_it_too(self):
+    def test_running_actions_from_the_command_line(self):
         name = 'clerks'
         self.servers.kcat('-P', '-t', TOPIC, data=b'x\n' * 20)
         self.servers.kcat('-G', name, '-X', 'auto.offset.reset=earliest', '-X', 'enable.partition.eof=true', '-e', '-c', '10', TOPIC)
         committed = self.servers.until('a commit', lambda: self.committed(name))
-        at, replicas, leader = committed[0], self.replicas_as_others_see_them(), self.row()['leader']
-        turned = replicas[1:] + replicas[:1]
-        place = TOPIC + ':0'
-        moved = ','.join(map(str, turned))
-        # What would happen; and it does not.
-        for words, said in ((('reset-offsets', name, 'earliest'), '%s-0  offset %d -> 0, new lag' % (TOPIC, at)),
-                            (('reassign', place, moved), 'to +%s\n' % moved)):
-            status, text = self.check(*words, '--dry-run')
-            self.assertRegex(text, said)
+        at, replicas, leader = committed[0], self.replicas_from_kcat(), self.row()['leader']
+        rotated = replicas[1:] + replicas[:1]
+        partition = TOPIC + ':0'
+        moved = ','.join(map(str, rotated))
+        # A dry run prints the plan and changes nothing.
+        for args, message in ((('reset-offsets', name, 'earliest'), '%s-0  offset %d -> 0, new lag' % (TOPIC, at)),
+                            (('reassign', partition, moved), 'to +%s\n' % moved)):
+            status, text = self.check(*args, '--dry-run')
+            self.assertRegex(text, message)
             self.assertRegex(text, 'Dry run: nothing was changed')
             self.assertEqual(status, 0)
-        self.assertEqual((self.committed(name), self.replicas_as_others_see_them()), (committed, replicas))
-        # And it does.
-        status, text = self.check('reset-offsets', name, '-1', place, '--format', 'json')
+        self.assertEqual((self.committed(name), self.replicas_from_kcat()), (committed, replicas))
+        # Without --dry-run, the commands take effect.
+        status, text = self.check('reset-offsets', name, '-1', partition, '--format', 'json')
         document = json.loads(text)
         self.assertEqual((status, document['result']), (0, 'done'), text)
         self.assertEqual(document['changes'], [{'topic': TOPIC, 'partition': 0, 'before': at, 'after': at - 1, 'stays': None}])
         self.assertEqual(self.check('undo', document['id'])[0], 0)
         self.assertEqual(self.committed(name), [at])
-        self.assertEqual(self.check('reset-offsets', name, '-1', place)[0], 0)
+        self.assertEqual(self.check('reset-offsets', name, '-1', partition)[0], 0)
         self.assertEqual(self.committed(name), [at - 1])
-        status, text = self.check('reassign', place, moved)
+        status, text = self.check('reassign', partition, moved)
         self.assertRegex(text, 'Reassignment started: %s-0(.*\n)*Current state: %s, leader %d' % (TOPIC, moved, leader))
-        self.assertEqual((status, self.replicas_as_others_see_them()), (0, turned))
-        status, text = self.check('elect', place)
-        self.assertRegex(text, 'Elected: broker %d leads %s-0' % (turned[0], TOPIC))
-        self.assertEqual((status, self.leader_as_others_see_it()), (0, turned[0]))
-        status, text = self.check('elect', place)
-        self.assertRegex(text, 'Nothing to do: broker %d is the preferred leader' % turned[0])
+        self.assertEqual((status, self.replicas_from_kcat()), (0, rotated))
+        status, text = self.check('elect', partition)
+        self.assertRegex(text, 'Elected: broker %d leads %s-0' % (rotated[0], TOPIC))
+        self.assertEqual((status, self.leader_from_kcat()), (0, rotated[0]))
+        status, text = self.check('elect', partition)
+        self.assertRegex(text, 'Nothing to do: broker %d is the preferred leader' % rotated[0])
         self.assertEqual(status, 0)
-        # What cannot be, what makes no sense, and nobody there.
-        for words, status, said in ((('elect', 'nowhere:0'), 1, 'partition nowhere-0 does not exist'),
-                                    (('reassign', place, '1,9'), 1, 'broker 9 does not exist'),
-                                    (('reassign', place, 'x'), 2, 'expected distinct broker ids'),
+        # Rejected actions exit with 1, usage errors with 2, and an unreachable cluster with 3.
+        for args, status, message in ((('elect', 'nowhere:0'), 1, 'partition nowhere-0 does not exist'),
+                                    (('reassign', partition, '1,9'), 1, 'broker 9 does not exist'),
+                                    (('reassign', partition, 'x'), 2, 'expected distinct broker ids'),
                                     (('elect', TOPIC + ':x'), 2, 'expected TOPIC:PARTITION'),
                                     (('reset-offsets', name), 2, 'usage: reset-offsets GROUP TO'),
                                     (('reset-offsets', name, 'soon'), 2, 'expected earliest, latest'),
-                                    (('evict', place), 2, 'unknown command evict; see --help'),
+                                    (('evict', partition), 2, 'unknown command evict; see --help'),
                                     (('topics',), 2, 'use --once topics'),
-                                    (('messages', place), 2, 'use --once messages'),
+                                    (('messages', partition), 2, 'use --once messages'),
                                     (('127.0.0.1:9092',), 2, 'to connect to a broker, use -b 127.0.0.1:9092'),
                                     (('--dry-run',), 2, '--dry-run requires a command'),
-                                    (('elect', place, '-b', '127.0.0.1:1', '--timeout', '0.5'), 3, 'nothing was sent: ')):
-            self.assertRegex(self.check(*words)[1], said)
-            self.assertEqual(self.check(*words)[0], status, words)
+                                    (('elect', partition, '-b', '127.0.0.1:1', '--timeout', '0.5'), 3, 'nothing was sent: ')):
+            self.assertRegex(self.check(*args)[1], message)
+            self.assertEqual(self.check(*args)[0], status, args)
 
-    def test_nothing_is_sent_into_the_dark(self):
-        """Every broker stopped: what was said cannot be checked, and so is not done."""
-        preferred, leader = self.move_away()
+    def test_nothing_is_sent_without_revalidation(self):
+        """With all brokers paused, the console cannot revalidate the plan and must not send it."""
+        preferred, leader = self.move_leadership()
         epoch = self.row()['leader_epoch']
         terminal = self.terminal
         terminal.keys('e')
@@ -466,7 +468,7 @@ class ConsoleOnThree(unittest.TestCase):
         self.servers.wait_in_sync(TOPIC, 1)
         terminal.keys('Escape')
         terminal.expect_gone('Press any key to close')
-        if self.row()['leader'] == leader:  # the stop may have cost it its session
+        if self.row()['leader'] == leader:  # The pause may have expired the leader's session.
             self.assertEqual(self.row()['leader_epoch'], epoch)
 
 

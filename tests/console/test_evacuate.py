@@ -1,7 +1,8 @@
-"""Maintenance of a broker: its leaders are taken away under load, it is restarted, they are given back; and what happens
-when the terminal is lost in the middle.
+"""Broker maintenance with the console: evacuating and restoring leaders, draining, and resuming interrupted
+actions.
 
-With APACHE_KAFKA_JARS (apache.py) the cluster is Apache Kafka's."""
+Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache.py).
+"""
 import json
 import os
 import signal
@@ -15,14 +16,14 @@ import cluster
 from tmux import STATE, Terminal
 
 TOPIC = 'aa-orders'
-PARTITIONS = 180  # of them 60 led by each: more than a batch
+PARTITIONS = 180  # Each broker leads 60 partitions, so an evacuation needs two batches.
 SETTINGS = ['num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'offsets.topic.replication.factor=3',
             'min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'broker.session.timeout.ms=6000',
             'group.initial.rebalance.delay.ms=0']
 
 
 class Load:
-    """Writes with acks=all, a record at a time, and counts."""
+    """Produces numbered records with acks=all until end() is called."""
 
     def __init__(self, bootstrap):
         self.bootstrap = bootstrap
@@ -32,7 +33,7 @@ class Load:
         self.thread.start()
 
     def run(self):
-        # One producer that is fed by and by: what it cannot write in 2 minutes it says, and ends with another status.
+        # kcat exits with an error if a record is not delivered within two minutes.
         self.process = subprocess.Popen(['kcat', '-b', self.bootstrap, '-P', '-t', TOPIC, '-X', 'acks=all', '-X', 'linger.ms=0',
                                          '-X', 'message.timeout.ms=120000'], stdin=subprocess.PIPE, stderr=subprocess.PIPE)
         while not self.done.wait(0.01):
@@ -41,7 +42,7 @@ class Load:
             self.written += 1
 
     def end(self):
-        """How many records were acknowledged: all, or it is an error."""
+        """Stops the producer and returns the record count. Raises if any delivery failed."""
         self.done.set()
         self.thread.join()
         errors = self.process.communicate(timeout=150)[1]
@@ -62,18 +63,18 @@ class Maintenance(unittest.TestCase):
     def tearDownClass(cls):
         cls.servers.close()
 
-    def barnabas(self, *words):
-        done = subprocess.run([cluster.BARNABAS, '-b', self.servers.bootstrap, *words], capture_output=True, text=True)
+    def barnabas(self, *args):
+        done = subprocess.run([cluster.BARNABAS, '-b', self.servers.bootstrap, *args], capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
 
-    def places(self):
-        """Replicas and leader of every partition."""
+    def assignments(self):
+        """Returns {partition: (replicas, leader)}."""
         return {number: ([r['broker'] for r in row['replicas']], row['leader'])
                 for number, row in self.servers.partitions(TOPIC).items()}
 
     def leaders(self):
         counts = {}
-        for _, leader in self.places().values():
+        for _, leader in self.assignments().values():
             counts[leader] = counts.get(leader, 0) + 1
         return counts
 
@@ -82,17 +83,17 @@ class Maintenance(unittest.TestCase):
             return [json.loads(line) for line in file]
 
     def test_a_broker_is_restarted_under_load(self):
-        before = self.places()
+        before = self.assignments()
         load = Load(self.servers.bootstrap)
         try:
             status, text = self.barnabas('evacuate', '1', '--dry-run')
             self.assertIn('60 to reorder, 60 to change leader, 0 skipped; no data is copied', text)
-            self.assertEqual((status, self.places()), (0, before))
+            self.assertEqual((status, self.assignments()), (0, before))
             status, text = self.barnabas('evacuate', '1')
             self.assertRegex(text, 'Evacuated: 60 partitions')
             self.assertRegex(text, 'Current state: broker 1 leads 0 partitions')
             self.assertEqual((status, self.leaders()), (0, {2: 90, 3: 90}))
-            for number, (replicas, _) in self.places().items():
+            for number, (replicas, _) in self.assignments().items():
                 self.assertEqual(set(replicas), set(before[number][0]))
             self.servers.broker(1).stop()
             status, text = self.barnabas('restore', '1')
@@ -102,7 +103,7 @@ class Maintenance(unittest.TestCase):
             self.servers.wait_in_sync(TOPIC, PARTITIONS)
             status, text = self.barnabas('restore', '1')
             self.assertRegex(text, 'Undone: 60 partitions')
-            self.assertEqual((status, self.places()), (0, before))
+            self.assertEqual((status, self.assignments()), (0, before))
         finally:
             written = load.end()
         read = self.servers.kcat('-C', '-t', TOPIC, '-e', '-o', 'beginning').split()
@@ -116,7 +117,7 @@ class Maintenance(unittest.TestCase):
         self.assertEqual({line['result'] for line in lines if line['event'] == 'answered'}, {'done'})
 
     def test_the_terminal_is_lost_in_the_middle(self):
-        before = self.places()
+        before = self.assignments()
         command = '%s -b %s --interval 0.5' % (cluster.BARNABAS, self.servers.bootstrap)
         terminal = Terminal(command)
         terminal.expect('barnabas overview')
@@ -132,8 +133,8 @@ class Maintenance(unittest.TestCase):
             time.sleep(0.05)
         terminal.keys('y')
         terminal.expect('^done +50 of 60')
-        terminal.close()  # as when ssh drops
-        self.servers.until('it is gone', lambda: len(self.plans_locked()) == 0)
+        terminal.close()  # Simulates a dropped SSH connection.
+        self.servers.until('the console releases its plan lock', lambda: len(self.plans_locked()) == 0)
         leaders = self.leaders()
         self.assertIn(leaders.get(1), range(1, 11), leaders)
 
@@ -155,7 +156,7 @@ class Maintenance(unittest.TestCase):
         terminal.keys('Enter')
         terminal.keys('2')
         terminal.expect('^ *1 +127.0.0.1.* 0 +180')
-        terminal.keys('g', 'E')  # the same key gives them back
+        terminal.keys('g', 'E')  # On an evacuated broker, E restores the leaders.
         terminal.expect('^Undo: Evacuate the leaders of broker 1$')
         for _ in range(60):
             if 'y: apply' in terminal.screen():
@@ -164,10 +165,10 @@ class Maintenance(unittest.TestCase):
             time.sleep(0.05)
         terminal.keys('y')
         terminal.expect('^Undone: 60 partitions')
-        self.assertEqual(self.places(), before)
+        self.assertEqual(self.assignments(), before)
 
-    def test_what_is_protected_or_only_to_be_read(self):
-        before = self.places()
+    def test_write_protection(self):
+        before = self.assignments()
         status, text = self.barnabas('evacuate', '1', '--read-only')
         self.assertRegex(text, 'this console is read-only')
         self.assertEqual(status, 1)
@@ -175,20 +176,22 @@ class Maintenance(unittest.TestCase):
         os.makedirs(folder)
         with open(os.path.join(folder, 'console.ini'), 'w') as file:
             file.write('[prod]\nbootstrap.servers = %s\nprotected = true\n' % self.servers.bootstrap)
-        for words, wanted in (((), 1), (('--confirm', 'test'), 1), (('--confirm', 'prod'), 0)):
-            self.assertEqual(self.places(), before)
-            done = subprocess.run([cluster.BARNABAS, 'elect', *words], capture_output=True, text=True)  # the only context
-            self.assertIn(done.returncode, (wanted, 0), done.stderr)  # nothing may need an election
-            done = subprocess.run([cluster.BARNABAS, '-c', 'prod', 'evacuate', '2', *words], capture_output=True, text=True)
+        for args, wanted in (((), 1), (('--confirm', 'test'), 1), (('--confirm', 'prod'), 0)):
+            self.assertEqual(self.assignments(), before)
+            # Without -c, the console uses the only configured context.
+            done = subprocess.run([cluster.BARNABAS, 'elect', *args], capture_output=True, text=True)
+            # The exit code is 0 if no partition needs an election.
+            self.assertIn(done.returncode, (wanted, 0), done.stderr)
+            done = subprocess.run([cluster.BARNABAS, '-c', 'prod', 'evacuate', '2', *args], capture_output=True, text=True)
             self.assertEqual(done.returncode, wanted, done.stdout + done.stderr)
             if wanted == 1:
                 self.assertRegex(done.stderr, 'nothing was changed: this action requires --confirm prod')
         self.assertEqual(self.leaders().get(2), None)
         self.assertEqual(self.barnabas('undo', 'last')[0], 0)
-        self.assertEqual(self.places(), before)
+        self.assertEqual(self.assignments(), before)
 
-    def done(self, *words):
-        status, text = self.barnabas(*words, '--format', 'json')
+    def done(self, *args):
+        status, text = self.barnabas(*args, '--format', 'json')
         self.assertEqual(status, 0, text)
         return json.loads(text)
 
@@ -202,7 +205,8 @@ class Maintenance(unittest.TestCase):
         changed = self.done('config', 'topic', 'shop', 'retention.ms=600000', '--confirm', 'shop')
         self.assertEqual(changed['now'], 'retention.ms = 600000')
         self.assertEqual(changed['changes'], [{'name': 'retention.ms', 'old': None, 'new': '600000', 'stays': None}])
-        # Apache Kafka does not say what retention.ms is where it is not set: it might be less.
+        # Kafka does not report the fallback of retention.ms. The undo might shorten retention, so it needs
+        # --confirm.
         self.assertEqual(self.done('undo', changed['id'], '--confirm', 'shop')['now'], 'retention.ms = not set')
         self.assertRegex(self.done('throttle', '20MB')['now'], '^3 brokers and [23] topics')
         self.assertRegex(self.done('throttle', 'off')['now'], '^0 brokers and 0 topics')
@@ -226,15 +230,15 @@ class Maintenance(unittest.TestCase):
         self.assertEqual(self.servers.partitions('shop'), {})
 
     def test_a_broker_is_drained(self):
-        """Slowly enough to look on; what has a replica on every broker stays."""
+        """Watches a throttled drain. Partitions with a replica on every broker cannot move."""
         self.done('topic', 'create', 'carts', '6', '2')
         self.servers.wait_in_sync('carts', 6, replicas=2)
-        for number in range(6):  # left to itself kcat fills one or two: what moves might be empty, and there at once
+        for number in range(6):  # Fill every partition, because an empty one would move instantly.
             self.servers.kcat('-P', '-t', 'carts', '-p', str(number), data=b'\n'.join([b'x' * 999] * 3000))
         before = {number: [r['broker'] for r in row['replicas']] for number, row in self.servers.partitions('carts').items()}
         leaving = sum(1 in replicas for replicas in before.values())
         self.assertGreater(leaving, 0)
-        self.done('throttle', '100KB')  # a minute's work, which is not waited for
+        self.done('throttle', '100KB')  # At this rate the drain would take a minute; the test raises it later.
         terminal = Terminal('%s -b %s --interval 0.5' % (cluster.BARNABAS, self.servers.bootstrap))
         self.addCleanup(terminal.close)
         terminal.expect('barnabas overview')
@@ -246,12 +250,12 @@ class Maintenance(unittest.TestCase):
             terminal.expect('^copying; throttled to 100.0 KiB/s')
             terminal.expect(r'^carts +\d ')
         except AssertionError as error:
-            drain.send_signal(signal.SIGINT)  # it says how far it came
-            raise AssertionError('%s\nthe drain said:\n%s%s' % (error, *drain.communicate(timeout=30))) from None
+            drain.send_signal(signal.SIGINT)  # On SIGINT the command prints its progress.
+            raise AssertionError('%s\ndrain output:\n%s%s' % (error, *drain.communicate(timeout=30))) from None
         self.done('throttle', '100MB')
         drained = json.loads(drain.communicate(timeout=100)[0])
         self.assertEqual((drain.returncode, drained['result'], drained['done']), (0, 'done', leaving), drained)
-        for change in drained['changes']:  # nobody leads without a replica
+        for change in drained['changes']:  # Each new leader must be one of the new replicas.
             self.assertIn(change['after'], change['replicas_after'] + [None], change)
         terminal.expect('no reassignments in progress')
         terminal.expect(r'^throttled topics: \d; remove with :throttle off$')

@@ -1,5 +1,4 @@
-"""The console on a cluster that is not there, and that misbehaves in every way a mock knows: it says what is wrong, lives on, and its keys
-work. What it asks of a large cluster is bounded."""
+"""Runs the console against a mock cluster with injected faults. It must report each error and stay responsive."""
 import csv
 import json
 import os
@@ -21,7 +20,7 @@ SMALL = {
     'topics': [{'name': 'orders', 'partitions': 3, 'min_insync': 2, 'rate': 20}, {'name': 'audit', 'error': 29}],
     'groups': [{'name': 'readers', 'topic': 'orders', 'lag': 5}, {'name': 'modern', 'topic': 'orders', 'type': 'consumer', 'members': 2}],
 }
-ASKED = ['ApiVersions', 'Metadata', 'DescribeCluster', 'DescribeQuorum', 'ListOffsets', 'DescribeLogDirs', 'DescribeConfigs', 'ListGroups',
+POLLED_APIS = ['ApiVersions', 'Metadata', 'DescribeCluster', 'DescribeQuorum', 'ListOffsets', 'DescribeLogDirs', 'DescribeConfigs', 'ListGroups',
          'DescribeGroups', 'ConsumerGroupDescribe', 'OffsetFetch', 'ListPartitionReassignments']
 VIEWS = ['overview', 'brokers', 'topics', 'partitions', 'groups', 'quorum', 'events', 'reassignments', 'configs', 'log-dirs']
 
@@ -59,8 +58,8 @@ def once(mock, view, *more):
     return done.returncode, done.stdout, done.stderr
 
 
-def command(mock, folder, *words):
-    return subprocess.run([BARNABAS, '-b', mock.bootstrap, *words], capture_output=True, text=True, timeout=60,
+def command(mock, folder, *args):
+    return subprocess.run([BARNABAS, '-b', mock.bootstrap, *args], capture_output=True, text=True, timeout=60,
                           env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
 
 
@@ -78,23 +77,23 @@ class ConsoleOnAMock(unittest.TestCase):
                 rows = list(csv.reader(lines.splitlines()))
                 self.assertEqual({len(row) for row in rows}, {len(rows[0])}, view)
 
-    def test_what_is_not_there_is_no_empty_table(self):
+    def test_missing_resource_is_an_error(self):
         with Mock() as mock:
-            for words, said in ((('partitions', 'nosuch'), 'topic nosuch: not found'), (('group', 'nosuch'), 'group nosuch: not found'),
+            for args, message in ((('partitions', 'nosuch'), 'topic nosuch: not found'), (('group', 'nosuch'), 'group nosuch: not found'),
                                 (('configs', 'nosuch'), 'topic nosuch: not found'), (('configs', '77'), 'broker 77: not found'),
                                 (('partitions', 'audit'), 'topic audit: TOPIC_AUTHORIZATION_FAILED'),
                                 (('messages', 'nosuch:0'), 'topic nosuch: not found')):
                 for form in 'table', 'json', 'csv':
-                    status, shown, errors = once(mock, *words, '--format', form)
-                    self.assertEqual((status, shown), (3, ''), words)
-                    self.assertIn(said, errors)
-            for words in ('partitions', 'orders'), ('group', 'readers'), ('configs', 'orders'), ('configs', '1'):
-                self.assertEqual(once(mock, *words)[0], 0, words)
+                    status, shown, errors = once(mock, *args, '--format', form)
+                    self.assertEqual((status, shown), (3, ''), args)
+                    self.assertIn(message, errors)
+            for args in ('partitions', 'orders'), ('group', 'readers'), ('configs', 'orders'), ('configs', '1'):
+                self.assertEqual(once(mock, *args)[0], 0, args)
 
-    def test_whatever_an_api_answers_the_console_ends_well(self):
+    def test_survives_faults_in_every_api(self):
         faults = [{'error': 29}, {'error': -1 & 0x7fff}, {'cut': True}, {'garbage': True}]
         for fault in faults:
-            for api in ASKED:
+            for api in POLLED_APIS:
                 with Mock(faults=[{'api': api, **fault}]) as mock:
                     status, table, errors = once(mock, 'groups')
                     self.assertIn(status, (0, 3), (api, fault, errors))
@@ -103,18 +102,18 @@ class ConsoleOnAMock(unittest.TestCase):
                         self.assertEqual(status, 3, (api, fault))
                         self.assertIn('barnabas: gave up', errors)
 
-    def test_a_group_is_not_gone_because_its_coordinator_does_not_list_it(self):
-        """The two other brokers list theirs."""
-        for fault, why in ({'mute': True}, 'request timed out'), ({'error': 15}, 'COORDINATOR_NOT_AVAILABLE'):
+    def test_list_groups_failure_is_not_reported_as_not_found(self):
+        """ListGroups fails on the coordinator but succeeds on the other two brokers."""
+        for fault, reason in ({'mute': True}, 'request timed out'), ({'error': 15}, 'COORDINATOR_NOT_AVAILABLE'):
             with Mock(faults=[{'api': 'ListGroups', 'broker': 2, **fault}]) as mock, tempfile.TemporaryDirectory() as folder:
-                for words in ('group', 'readers'), ('groups',):
-                    errors = once(mock, *words)[2]
-                    self.assertIn(why, errors, words)
+                for args in ('group', 'readers'), ('groups',):
+                    errors = once(mock, *args)[2]
+                    self.assertIn(reason, errors, args)
                     self.assertNotIn('not found', errors)
-                for words in ('reset-offsets', 'readers', 'earliest'), ('group', 'delete', 'readers'):
-                    done = command(mock, folder, *words)
+                for args in ('reset-offsets', 'readers', 'earliest'), ('group', 'delete', 'readers'):
+                    done = command(mock, folder, *args)
                     self.assertIn('not all groups could be listed', done.stderr)
-                    self.assertIn(why, done.stderr)
+                    self.assertIn(reason, done.stderr)
         brokers = [{'id': 1}, {'id': 2}, {'id': 3, 'dead': True}]
         offsets = {'name': '__consumer_offsets', 'partitions': 3, 'replicas': 1, 'min_insync': 1}
         with Mock(brokers=brokers, topics=[offsets], groups=[]) as mock:
@@ -127,14 +126,14 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertIn('ListGroups: GROUP_AUTHORIZATION_FAILED', once(mock, 'groups')[2])
             self.assertIn('DescribeLogDirs: CLUSTER_AUTHORIZATION_FAILED', once(mock, 'log-dirs')[2])
 
-    def test_what_was_not_told_is_not_said_to_be_nothing(self):
+    def test_unavailable_reassignments_are_unknown(self):
         for fault in {'error': 31}, {'absent': True}:
             with Mock(faults=[{'api': 'ListPartitionReassignments', **fault}]) as mock:
                 status, table, errors = once(mock, 'reassignments')
                 self.assertIn('reassignment status is unknown', table)
                 self.assertIn('barnabas: ListPartitionReassignments: ', errors)
 
-    def test_a_sum_of_some_replicas_is_not_the_size(self):
+    def test_partial_size_is_a_lower_bound(self):
         topics = [{'name': 'orders', 'partitions': 3, 'replicas': 3, 'min_insync': 2}]
         for broker, least in (3, '>'), (9, ''):
             with Mock(topics=topics, groups=[], faults=[{'api': 'DescribeLogDirs', 'broker': broker, 'error': 31}]) as mock:
@@ -156,7 +155,7 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertEqual({row['committed'] for row in json.loads(once(mock, 'group', 'idle', '--format', 'json')[1])[0]['offsets']}, {0})
             self.assertIn('the group has 2 active members', command(mock, folder, 'reset-offsets', 'modern', 'earliest').stdout)
 
-    def test_what_a_broker_does_not_serve_is_named(self):
+    def test_unsupported_api_is_reported(self):
         with Mock(faults=[{'api': 'ConsumerGroupDescribe', 'absent': True}]) as mock:
             status, table, errors = once(mock, 'groups')
             self.assertEqual(status, 0)
@@ -175,53 +174,53 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertEqual([p[0] for p in replicas()], [p[0] for p in before])
                 done = command(mock, folder, 'undo', 'last')
                 self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
-                self.assertNotIn('kafka-leader-election', done.stdout)  # no leader changes
+                self.assertNotIn('kafka-leader-election', done.stdout)  # The undo changes no leaders.
                 self.assertEqual(replicas(), before)
 
-    def test_who_is_refused_for_good_waits_for_nothing(self):
-        """A login where none is taken: the same as a wrong password, and needs no more than a mock."""
+    def test_permanent_auth_failure_exits_immediately(self):
+        """SASL on a plaintext listener is a permanent failure, like a wrong password."""
         with Mock() as mock, tempfile.TemporaryDirectory() as folder, tempfile.NamedTemporaryFile('w') as properties:
             properties.write('security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n'
                              'sasl.jaas.config=x.PlainLoginModule required username="a" password="b";\n')
             properties.flush()
             login = '--command-config', properties.name, '--timeout', '3600'
-            for words in ('--once', 'brokers'), ('--check',), ('--wait-healthy',), ('elect',), ('drain', '1'):
-                done = command(mock, folder, *words, *login)
-                self.assertEqual(done.returncode, 3, words)
+            for args in ('--once', 'brokers'), ('--check',), ('--wait-healthy',), ('elect',), ('drain', '1'):
+                done = command(mock, folder, *args, *login)
+                self.assertEqual(done.returncode, 3, args)
                 self.assertIn('the listener does not use SASL', done.stderr)
                 self.assertNotIn('gave up', done.stderr)
 
-    def test_what_heals_within_a_moment_is_no_warning(self):
-        """As where a replica has just been moved."""
+    def test_transient_lag_is_not_a_warning(self):
+        """A replica is often out of sync briefly, for example after a reassignment."""
         for back_after_ms, status in (700, 0), (0, 1):
             lagging = [{'broker': 3, 'out_of_sync': True, 'back_after_ms': back_after_ms}]
             topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
             with Mock(lagging=lagging, topics=topics, groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
                 done = command(mock, folder, '--check')
                 self.assertEqual(done.returncode, status, done.stdout + done.stderr)
-                # As on the screen, and only where one of them can be elected.
+                # The notice appears only if a preferred replica is eligible for election.
                 self.assertEqual('\nnotice    leaders not preferred: ' in done.stdout, status == 0, done.stdout)
 
-    def test_a_broken_disk_is_no_secret_to_a_script(self):
+    def test_check_reports_failed_log_dir(self):
         with Mock(faults=[{'api': 'DescribeLogDirs', 'broker': 2, 'error': 56}]) as mock, tempfile.TemporaryDirectory() as folder:
             done = command(mock, folder, '--check')
             self.assertIn('log dirs failed: 1', done.stdout + done.stderr)
             self.assertEqual(done.returncode, 1, done.stdout)
             self.assertEqual(json.loads(once(mock, 'overview', '--format', 'json')[1])['verdict'], 'warning')
 
-    def test_no_broker_answers_for_the_disks_of_another(self):
+    def test_check_needs_log_dirs_of_every_broker(self):
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
         for broker in 1, 3:
-            for fault, said in (({'mute': True}, 'DescribeLogDirs, broker %d: ' % broker),
+            for fault, message in (({'mute': True}, 'DescribeLogDirs, broker %d: ' % broker),
                                 ({'error': 31}, 'DescribeLogDirs: CLUSTER_AUTHORIZATION_FAILED; this user lacks a required ACL')):
                 with Mock(topics=topics, groups=[], faults=[{'api': 'DescribeLogDirs', 'broker': broker, **fault}]) as mock, \
                         tempfile.TemporaryDirectory() as folder:
                     done = command(mock, folder, '--check')
-                    self.assertEqual((done.returncode, said in done.stdout), (3, True), (broker, fault, done.stdout))
+                    self.assertEqual((done.returncode, message in done.stdout), (3, True), (broker, fault, done.stdout))
 
-    def test_the_verdict_on_a_named_cluster_is_that_of_its_overview(self):
+    def test_context_health_matches_overview(self):
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
-        for faults, why in (([], ''), ([{'api': 'DescribeLogDirs', 'broker': 2, 'error': 56}], 'log dirs failed: 1'),
+        for faults, reason in (([], ''), ([{'api': 'DescribeLogDirs', 'broker': 2, 'error': 56}], 'log dirs failed: 1'),
                             ([{'broker': 2, 'mute': True}], 'broker 2 unresponsive')):
             with Mock(topics=topics, groups=[], faults=faults) as mock, tempfile.TemporaryDirectory() as folder:
                 os.mkdir(os.path.join(folder, 'barnabas'))
@@ -230,10 +229,10 @@ class ConsoleOnAMock(unittest.TestCase):
                 done = subprocess.run([BARNABAS, '--once', 'contexts', '--format', 'json'], capture_output=True, text=True, timeout=60,
                                       env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
                 prod, = json.loads(done.stdout)
-                self.assertEqual((prod['verdict'], prod['why']), ('warning' if why else 'ok', why))
+                self.assertEqual((prod['verdict'], prod['why']), ('warning' if reason else 'ok', reason))
 
-    def test_a_fenced_broker_is_there_without_a_replica(self):
-        """Only then can it be unregistered, and only DescribeCluster tells of it."""
+    def test_fenced_broker_without_replicas_is_listed(self):
+        """A fenced broker without replicas appears only in DescribeCluster, and can be unregistered."""
         brokers = [{'id': 1}, {'id': 2}, {'id': 9, 'fenced': True}]
         with Mock(brokers=brokers, topics=[{'name': 'orders', 'replicas': 2}], groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
             listed = json.loads(once(mock, 'brokers', '--format', 'json')[1])
@@ -243,15 +242,15 @@ class ConsoleOnAMock(unittest.TestCase):
             done = command(mock, folder, 'unregister', '9', '--dry-run')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
 
-    def test_what_was_typed_wrong_is_no_verdict(self):
-        """To whoever is woken by the status 2 is critical."""
-        for words in (('--timeout', '0', '--check'), ('--nosuch', '--wait-healthy'), ('--check', '--format', 'csv'), ('-c', 'nosuch', '--check'),
+    def test_check_usage_error_exits_unknown(self):
+        """Usage errors exit with 3 (unknown), because monitoring systems treat 2 as critical."""
+        for args in (('--timeout', '0', '--check'), ('--nosuch', '--wait-healthy'), ('--check', '--format', 'csv'), ('-c', 'nosuch', '--check'),
                       ('--check', 'nosuch')):
-            done = subprocess.run([BARNABAS, *words], capture_output=True, text=True, timeout=60)
-            self.assertEqual((done.returncode, done.stdout), (3, ''), (words, done.stderr))
+            done = subprocess.run([BARNABAS, *args], capture_output=True, text=True, timeout=60)
+            self.assertEqual((done.returncode, done.stdout), (3, ''), (args, done.stderr))
 
-    def test_no_command_is_carried_out_beside_what_only_looks(self):
-        """--check reads like a trial, and --wait-healthy as if it waited first."""
+    def test_check_options_reject_commands(self):
+        """A user could mistake --check for a dry run, or --wait-healthy for a precondition."""
         for option in ('--check',), ('--wait-healthy',), ('--replay', 'last'):
             with Mock() as mock, tempfile.TemporaryDirectory() as folder:
                 done = command(mock, folder, *option, 'evacuate', '1')
@@ -259,11 +258,11 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertIn('cannot be combined with a command', done.stderr)
                 self.assertEqual(mock.counts(), {})
 
-    def test_nothing_is_ok_that_could_not_be_read(self):
-        """Least of all the quorum, without which brokers name the dead as alive. Older clusters have none."""
+    def test_unreadable_quorum_gives_unknown_health(self):
+        """Without a quorum, broker metadata may be stale. Older clusters do not support DescribeQuorum at all."""
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
-        ill = [{'broker': 3, 'out_of_sync': True}]
-        for fault, lagging, verdict in ({'error': 7}, [], 'unknown'), ({'error': 7}, ill, 'unknown'), ({'absent': True}, [], 'ok'):
+        out_of_sync = [{'broker': 3, 'out_of_sync': True}]
+        for fault, lagging, verdict in ({'error': 7}, [], 'unknown'), ({'error': 7}, out_of_sync, 'unknown'), ({'absent': True}, [], 'ok'):
             with Mock(topics=topics, groups=[], lagging=lagging, faults=[{'api': 'DescribeQuorum', **fault}]) as mock, \
                     tempfile.TemporaryDirectory() as folder:
                 done = command(mock, folder, '--check', '--timeout', '2')
@@ -273,23 +272,25 @@ class ConsoleOnAMock(unittest.TestCase):
                 done = command(mock, folder, '--once', 'overview', '--timeout', '2', '--format', 'json')
                 self.assertEqual(json.loads(done.stdout)['verdict'], verdict, fault)
 
-    def test_the_verdict_is_fresh_on_every_screen(self):
-        """One that was read on another screen would stay for as long as nobody goes back there."""
+    def test_health_is_fresh_on_every_screen(self):
+        """Every screen must keep polling the quorum, or the health status would go stale."""
         with Mock() as mock:
             terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, mock.bootstrap))
             for key, view in (('4', 'partitions'), ('5', 'groups'), ('9', 'configs'), ('?', 'help')):
                 terminal.keys(key)
                 terminal.expect('^barnabas ' + view)
                 before = mock.counts()
-                wanted = before['Metadata'] + 3  # the rounds after one that is under way
+                wanted = before['Metadata'] + 3  # Wait for two full polls after the one in progress.
                 end = time.monotonic() + 60
                 while mock.counts()['Metadata'] < wanted and time.monotonic() < end:
                     time.sleep(0.05)
                 self.assertGreater(mock.counts()['DescribeQuorum'], before['DescribeQuorum'] + 1, view)
             terminal.close()
 
-    def test_who_waits_for_a_controller_is_not_silent(self):
-        """A broker asks the active controller of moves, and without one answers late; and after that all that was asked since."""
+    def test_blocked_controller_request_does_not_stall_polling(self):
+        """ListPartitionReassignments blocks without a controller. It must not delay the other requests to that
+        broker.
+        """
         with Mock(faults=[{'api': 'ListPartitionReassignments', 'delay_ms': 60000}]) as mock:
             terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, mock.bootstrap))
             terminal.keys('4')
@@ -315,7 +316,7 @@ class ConsoleOnAMock(unittest.TestCase):
                             json.load(file)
             terminal.close()
 
-    def test_keys_work_while_nobody_answers(self):
+    def test_keys_work_with_unresponsive_brokers(self):
         with Mock(faults=[{'mute': True}]) as mock:
             terminal = Terminal('%s -b %s' % (BARNABAS, mock.bootstrap))
             for key, view in (('4', 'partitions'), ('5', 'groups'), ('?', 'help'), ('1', 'overview')):
@@ -323,14 +324,14 @@ class ConsoleOnAMock(unittest.TestCase):
                 terminal.expect('^barnabas ' + view)
             terminal.close()
 
-    def test_a_late_cluster_is_shown_when_it_comes(self):
+    def test_slow_cluster_is_displayed(self):
         with Mock(faults=[{'delay_ms': 1200}]) as mock:
             terminal = Terminal('%s -b %s' % (BARNABAS, mock.bootstrap))
             terminal.keys('4')
             terminal.expect('^orders +0 +1 ')
             terminal.close()
 
-    def test_the_title_tells_the_verdict(self):
+    def test_the_title_shows_health(self):
         with Mock() as mock:
             terminal = Terminal('TERM=xterm-256color %s -b %s' % (BARNABAS, mock.bootstrap))
             terminal.expect('health +ok')
@@ -342,7 +343,7 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertIn('barnabas: ok, mock', title)
             terminal.close()
 
-    def test_garbage_and_cut_connections_do_not_end_it(self):
+    def test_survives_garbage_and_disconnects(self):
         with Mock(faults=[{'api': 'ListOffsets', 'garbage': True}, {'api': 'ListGroups', 'cut': True}]) as mock:
             terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, mock.bootstrap))
             terminal.keys('4')
@@ -378,8 +379,8 @@ class ConsoleOnAMock(unittest.TestCase):
             terminal.expect('^orders +0 +2 +2,1,3')
             terminal.close()
 
-    def test_what_is_asked_of_a_large_cluster_is_bounded(self):
-        """However often it is to look."""
+    def test_request_rate_is_bounded(self):
+        """The request rate stays bounded at any refresh interval."""
         topics = [{'name': 'topic-%d', 'count': 2500, 'partitions': 4, 'rate': 1}]
         groups = [{'name': 'group-%d', 'count': 500, 'topic': 'topic-%d', 'members': 1, 'lag': 3}]
         for interval in '2', '0.5':
@@ -390,49 +391,51 @@ class ConsoleOnAMock(unittest.TestCase):
                 before, began = mock.counts(), time.monotonic()
                 time.sleep(6)
                 after, spent = mock.counts(), time.monotonic() - began
-                asked = sum(after.values()) - sum(before.values())
-                self.assertGreater(asked, 0)
-                self.assertLess(asked / spent / 3, 20)  # requests a second of each broker
+                requests = sum(after.values()) - sum(before.values())
+                self.assertGreater(requests, 0)
+                self.assertLess(requests / spent / 3, 20)  # Requests per second per broker.
                 terminal.close()
 
-    def test_a_late_answer_holds_up_those_behind_it(self):
-        """On the same connection, as at every broker."""
+    def test_mock_responds_in_order(self):
+        """Like a real broker, the mock responds in request order on each connection."""
         with Mock(faults=[{'api': 'Metadata', 'delay_ms': 200}]) as mock:
             host, port = mock.bootstrap.split(',')[0].rsplit(':', 1)
             with socket.create_connection((host, int(port)), 10) as conn:
                 for number, (api, body) in enumerate(((3, b'\0\0\0\0'), (18, b''))):
                     frame = struct.pack('>hhih', api, 0, number, -1) + body
                     conn.sendall(struct.pack('>i', len(frame)) + frame)
-                answers = conn.makefile('rb')
+                responses = conn.makefile('rb')
                 for number in range(2):
-                    size, = struct.unpack('>i', answers.read(4))
-                    self.assertEqual(struct.unpack('>i', answers.read(size)[:4])[0], number)
-                answers.close()
+                    size, = struct.unpack('>i', responses.read(4))
+                    self.assertEqual(struct.unpack('>i', responses.read(size)[:4])[0], number)
+                responses.close()
 
-    def test_a_command_says_what_it_will_do_before_it_does_it(self):
-        """Also to whoever reads it through a pipe, and for however long it takes."""
+    def test_plan_is_printed_before_execution(self):
+        """The plan is flushed before any change is sent, even when stdout is a pipe."""
         slow = [{'api': 'ListPartitionReassignments', 'delay_ms': 2000}]
         with Mock(faults=slow) as mock, tempfile.TemporaryDirectory() as folder:
             command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '20', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
                                        env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
             self.assertEqual(command.stdout.readline(), 'Evacuate the leaders of broker 1\n')
             self.assertEqual(mock.counts().get('AlterPartitionReassignments', 0), 0)
-            said, _ = command.communicate(timeout=120)
-            self.assertNotIn('Evacuate the leaders', said)  # once is enough
-            self.assertEqual(command.returncode, 0, said)
+            message, _ = command.communicate(timeout=120)
+            self.assertNotIn('Evacuate the leaders', message)  # The plan is printed only once.
+            self.assertEqual(command.returncode, 0, message)
 
-    def test_without_a_controller_nobody_knows_who_leads(self):
-        """Brokers name leaders as they were. Older clusters do not know the question, and some users may not ask it."""
-        for fault, status, said in (({'mute': True}, 3, 'Waiting for an active controller'), ({'error': 41}, 3, 'Waiting for an active controller'),
+    def test_election_waits_for_a_controller(self):
+        """Leader metadata may be stale without a controller. The check is skipped if it is unsupported or
+        unauthorized.
+        """
+        for fault, status, message in (({'mute': True}, 3, 'Waiting for an active controller'), ({'error': 41}, 3, 'Waiting for an active controller'),
                                     ({'error': 31}, 0, 'Nothing to do'), ({'absent': True}, 0, 'Nothing to do')):
             with Mock(faults=[{'api': 'ListPartitionReassignments', **fault}]) as mock, tempfile.TemporaryDirectory() as folder:
                 for place in 'orders', 'orders:0':
                     done = command(mock, folder, 'elect', place, '--timeout', '3')
-                    self.assertIn(said, done.stdout + done.stderr, fault)
+                    self.assertIn(message, done.stdout + done.stderr, fault)
                     self.assertEqual(done.returncode, status, fault)
 
-    def test_what_was_done_on_another_cluster_is_not_taken_back_here(self):
-        """Where a group and a topic of the same names are."""
+    def test_undo_rejects_another_cluster(self):
+        """Both clusters have a group and a topic with the same names."""
         more = {'topics': [{'name': 'still', 'partitions': 2, 'end': 100}], 'groups': [{'name': 'idle', 'topic': 'still', 'members': 0, 'lag': 5}]}
         with Mock(cluster_id='one', **more) as one, Mock(cluster_id='two', **more) as two, tempfile.TemporaryDirectory() as folder:
             self.assertEqual(command(one, folder, 'reset-offsets', 'idle', '50').returncode, 0)
@@ -442,44 +445,45 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertEqual(two.counts().get('OffsetCommit', 0), 0)
             self.assertEqual(command(one, folder, 'undo', 'last').returncode, 0)
 
-    def test_what_is_not_there_is_said_in_json_too(self):
+    def test_missing_resource_is_reported_in_json(self):
         with Mock() as mock, tempfile.TemporaryDirectory() as folder:
-            for words in ('elect', 'nosuch:0'), ('reset-offsets', 'nosuch', 'earliest'), ('restore', '2'), ('config', 'topic', 'nosuch', 'a=b'):
-                done = command(mock, folder, *words, '--format', 'json')
-                self.assertEqual((done.returncode, done.stderr), (1, ''), words)
-                answer = json.loads(done.stdout)
-                self.assertEqual((answer['result'], answer['action'], answer['changes'], answer['kafka']), ('refused', None, [], None))
-                self.assertNotEqual(answer['said'], '')
+            for args in ('elect', 'nosuch:0'), ('reset-offsets', 'nosuch', 'earliest'), ('restore', '2'), ('config', 'topic', 'nosuch', 'a=b'):
+                done = command(mock, folder, *args, '--format', 'json')
+                self.assertEqual((done.returncode, done.stderr), (1, ''), args)
+                response = json.loads(done.stdout)
+                self.assertEqual((response['result'], response['action'], response['changes'], response['kafka']), ('refused', None, [], None))
+                self.assertNotEqual(response['said'], '')
 
-    def test_half_a_command_of_kafkas_is_not_shown(self):
-        """It would be of another topic, or of all."""
+    def test_kafka_cli_command_is_never_truncated(self):
+        """A truncated command could affect a different topic, or all topics."""
         topic = 'n' * 249
         with Mock(topics=[{'name': topic, 'partitions': 1}], groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
             for times, shown in (1, '"replicas":[2,1,3]}]}\')\n'), (9, 'Kafka CLI  (the command is too long to display)\n'):
                 done = command(mock, folder, 'reassign', topic + ':0', '2,1,3', '--dry-run', '-b', ','.join([mock.bootstrap] * times))
                 self.assertIn(shown, done.stdout)
 
-    def test_a_command_of_kafkas_is_safe_to_paste(self):
-        """Whatever somebody has called his group."""
+    def test_kafka_cli_command_is_safe_to_paste(self):
+        """Shell metacharacters in a group id must be quoted."""
         evil = "a'; touch owned; '"
         with Mock(groups=[{'name': evil, 'topic': 'orders', 'members': 0}]) as mock, tempfile.TemporaryDirectory() as folder:
-            for words in ('group', 'delete', evil), ('reset-offsets', evil, 'earliest'):
-                done = command(mock, folder, *words, '--dry-run')
+            for args in ('group', 'delete', evil), ('reset-offsets', evil, 'earliest'):
+                done = command(mock, folder, *args, '--dry-run')
                 line, = [line for line in done.stdout.splitlines() if line.startswith('Kafka CLI')]
                 self.assertIn(evil, shlex.split(line))
 
     def test_a_restore_waits_for_a_controller(self):
-        """And with sanitizers keeps nothing of each try."""
+        """In a sanitizer build, this also checks that the retries do not leak."""
         with tempfile.TemporaryDirectory() as folder:
             with Mock() as mock:
                 self.assertEqual(command(mock, folder, 'evacuate', '1').returncode, 0)
-            with Mock(faults=[{'api': 'ListPartitionReassignments', 'error': 41}]) as mock:  # where all stands as it did before
+            # This new mock has the original assignments.
+            with Mock(faults=[{'api': 'ListPartitionReassignments', 'error': 41}]) as mock:
                 done = command(mock, folder, 'restore', '1', '--timeout', '3')
                 self.assertIn('Waiting for an active controller', done.stderr)
                 self.assertEqual(done.returncode, 3, done.stderr)
 
-    def test_who_interrupts_a_command_is_told_where_it_stands(self):
-        for begun, fault, said in ((False, {'api': 'ListPartitionReassignments', 'delay_ms': 5000}, 'nothing was sent'),
+    def test_interrupted_command_reports_progress(self):
+        for begun, fault, message in ((False, {'api': 'ListPartitionReassignments', 'delay_ms': 5000}, 'nothing was sent'),
                                    (True, {'api': 'AlterPartitionReassignments', 'mute': True}, 'requests already sent still take effect')):
             with Mock(faults=[fault]) as mock, tempfile.TemporaryDirectory() as folder:
                 command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '20', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
@@ -488,11 +492,11 @@ class ConsoleOnAMock(unittest.TestCase):
                 while begun and mock.counts().get('AlterPartitionReassignments', 0) == 0:
                     time.sleep(0.05)
                 command.send_signal(signal.SIGINT)
-                self.assertIn(said, command.communicate(timeout=60)[0])
+                self.assertIn(message, command.communicate(timeout=60)[0])
                 self.assertEqual(command.returncode, 3)
 
-    def test_what_was_begun_is_never_said_not_to_be_sent(self):
-        """The replicas are in another order, and nobody elects: it can be given back."""
+    def test_partial_action_can_be_undone(self):
+        """The replicas are reordered before the election fails, so the action must remain undoable."""
         with Mock(faults=[{'api': 'ElectLeaders', 'absent': True}]) as mock, tempfile.TemporaryDirectory() as folder:
             done = command(mock, folder, 'evacuate', '1')
             self.assertRegex(done.stdout, 'Stopped: .*ElectLeaders: not supported by this broker')
@@ -500,7 +504,7 @@ class ConsoleOnAMock(unittest.TestCase):
             done = command(mock, folder, 'restore', '1')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
 
-    def test_a_cluster_that_goes_away_ends_a_command(self):
+    def test_command_fails_when_cluster_is_lost(self):
         slow = [{'api': 'ListPartitionReassignments', 'delay_ms': 300}]
         with Mock(faults=slow) as mock, tempfile.TemporaryDirectory(prefix='barnabas-away.') as folder:
             command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '10', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
@@ -509,8 +513,8 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertIsNone(command.poll())
                 time.sleep(0.05)
             mock.process.kill()
-            said, _ = command.communicate(timeout=120)
-            self.assertRegex(said, 'its progress could not be read|Unknown outcome')
+            message, _ = command.communicate(timeout=120)
+            self.assertRegex(message, 'its progress could not be read|Unknown outcome')
             self.assertNotEqual(command.returncode, 0)
 
 

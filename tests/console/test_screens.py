@@ -1,6 +1,7 @@
-"""What the console shows on a cluster that is not there, key by key: the scripts in screens/, compared with what they showed before.
+"""Runs the scripts in screens/ against a mock cluster and compares the screens with golden files.
 
-REGENERATE=1 writes the files anew; read the difference before it is committed."""
+REGENERATE=1 rewrites the golden files. Review the diff before committing it.
+"""
 import difflib
 import json
 import os
@@ -38,8 +39,8 @@ def run(text, folder, locale='C.UTF-8', no_color='', cluster='cluster', more=())
     return subprocess.run(arguments, cwd=folder, env={**os.environ, **home}, capture_output=True, text=True, timeout=280)
 
 
-def shown(script, size, locale, no_color):
-    """All that the script saves, one after the other; the mock's ports are whichever were free."""
+def capture_screens(script, size, locale, no_color):
+    """Returns the concatenated screens that a script saves, with the mock's random ports masked."""
     with open(os.path.join(HERE, script + '.script')) as file:
         text = file.read()
     with tempfile.TemporaryDirectory(prefix='barnabas-screens.') as folder:
@@ -55,25 +56,25 @@ def shown(script, size, locale, no_color):
 
 
 class Screens(unittest.TestCase):
-    def test_they_are_as_they_were(self):
+    def test_match_golden_files(self):
         for script, size, locale, no_color in RUNS:
             name = '-'.join([script, size] + ['ascii'] * (locale == 'C') + ['no-colour'] * (no_color != '')) + '.txt'
             path = os.path.join(HERE, name)
             with self.subTest(name):
-                now = shown(script, size, locale, no_color)
+                now = capture_screens(script, size, locale, no_color)
                 if os.environ.get('REGENERATE'):
                     with open(path, 'w', encoding='utf-8') as file:
                         file.write(now)
                 with open(path, encoding='utf-8') as file:
                     before = file.read()
                 difference = difflib.unified_diff(before.splitlines(), now.splitlines(), name, 'now', lineterm='', n=2)
-                self.assertEqual(before, now, 'REGENERATE=1 if it is meant:\n' + '\n'.join(difference))
+                self.assertEqual(before, now, 'screens differ; run with REGENERATE=1 if the change is intended:\n' + '\n'.join(difference))
                 if locale == 'C':
                     self.assertTrue(now.isascii())
 
 
 class Scripts(unittest.TestCase):
-    def said(self, text, *more):
+    def run_script(self, text, *more):
         with tempfile.TemporaryDirectory(prefix='barnabas-screens.') as folder:
             done = run(text, folder, more=more)
             return done.returncode, done.stderr
@@ -82,7 +83,7 @@ class Scripts(unittest.TestCase):
         for line, expected in (('frobnicate', 'unknown script command frobnicate'), ('keys Hyper+X', 'keys expects key names from the help screen'),
                                ('size big', 'size expects COLUMNSxROWS'), ('wait for nothing', 'wait expects for SCREEN'),
                                ('pass -1', 'pass expects seconds'), ('save-screen', 'save-screen expects the name of a file')):
-            status, errors = self.said('# first\n%s\n' % line)
+            status, errors = self.run_script('# first\n%s\n' % line)
             self.assertEqual(status, 2, errors)
             self.assertIn('script:2: ' + expected, errors)
 
@@ -91,11 +92,11 @@ class Scripts(unittest.TestCase):
         self.assertEqual(done.returncode, 2)
         self.assertEqual(done.stderr, 'barnabas: unable to open no-such-cluster: No such file or directory\n')
 
-    def test_what_does_not_come_fails(self):
-        status, errors = self.said('wait for partitions topic=orders leader=9\n')
+    def test_failed_step_exits_with_error(self):
+        status, errors = self.run_script('wait for partitions topic=orders leader=9\n')
         self.assertEqual(status, 1)
         self.assertIn('script:1: the wait condition was not met', errors)
-        status, errors = self.said('\nsave-screen no-such-folder/screen\n')
+        status, errors = self.run_script('\nsave-screen no-such-folder/screen\n')
         self.assertEqual(status, 1)
         self.assertIn('script:2: No such file or directory', errors)
 

@@ -1,4 +1,4 @@
-"""A terminal for a test to type in and to read: tmux, on a server of its own that dies with the test."""
+"""A scriptable terminal, backed by a private tmux server that is killed when the test exits."""
 import atexit
 import os
 import re
@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 import time
 
-# What consoles under test write down is nobody's history.
+# Keep the console's recordings and journal out of the user's home directory.
 STATE = tempfile.TemporaryDirectory(prefix='barnabas-state.')
 os.environ['XDG_STATE_HOME'] = STATE.name
 os.environ['XDG_CONFIG_HOME'] = os.path.join(STATE.name, 'config')
@@ -19,17 +19,17 @@ class Terminal:
         self.tmux('new-session', '-d', '-s', 'test', '-x', str(columns), '-y', str(rows), 'env LC_ALL=C.UTF-8 XDG_STATE_HOME=%s XDG_CONFIG_HOME=%s/config %s' % (STATE.name, STATE.name, command))
         self.tmux('set', '-s', 'escape-time', '0')
 
-    def tmux(self, *words, check=True):
-        done = subprocess.run(['tmux', '-L', self.socket, '-f', '/dev/null'] + list(words), capture_output=True, text=True)
+    def tmux(self, *args, check=True):
+        done = subprocess.run(['tmux', '-L', self.socket, '-f', '/dev/null'] + list(args), capture_output=True, text=True)
         if check and done.returncode != 0:
-            raise AssertionError('tmux %s: %s' % (' '.join(words), done.stderr))
+            raise AssertionError('tmux %s: %s' % (' '.join(args), done.stderr))
         return done.stdout
 
     def keys(self, *keys):
         self.tmux('send-keys', '-t', 'test', *keys)
 
     def screen(self):
-        return self.tmux('capture-pane', '-p', '-t', 'test', check=False)  # nothing, once it has ended
+        return self.tmux('capture-pane', '-p', '-t', 'test', check=False)  # Empty after the session ends.
 
     def expect(self, pattern, seconds=20):
         """Waits until a line of the screen matches; returns the match."""
@@ -47,7 +47,7 @@ class Terminal:
         end = time.monotonic() + seconds
         while re.search(pattern, self.screen(), re.MULTILINE):
             if time.monotonic() > end:
-                raise AssertionError('the screen never ceased to show %r:\n%s' % (pattern, self.screen()))
+                raise AssertionError('the screen still shows %r:\n%s' % (pattern, self.screen()))
             time.sleep(0.05)
 
     def close(self):

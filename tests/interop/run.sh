@@ -1,13 +1,10 @@
 #!/usr/bin/env bash
-# Unmodified clients of other projects against one broker: kcat and librdkafka (apt), confluent-kafka-python and
-# kafka-python (PyPI), kafkajs (npm), the Java client and Kafka's own tools (Maven Central), franz-go (Go modules).
-# Then the tools, some clients and a broker of Apache Kafka with a cluster of three (three.py).
+# Tests Barnabas with third-party clients, Kafka's command-line tools and Apache Kafka brokers (see README.md).
 #
-#   tests/interop/run.sh [PRESET|DIRECTORY]   the preset's barnabasd is built if need be (default asan), or one that
-#                                             stands in a build directory is taken
+#   tests/interop/run.sh [PRESET|DIRECTORY]   build a CMake preset (default asan), or use an existing build
 #
-# What is fetched is kept in ${BARNABAS_INTEROP_CACHE:-~/.cache/barnabas-interop}. A client whose language is not
-# on the machine is skipped by name; with CI=true that is a failure.
+# Downloads are cached in ${BARNABAS_INTEROP_CACHE:-~/.cache/barnabas-interop}. A test whose toolchain is missing
+# is skipped, which counts as a failure with CI=true.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . conf/packages.sh
@@ -30,11 +27,11 @@ trap cleanup EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-# try NAME COMMAND...: one client; its output is shown when it fails.
+# try NAME COMMAND...: runs one test and prints its output if it fails.
 try() {
     local name=$1 start=$SECONDS
     shift
-    # A shell function bounds its own programs; a program is bounded here.
+    # timeout cannot run shell functions, so they set their own time limits.
     if [ "$(type -t "$1")" != function ]; then set -- timeout 300 "$@"; fi
     if "$@" >"$WORK/$name.out" 2>&1; then
         PASSED=$((PASSED + 1))
@@ -72,8 +69,8 @@ start_broker() {
     done
 }
 
-# kcat prints nothing of its own: what went in must come out, and a group must commit.
-kcat_round() {
+# Produces with kcat and reads the records back, both directly and in a consumer group.
+test_kcat() {
     local topic=interop-kcat
     seq 1 5000 >"$WORK/in"
     kcat -P -b "$ADDRESS" -t "$topic" -X enable.idempotence=true -z lz4 <"$WORK/in" || return 1
@@ -82,7 +79,7 @@ kcat_round() {
         cmp - "$WORK/in"
 }
 
-numbers_round() {
+test_librdkafka() {
     "$BUILD"/tests/integration/sequence_producer "$ADDRESS" interop-librdkafka 20000 0 >"$WORK/acked" || return 1
     kcat -C -b "$ADDRESS" -t interop-librdkafka -e -q -o beginning | cmp - <(seq 0 19999)
 }
@@ -90,16 +87,16 @@ numbers_round() {
 python_clients() {
     local venv=$CACHE/python
     if ! [ -x "$venv/bin/python" ]; then
-        python3 -m venv "$venv" >"$WORK/venv.out" 2>&1 || { skip confluent-kafka-python 'python3 -m venv does not work'; skip kafka-python 'the same'; return; }
+        python3 -m venv "$venv" >"$WORK/venv.out" 2>&1 || { skip confluent-kafka-python 'python3 -m venv does not work'; skip kafka-python 'python3 -m venv does not work'; return; }
     fi
     "$venv/bin/python" -c 'import confluent_kafka, kafka' 2>/dev/null ||
         "$venv/bin/pip" install -q confluent-kafka==2.12.2 kafka-python==2.2.15 >"$WORK/pip.out" 2>&1 || cat "$WORK/pip.out"
     try confluent-kafka-python "$venv/bin/python" -B $HERE/python/confluent.py "$ADDRESS"
-    try kafka-python "$venv/bin/python" -B $HERE/python/pure.py "$ADDRESS"
+    try kafka-python "$venv/bin/python" -B $HERE/python/kafka_python.py "$ADDRESS"
 }
 
 node_client() {
-    have npm || { skip kafkajs 'npm is not here'; return; }
+    have npm || { skip kafkajs 'npm is not installed'; return; }
     mkdir -p "$CACHE/node" && cp $HERE/node/package.json $HERE/node/*.js "$CACHE/node/"
     [ -d "$CACHE/node/node_modules/kafkajs" ] || (cd "$CACHE/node" && npm install --silent --no-audit --no-fund) >"$WORK/npm.out" 2>&1 || cat "$WORK/npm.out"
     try kafkajs node "$CACHE/node/client.js" "$ADDRESS"
@@ -123,22 +120,22 @@ java_jars() {
         touch "$CACHE/java/.complete" || { tail -n 20 "$WORK/mvn.out"; return 1; }
 }
 
-# One JVM that runs tool after tool (java/src/Tools.java); the class path of all that Java does here.
+# The JVM command line shared by all Java tests.
 JAVA=(java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=off -cp "$WORK/classes:$CACHE/java/jars/*")
-JAVA_HERE=
+HAVE_JAVA=
 
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log schemas differential three-tools four-moves three-throttled three-apache-kafka apache-kafka-and-one console-shown console-reach handover; do skip $name 'the same'; done
+        for name in java-client kafka-dump-log schemas differential cluster-tools reassignment replication-throttle kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security data-dir-swap; do skip $name 'Java is needed'; done
         return
     fi
     java_jars || { FAILED=$((FAILED + 1)); return; }
     mkdir -p "$WORK/classes"
     javac -cp "$CACHE/java/jars/*" -d "$WORK/classes" $HERE/java/src/*.java 2>"$WORK/javac.out" || cat "$WORK/javac.out"
-    JAVA_HERE=yes
+    HAVE_JAVA=yes
     coproc TOOLS { exec "${JAVA[@]}" Tools 2>&1; }
-    try kafka-tools tools_round
+    try kafka-tools test_tools
     exec {TOOLS[1]}>&-
     try java-client "${JAVA[@]}" Interop "$ADDRESS"
     try settings-table "${JAVA[@]}" SettingsTable "$BARNABASD"
@@ -151,30 +148,30 @@ differential() {
         timeout 300 "$CACHE/python/bin/python" -B -m tests.interop.differential --requests 2500
 }
 
-# With a cluster of three.
-three() {
+# Runs the tests that start their own clusters.
+cluster_tests() {
     local clients=()
-    [ -z "$JAVA_HERE" ] || try three-tools python3 -B $HERE/three.py tools
-    [ -z "$JAVA_HERE" ] || try four-moves python3 -B $HERE/moves.py
-    [ -z "$JAVA_HERE" ] || try voters-come-and-go python3 -B $HERE/voters.py
-    [ -z "$JAVA_HERE" ] || try three-throttled python3 -B $HERE/throttled.py
+    [ -z "$HAVE_JAVA" ] || try cluster-tools python3 -B $HERE/three_brokers.py tools
+    [ -z "$HAVE_JAVA" ] || try reassignment python3 -B $HERE/reassignment.py
+    [ -z "$HAVE_JAVA" ] || try voter-changes python3 -B $HERE/voter_changes.py
+    [ -z "$HAVE_JAVA" ] || try replication-throttle python3 -B $HERE/replication_throttle.py
     [ ! -x "$CACHE/python/bin/python" ] || clients+=(python)
-    [ ! -x "$CACHE/go/bin/going" ] || clients+=(go)
-    [ -z "$JAVA_HERE" ] || clients+=(java)
-    try three-failover python3 -B $HERE/three.py failover "${clients[@]}"
-    [ -z "$JAVA_HERE" ] || try three-apache-kafka python3 -B $HERE/three.py apache
-    [ -z "$JAVA_HERE" ] || try apache-kafka-and-one python3 -B $HERE/three.py joins
-    [ -z "$JAVA_HERE" ] || try console-shown python3 -B $HERE/shown.py
-    [ -z "$JAVA_HERE" ] || try console-reach env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_reach.py
-    [ -z "$JAVA_HERE" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_groups.py
-    # Two starts of Apache Kafka and three compactions: not with every change.
-    [ -z "$JAVA_HERE" ] || [ "${CI:-}" = true ] || try handover python3 -B $HERE/handover.py
+    [ ! -x "$CACHE/go/bin/failover_client" ] || clients+=(go)
+    [ -z "$HAVE_JAVA" ] || clients+=(java)
+    try client-failover python3 -B $HERE/three_brokers.py failover "${clients[@]}"
+    [ -z "$HAVE_JAVA" ] || try kafka-joins-barnabas python3 -B $HERE/three_brokers.py apache
+    [ -z "$HAVE_JAVA" ] || try barnabas-joins-kafka python3 -B $HERE/three_brokers.py joins
+    [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/console_vs_tools.py
+    [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
+    [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_groups.py
+    # CI skips this slow test, which starts Apache Kafka twice.
+    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try data-dir-swap python3 -B $HERE/data_dir_swap.py
 }
 
-# Kafka's own command line tools, each asked for what its words should show.
-tools_round() {
+# Runs Kafka's command-line tools against the single broker and checks their output.
+test_tools() {
     local expect topic=interop-tools
-    tool() { # EXPECTED CLASS ARGUMENT...: the output must match
+    tool() { # tool PATTERN CLASS ARGUMENT...: the output must match PATTERN.
         expect=$1
         shift
         local IFS=$'\t' line
@@ -204,7 +201,7 @@ tools_round() {
         tool '^interop-kcat' $tools.TopicCommand --list && ! grep -q $topic "$WORK/tool.out"
 }
 
-# Kafka's own reader over everything the stopped broker left on disk.
+# Validates the stopped broker's files with kafka-dump-log.
 dump_logs() {
     local file
     local tool=("${JAVA[@]}" org.apache.kafka.tools.DumpLogSegments)
@@ -235,8 +232,8 @@ export TLS_FILES=$BUILD/tests/support/tls_files BARNABASD=$BUILD/broker/barnabas
 export CACHE JARS=$CACHE/java/jars CLASSES=$WORK/classes
 mkdir -p "$CACHE"
 start_broker
-try kcat kcat_round
-try librdkafka numbers_round
+try kcat test_kcat
+try librdkafka test_librdkafka
 python_clients
 node_client
 go_client
@@ -250,12 +247,12 @@ if [ "$code" -eq 0 ] && ! grep -q 'ERROR\|runtime error' "$WORK/broker.log"; the
     printf 'ok      %s\n' 'the broker stops cleanly, nothing leaked'
 else
     FAILED=$((FAILED + 1))
-    printf 'FAILED  the broker ended with %s\n' "$code"
+    printf 'FAILED  the broker logged an error or failed; exit code %s\n' "$code"
     grep -A 20 'ERROR\|runtime error' "$WORK/broker.log" | head -n 40
 fi
-[ -z "$JAVA_HERE" ] || try kafka-dump-log dump_logs
-[ -z "$JAVA_HERE" ] || try differential differential
-three
+[ -z "$HAVE_JAVA" ] || try kafka-dump-log dump_logs
+[ -z "$HAVE_JAVA" ] || try differential differential
+cluster_tests
 if [ "${#SKIPPED[@]}" -gt 0 ]; then
     printf 'skipped: %s\n' "${SKIPPED[*]}"
     [ "${CI:-}" != true ] || FAILED=$((FAILED + ${#SKIPPED[@]}))

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
-"""Compares every schema of ours, field by field, with Apache Kafka's own.
+"""Compares Barnabas's message schemas with Apache Kafka's, field by field.
 
     tests/interop/schemas.py JAR_OR_DIRECTORY...
 
-Kafka's schemas are common/message/*.json and common/metadata/*.json inside its jars (kafka-clients, kafka-metadata,
-kafka-group-coordinator, kafka-transaction-coordinator, kafka-raft); a directory is searched for *.json and
-*.jar, folders below it too. Exit: 0 when all agree, 1 with one line per difference, 2 when nothing could be compared.
+Kafka's schemas are common/message/*.json and common/metadata/*.json in its jars. Directories are searched
+recursively. The exit code is 0 if the schemas match, 1 if they differ, and 2 if none were found.
 """
 import argparse
 import glob
@@ -21,9 +20,9 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 WIRE = os.path.join(HERE, '..', '..', 'common', 'wire')
 sys.path.insert(0, WIRE)
 
-import schema  # noqa: E402  (found through the line above)
+import schema  # noqa: E402
 
-# A string, or a comment to the end of its line: comments are not JSON, and strings may hold slashes.
+# Used to strip // comments from Kafka's JSON. It also matches strings, which may contain slashes.
 STRING_OR_COMMENT = re.compile(r'"(?:[^"\\]|\\.)*"|//[^\n]*')
 
 # The API versions that Kafka 4.4.0 added and we do not serve yet (broker/docs/compatibility.md).
@@ -36,7 +35,7 @@ def read_json(text):
 
 
 def sources(paths):
-    """(where, text) of every schema found."""
+    """Yields (location, text) for each schema under the given paths."""
     for path in paths:
         if os.path.isdir(path):
             found = sorted(glob.glob(os.path.join(path, '**', '*'), recursive=True))
@@ -52,7 +51,7 @@ def sources(paths):
 
 
 def versions(text):
-    """Kafka's '3+', '3-5', '3', 'none' as (first, last)."""
+    """Parses a Kafka version range ('3+', '3-5', '3' or 'none') into (first, last)."""
     if text is None or text == 'none':
         return schema.NONE
     return schema.versions(text.replace('+', '-'))
@@ -72,17 +71,17 @@ def without_unbuilt_version(message):
 
 
 def field_name(field):
-    """Kafka begins a few names with a small letter; its generator does not care, nor do we."""
+    """Capitalizes the field name, because a few of Kafka's names start in lower case."""
     return field['name'][:1].upper() + field['name'][1:]
 
 
-def plain(span):
+def format_range(span):
     return {schema.NONE: 'none'}.get(span, '%d-%s' % (
         span[0], '' if span[1] == schema.LAST else span[1]))
 
 
-def same_default(value, kind):
-    """A default in one spelling."""
+def canonical_default(value, kind):
+    """Returns a field's default value in a canonical form."""
     if value is None or value == '':
         return {'bool': 'false'}.get(kind, '0' if kind in schema.PRIMITIVES else '')
     text = str(value).lower()
@@ -96,18 +95,18 @@ class Compare:
         self.differences = []
         self.fields = 0
 
-    def check(self, where, what, ours, theirs):
+    def check(self, where, label, ours, theirs):
         if ours != theirs:
-            self.differences.append("%s: %s is %s here, %s in Kafka" % (where, what, ours, theirs))
+            self.differences.append("%s: %s is %s here, %s in Kafka" % (where, label, ours, theirs))
 
     def message(self, ours, theirs):
         where = ours.name
         kind = theirs['type']
         self.check(where, 'the kind', ours.kind, kind)
         self.check(where, 'the key', ours.key, theirs.get('apiKey', -1))
-        self.check(where, 'the versions', plain(ours.range), plain(versions(theirs['validVersions'])))
-        self.check(where, 'flexible', plain(ours.flexible),
-                   plain(versions(theirs.get('flexibleVersions'))))
+        self.check(where, 'the versions', format_range(ours.range), format_range(versions(theirs['validVersions'])))
+        self.check(where, 'flexible', format_range(ours.flexible),
+                   format_range(versions(theirs.get('flexibleVersions'))))
         self.check(where, 'unstable', ours.unstable, theirs.get('latestVersionUnstable', False))
         common = {s['name']: s['fields'] for s in theirs.get('commonStructs', [])}
         self.struct(where, ours, ours.fields, theirs['fields'], common)
@@ -125,25 +124,25 @@ class Compare:
         self.fields += 1
         array = theirs['type'].startswith('[]')
         kind = theirs['type'][2:] if array else theirs['type']
-        self.check(where, 'being an array', ours.array, array)
-        self.check(where, 'the versions', plain(ours.range), plain(versions(theirs['versions'])))
-        self.check(where, 'null', plain(ours.null), plain(versions(theirs.get('nullableVersions'))))
+        self.check(where, 'the array flag', ours.array, array)
+        self.check(where, 'the versions', format_range(ours.range), format_range(versions(theirs['versions'])))
+        self.check(where, 'null', format_range(ours.null), format_range(versions(theirs.get('nullableVersions'))))
         self.check(where, 'the tag', ours.tag, theirs.get('tag', -1))
-        self.check(where, 'the range of the tag', plain(ours.tag_range),
-                   plain(versions(theirs.get('taggedVersions'))))
+        self.check(where, 'the range of the tag', format_range(ours.tag_range),
+                   format_range(versions(theirs.get('taggedVersions'))))
         self.check(where, 'ignorable', ours.ignorable, theirs.get('ignorable', False))
         self.check(where, 'the default',
-                   same_default(ours.default, '' if ours.array else ours.type),
-                   same_default(theirs.get('default'), '' if array else kind))
+                   canonical_default(ours.default, '' if ours.array else ours.type),
+                   canonical_default(theirs.get('default'), '' if array else kind))
         own = theirs.get('flexibleVersions')
-        self.check(where, 'its own flexible', ours.flexible and plain(ours.flexible),
-                   own and plain(versions(own)))
+        self.check(where, 'flexibleVersions', ours.flexible and format_range(ours.flexible),
+                   own and format_range(versions(own)))
         if not ours.is_struct() or kind in schema.PRIMITIVES:
             self.check(where, 'the type', ours.type, kind)
             return
         below = theirs.get('fields') or common.get(kind)
         if below is None:
-            self.differences.append('%s: Kafka does not say what %s is' % (where, kind))
+            self.differences.append('%s: Kafka does not define %s' % (where, kind))
             return
         self.struct(where, message, message.structs[ours.type], below, common)
 
@@ -155,9 +154,9 @@ def main():
     for where, text in sources(parser.parse_args().paths):
         found = read_json(text)
         if theirs.setdefault(found['name'], found) != found:
-            sys.exit('%s: %s is described in two ways' % (where, found['name']))
+            sys.exit('%s: %s has conflicting definitions' % (where, found['name']))
     if not theirs:
-        print('schemas: no schema of Kafka there', file=sys.stderr)
+        print('schemas: no Kafka schemas found', file=sys.stderr)
         sys.exit(2)
     compare = Compare()
     ours = [m for path in sorted(glob.glob(os.path.join(WIRE, 'schema', '*.msg')))
@@ -166,10 +165,10 @@ def main():
         if message.kafka in theirs:
             compare.message(message, without_unbuilt_version(theirs[message.kafka]))
         else:
-            compare.differences.append('%s: Kafka has no %s among what was given' % (
+            compare.differences.append('%s: Kafka has no %s in the given files' % (
                 message.name, message.kafka))
     print('\n'.join(compare.differences + [
-        'schemas: %d messages, %d fields of ours compared: %d differences' % (
+        'schemas: %d messages, %d fields compared: %d differences' % (
             len(ours), compare.fields, len(compare.differences))]))
     sys.exit(1 if compare.differences else 0)
 

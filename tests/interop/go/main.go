@@ -1,4 +1,4 @@
-// franz-go: create, produce, consume in a group, commit, look, delete.
+// Tests franz-go: topic creation, produce, group consumption, offset commit and deletion.
 package main
 
 import (
@@ -66,7 +66,7 @@ func main() {
 	check(client.Flush(ctx), "flush")
 	got := consume(ctx, address, count, time.Minute)
 	if len(got) != count {
-		log.Fatalf("%d records", len(got))
+		log.Fatalf("wrong record count: %d", len(got))
 	}
 	order := map[string]int{}
 	for _, record := range got {
@@ -84,7 +84,7 @@ func main() {
 		log.Fatalf("committed %d", sum)
 	}
 	if again := consume(ctx, address, 0, 6*time.Second); len(again) != 0 {
-		log.Fatalf("%d records twice", len(again))
+		log.Fatalf("%d records were delivered twice", len(again))
 	}
 	described, err := admin.DescribeGroups(ctx, group)
 	check(err, "describe groups")

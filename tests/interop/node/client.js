@@ -1,4 +1,4 @@
-// kafkajs: create, produce, consume in a group, commit, look, delete.
+// Tests kafkajs: topic creation, produce, group consumption, offset commit and deletion.
 const { Kafka, CompressionTypes, logLevel } = require('kafkajs')
 const assert = require('assert')
 

@@ -1,4 +1,4 @@
-"""confluent-kafka-python (its own librdkafka): create, produce, consume in a group, commit, look, delete."""
+"""Tests confluent-kafka-python: topic creation, produce, group consumption, offset commit and deletion."""
 import sys
 import time
 

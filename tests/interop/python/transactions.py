@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""transactions.py ADDRESS TOPIC FIRST COUNT: that many transactions of 50 numbered records; every other is aborted."""
+"""Writes COUNT transactions of 50 numbered records and aborts every second one.
+
+    transactions.py ADDRESS TOPIC FIRST COUNT
+"""
 import sys
 
 from confluent_kafka import Producer

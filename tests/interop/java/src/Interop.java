@@ -1,4 +1,4 @@
-// The Java client: create, produce (idempotent by default), consume in a group, commit, look, delete.
+// Tests the Java client: topic creation, produce, group consumption, offset commit and deletion.
 import java.time.Duration;
 import java.util.*;
 import org.apache.kafka.clients.admin.*;

@@ -1,6 +1,6 @@
-// Runs Kafka's command line tools one after another in one JVM, since starting one costs more than what most tools do.
-// Standard input: one call a line, class and arguments parted by tabs. Standard output: what the tool printed, both
-// streams, then a line "=== exit N".
+// Runs Kafka's command-line tools in one JVM, to avoid the startup cost of each.
+// Each input line is a class name and its arguments, separated by tabs. The output is the tool's stdout and stderr,
+// followed by the line "=== exit N".
 import java.io.*;
 import java.lang.reflect.InvocationTargetException;
 import java.nio.charset.StandardCharsets;
@@ -8,36 +8,35 @@ import java.util.Arrays;
 import org.apache.kafka.common.utils.internals.Exit;
 
 public class Tools {
-    /** The tool has called exit. Some catch even this, tell of it and call exit again: the first code counts, and
-     *  nothing is heard after it. */
-    static class Left extends Error {
-        Left() {
+    /** Thrown in place of exiting. Some tools catch it and exit again, so later codes and output are discarded. */
+    static class ToolExit extends Error {
+        ToolExit() {
             super(null, null, false, false);
         }
     }
 
-    static final PrintStream OUT = System.out, NOWHERE = new PrintStream(OutputStream.nullOutputStream());
+    static final PrintStream OUT = System.out, DISCARD = new PrintStream(OutputStream.nullOutputStream());
     static Integer code;
 
-    static void speak(PrintStream to) {
+    static void redirectOutput(PrintStream to) {
         System.setOut(to);
         System.setErr(to);
     }
 
-    static void leave(int with) {
-        if (code == null) code = with;
-        speak(NOWHERE);
-        throw new Left();
+    static void interceptExit(int status) {
+        if (code == null) code = status;
+        redirectOutput(DISCARD);
+        throw new ToolExit();
     }
 
-    static int call(String[] words) throws ReflectiveOperationException {
-        var main = Class.forName(words[0]).getMethod("main", String[].class);
+    static int call(String[] args) throws ReflectiveOperationException {
+        var main = Class.forName(args[0]).getMethod("main", String[].class);
         code = null;
-        speak(OUT);
+        redirectOutput(OUT);
         try {
-            main.invoke(null, (Object) Arrays.copyOfRange(words, 1, words.length));
+            main.invoke(null, (Object) Arrays.copyOfRange(args, 1, args.length));
         } catch (InvocationTargetException e) {
-            if (!(e.getCause() instanceof Left)) {
+            if (!(e.getCause() instanceof ToolExit)) {
                 e.getCause().printStackTrace();
                 return 1;
             }
@@ -46,12 +45,12 @@ public class Tools {
     }
 
     public static void main(String[] args) throws Exception {
-        Exit.setExitProcedure((with, message) -> leave(with));
-        Exit.setHaltProcedure((with, message) -> leave(with));
+        Exit.setExitProcedure((status, message) -> interceptExit(status));
+        Exit.setHaltProcedure((status, message) -> interceptExit(status));
         var in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = in.readLine(); line != null; line = in.readLine()) {
-            int left = call(line.split("\t"));
-            OUT.println("\n=== exit " + left);
+            int status = call(line.split("\t"));
+            OUT.println("\n=== exit " + status);
             OUT.flush();
         }
     }

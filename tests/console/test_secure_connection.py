@@ -1,7 +1,8 @@
-"""The console on a broker that is not simply there: TLS, certificates, logins, a proxy, other addresses; and what it says
-when something of that is wrong. One broker of Apache Kafka (apache.py) with a listener for each.
+"""Tests the console's TLS, SASL, SOCKS5 and address mapping, and their error messages, against an Apache Kafka
+broker with one listener for each case.
 
-APACHE_KAFKA_JARS and TLS_FILES (tests/support/tls_files) must be named."""
+APACHE_KAFKA_JARS and TLS_FILES (the path of tests/support/tls_files) must be set.
+"""
 import itertools
 import json
 import os
@@ -18,26 +19,26 @@ from socks import Proxy
 SECURITY = 'org.apache.kafka.common.security.'
 PLAIN = SECURITY + 'plain.PlainLoginModule required'
 SCRAM = SECURITY + 'scram.ScramLoginModule required'
-# What a listener speaks; its name in Kafka's settings is in lower case.
+# The security protocol of each listener. FAR advertises an unresolvable host, and OLD has an expired certificate.
 LISTENERS = {'PLAINTEXT': 'PLAINTEXT', 'CONTROLLER': 'PLAINTEXT', 'SCRAM': 'SASL_SSL', 'MUTUAL': 'SSL', 'OLD': 'SSL',
              'FAR': 'SASL_PLAINTEXT'}
 USERS = ['SCRAM-SHA-256=[name=admin,password=open-sesame]', 'SCRAM-SHA-512=[name=admin,password=open-sesame]']
 
 
 class SecureBroker(apache.ApacheBroker):
-    format_words = [word for user in USERS for word in ('--add-scram', user)]
+    format_args = [word for user in USERS for word in ('--add-scram', user)]
 
 
 def settings_of(ports, files):
-    where = {name: '%s:%d' % ('localhost' if name in ('SCRAM', 'MUTUAL', 'OLD') else '127.0.0.1', ports[name])
+    addresses = {name: '%s:%d' % ('localhost' if name in ('SCRAM', 'MUTUAL', 'OLD') else '127.0.0.1', ports[name])
              for name in LISTENERS}
-    advertised = dict(where, FAR='kafka-1.internal:%d' % ports['FAR'])
-    return where, {
+    advertised = dict(addresses, FAR='kafka-1.internal:%d' % ports['FAR'])
+    return addresses, {
         'node.id': 1, 'process.roles': 'broker,controller',
-        'listeners': ','.join('%s://%s' % pair for pair in where.items()),
+        'listeners': ','.join('%s://%s' % pair for pair in addresses.items()),
         'advertised.listeners': ','.join('%s://%s' % pair for pair in advertised.items()),
         'listener.security.protocol.map': ','.join('%s:%s' % pair for pair in LISTENERS.items()),
-        'controller.quorum.voters': '1@' + where['CONTROLLER'],
+        'controller.quorum.voters': '1@' + addresses['CONTROLLER'],
         'offsets.topic.replication.factor': 1,
         'ssl.keystore.type': 'PEM', 'ssl.keystore.location': files + '/broker.pem',
         'ssl.truststore.type': 'PEM', 'ssl.truststore.location': files + '/ca.pem',
@@ -51,7 +52,7 @@ def settings_of(ports, files):
     }
 
 
-class Reach(unittest.TestCase):
+class SecureConnection(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.broker = SecureBroker()
@@ -59,7 +60,7 @@ class Reach(unittest.TestCase):
         os.mkdir(cls.files)
         subprocess.run([os.environ['TLS_FILES'], cls.files], check=True, capture_output=True)
         ports = dict(zip(LISTENERS, cluster.free_ports(len(LISTENERS))))
-        cls.where, settings = settings_of(ports, cls.files)
+        cls.addresses, settings = settings_of(ports, cls.files)
         cls.broker.settings = ['%s=%s' % pair for pair in settings.items()]
         cls.trust = 'ssl.truststore.location=%s/ca.pem' % cls.files
         cls.numbers = itertools.count()
@@ -77,43 +78,43 @@ class Reach(unittest.TestCase):
         return path
 
     def scram(self, *lines, password='open-sesame', mechanism='SCRAM-SHA-512'):
-        words = ' password="%s"' % password if password else ''
+        text = ' password="%s"' % password if password else ''
         return self.properties('security.protocol=SASL_SSL', self.trust, 'sasl.mechanism=' + mechanism,
-                               'sasl.jaas.config=%s \\\n   username="admin"%s;' % (SCRAM, words), *lines)
+                               'sasl.jaas.config=%s \\\n   username="admin"%s;' % (SCRAM, text), *lines)
 
     def far(self, password='open sesame'):
         return self.properties('security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN',
                                'sasl.jaas.config=%s username="admin" password="%s";' % (PLAIN, password))
 
-    def ask(self, listener, *words, view='brokers', seconds=30, **environment):
-        """What --once prints, as rows, and what it complains of."""
-        done = subprocess.run([cluster.BARNABAS, '-b', self.where.get(listener, listener), '--once', view, '--format', 'json',
-                               '--timeout', str(seconds), *words], capture_output=True, text=True, timeout=90,
+    def run_once(self, listener, *args, view='brokers', seconds=30, **environment):
+        """Runs `barnabas --once` and returns (exit code, stdout, stderr)."""
+        done = subprocess.run([cluster.BARNABAS, '-b', self.addresses.get(listener, listener), '--once', view, '--format', 'json',
+                               '--timeout', str(seconds), *args], capture_output=True, text=True, timeout=90,
                               env=dict(os.environ, **environment))
         return done.returncode, done.stdout, done.stderr
 
-    def assert_sees(self, listener, *words, **more):
-        code, out, complaints = self.ask(listener, *words, **more)
-        self.assertEqual((code, complaints), (0, ''))
+    def assert_connects(self, listener, *args, **more):
+        code, out, errors = self.run_once(listener, *args, **more)
+        self.assertEqual((code, errors), (0, ''))
         self.assertEqual([row['broker'] for row in json.loads(out)], [1])
 
-    def assert_refused(self, words, listener, *more):
-        """After three seconds the cause is known, however slow the machine: else it is asked for longer."""
+    def assert_rejected(self, text, listener, *more):
+        """Expects a connection error. Retries with a longer timeout in case the machine is slow."""
         for seconds in 3, 30:
-            code, _, complaints = self.ask(listener, *more, seconds=seconds)
-            if words in complaints:
+            code, _, errors = self.run_once(listener, *more, seconds=seconds)
+            if text in errors:
                 break
         self.assertEqual(code, 3)
-        self.assertIn(words, complaints)
+        self.assertIn(text, errors)
 
-    def together(self, check, cases):
+    def run_parallel(self, check, cases):
         with ThreadPoolExecutor(4) as threads:
-            for done in [threads.submit(check, *words) for words in cases]:
+            for done in [threads.submit(check, *args) for args in cases]:
                 done.result()
 
-    def test_it_gets_there(self):
+    def test_connects(self):
         mutual = 'security.protocol=SSL', self.trust
-        self.together(self.assert_sees, [
+        self.run_parallel(self.assert_connects, [
             ('SCRAM', '--command-config', self.scram(mechanism='SCRAM-SHA-256')),
             ('SCRAM', '--command-config', self.scram()),
             ('SCRAM', '--command-config', self.scram(password=''), '--password-file', self.properties('open-sesame')),
@@ -121,27 +122,28 @@ class Reach(unittest.TestCase):
             ('MUTUAL', '--command-config', self.properties(*mutual, 'ssl.keystore.location=%s/client.p12' % self.files,
                                                            'ssl.keystore.password=changeit')),
             ('FAR', '--command-config', self.far(), '--map', 'kafka-1.internal=127.0.0.1')])
-        self.assert_sees('SCRAM', '--command-config', self.scram(password=''), BARNABAS_PASSWORD='open-sesame')
+        self.assert_connects('SCRAM', '--command-config', self.scram(password=''), BARNABAS_PASSWORD='open-sesame')
 
-    def test_changes_go_the_same_way(self):
+    def test_actions_authenticate(self):
         login = '--command-config', self.scram()
-        done = subprocess.run([cluster.BARNABAS, 'topic', 'create', 'orders', '3', '-b', self.where['SCRAM'], '--timeout', '60',
+        done = subprocess.run([cluster.BARNABAS, 'topic', 'create', 'orders', '3', '-b', self.addresses['SCRAM'], '--timeout', '60',
                                *login], capture_output=True, text=True, timeout=90,
                               env=dict(os.environ, XDG_STATE_HOME=self.broker.root))
         self.assertEqual(done.returncode, 0, done.stderr)
-        topics = json.loads(self.ask('SCRAM', *login, view='topics')[1])
+        topics = json.loads(self.run_once('SCRAM', *login, view='topics')[1])
         self.assertEqual([(row['topic'], row['partitions']) for row in topics], [('orders', 3)])
         written = subprocess.run(['grep', '-r', 'open-sesame', self.broker.root + '/barnabas'], capture_output=True, text=True)
-        self.assertEqual((written.returncode, written.stdout), (1, ''))  # what was changed is there, the password is not
+        # The action journal must not contain the password.
+        self.assertEqual((written.returncode, written.stdout), (1, ''))
 
-    def test_what_is_refused_is_said(self):
+    def test_error_messages(self):
         ssl = '--command-config', self.properties('security.protocol=SSL', self.trust)
-        self.together(self.assert_refused, [
+        self.run_parallel(self.assert_rejected, [
             ('authentication failed for user admin: SASL_AUTHENTICATION_FAILED: Authentication failed', 'SCRAM',
              '--command-config', self.scram(password='sesame')),
             ('sasl.mechanism PLAIN was rejected (UNSUPPORTED_SASL_MECHANISM); the broker supports SCRAM-SHA-', 'SCRAM',
              '--command-config', self.scram(mechanism='PLAIN')),
-            ('certificate is for localhost, not for 127.0.0.1', self.where['SCRAM'].replace('localhost', '127.0.0.1'),
+            ('certificate is for localhost, not for 127.0.0.1', self.addresses['SCRAM'].replace('localhost', '127.0.0.1'),
              '--command-config', self.scram()),
             ('the certificate of broker expired on 20', 'OLD', *ssl),
             ('it may require a client certificate (set ssl.keystore.location)', 'MUTUAL', *ssl),
@@ -152,50 +154,50 @@ class Reach(unittest.TestCase):
             ('the listener does not use SASL', 'PLAINTEXT', '--command-config', self.far()),
             ('the listener may require SASL', 'FAR')])
 
-    def test_who_is_refused_for_good_waits_for_nothing(self):
+    def test_permanent_auth_failure_exits_immediately(self):
         ssl = self.properties('security.protocol=SSL', self.trust)
-        for words, listener, login in (('authentication failed for user', 'SCRAM', self.scram(password='sesame')), ('expired', 'OLD', ssl)):
-            code, _, complaints = self.ask(listener, '--command-config', login, seconds=3600)
+        for text, listener, login in (('authentication failed for user', 'SCRAM', self.scram(password='sesame')), ('expired', 'OLD', ssl)):
+            code, _, errors = self.run_once(listener, '--command-config', login, seconds=3600)
             self.assertEqual(code, 3)
-            self.assertIn(words, complaints)
+            self.assertIn(text, errors)
 
-    def test_an_address_that_leads_nowhere(self):
-        code, out, complaints = self.ask('FAR', '--command-config', self.far())
+    def test_unreachable_advertised_address(self):
+        code, out, errors = self.run_once('FAR', '--command-config', self.far())
         self.assertEqual(code, 0)
-        self.assertIn('broker 1 cannot be reached at the address it advertises: connect to kafka-1.internal:', complaints)
-        self.assertIn('or use --map or --socks5', complaints)
+        self.assertIn('broker 1 cannot be reached at the address it advertises: connect to kafka-1.internal:', errors)
+        self.assertIn('or use --map or --socks5', errors)
         proxy = Proxy({'kafka-1.internal': '127.0.0.1'})
-        far = 'kafka-1.internal:' + self.where['FAR'].split(':')[1]
-        self.assert_sees(far, '--command-config', self.far(), '--socks5', proxy.address)
-        self.assertEqual(set(proxy.asked), {far})
+        far = 'kafka-1.internal:' + self.addresses['FAR'].split(':')[1]
+        self.assert_connects(far, '--command-config', self.far(), '--socks5', proxy.address)
+        self.assertEqual(set(proxy.requests), {far})
         proxy.close()
 
-    def test_a_controller_tells_of_the_quorum(self):
-        code, out, complaints = self.ask('CONTROLLER', view='quorum')
+    def test_controller_listener(self):
+        code, out, errors = self.run_once('CONTROLLER', view='quorum')
         self.assertEqual((code, json.loads(out)['leader']), (0, 1))
-        self.assertIn('connected to a controller (quorum only); use -b with a broker', complaints)
-        self.assertEqual(self.ask('CONTROLLER', view='topics')[0], 3)
-        done = subprocess.run([cluster.BARNABAS, 'elect', '-b', self.where['CONTROLLER'], '--timeout', '30'], capture_output=True,
+        self.assertIn('connected to a controller (quorum only); use -b with a broker', errors)
+        self.assertEqual(self.run_once('CONTROLLER', view='topics')[0], 3)
+        done = subprocess.run([cluster.BARNABAS, 'elect', '-b', self.addresses['CONTROLLER'], '--timeout', '30'], capture_output=True,
                               text=True, timeout=90)
         self.assertEqual(done.returncode, 3)
         self.assertIn('connected to a controller', done.stderr)
 
-    def test_a_password_is_asked_for(self):
+    def test_password_prompt(self):
         child, terminal = pty.fork()
         if child == 0:
-            os.execv(cluster.BARNABAS, [cluster.BARNABAS, '-b', self.where['SCRAM'], '--once', 'quorum', '--timeout', '30',
+            os.execv(cluster.BARNABAS, [cluster.BARNABAS, '-b', self.addresses['SCRAM'], '--once', 'quorum', '--timeout', '30',
                                         '--command-config', self.scram(password='')])
-        said = b''
+        message = b''
         while select.select([terminal], [], [], 60)[0]:
             try:
-                said += os.read(terminal, 4096)
-            except OSError:  # it has ended
+                message += os.read(terminal, 4096)
+            except OSError:  # The console has exited.
                 break
-            if said.endswith(b'Password for admin: '):
+            if message.endswith(b'Password for admin: '):
                 os.write(terminal, b'open-sesamX\x7fe\n')
-        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 0, said)
-        self.assertIn(b'leader 1', said)
-        self.assertNotIn(b'sesam', said)
+        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 0, message)
+        self.assertIn(b'leader 1', message)
+        self.assertNotIn(b'sesam', message)
 
 
 if __name__ == '__main__':

@@ -1,7 +1,7 @@
-"""librdkafka, by confluent-kafka-python, going on while brokers die: an idempotent acks=all producer of the numbers
-0..COUNT-1, number N to partition N modulo 3, and a member of a group that commits what it got, until it got all.
+"""Failover client for confluent-kafka-python. It produces the numbers 0..COUNT-1 idempotently, number N to
+partition N modulo 3, and consumes and commits them in a group.
 
-    going.py BROKERS TOPIC GROUP COUNT PER_SECOND
+    failover_client.py BROKERS TOPIC GROUP COUNT PER_SECOND
 """
 import sys
 import time
@@ -26,11 +26,11 @@ while len(seen) < COUNT and not failed:
     got += len(messages)
     if messages:
         consumer.commit(asynchronous=True)
-    assert time.monotonic() - began < 90, '%d after 90 s' % len(seen)
+    assert time.monotonic() - began < 90, '%d records consumed before the 90 s timeout' % len(seen)
 try:
     consumer.commit(asynchronous=False)
 except KafkaException as e:
-    if e.args[0].code() != KafkaError._NO_OFFSET:  # all is committed
+    if e.args[0].code() != KafkaError._NO_OFFSET:  # _NO_OFFSET means that everything was already committed.
         raise
 consumer.close()
 assert not failed, failed[:3]

@@ -1,14 +1,13 @@
 #!/usr/bin/env python3
-"""Other projects' programs against a cluster of three brokers.
+"""Tests a three-broker cluster with third-party clients, Kafka's tools and Apache Kafka brokers.
 
-    tests/interop/three.py tools      Kafka's own tools, asked at every broker and at the controllers
-    tests/interop/three.py failover CLIENT...    clients (java, python, go, node) produce and consume while a broker is
-                                      killed and comes back
-    tests/interop/three.py apache     an Apache Kafka broker joins, follows and leads
-    tests/interop/three.py joins      a broker of ours joins a cluster that Apache Kafka controls
+    three_brokers.py tools                 run Kafka's tools against each broker and controller
+    three_brokers.py failover CLIENT...    kill a broker under clients (java, python, go, node)
+    three_brokers.py apache                add a Kafka broker to a Barnabas cluster
+    three_brokers.py joins                 add a Barnabas broker to a Kafka cluster
 
-In the environment: BARNABASD and SEQUENCE_PRODUCER, and what tests/interop/run.sh has made: JARS (Kafka's, a directory), CLASSES,
-CACHE (where python, go and node have what they need).
+run.sh sets the environment: BARNABASD, SEQUENCE_PRODUCER, LOG_IMPORT, JARS (Kafka's jar directory), CLASSES
+(compiled Java tests) and CACHE (installed clients).
 """
 import concurrent.futures
 import json
@@ -25,7 +24,7 @@ sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, '..', 'integration'))
 
-import cluster  # noqa: E402  (found through the line above)
+import cluster  # noqa: E402
 from cluster import Broker, Cluster  # noqa: E402
 from test_cluster import create  # noqa: E402
 
@@ -35,28 +34,28 @@ JAVA = ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dor
         '-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS']
 
 
-# The metadata log begins late: who joins has to fetch a snapshot.
+# These configs trim the metadata log quickly, so that a joining node must fetch a snapshot.
 TRIMMED = ('metadata.log.max.record.bytes.between.snapshots=1500', 'metadata.max.retention.bytes=1',
            'internal.metadata.log.segment.bytes=20000', 'controller.quorum.fetch.snapshot.max.bytes=1000')
 
 
-def java_words(level):
+def java_command(level):
     path = os.environ['CLASSES'] + ':' + os.environ['JARS'] + '/*'
     return JAVA + ['-Dorg.slf4j.simpleLogger.defaultLogLevel=' + level, '-cp', path]
 
 
-def java(level, *words, **how):
-    return subprocess.Popen(java_words(level) + list(words), **how)
+def java(level, *args, **options):
+    return subprocess.Popen(java_command(level) + list(args), **options)
 
 
 def checkpoints(data):
     return sorted(name for name in os.listdir(os.path.join(data, '__cluster_metadata-0')) if name.endswith('.checkpoint'))
 
 
-def begin_late(servers):
+def trim_metadata_log(servers):
     for i in range(10):
         assert create(servers.brokers[0], 'early%d' % i, 3, 2) == 0
-    servers.until('metadata logs begin late', lambda: all('earlier records are covered by a snapshot' in b.log() for b in servers.brokers))
+    servers.until('metadata logs are trimmed', lambda: all('earlier records are covered by a snapshot' in b.log() for b in servers.brokers))
 
 
 class Tools:
@@ -65,32 +64,32 @@ class Tools:
     def __init__(self):
         self.process = java('off', 'Tools', stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
-    def call(self, name, *words):
-        """(exit code, what it printed)"""
+    def call(self, name, *args):
+        """Runs a tool and returns (exit code, output)."""
         name = name if name.startswith('kafka.') else 'org.apache.kafka.tools.' + name
-        self.process.stdin.write('\t'.join([name, *words]) + '\n')
+        self.process.stdin.write('\t'.join([name, *args]) + '\n')
         self.process.stdin.flush()
-        said = []
+        output = []
         for line in self.process.stdout:
             if line.startswith('=== exit '):
-                return int(line.split()[2]), ''.join(said)
-            said.append(line)
-        raise AssertionError('the tools ended: ' + ''.join(said))
+                return int(line.split()[2]), ''.join(output)
+            output.append(line)
+        raise AssertionError('the tools JVM exited: ' + ''.join(output))
 
-    def __call__(self, expected, name, *words, code=0):
-        """What the tool prints must match `expected`."""
-        got, said = self.call(name, *words)
-        assert got == code and re.search(expected, said), '%s %s: exit %d, wanted %d and "%s":\n%s' % (
-            name, ' '.join(words), got, code, expected, said)
-        return said
+    def __call__(self, expected, name, *args, code=0):
+        """Runs a tool, checks its exit code and that its output matches `expected`, and returns the output."""
+        got, output = self.call(name, *args)
+        assert got == code and re.search(expected, output), '%s %s: exit %d, wanted %d and "%s":\n%s' % (
+            name, ' '.join(args), got, code, expected, output)
+        return output
 
-    def until(self, expected, name, *words, seconds=30):
+    def until(self, expected, name, *args, seconds=30):
         end = time.monotonic() + seconds
         while True:
-            said = self.call(name, *words)[1]
-            if re.search(expected, said):
-                return said
-            assert time.monotonic() < end, '%s %s: no "%s" within %d s:\n%s' % (name, ' '.join(words), expected, seconds, said)
+            output = self.call(name, *args)[1]
+            if re.search(expected, output):
+                return output
+            assert time.monotonic() < end, '%s %s: no "%s" within %d s:\n%s' % (name, ' '.join(args), expected, seconds, output)
             time.sleep(0.3)
 
     def close(self):
@@ -98,48 +97,48 @@ class Tools:
         assert self.process.wait(20) == 0
 
 
-def replicas_of_quorum(said):
+def replicas_of_quorum(output):
     """The rows of kafka-metadata-quorum describe --replication, by node id."""
     rows = {}
-    for line in said.splitlines():
-        words = line.split()
-        if len(words) == 7 and words[0].isdigit():
-            rows[int(words[0])] = dict(zip(('directory', 'end', 'lag', 'fetched', 'caught_up', 'status'), words[1:]))
+    for line in output.splitlines():
+        fields = line.split()
+        if len(fields) == 7 and fields[0].isdigit():
+            rows[int(fields[0])] = dict(zip(('directory', 'end', 'lag', 'fetched', 'caught_up', 'status'), fields[1:]))
     return rows
 
 
 def check_quorum(tools, where, servers, observers=()):
-    """Every voter and observer is described, near the leader's end and of late."""
+    """Checks that kafka-metadata-quorum lists every voter and observer with low lag and a recent fetch."""
     leader = servers.active_controller().node_id
-    said = tools(r'LeaderId: +%d\b' % leader, 'MetadataQuorumCommand', *where, 'describe', '--status')
+    output = tools(r'LeaderId: +%d\b' % leader, 'MetadataQuorumCommand', *where, 'describe', '--status')
     for broker in servers.brokers:
-        assert re.search(r'CurrentVoters:.*"id": *%d\b' % broker.node_id, said), said
+        assert re.search(r'CurrentVoters:.*"id": *%d\b' % broker.node_id, output), output
     for observer in observers:
-        assert re.search(r'CurrentObservers:.*"id": *%d\b' % observer, said), said
-    assert int(re.search(r'MaxFollowerLag: +(-?\d+)', said).group(1)) in range(50), said
-    said = tools('Leader', 'MetadataQuorumCommand', *where, 'describe', '--replication')
-    rows = replicas_of_quorum(said)
-    assert sorted(rows) == sorted([b.node_id for b in servers.brokers] + list(observers)), said
+        assert re.search(r'CurrentObservers:.*"id": *%d\b' % observer, output), output
+    assert int(re.search(r'MaxFollowerLag: +(-?\d+)', output).group(1)) in range(50), output
+    output = tools('Leader', 'MetadataQuorumCommand', *where, 'describe', '--replication')
+    rows = replicas_of_quorum(output)
+    assert sorted(rows) == sorted([b.node_id for b in servers.brokers] + list(observers)), output
     directories = set()
     for node_id, row in rows.items():
         status = 'Leader' if node_id == leader else 'Observer' if node_id in observers else 'Follower'
-        assert row['status'] == status, said
-        assert int(row['end']) > 0 and int(row['lag']) in range(50), said
+        assert row['status'] == status, output
+        assert int(row['end']) > 0 and int(row['lag']) in range(50), output
         for when in 'fetched', 'caught_up':
-            assert abs(time.time() * 1000 - int(row[when])) < 10000, said
+            assert abs(time.time() * 1000 - int(row[when])) < 10000, output
         directories.add(row['directory'])
-    assert len(directories) == len(rows) and 'A' * 22 not in directories, said
+    assert len(directories) == len(rows) and 'A' * 22 not in directories, output
 
 
-def tools_round():
+def test_tools():
     servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=2', 'num.partitions=2').start()
     tools = Tools()
     bootstrap = ['--bootstrap-server', servers.bootstrap]
     tools.until('(?s)(id: [123] .*){3}', 'BrokerApiVersionsCommand', *bootstrap)
-    # Each broker takes what only the controller can do, and each controller says how the quorum is.
+    # Every broker must forward admin requests, and every controller must serve DescribeQuorum.
     for broker in servers.brokers:
         at, topic = ['--bootstrap-server', broker.address], 'made-%d' % broker.node_id
-        for i in range(3):  # the client picks a broker for such requests
+        for i in range(3):  # Repeat, because the admin client chooses which broker receives the request.
             tools('Created topic', 'TopicCommand', *at, '--create', '--topic', '%s-%d' % (topic, i), '--partitions', '3',
                   '--replication-factor', '3')
         tools(r'PartitionCount: 3\s+ReplicationFactor: 3.*min.insync.replicas=2', 'TopicCommand', *at, '--describe', '--topic', topic + '-0')
@@ -153,7 +152,7 @@ def tools_round():
     tools("reserved for the metadata log", 'TopicCommand', *bootstrap, '--create', '--topic', '__cluster_metadata', code=1)
     tools('4 replica.s. per partition were requested', 'TopicCommand', *bootstrap, '--create', '--topic', 'four', '--replication-factor', '4', code=1)
 
-    # One dies: its partitions are led by others, and are named as under-replicated until it is back.
+    # Kill a broker. Its partitions get new leaders and are under-replicated until it restarts.
     whole = tools.until('', 'TopicCommand', *bootstrap, '--describe', '--under-replicated-partitions').strip()
     assert whole == '', whole
     victim = servers.active_controller()
@@ -164,7 +163,7 @@ def tools_round():
     victim.start()
     tools.until(r'^\s*$', 'TopicCommand', *bootstrap, '--describe', '--under-replicated-partitions')
 
-    # Back to the preferred leaders: one partition, those of a file, all.
+    # Elect preferred leaders for one partition, from a JSON file, and for all partitions.
     elect = ['LeaderElectionCommand', *bootstrap, '--election-type', 'preferred']
     moved = {}
     for topic, partition, leader, preferred in re.findall(r'Topic: (\S+)\s+Partition: (\d+)\s+Leader: (\d+)\s+Replicas: (\d+)',
@@ -184,21 +183,21 @@ def tools_round():
         tools(r'Topic: %s\s+Partition: %d\s+Leader: %d\b' % (topic, partition, victim.node_id), 'TopicCommand', *bootstrap,
               '--describe', '--topic', topic)
     tools('does not exist|UNKNOWN_TOPIC', *elect, '--topic', 'nowhere', '--partition', '0', code=1)
-    the_rest_round(servers, tools)
+    check_other_tool_options(servers, tools)
     tools.close()
     stop_all(servers)
 
 
-def the_rest_round(servers, tools):
-    """What the tools named in the README do besides."""
+def check_other_tool_options(servers, tools):
+    """Covers the remaining tool options that README.md lists."""
     at, controllers = ['--bootstrap-server', servers.bootstrap], ['--bootstrap-controller', servers.brokers[0].controller_address]
     topic = 'made-1-0'
     tools(r'^\s*$', 'TopicCommand', *at, '--create', '--topic', topic, '--if-not-exists')
     tools(r'^\s*$', 'TopicCommand', *at, '--delete', '--topic', 'nowhere', '--if-exists')
     tools(r'^\s*$', 'TopicCommand', *at, '--alter', '--topic', topic, '--partitions', '4', '--replica-assignment', '1:2:3,1:2:3,1:2:3,3:1:2')
     tools(r'Partition: 3\s+Leader: 3\s+Replicas: 3,1,2\s+Isr: 3,1,2\s+Elr:\s+LastKnownElr:\s*$', 'TopicCommand', *at, '--describe', '--topic', topic)
-    for those in ('--under-min-isr-partitions', '--at-min-isr-partitions', '--unavailable-partitions'):
-        tools(r'^\s*$', 'TopicCommand', *at, '--describe', those)
+    for option in ('--under-min-isr-partitions', '--at-min-isr-partitions', '--unavailable-partitions'):
+        tools(r'^\s*$', 'TopicCommand', *at, '--describe', option)
     tools('does not exist', 'TopicCommand', *at, '--describe', '--topic-id', 'AAAAAAAAAAAAAAAAAAAAAQ', code=1)
     tools(topic, 'TopicCommand', *at, '--list', '--exclude-internal')
 
@@ -217,7 +216,7 @@ def the_rest_round(servers, tools):
     tools('FinalizedVersionLevel: 0', *features, 'describe')
     tools('was upgraded to 1', *features, 'upgrade', '--feature', 'eligible.leader.replicas.version=1')
 
-    # min.insync.replicas belongs to the cluster or to a topic, as long as there are eligible leaders.
+    # With eligible leader replicas enabled, min.insync.replicas cannot be set per broker (KIP-966).
     configs = ['ConfigCommand', *at, '--alter', '--entity-type', 'brokers']
     tools('min.insync.replicas cannot be changed for a single broker', *configs, '--entity-name', '1', '--add-config', 'min.insync.replicas=1', code=1)
     tools('cannot be removed', *configs, '--entity-default', '--delete-config', 'min.insync.replicas', code=1)
@@ -235,17 +234,17 @@ def the_rest_round(servers, tools):
     tools('Valid replica already elected', *unclean, '--topic', topic, '--partition', '3')
 
 
-def going(client, *words):
-    """A client that produces and consumes until it has all."""
+def start_failover_client(client, *args):
+    """Starts the failover client for the given language."""
     cache = os.environ.get('CACHE', '')
     if client == 'java':
-        return java('error', 'Going', *words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    program = {'python': [cache + '/python/bin/python', '-B', os.path.join(HERE, 'python', 'going.py')],
-               'go': [cache + '/go/bin/going'], 'node': ['node', cache + '/node/going.js']}[client]
-    return subprocess.Popen(program + list(words), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        return java('error', 'FailoverClient', *args, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    program = {'python': [cache + '/python/bin/python', '-B', os.path.join(HERE, 'python', 'failover_client.py')],
+               'go': [cache + '/go/bin/failover_client'], 'node': ['node', cache + '/node/failover_client.js']}[client]
+    return subprocess.Popen(program + list(args), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
-def failover_round(*clients):
+def test_failover(*clients):
     count, per_second = 5000, 500
     servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.replication.factor=3',
                       'offsets.topic.num.partitions=3', 'group.initial.rebalance.delay.ms=200').start()
@@ -253,7 +252,7 @@ def failover_round(*clients):
     for client in clients:
         tools('Created topic', 'TopicCommand', '--bootstrap-server', servers.bootstrap, '--create', '--topic', client,
               '--partitions', '3')
-    running = [(client, going(client, servers.bootstrap, client, 'group-' + client, str(count), str(per_second)))
+    running = [(client, start_failover_client(client, servers.bootstrap, client, 'group-' + client, str(count), str(per_second)))
                for client in clients]
 
     time.sleep(3)
@@ -262,18 +261,18 @@ def failover_round(*clients):
     time.sleep(3)
     victim.start()
     for client, process in running:
-        said = process.communicate(timeout=120)[0]
-        print(client, said.splitlines()[-1] if said else '')
-        assert process.returncode == 0, '%s: %s\n%s' % (client, said, servers.logs())
+        output = process.communicate(timeout=120)[0]
+        print(client, output.splitlines()[-1] if output else '')
+        assert process.returncode == 0, '%s: %s\n%s' % (client, output, servers.logs())
     for client in clients:
         servers.wait_in_sync(client, 3)
         for partition in range(3):
             read = servers.kcat('-C', '-t', client, '-p', str(partition), '-o', 'beginning', '-e', '-q').split()
             assert read == [b'%d' % n for n in range(partition, count, 3)], '%s-%d: %d records' % (client, partition, len(read))
-        said = tools('GROUP', 'consumer.group.ConsumerGroupCommand', '--bootstrap-server', servers.bootstrap, '--describe', '--group',
+        output = tools('GROUP', 'consumer.group.ConsumerGroupCommand', '--bootstrap-server', servers.bootstrap, '--describe', '--group',
                      'group-' + client)
-        ends = re.findall(r'^group-%s +%s +\d +(\d+) +(\d+) +0 ' % (client, client), said, re.M)
-        assert len(ends) == 3 and sum(int(committed) for committed, _ in ends) == count, said
+        ends = re.findall(r'^group-%s +%s +\d +(\d+) +(\d+) +0 ' % (client, client), output, re.M)
+        assert len(ends) == 3 and sum(int(committed) for committed, _ in ends) == count, output
     tools.close()
     stop_all(servers)
 
@@ -283,9 +282,9 @@ def first_segment(data, topic, partition):
 
 
 class Apache:
-    """One node of Apache Kafka, in two log directories."""
+    """An Apache Kafka node with two log directories."""
 
-    def __init__(self, node_id, cluster_id, tools, *settings, features=(), words=()):
+    def __init__(self, node_id, cluster_id, tools, *settings, features=(), args=()):
         self.node_id, self.process, self.starts = node_id, None, 0
         self.port, = cluster.free_ports(1)
         self.address = '127.0.0.1:%d' % self.port
@@ -299,7 +298,7 @@ class Apache:
                                   'offsets.topic.num.partitions=4', 'group.initial.rebalance.delay.ms=200', '']
                                  + [setting.replace('LISTENER', listener).replace('ADDRESS', self.address) + '\n' for setting in settings]))
         levels = [word for feature in features for word in ('--feature', feature)]
-        tools('Formatting', 'kafka.tools.StorageTool', 'format', '-t', cluster_id, '-c', self.settings, *levels, *words)
+        tools('Formatting', 'kafka.tools.StorageTool', 'format', '-t', cluster_id, '-c', self.settings, *levels, *args)
         cluster.LIVE.append(self)
 
     def start(self):
@@ -319,8 +318,8 @@ class Apache:
         """The path of the partition's first segment."""
         return next(path for path in (first_segment(data, topic, partition) for data in self.data) if os.path.exists(path))
 
-    def wrong(self):
-        """What it complained of, but for connections to those who were killed."""
+    def errors(self):
+        """Returns the logged errors, except those expected when a broker is killed."""
         return [line for line in self.log().splitlines() if re.search(r'\] ERROR |\w*Exception\b', line)
                 and not re.search('onnection|DuplicateBrokerRegistration|Client was shutdown', line)]
 
@@ -355,10 +354,10 @@ class Load:
         cluster.LIVE.remove(self)
 
     def end(self):
-        """How many numbers there are: all that were drawn were acknowledged, and each is there once and in order."""
+        """Stops the producer, checks that every record is stored once and in order, and returns the record count."""
         end = time.monotonic() + 60
         while len(cluster.read(self.acked.name).split()) <= 2000 and time.monotonic() < end:
-            time.sleep(0.05)  # what it was to go on through may have been over in no time
+            time.sleep(0.05)  # A fast scenario can finish before enough records are produced.
         self.process.send_signal(signal.SIGTERM)
         assert self.process.wait(60) == 0
         numbers = sorted(int(line) for line in self.acked.read().split())
@@ -372,11 +371,11 @@ class Load:
 
 
 def check_same(paths):
-    assert len({open(path, 'rb').read() for path in paths}) == 1, 'not the same: ' + ' '.join(paths)
+    assert len({open(path, 'rb').read() for path in paths}) == 1, 'segments differ: ' + ' '.join(paths)
 
 
 def group_in(partition, partitions):
-    """A group's name that __consumer_offsets keeps in that partition: Java's String.hashCode."""
+    """Returns a group id that Java's String.hashCode maps to the given __consumer_offsets partition."""
     number = 0
     while True:
         name, value = 'group-%d' % number, 0
@@ -387,30 +386,29 @@ def group_in(partition, partitions):
         number += 1
 
 
-def groups_round(tools, bootstrap, topic, count, coordinator):
-    """A group in every partition of __consumer_offsets, so at every coordinator there is: each reads and commits. One of the coordinators
-    is the broker named."""
+def check_groups(tools, bootstrap, topic, count, coordinator):
+    """Consumes and commits with one group per __consumer_offsets partition. Broker `coordinator` must lead one."""
     at = ['--bootstrap-server', bootstrap]
     members = [(group_in(partition, 4), partition) for partition in range(4)]
     running = [subprocess.Popen(['kcat', '-b', bootstrap, '-X', 'auto.offset.reset=earliest', '-q', '-c', str(count), '-G', group, topic],
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) for group, _ in members]
     with concurrent.futures.ThreadPoolExecutor(len(running)) as pool:
-        for process, (read, said) in zip(running, pool.map(lambda process: process.communicate(timeout=60), running)):
-            assert process.returncode == 0 and sorted(int(n) for n in read.split()) == list(range(count)), said
-    said = tools('', 'TopicCommand', *at, '--describe', '--topic', '__consumer_offsets')
-    leaders = dict(re.findall(r'Partition: (\d+)\s+Leader: (\d+)', said))
-    assert coordinator in leaders.values(), said
+        for process, (read, output) in zip(running, pool.map(lambda process: process.communicate(timeout=60), running)):
+            assert process.returncode == 0 and sorted(int(n) for n in read.split()) == list(range(count)), output
+    output = tools('', 'TopicCommand', *at, '--describe', '--topic', '__consumer_offsets')
+    leaders = dict(re.findall(r'Partition: (\d+)\s+Leader: (\d+)', output))
+    assert coordinator in leaders.values(), output
     for group, partition in members:
-        said = tools('', 'consumer.group.ConsumerGroupCommand', *at, '--describe', '--group', group)
-        committed = re.findall(r'^%s +%s +\d +(\d+) +\d+ +0 ' % (group, topic), said, re.M)
-        assert sum(int(n) for n in committed) == count, 'group of broker %s: %s' % (leaders[str(partition)], said)
+        output = tools('', 'consumer.group.ConsumerGroupCommand', *at, '--describe', '--group', group)
+        committed = re.findall(r'^%s +%s +\d +(\d+) +\d+ +0 ' % (group, topic), output, re.M)
+        assert sum(int(n) for n in committed) == count, 'group of broker %s: %s' % (leaders[str(partition)], output)
 
 
-def apache_round():
+def test_kafka_joins_barnabas():
     servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.replication.factor=3',
                       'offsets.topic.num.partitions=4', 'group.initial.rebalance.delay.ms=200', *TRIMMED).start()
     tools = Tools()
-    begin_late(servers)
+    trim_metadata_log(servers)
     cluster_id = re.search(r'^cluster\.id=(.+)$', cluster.read(os.path.join(servers.brokers[0].data, 'meta.properties')), re.M)
     apache = Apache(4, cluster_id.group(1), tools, 'process.roles=broker', 'listeners=LISTENER', 'min.insync.replicas=2',
                     'controller.quorum.voters=' + ','.join('%d@%s' % (b.node_id, b.controller_address) for b in servers.brokers),
@@ -421,12 +419,12 @@ def apache_round():
     check_quorum(tools, at, servers, observers=[4])
     fetched = [name for name in checkpoints(apache.data[0]) if not name.startswith('0' * 20)]
     assert fetched and fetched[0][:20] + '.log' in os.listdir(os.path.join(apache.data[0], '__cluster_metadata-0')), fetched
-    read = subprocess.run(java_words('off') + ['org.apache.kafka.tools.DumpLogSegments', '--cluster-metadata-decoder', '--files', os.path.join(
+    read = subprocess.run(java_command('off') + ['org.apache.kafka.tools.DumpLogSegments', '--cluster-metadata-decoder', '--files', os.path.join(
         servers.brokers[0].data, '__cluster_metadata-0', checkpoints(servers.brokers[0].data)[-1])], capture_output=True, text=True)
     for word in ('SnapshotHeader', 'FEATURE_LEVEL_RECORD', 'REGISTER_BROKER_RECORD', 'REGISTER_CONTROLLER_RECORD', 'TOPIC_RECORD',
                  'PARTITION_RECORD', 'SnapshotFooter'):
         assert word in read.stdout, read.stdout[-2000:] + read.stderr[-2000:]
-    # It follows in one partition and leads another; what it cannot do itself it hands on in Envelope.
+    # The Kafka broker follows one partition and leads the other. It forwards CreateTopics in an Envelope.
     tools('Created topic', 'TopicCommand', '--bootstrap-server', apache.address, '--create', '--topic', 'mixed', '--replica-assignment',
           '1:4:2,4:2:3')
     isr = r'(?s)Partition: 0\s+Leader: %s\s.*Isr: (1,4,2|1,2,4|2,1,4|2,4,1|4,1,2|4,2,1)\s.*Partition: 1\s+Leader: %s\s.*Isr: (4,2,3|4,3,2|2,3,4|2,4,3|3,2,4|3,4,2)\s'
@@ -448,30 +446,30 @@ def apache_round():
     for partition, replicas in enumerate(([1, 4, 2], [4, 2, 3])):
         check_same([apache.segment('mixed', partition) if n == 4 else first_segment(servers.broker(n).data, 'mixed', partition)
                     for n in replicas])
-    groups_round(tools, servers.bootstrap, 'mixed', count, '4')
-    assert not apache.wrong(), apache.wrong()[:10]
-    assert any('broker 4 assigned log directories to' in said for broker in servers.brokers for said in logs_of(broker))
+    check_groups(tools, servers.bootstrap, 'mixed', count, '4')
+    assert not apache.errors(), apache.errors()[:10]
+    assert any('broker 4 assigned log directories to' in output for broker in servers.brokers for output in logs_of(broker))
     assert apache.stop() in (0, 143), apache.log()[-3000:]
-    opens_here(apache, 'mixed', (0, 1), count)
+    check_log_import(apache, 'mixed', (0, 1), count)
     tools.close()
     stop_all(servers)
 
 
-def opens_here(apache, topic, partitions, count):
-    """What Apache Kafka left after a clean stop opens with our code, unscanned, and holds every record."""
+def check_log_import(apache, topic, partitions, count):
+    """Checks that Barnabas opens Kafka's cleanly closed logs without recovery and finds every record."""
     found = 0
     for partition in partitions:
         data = os.path.dirname(os.path.dirname(apache.segment(topic, partition)))
-        said = subprocess.run([LOG_IMPORT, data, topic, str(partition)], capture_output=True, text=True)
-        assert said.returncode == 0, said.stderr
-        start, end, records, recovered, cut = [int(word) for word in said.stdout.split()]
-        assert (start, end, recovered, cut) == (0, records, 0, 0), said.stdout
+        output = subprocess.run([LOG_IMPORT, data, topic, str(partition)], capture_output=True, text=True)
+        assert output.returncode == 0, output.stderr
+        start, end, records, recovered, cut = [int(word) for word in output.stdout.split()]
+        assert (start, end, recovered, cut) == (0, records, 0, 0), output.stdout
         found += records
     assert found == count, '%d records of %d' % (found, count)
 
 
-def joins_round():
-    """The reverse: one of ours joins a cluster that Apache Kafka controls."""
+def test_barnabas_joins_kafka():
+    """Adds a Barnabas broker to a cluster with an Apache Kafka controller."""
     tools = Tools()
     controller = '127.0.0.1:%d' % cluster.free_ports(1)[0]
     cluster_id = 'MkU3OEVBNTcwNTJENDM2Qg'
@@ -503,38 +501,38 @@ def joins_round():
     count = load.end()
     for partition in range(2):
         check_same([apache.segment('mixed', partition), first_segment(ours.data, 'mixed', partition)])
-    groups_round(tools, ours.address, 'mixed', count, '2')
-    assert not apache.wrong(), apache.wrong()[:10]
-    # Its former life counted as alive until its session was over; it did not ask without a pause meanwhile.
+    check_groups(tools, ours.address, 'mixed', count, '2')
+    assert not apache.errors(), apache.errors()[:10]
+    # Registration is rejected until the killed broker's session expires. The retries must back off.
     assert 0 < ours.log().count('DUPLICATE_BROKER_REGISTRATION') < 30, ours.log()
     tools.close()
-    check_well(ours)
+    stop_and_check(ours)
     assert apache.stop() in (0, 143), apache.log()[-3000:]
 
 
 def logs_of(broker):
-    """What it said in each of its lives."""
+    """Returns the log of each run of the broker."""
     return [cluster.read(os.path.join(broker.root, 'log.%d' % start)) for start in range(1, broker.starts + 1)]
 
 
-def check_well(broker):
-    """It ends well, and nothing was wrong meanwhile: no ERROR, nothing a sanitizer says."""
+def stop_and_check(broker):
+    """Stops the broker and checks its exit code and that it logged no errors or sanitizer reports."""
     assert broker.stop() == 0, broker.log()[-5000:]
-    for said in logs_of(broker):
-        wrong = [line for line in said.splitlines() if re.search(r'\bERROR\b|runtime error', line)]
-        assert not wrong, wrong[:20]
+    for output in logs_of(broker):
+        errors = [line for line in output.splitlines() if re.search(r'\bERROR\b|runtime error', line)]
+        assert not errors, errors[:20]
 
 
 def stop_all(servers):
     for broker in servers.brokers:
-        check_well(broker)
+        stop_and_check(broker)
     servers.close()
 
 
-ROUNDS = {'tools': tools_round, 'failover': failover_round, 'apache': apache_round, 'joins': joins_round}
+TESTS = {'tools': test_tools, 'failover': test_failover, 'apache': test_kafka_joins_barnabas, 'joins': test_barnabas_joins_kafka}
 
 if __name__ == '__main__':
-    if len(sys.argv) < 2 or sys.argv[1] not in ROUNDS:
+    if len(sys.argv) < 2 or sys.argv[1] not in TESTS:
         sys.exit(__doc__)
-    ROUNDS[sys.argv[1]](*sys.argv[2:])
+    TESTS[sys.argv[1]](*sys.argv[2:])
     print('OK')

@@ -1,11 +1,11 @@
-// kafkajs going on while brokers die: an idempotent acks=all producer of the numbers 0..COUNT-1, number N to partition N
-// modulo 3, and a member of a group that commits what it got, until it got all.
-//   going.js BROKERS TOPIC GROUP COUNT PER_SECOND
+// Failover client for kafkajs. It produces the numbers 0..COUNT-1 idempotently, number N to partition N modulo 3,
+// and consumes and commits them in a group.
+//   failover_client.js BROKERS TOPIC GROUP COUNT PER_SECOND
 const { Kafka, logLevel } = require('kafkajs')
 
 const [brokers, topic, groupId, COUNT, PER_SECOND] = process.argv.slice(2)
 const count = Number(COUNT), perSecond = Number(PER_SECOND)
-const kafka = new Kafka({ clientId: 'going', brokers: brokers.split(','), logLevel: logLevel.NOTHING, retry: { retries: 30, maxRetryTime: 2000 } })
+const kafka = new Kafka({ clientId: 'failover_client', brokers: brokers.split(','), logLevel: logLevel.NOTHING, retry: { retries: 30, maxRetryTime: 2000 } })
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
 
 async function main () {
@@ -25,13 +25,13 @@ async function main () {
     const due = Math.min(count, (Date.now() - began) * perSecond / 1000)
     const messages = [[], [], []]
     for (; next < due; next++) messages[next % 3].push({ partition: next % 3, value: `${next}` })
-    // A send a partition. What one send has for several brokers is remembered by broker: when a partition moves to one
-    // that has answered already, its messages are not sent again, and are lost (src/producer/sendMessages.js).
+    // Use one send() per partition. kafkajs tracks retries by broker, so it loses the messages of a partition that moves
+    // to a broker that has already responded (its src/producer/sendMessages.js).
     for (const batch of messages) if (batch.length) await producer.send({ topic, messages: batch, acks: -1 })
     await sleep(20)
   }
   while (seen.size < count) {
-    if (Date.now() - began > 90000) throw new Error(`${seen.size} after 90 s`)
+    if (Date.now() - began > 90000) throw new Error(`${seen.size} records consumed before the 90 s timeout`)
     await sleep(50)
   }
   await consumer.disconnect()

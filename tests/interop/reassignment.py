@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Kafka's own tools move partitions of a cluster of four and change settings while it runs.
+"""Runs Kafka's reassignment, config, feature and cluster tools against four brokers.
 
-In the environment as for three.py.
+It needs the same environment variables as three_brokers.py.
 """
 import json
 import os
@@ -10,17 +10,17 @@ import signal
 import sys
 
 sys.dont_write_bytecode = True
-from three import Cluster, Load, Tools, stop_all  # noqa: E402
-from test_reassign import reassign as ask  # noqa: E402  (three.py has said where it is)
+from three_brokers import Cluster, Load, Tools, stop_all  # noqa: E402
+from test_reassign import reassign as send_reassignment  # noqa: E402
 
 
-def described(tools, at, topic):
-    """The replicas of each partition, in their order."""
-    said = tools('Topic: ' + topic, 'TopicCommand', *at, '--describe', '--topic', topic)
-    return [[int(n) for n in replicas.split(',')] for replicas in re.findall(r'Partition: \d+\s+Leader: \d+\s+Replicas: (\S+)', said)]
+def replica_lists(tools, at, topic):
+    """Returns the ordered replica list of each partition."""
+    output = tools('Topic: ' + topic, 'TopicCommand', *at, '--describe', '--topic', topic)
+    return [[int(n) for n in replicas.split(',')] for replicas in re.findall(r'Partition: \d+\s+Leader: \d+\s+Replicas: (\S+)', output)]
 
 
-def moves_round():
+def main():
     servers = Cluster(4, 'default.replication.factor=3', 'min.insync.replicas=2').start()
     tools = Tools()
     at = ['--bootstrap-server', servers.bootstrap]
@@ -35,7 +35,7 @@ def moves_round():
                                                     for i, replicas in enumerate(targets)]}, file)
         return ['--reassignment-json-file', path]
 
-    # Proposed, carried out, seen through; then there is nothing under way.
+    # Generate, execute and verify a reassignment.
     topics = os.path.join(servers.root, 'topics.json')
     with open(topics, 'w') as file:
         json.dump({'version': 1, 'topics': [{'topic': 'moved'}]}, file)
@@ -43,35 +43,36 @@ def moves_round():
     targets = [[4, 2, 3], [1, 3, 4]]
     tools('Successfully started partition reassignments for moved-0,moved-1', *reassign, '--execute', *plan(*targets))
     tools.until(r'(?s)moved-0 is completed.*moved-1 is completed', *reassign, '--verify', *plan(*targets))
-    assert described(tools, at, 'moved') == targets
+    assert replica_lists(tools, at, 'moved') == targets
     tools('No partition reassignments found', *reassign, '--list')
 
-    # Onto a broker that is away (the tool would not begin that): under way until it is back, or until it is taken back.
+    # A reassignment to a dead broker stays in progress until it is cancelled or the broker returns. The tool
+    # refuses to start one, so the test sends the request directly.
     servers.broker(1).kill9()
     targets = [[1, 2, 3], [2, 3, 4]]
-    away = {0: [1, 2, 3], 1: [2, 3, 4]}
+    to_dead_broker = {0: [1, 2, 3], 1: [2, 3, 4]}
     servers.bootstrap = servers.broker(2).address
-    assert ask(servers, 'moved', away) == (0, [0, 0])
+    assert send_reassignment(servers, 'moved', to_dead_broker) == (0, [0, 0])
     tools(r'moved-0: replicas: 1,2,3,4. adding: 1. removing: 4', *reassign, '--list')
     tools('Reassignment of partition moved-0 is still in progress', *reassign, '--verify', '--preserve-throttles', *plan(*targets))
     tools(r'Replicas: 1,2,3,4\s+Isr: \S+\s+Adding Replicas: 1\s+Removing Replicas: 4\s+Elr:', 'TopicCommand', *at, '--describe', '--topic', 'moved')
     tools('Successfully cancelled|cancelled for: moved-0', *reassign, '--cancel', '--preserve-throttles', *plan(*targets))
-    assert sorted(described(tools, at, 'moved')[0]) == [2, 3, 4]
-    assert ask(servers, 'moved', away) == (0, [0, 0])
+    assert sorted(replica_lists(tools, at, 'moved')[0]) == [2, 3, 4]
+    assert send_reassignment(servers, 'moved', to_dead_broker) == (0, [0, 0])
     servers.broker(1).start()
     tools.until(r'moved-0 is completed', *reassign, '--verify', *plan(*targets))
-    assert described(tools, at, 'moved') == targets
+    assert replica_lists(tools, at, 'moved') == targets
 
-    # More replicas, and fewer (KIP-860).
+    # Increase and decrease the replication factor (KIP-860).
     tools('The replication factor is changed|replication factor would change', *reassign, '--execute', '--disallow-replication-factor-change',
           *plan([1, 2, 3, 4]), code=1)
     for targets in ([[1, 2, 3, 4], [2, 3, 4, 1]], [[1, 2], [2, 3]]):
         tools('Successfully started', *reassign, '--execute', *plan(*targets))
         tools.until(r'(?s)moved-0 is completed.*moved-1 is completed', *reassign, '--verify', *plan(*targets))
-        assert described(tools, at, 'moved') == targets
+        assert replica_lists(tools, at, 'moved') == targets
     tools('Unknown broker id 9', *reassign, '--execute', *plan([1, 2, 9]), code=1)
 
-    # Settings of one broker, of all, of a topic; where each comes from.
+    # Alter per-broker and cluster-wide configs, and check the reported sources.
     configs = ['ConfigCommand', *at]
     tools('Completed updating default config for brokers', *configs, '--alter', '--entity-type', 'brokers', '--entity-default', '--add-config',
           'log.retention.ms=70000000')
@@ -88,14 +89,14 @@ def moves_round():
     servers.broker(2).start()
     tools.until('log.retention.ms=80000000', *configs, '--describe', '--entity-type', 'brokers', '--entity-name', '2')
     tools('Completed updating', *configs, '--alter', '--entity-type', 'brokers', '--entity-name', '2', '--delete-config', 'log.retention.ms')
-    said = tools.until('log.retention.ms=70000000 sensitive', *configs, '--describe', '--all', '--entity-type', 'brokers', '--entity-name', '2')
-    assert 'DYNAMIC_BROKER_CONFIG' not in said, said
+    output = tools.until('log.retention.ms=70000000 sensitive', *configs, '--describe', '--all', '--entity-type', 'brokers', '--entity-name', '2')
+    assert 'DYNAMIC_BROKER_CONFIG' not in output, output
     loggers = ['--entity-type', 'broker-loggers', '--entity-name', '2']
     tools('Completed updating config for broker-logger 2', *configs, '--alter', *loggers, '--add-config', 'root=DEBUG')
     tools('root=DEBUG', *configs, '--describe', *loggers)
     load.end()
 
-    # Features, as far as they go here; a broker that is not coming back.
+    # Update features and unregister a broker.
     features = ['FeatureCommand', *at]
     tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--metadata', '4.3-IV0')
     tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--feature', 'metadata.version=30')
@@ -107,11 +108,11 @@ def moves_round():
     tools('Broker 4 is no longer registered', 'ClusterTool', 'unregister', *at, '--id', '4')
     servers.broker(4).start()
     tools('Broker 4 is no longer registered', 'ClusterTool', 'unregister', *at, '--id', '4')
-    servers.until('it says that it is out', lambda: 'this broker was unregistered' in servers.broker(4).log())
-    assert servers.broker(4).process.poll() is None  # its controller goes on
+    servers.until('broker 4 logs that it was unregistered', lambda: 'this broker was unregistered' in servers.broker(4).log())
+    assert servers.broker(4).process.poll() is None  # The node keeps running as a controller.
     tools('LeaderId', 'MetadataQuorumCommand', *at, 'describe', '--status')
     tools.close()
-    for broker in servers.brokers:  # together: one after the other they would miss their quorum
+    for broker in servers.brokers:  # Stop all nodes at once; the last ones would otherwise wait for a quorum.
         broker.process.send_signal(signal.SIGTERM)
     for broker in servers.brokers:
         broker.process.wait(60)
@@ -119,4 +120,4 @@ def moves_round():
 
 
 if __name__ == '__main__':
-    moves_round()
+    main()

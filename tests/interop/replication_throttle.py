@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""kafka-reassign-partitions --throttle: the rate is set, obeyed, changed while it runs and taken away when all is moved.
+"""Tests that kafka-reassign-partitions --throttle limits replication, and that the rate can be raised and removed.
 
-In the environment as for three.py.
+It needs the same environment variables as three_brokers.py.
 """
 import json
 import os
@@ -11,16 +11,16 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-from three import Cluster, Tools, stop_all  # noqa: E402
+from three_brokers import Cluster, Tools, stop_all  # noqa: E402
 
 RECORD_BYTES, RECORDS = 4000, 3000
 RATE = 1000000
 WATCHED_S = 3
-BURST_S = 1.2  # what the first window may let through at once
-ONE_ANSWER = 1 << 20  # and what was begun below the limit ends above it (replica.fetch.max.bytes)
+BURST_S = 1.2  # The first quota window allows a burst of this many seconds of traffic.
+FETCH_MAX_BYTES = 1 << 20  # A fetch can overshoot the quota by replica.fetch.max.bytes.
 
 
-def throttled_round():
+def main():
     servers = Cluster(3, 'min.insync.replicas=1').start()
     tools = Tools()
     at = ['--bootstrap-server', servers.bootstrap]
@@ -35,26 +35,26 @@ def throttled_round():
     plan = ['--reassignment-json-file', path]
     segment = os.path.join(servers.broker(2).data, 'moved-0', '%020d.log' % 0)
 
-    def there():
+    def copied_bytes():
         return os.path.getsize(segment) if os.path.exists(segment) else 0
 
     started = time.monotonic()
     tools(r'(?s)inter-broker throttle limit was set to %d B/s.*Successfully started' % RATE, *reassign, '--execute', '--throttle', str(RATE),
           '--replica-alter-log-dirs-throttle', '5000000', *plan)
-    said = tools('throttled', *configs, '--describe', '--entity-type', 'topics', '--entity-name', 'moved')
-    assert 'leader.replication.throttled.replicas=0:1' in said and 'follower.replication.throttled.replicas=0:2' in said, said
+    output = tools('throttled', *configs, '--describe', '--entity-type', 'topics', '--entity-name', 'moved')
+    assert 'leader.replication.throttled.replicas=0:1' in output and 'follower.replication.throttled.replicas=0:2' in output, output
     for broker in '12':
         tools('(?s)follower.replication.throttled.rate=%d.*leader.replication.throttled.rate=%d' % (RATE, RATE),
               *configs, '--describe', '--entity-type', 'brokers', '--entity-name', broker)
     tools('Reassignment of partition moved-0 is still in progress', *reassign, '--verify', *plan)
     while time.monotonic() < started + WATCHED_S:
-        assert there() <= RATE * (time.monotonic() - started + BURST_S) + ONE_ANSWER, 'no throttle: %d bytes' % there()
+        assert copied_bytes() <= RATE * (time.monotonic() - started + BURST_S) + FETCH_MAX_BYTES, 'throttle exceeded: %d bytes' % copied_bytes()
         time.sleep(0.05)
-    slow = there()
-    assert slow > RATE * WATCHED_S / 3, 'it hardly moves: %d bytes' % slow
+    slow = copied_bytes()
+    assert slow > RATE * WATCHED_S / 3, 'replication is too slow: %d bytes' % slow
     tools('still in progress', *reassign, '--verify', *plan)
 
-    # Another rate while it runs.
+    # Raise the rate during the reassignment.
     moment = time.monotonic()
     for broker in '12':
         tools('Completed updating', *configs, '--alter', '--entity-type', 'brokers', '--entity-name', broker, '--add-config',
@@ -66,11 +66,11 @@ def throttled_round():
     assert took < (RECORD_BYTES * RECORDS - slow) / RATE / 2, 'the rate was not raised: %.1f s' % took
     tools('throttled.rate=100000000', *configs, '--describe', '--entity-type', 'brokers', '--entity-name', '1')
 
-    # Seen through: nothing is throttled any more.
+    # --verify removes the throttles once the reassignment is complete.
     tools('(?s)Clearing broker-level throttles on brokers.*Clearing topic-level throttles on topic moved', *reassign, '--verify', *plan)
     for kind, name in (('topics', 'moved'), ('brokers', '1'), ('brokers', '2')):
-        said = tools('', *configs, '--describe', '--entity-type', kind, '--entity-name', name)
-        assert 'throttled' not in said, said
+        output = tools('', *configs, '--describe', '--entity-type', kind, '--entity-name', name)
+        assert 'throttled' not in output, output
     assert re.search(r'Replicas: 2\s+Isr: 2\b', tools('moved', 'TopicCommand', *at, '--describe', '--topic', 'moved'))
     read = servers.kcat('-C', '-t', 'moved', '-o', 'beginning', '-e', '-q').split()
     assert len(read) == RECORDS, len(read)
@@ -79,4 +79,4 @@ def throttled_round():
 
 
 if __name__ == '__main__':
-    throttled_round()
+    main()

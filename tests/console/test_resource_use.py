@@ -1,7 +1,7 @@
-"""What the console costs and how fast it is, on a terminal that counts bytes and a cluster that is not there: forty thousand partitions,
-brokers that answer after five seconds, a terminal that nobody reads.
+"""Measures the console's latency, memory use and terminal output against a mock cluster.
 
-SANITIZED=1 (a build with sanitizers): the figures are printed and not judged."""
+If SANITIZED is set, timings and memory use are printed but their limits are not enforced.
+"""
 import fcntl
 import os
 import pty
@@ -17,8 +17,8 @@ import unittest
 from test_mock import BARNABAS, Mock
 
 STATE = tempfile.TemporaryDirectory(prefix='barnabas-state.')
-JUDGED = not os.environ.get('SANITIZED')
-CHANGING = ['AlterPartitionReassignments', 'ElectLeaders', 'OffsetCommit', 'OffsetDelete', 'IncrementalAlterConfigs', 'CreateTopics',
+ENFORCE_LIMITS = not os.environ.get('SANITIZED')
+MUTATING_APIS = ['AlterPartitionReassignments', 'ElectLeaders', 'OffsetCommit', 'OffsetDelete', 'IncrementalAlterConfigs', 'CreateTopics',
             'CreatePartitions', 'DeleteTopics', 'DeleteGroups', 'UnregisterBroker']
 LARGE = {
     'topics': [{'name': 'topic-%d', 'count': 10000, 'partitions': 4, 'rate': 1}],
@@ -33,26 +33,26 @@ class Console:
         self.began = time.monotonic()
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
-            # The size is set before anybody looks.
+            # Set the window size before the console starts.
             fcntl.ioctl(0, termios.TIOCSWINSZ, struct.pack('HHHH', rows, columns, 0, 0))
             os.environ.update(TERM='xterm-256color', LC_ALL='C.UTF-8', XDG_STATE_HOME=STATE.name, XDG_CONFIG_HOME=STATE.name)
             os.execv(BARNABAS, [BARNABAS, '-b', bootstrap, *more])
         self.output = self.everything = b''
 
     def read(self, seconds=0.05):
-        """What has come in the meantime, or b''."""
+        """Returns new terminal output, or b'' if there is none."""
         if not select.select([self.fd], [], [], seconds)[0]:
             return b''
         try:
             got = os.read(self.fd, 1 << 16)
-        except OSError:  # it has ended
+        except OSError:  # The console has exited.
             return b''
         self.output += got
         self.everything += got
         return got
 
     def expect(self, text, seconds=20):
-        """Returns how long it took; what came before is forgotten."""
+        """Waits for `text`, clears the output buffer and returns the elapsed seconds."""
         began = time.monotonic()
         while text not in self.output:
             if time.monotonic() - began > seconds:
@@ -62,7 +62,7 @@ class Console:
         return time.monotonic() - began
 
     def press(self, keys):
-        """And has the whole screen drawn again: what curses leaves as it stands cannot be expected."""
+        """Sends the keys and Ctrl-L. Without a full repaint, curses would output only the changed cells."""
         self.output = b''
         os.write(self.fd, keys + b'\x0c')
 
@@ -91,9 +91,9 @@ class Console:
         os.close(self.fd)
 
 
-class Figures(unittest.TestCase):
+class ResourceUse(unittest.TestCase):
     def test_a_large_cluster(self):
-        """The least of some starts: what others do on the machine is not the console's."""
+        """Uses the fastest of five starts, to discount other load on the machine."""
         with Mock(brokers=3, **LARGE) as mock:
             paints = []
             for _ in range(5):
@@ -110,11 +110,11 @@ class Figures(unittest.TestCase):
                 self.assertEqual(console.quit(), 0)
         print('40,000 partitions: first paint %.0f ms, all of them counted %.0f ms, %.1f MB' %
               (min(paints) * 1e3, known * 1e3, resident / 1024))
-        if JUDGED:
+        if ENFORCE_LIMITS:
             self.assertLess(min(paints), 0.2)
             self.assertLess(resident, 64 << 10)
 
-    def test_keys_while_answers_take_five_seconds(self):
+    def test_key_latency_with_slow_brokers(self):
         with Mock(brokers=3, faults=[{'delay_ms': 5000}], **LARGE) as mock, Console(mock.bootstrap) as console:
             console.expect(b'overview')
             times = []
@@ -124,17 +124,17 @@ class Figures(unittest.TestCase):
             times.sort()
             print('key to paint: fastest quarter %.1f ms, middle %.1f ms, slowest %.1f ms' %
                   tuple(1e3 * times[i] for i in (len(times) // 4, len(times) // 2, -1)))
-            if JUDGED:
+            if ENFORCE_LIMITS:
                 self.assertLess(times[len(times) // 4], 0.05)
-            self.assertLess(times[-1], 4)  # none waited for an answer
+            self.assertLess(times[-1], 4)  # No key may wait for a broker response.
 
     def test_the_preview_of_a_large_change(self):
-        """Of thirteen thousand rows a page is drawn, and no more is looked at for it."""
+        """Scrolling a preview of 13,000 rows must only process the visible page."""
         with Mock(brokers=3, **LARGE) as mock, Console(mock.bootstrap) as console:
             console.expect(b'40000')
             console.press(b'2')
             console.expect(b'brokers')
-            os.write(console.fd, b'E')  # which any key but those that scroll would close
+            os.write(console.fd, b'E')  # Avoid press(), whose Ctrl-L would close the preview.
             console.expect(b' of 13334; scroll')
             times = []
             for _ in range(9):
@@ -147,11 +147,11 @@ class Figures(unittest.TestCase):
                 times.append(time.monotonic() - began)
             times.sort()
             print('a page of a preview: fastest quarter %.1f ms, slowest %.1f ms' % (times[len(times) // 4] * 1e3, times[-1] * 1e3))
-            if JUDGED:
+            if ENFORCE_LIMITS:
                 self.assertLess(times[len(times) // 4], 0.2)
 
     def test_an_idle_tick(self):
-        """Between one question and another nothing changes but numbers."""
+        """An idle refresh must redraw only the changed numbers."""
         with Mock() as mock, Console(mock.bootstrap, '--interval', '0.5') as console:
             console.press(b'4')
             console.expect(b'orders')
@@ -166,17 +166,17 @@ class Figures(unittest.TestCase):
             each = len(console.output) / (last - first)
             print('an idle tick: %.0f bytes' % each)
             self.assertLess(each, 2000)
-            self.assertNotIn(b'\x1b[2J', console.output)  # nothing is cleared
+            self.assertNotIn(b'\x1b[2J', console.output)  # The screen must not be cleared.
             self.assertNotIn(b'\x1b[H\x1b[J', console.output)
             self.assertEqual(console.quit(), 0)
 
-    def test_a_terminal_that_nobody_reads(self):
+    def test_blocked_terminal(self):
         with Mock() as mock, Console(mock.bootstrap, '--interval', '0.5', rows=60, columns=200) as console:
             console.expect(b'records/s')
             begin = mock.counts()['Metadata']
             keys = 0
             while mock.counts()['Metadata'] < begin + 6:
-                os.write(console.fd, b'4\x0c1\x0c')  # a whole screen each
+                os.write(console.fd, b'4\x0c1\x0c')  # Each Ctrl-L writes a full screen.
                 keys += 1
                 select.select([], [], [], 0.02)
             self.assertGreater(keys, 20)
@@ -198,7 +198,7 @@ class Figures(unittest.TestCase):
             self.assertEqual(console.quit(), 0)
 
     def test_a_read_only_console_sends_no_change(self):
-        """Every key, every command: the brokers are asked, and told nothing."""
+        """Tries every action key and command, and counts the mutating requests at the brokers."""
         commands = ['elect', 'reassign 2,1,3', 'lead 2', 'unclean-elect', 'evacuate 1', 'restore 1', 'drain 1',
                     'balance leaders', 'throttle 1MB', 'throttle off', 'topic create new 3', 'topic grow orders 9',
                     'topic replicas orders 2', 'topic delete orders',
@@ -219,9 +219,9 @@ class Figures(unittest.TestCase):
                 done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--interval', '0.5', '--script', path, *more], env=home, timeout=250,
                                       capture_output=True, text=True)
                 self.assertEqual((done.returncode, done.stderr), (0, ''))
-                told = {name: count for name, count in mock.counts().items() if name in CHANGING}
+                mutations = {name: count for name, count in mock.counts().items() if name in MUTATING_APIS}
                 # Without --read-only a change is sent and counted; with it none is added.
-                self.assertEqual(told, {'AlterPartitionReassignments': 1})
+                self.assertEqual(mutations, {'AlterPartitionReassignments': 1})
 
 
 if __name__ == '__main__':

@@ -1,13 +1,10 @@
 #!/usr/bin/env python3
-"""A node's directories go from barnabasd to Apache Kafka and back: the same node, on what the other left.
+"""Runs barnabasd and Apache Kafka alternately on the same data directory, including the metadata log.
 
-    tests/interop/handover.py
+Each broker must serve everything that the other wrote, after a clean shutdown and after kill -9: a plain topic,
+a compacted topic, and Kafka's transactional records and offset commits.
 
-A combined node of ours writes a plain topic of several segments, by an idempotent producer, and a compacted one, compacts
-it and stops; Apache Kafka starts on its directories, metadata log included, serves every record, takes more from the same
-place on, transactions too, compacts, and is killed with -9; ours starts on that, and shows no record of a transaction that
-was aborted to who asks for committed ones. Kafka also writes committed, aborted and open transactional offset commits,
-and both brokers must return the same offsets for them. In the environment: as for three.py.
+It needs the same environment variables as three_brokers.py.
 """
 import os
 import re
@@ -19,12 +16,12 @@ import time
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
-import three  # noqa: E402  (found through the line above)
+import three_brokers  # noqa: E402
 from admin import Conn, text  # noqa: E402
-from three import cluster, create  # noqa: E402
+from three_brokers import cluster, create  # noqa: E402
 
 KEYS = 60
-IN_TRANSACTION = 50  # records, by python/transactions.py
+IN_TRANSACTION = 50  # Records per transaction in python/transactions.py.
 COMMON = ('offsets.topic.num.partitions=1', 'log.cleaner.backoff.ms=500', 'log.flush.offset.checkpoint.interval.ms=500',
           'log.initial.task.delay.ms=500')
 PLAIN = [('segment.bytes', '1048576')]
@@ -35,22 +32,22 @@ RETRIABLE = 14, 15, 16, 51  # the coordinator is not ready; CONCURRENT_TRANSACTI
 UNSTABLE_OFFSET_COMMIT = 88
 
 
-class Kafka(three.Apache):
-    """Apache Kafka as that very node."""
+class Kafka(three_brokers.Apache):
+    """Apache Kafka with the node id, listeners and data directory of a Barnabas broker."""
 
     def __init__(self, broker):
         self.node_id, self.process, self.starts = broker.node_id, None, 0
         self.address, self.data, self.root = broker.address, [broker.data], broker.root
         self.settings = os.path.join(self.root, 'server.properties')
-        words = dict(word.split('=', 1) for word in broker.settings)
-        words['log.dirs'] = broker.data
-        words['listener.security.protocol.map'] = 'CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT'
-        words['group.initial.rebalance.delay.ms'] = '200'
-        words['offsets.topic.replication.factor'] = '1'
-        words['transaction.state.log.replication.factor'] = words['transaction.state.log.min.isr'] = '1'
-        words['transaction.state.log.num.partitions'] = '1'
+        config = dict(word.split('=', 1) for word in broker.settings)
+        config['log.dirs'] = broker.data
+        config['listener.security.protocol.map'] = 'CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT'
+        config['group.initial.rebalance.delay.ms'] = '200'
+        config['offsets.topic.replication.factor'] = '1'
+        config['transaction.state.log.replication.factor'] = config['transaction.state.log.min.isr'] = '1'
+        config['transaction.state.log.num.partitions'] = '1'
         with open(self.settings, 'w') as file:
-            file.write(''.join('%s=%s\n' % item for item in words.items()))
+            file.write(''.join('%s=%s\n' % item for item in config.items()))
         cluster.LIVE.append(self)
 
 
@@ -59,7 +56,7 @@ def numbers(first, count):
 
 
 def keyed(first, count):
-    """Every tenth is a tombstone."""
+    """Returns KEY:VALUE lines for kcat. Every tenth record is a tombstone."""
     lines = []
     for n in range(first, first + count):
         key, value = 'k%d' % (n * 7 % KEYS), '' if n % 10 == 9 else '%06d%s' % (n, 'y' * 200)
@@ -67,8 +64,8 @@ def keyed(first, count):
     return ''.join(lines).encode()
 
 
-class Story:
-    """What both were given, and what must be there."""
+class Workload:
+    """Produces records and tracks the expected contents of each topic."""
 
     def __init__(self, broker):
         self.broker, self.plain, self.compacted, self.latest = broker, 0, 0, {}
@@ -86,33 +83,35 @@ class Story:
 
     def transact(self, count):
         """Every other transaction is aborted."""
-        program = os.path.join(three.HERE, 'python', 'transactions.py')
+        program = os.path.join(three_brokers.HERE, 'python', 'transactions.py')
         subprocess.run([os.path.join(os.environ['CACHE'], 'python', 'bin', 'python'), '-B', program, self.broker.address,
                         'transacted', str(self.transactions), str(count)], check=True, timeout=120)
         self.transactions += count
 
     def read_transacted(self):
-        """What was committed, in order; all of it for who does not mind."""
-        wanted = [n for n in range(self.transactions * IN_TRANSACTION) if n // IN_TRANSACTION % 2 == 0]
-        for level, numbers_wanted in ('committed', wanted), ('uncommitted', list(range(self.transactions * IN_TRANSACTION))):
-            said = self.broker.kcat('-C', '-t', 'transacted', '-p', '0', '-o', 'beginning', '-e', '-q', '-X',
+        """Checks the transactional topic under both isolation levels."""
+        expected = [n for n in range(self.transactions * IN_TRANSACTION) if n // IN_TRANSACTION % 2 == 0]
+        for level, numbers_wanted in ('committed', expected), ('uncommitted', list(range(self.transactions * IN_TRANSACTION))):
+            output = self.broker.kcat('-C', '-t', 'transacted', '-p', '0', '-o', 'beginning', '-e', '-q', '-X',
                                     'isolation.level=read_' + level)
-            got = [int(line[:6]) for line in said.split()]
+            got = [int(line[:6]) for line in output.split()]
             assert got == numbers_wanted, 'read_%s: %d records, wanted %d' % (level, len(got), len(numbers_wanted))
 
     def read(self):
-        """All of plain, in order; of compact the latest of each key, tombstones for a while. Returns how many of those."""
+        """Checks the plain topic and the latest value of each compacted key. Returns the compacted topic's record
+        count.
+        """
         got = self.broker.kcat('-C', '-t', 'plain', '-p', '0', '-o', 'beginning', '-e', '-q')
         assert got == numbers(0, self.plain), 'plain: %d bytes' % len(got)
-        said = self.broker.kcat('-C', '-t', 'compact', '-p', '0', '-o', 'beginning', '-e', '-q', '-f', '%o %k %S %s\n').decode()
+        output = self.broker.kcat('-C', '-t', 'compact', '-p', '0', '-o', 'beginning', '-e', '-q', '-f', '%o %k %S %s\n').decode()
         latest, before, count = {}, -1, 0
-        for line in said.splitlines():
+        for line in output.splitlines():
             offset, key, size, value = line.split(' ', 3)
             assert int(offset) > before, line
             before, count = int(offset), count + 1
             latest[key] = value if size != '-1' else ''
-        wanted = {key: value for key, value in self.latest.items() if value}
-        assert {key: value for key, value in latest.items() if value} == wanted, (latest, wanted)
+        expected = {key: value for key, value in self.latest.items() if value}
+        assert {key: value for key, value in latest.items() if value} == expected, (latest, expected)
         assert before == self.compacted - 1, (before, self.compacted)
         return count
 
@@ -186,7 +185,7 @@ def size_of(broker, topic):
     return sum(os.path.getsize(os.path.join(path, name)) for name in os.listdir(path) if name.endswith('.log'))
 
 
-def compacted_below(broker, size):
+def wait_for_compaction(broker, size):
     end = time.monotonic() + 60
     while size_of(broker, 'compact') > size:
         assert time.monotonic() < end, 'compact has %d bytes' % size_of(broker, 'compact')
@@ -199,47 +198,48 @@ def main():
     assert create(broker, 'plain', configs=PLAIN) == 0
     assert create(broker, 'compact', configs=COMPACT) == 0
     assert create(broker, 'transacted', configs=PLAIN) == 0
-    story = Story(broker)
-    story.write(4000, 20000)
-    compacted_below(broker, 2000000)
-    before = story.read()
-    assert before < story.compacted // 2
+    workload = Workload(broker)
+    workload.write(4000, 20000)
+    wait_for_compaction(broker, 2000000)
+    before = workload.read()
+    assert before < workload.compacted // 2
     assert broker.stop() == 0, broker.log()
     kafka = Kafka(broker)
     offsets = TransactionalOffsets(broker)
     for end in ('clean', 'killed'):
         kafka.start()
-        assert story.read() == before
-        story.write(2000, 20000)
+        assert workload.read() == before
+        workload.write(2000, 20000)
         if end == 'clean':
             offsets.write()
         else:
             offsets.commit_open_transaction()
         offsets.check()
-        story.transact(50)
-        story.read_transacted()
-        compacted_below(broker, 2000000)
-        before = story.read()
+        workload.transact(50)
+        workload.read_transacted()
+        wait_for_compaction(broker, 2000000)
+        before = workload.read()
         if end == 'clean':
             assert kafka.stop() in (0, 143)
         else:
             kafka.kill9()
-        # An index that is not there is no error: of the segment that is written we keep it in memory. Nor is a busy machine.
-        usual = re.compile('Could not find offset index file|Exceptionally slow controller event')
-        wrong = [line for line in kafka.log().splitlines() if '] ERROR ' in line and not usual.search(line)]
-        assert not wrong, '\n'.join(wrong[:20])
+        # Two errors are harmless: Barnabas keeps the active segment's index in memory, and the machine may be
+        # slow.
+        harmless = re.compile('Could not find offset index file|Exceptionally slow controller event')
+        errors = [line for line in kafka.log().splitlines() if '] ERROR ' in line and not harmless.search(line)]
+        assert not errors, '\n'.join(errors[:20])
         broker.start()
         offsets.check()
         assert ('has an open transaction' in broker.log()) == (end == 'clean'), broker.log()
-        assert story.read() == before
-        story.read_transacted()
+        assert workload.read() == before
+        workload.read_transacted()
         if end == 'clean':
-            story.write(2000, 20000)
-            compacted_below(broker, 2000000)
-            before = story.read()
+            workload.write(2000, 20000)
+            wait_for_compaction(broker, 2000000)
+            before = workload.read()
             broker.kill9()
-    story.write(100, 100)
-    story.read()
+    workload.write(100, 100)
+    workload.read()
     assert broker.stop() == 0, broker.log()
     kafka.close()
 

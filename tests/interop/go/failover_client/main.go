@@ -1,7 +1,7 @@
-// franz-go going on while brokers die: an idempotent acks=all producer of the numbers 0..COUNT-1, number N to partition
-// N modulo 3, and a member of a group that commits what it got, until it got all.
+// Failover client for franz-go. It produces the numbers 0..COUNT-1 idempotently, number N to partition N modulo 3,
+// and consumes and commits them in a group.
 //
-//	going BROKERS TOPIC GROUP COUNT PER_SECOND
+//	failover_client BROKERS TOPIC GROUP COUNT PER_SECOND
 package main
 
 import (
@@ -46,7 +46,7 @@ func main() {
 	for len(seen) < count {
 		fetches := client.PollFetches(ctx)
 		if ctx.Err() != nil {
-			log.Fatalf("%d after 90 s", len(seen))
+			log.Fatalf("%d records consumed before the 90 s timeout", len(seen))
 		}
 		fetches.EachRecord(func(r *kgo.Record) { seen[string(r.Value)] = true; got++ })
 		for _, e := range fetches.Errors() {

@@ -1,6 +1,6 @@
-// The Java client going on while brokers die: an idempotent acks=all producer of the numbers 0..COUNT-1, number N to
-// partition N modulo 3, and a member of a group that commits what it got, until it got all.
-//   Going BROKERS TOPIC GROUP COUNT PER_SECOND
+// Failover client for Java. It produces the numbers 0..COUNT-1 idempotently, number N to partition N modulo 3,
+// and consumes and commits them in a group.
+//   FailoverClient BROKERS TOPIC GROUP COUNT PER_SECOND
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -8,7 +8,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.serialization.*;
 
-public class Going {
+public class FailoverClient {
     public static void main(String[] args) {
         int count = Integer.parseInt(args[3]), perSecond = Integer.parseInt(args[4]);
         var failed = new ConcurrentLinkedQueue<Exception>();
@@ -30,7 +30,7 @@ public class Going {
                 records.forEach(record -> seen.set(Integer.parseInt(record.value())));
                 got += records.count();
                 if (!records.isEmpty()) consumer.commitAsync();
-                if (System.nanoTime() - began > 90_000_000_000L) throw new AssertionError(seen.cardinality() + " after 90 s");
+                if (System.nanoTime() - began > 90_000_000_000L) throw new AssertionError(seen.cardinality() + " records consumed before the 90 s timeout");
             }
             consumer.commitSync();
         }

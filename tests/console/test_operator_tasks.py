@@ -1,5 +1,6 @@
-"""An operator's questions, counted in keystrokes and seconds, on the demo's cluster with the demo's traffic. Each is asked from the first
-screen, at 80x24, as it stands when the console is opened."""
+"""Measures common operator tasks in keystrokes and seconds on the demo cluster. Each starts at the overview, at
+80x24.
+"""
 import configparser
 import os
 import signal
@@ -8,7 +9,7 @@ import threading
 import time
 import unittest
 
-import apache  # finds tests/integration
+import apache  # Imported because it adds tests/integration to sys.path.
 import cluster
 from tmux import Terminal
 
@@ -18,11 +19,11 @@ INI = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'conf
 def demo_settings():
     ini = configparser.ConfigParser()
     ini.read(INI)
-    own = ('process.roles', 'controller.listener.names')  # the cluster's
+    own = ('process.roles', 'controller.listener.names')  # The Cluster fixture sets these itself.
     return ['%s=%s' % item for item in ini['broker'].items() if item[0] not in own]
 
 
-class Questions(unittest.TestCase):
+class OperatorTasks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.servers = cluster.Cluster(3, *demo_settings()).start()
@@ -68,35 +69,36 @@ class Questions(unittest.TestCase):
     def tearDown(self):
         self.terminal.close()
 
-    def ask(self, question, most_keys, *steps):
-        """Each step: a key, and what the screen then says."""
+    def run_task(self, task, max_keys, *steps):
+        """Runs (key, expected screen pattern) steps and returns the elapsed seconds."""
         began = time.monotonic()
-        for key, answer in steps:
+        for key, pattern in steps:
             self.terminal.keys(key)
-            said = self.terminal.expect(answer)
+            match = self.terminal.expect(pattern)
         seconds = time.monotonic() - began
-        print('%s: keys %d, seconds %.1f: %s' % (question, len(steps), seconds, said.group(0).strip()))
-        self.assertLessEqual(len(steps), most_keys)
+        print('%s: keys %d, seconds %.1f: %s' % (task, len(steps), seconds, match.group(0).strip()))
+        self.assertLessEqual(len(steps), max_keys)
         return seconds
 
     def test_1_is_a_broker_safe_to_restart(self):
-        self.ask('is broker 2 safe to restart', 2, ('2', r'^ +2 +127.* yes\b'))
+        self.run_task('is broker 2 safe to restart', 2, ('2', r'^ +2 +127.* yes\b'))
 
     def test_2_evacuate_and_restore(self):
-        self.ask('evacuate broker 1 and restore it', 6, ('2', r'^ +1 +127.* up'), ('E', '^y: '), ('y', r'^(Evacuated|Done).*$'),
+        self.run_task('evacuate broker 1 and restore it', 6, ('2', r'^ +1 +127.* up'), ('E', '^y: '), ('y', r'^(Evacuated|Done).*$'),
                  ('Escape', 'restart'), ('E', '^y: '), ('y', r'^(Restored|Undone|Done).*$'))
 
     def test_3_which_follower_lags(self):
-        self.terminal.keys('4')  # its lag is counted from what it said when it was last looked at
+        # Open the partitions view first, because lag is computed from the last sampled offset.
+        self.terminal.keys('4')
         self.terminal.expect(r'^letters .*\b3:[0-9]')
         self.terminal.keys('1')
         stopped = self.servers.broker(3).process
         stopped.send_signal(signal.SIGSTOP)
         try:
-            self.servers.until('an ISR without it', lambda: all(
+            self.servers.until('broker 3 leaves every ISR', lambda: all(
                 not r['in_sync'] for row in self.servers.partitions('letters').values() for r in row['replicas'] if r['broker'] == 3))
             self.terminal.expect('^health +(warning|critical)')
-            seconds = self.ask('which follower lags', 2, ('4', 'barnabas partitions'), ('!', r'^letters .*\b3:<?[1-9][0-9]*.*$'))
+            seconds = self.run_task('which follower lags', 2, ('4', 'barnabas partitions'), ('!', r'^letters .*\b3:<?[1-9][0-9]*.*$'))
             self.assertLess(seconds, 5)
         finally:
             stopped.send_signal(signal.SIGCONT)
@@ -109,7 +111,7 @@ class Questions(unittest.TestCase):
         self.terminal.expect('^readers .* (stalled|stopped)', seconds=60)
         self.terminal.keys('1')
         self.terminal.expect('records/s')
-        self.ask('why is group readers stuck', 3, ('5', '^readers'), ('Enter', r'^letters .*(stalled|stopped).*$'))
+        self.run_task('why is group readers stuck', 3, ('5', '^readers'), ('Enter', r'^letters .*(stalled|stopped).*$'))
 
 
 if __name__ == '__main__':

@@ -1,4 +1,4 @@
-"""kafka-python: create, produce, consume in a group, commit, look, delete."""
+"""Tests kafka-python: topic creation, produce, group consumption, offset commit and deletion."""
 import sys
 import time
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Voters of the metadata quorum come and go (KIP-853): Kafka's own tools ask for it, and read what is then in the logs.
+"""Adds and removes metadata quorum voters with Kafka's tools (KIP-853), and checks the resulting logs.
 
-In the environment as for three.py.
+It needs the same environment variables as three_brokers.py.
 """
 import os
 import re
@@ -11,8 +11,8 @@ import subprocess
 import sys
 
 sys.dont_write_bytecode = True
-from three import Apache, Tools  # noqa: E402
-import cluster  # noqa: E402  (three.py has said where it is)
+from three_brokers import Apache, Tools  # noqa: E402
+import cluster  # noqa: E402
 from cluster import Broker, Cluster  # noqa: E402
 from test_cluster import create  # noqa: E402
 
@@ -21,7 +21,7 @@ CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw'
 
 
 class Node(Broker):
-    """One broker and controller that finds the quorum by bootstrap servers."""
+    """A combined node that discovers the quorum through controller.quorum.bootstrap.servers."""
 
     def __init__(self, node_id, ports, bootstrap, *settings):
         super().__init__('node.id=%d' % node_id, 'process.roles=broker,controller', 'controller.listener.names=CONTROLLER',
@@ -33,8 +33,8 @@ class Node(Broker):
         with open(self.properties, 'w') as file:
             file.write('\n'.join(self.settings + ['log.dirs=' + self.data, '']))
 
-    def format(self, *words):
-        subprocess.run([cluster.BARNABASD, 'format', *self.arguments()[1:], '--cluster-id', CLUSTER_ID, *words], check=True,
+    def format(self, *args):
+        subprocess.run([cluster.BARNABASD, 'format', *self.arguments()[1:], '--cluster-id', CLUSTER_ID, *args], check=True,
                        capture_output=True)
         return self
 
@@ -42,8 +42,8 @@ class Node(Broker):
         return re.search(r'^directory\.id=(.+)$', cluster.read(os.path.join(self.data, 'meta.properties')), re.M).group(1)
 
 
-def voters(said):
-    return sorted(int(n) for n in re.findall(r'"id": (\d+)', re.search('CurrentVoters:.*', said).group()))
+def voters(output):
+    return sorted(int(n) for n in re.findall(r'"id": (\d+)', re.search('CurrentVoters:.*', output).group()))
 
 
 def dump(tools, *files):
@@ -55,7 +55,7 @@ def metadata_files(data, suffix):
     return sorted(os.path.join(root, name) for name in os.listdir(root) if name.endswith(suffix))
 
 
-def come_and_go(tools):
+def test_add_and_remove(tools):
     ports = cluster.free_ports(6)
     bootstrap = ','.join('127.0.0.1:%d' % port for port in ports[3:])
     nodes = [Node(i + 1, (ports[i], ports[3 + i]), bootstrap) for i in range(3)]
@@ -71,24 +71,24 @@ def come_and_go(tools):
     assert voters(tools(r'LeaderId: +1\b', *status)) == [1]
     tools(KRAFT_VERSION % 1, 'FeatureCommand',
           '--bootstrap-controller', nodes[0].controller_address, 'describe')
-    # By a controller, and by a broker that hands it on.
+    # Add one voter directly at a controller, and one through a forwarding broker.
     tools('Added controller 2', 'MetadataQuorumCommand', '--bootstrap-controller', nodes[0].controller_address, '--command-config',
           nodes[1].properties, 'add-controller')
     tools('Added controller 3', 'MetadataQuorumCommand', '--bootstrap-server', nodes[1].address, '--command-config', nodes[2].properties,
           'add-controller')
-    said = tools.until(r'CurrentVoters:.*"id": 3', *status)
-    assert voters(said) == [1, 2, 3] and all(node.directory() in said and node.controller_address in said for node in nodes), said
+    output = tools.until(r'CurrentVoters:.*"id": 3', *status)
+    assert voters(output) == [1, 2, 3] and all(node.directory() in output and node.controller_address in output for node in nodes), output
     tools('is already a voter', 'MetadataQuorumCommand', '--bootstrap-controller', nodes[0].controller_address, '--command-config',
           nodes[1].properties, 'add-controller', code=1)
 
-    # Any of them may be missed now.
+    # With three voters, the quorum survives the loss of its leader.
     nodes[0].kill9()
-    said = tools.until(r'LeaderId: +[23]\b', *status)
-    leader = int(re.search(r'LeaderId: +(\d)', said).group(1))
+    output = tools.until(r'LeaderId: +[23]\b', *status)
+    leader = int(re.search(r'LeaderId: +(\d)', output).group(1))
     nodes[0].start()
     tools.until('CurrentVoters', *status)
 
-    # A disk is lost: the node is another one, takes its old self out and joins again.
+    # After losing its disk, a node has a new directory id. Auto-join replaces its old voter entry.
     lost = nodes[5 - leader - 1]
     before = lost.directory()
     lost.kill9()
@@ -96,14 +96,14 @@ def come_and_go(tools):
     lost.settings.append('controller.quorum.auto.join.enable=true')
     lost.format('--no-initial-controllers').start()
     status[2] = nodes[leader - 1].address
-    said = tools.until('CurrentVoters:.*' + lost.directory(), *status)
-    assert voters(said) == [1, 2, 3] and before not in said, said
+    output = tools.until('CurrentVoters:.*' + lost.directory(), *status)
+    assert voters(output) == [1, 2, 3] and before not in output, output
 
     # The leader is removed; it resigns when that is committed.
     tools('Removed', 'MetadataQuorumCommand', '--bootstrap-server', nodes[0].address, 'remove-controller', '--controller-id', str(leader),
           '--controller-directory-id', nodes[leader - 1].directory())
-    said = tools.until(r'LeaderId: +[^%d]\b(?s:.*)CurrentObservers:.*"id": %d\b' % (leader, leader), *status)
-    assert voters(said) == sorted({1, 2, 3} - {leader}), said
+    output = tools.until(r'LeaderId: +[^%d]\b(?s:.*)CurrentObservers:.*"id": %d\b' % (leader, leader), *status)
+    assert voters(output) == sorted({1, 2, 3} - {leader}), output
     tools('is not a voter', 'MetadataQuorumCommand', '--bootstrap-server', nodes[0].address, 'remove-controller', '--controller-id', str(leader),
           '--controller-directory-id', nodes[leader - 1].directory(), code=1)
     log = dump(tools, *metadata_files(nodes[0].data, '.log'))
@@ -111,36 +111,36 @@ def come_and_go(tools):
     return nodes, status
 
 
-def apache_votes(tools, nodes, status):
-    """A controller of Apache Kafka's becomes a voter; the quorum goes on without one of ours."""
+def test_kafka_voter(tools, nodes, status):
+    """Adds a Kafka controller as a voter, and checks that it sustains the quorum when the leader is killed."""
     bootstrap = next(s for s in nodes[0].settings if s.startswith('controller.quorum.bootstrap.servers='))
     apache = Apache(9, CLUSTER_ID, tools, 'process.roles=controller', bootstrap, 'listeners=CONTROLLER://ADDRESS',
-                    words=['--no-initial-controllers'])
+                    args=['--no-initial-controllers'])
     apache.start()
     tools.until(r'CurrentObservers:.*"id": 9\b', *status)
-    # Refused until it has caught up.
+    # The request is rejected until the new controller has caught up.
     tools.until('Added controller 9', 'MetadataQuorumCommand', '--bootstrap-server', nodes[0].address, '--command-config', apache.settings,
                 'add-controller')
-    said = tools.until(r'CurrentVoters:.*"id": 9\b', *status)
-    assert len(voters(said)) == 3, said
-    gone = nodes[int(re.search(r'LeaderId: +(\d)', said).group(1)) - 1]
-    left = next(node for node in nodes if node is not gone and node.node_id in voters(said))
+    output = tools.until(r'CurrentVoters:.*"id": 9\b', *status)
+    assert len(voters(output)) == 3, output
+    gone = nodes[int(re.search(r'LeaderId: +(\d)', output).group(1)) - 1]
+    left = next(node for node in nodes if node is not gone and node.node_id in voters(output))
     gone.kill9()
     status[2] = left.address
     tools.until(r'LeaderId: +(9|%d)\b' % left.node_id, *status)
     assert create(left, 'without-%d' % gone.node_id, 1, 1) == 0
     gone.start()
-    said = tools.until(r'LeaderId: +(9|%d)\b' % left.node_id, *status)
-    directory = re.search('"id": 9, "directoryId": "([^"]+)"', said).group(1)
+    output = tools.until(r'LeaderId: +(9|%d)\b' % left.node_id, *status)
+    directory = re.search('"id": 9, "directoryId": "([^"]+)"', output).group(1)
     tools.until('Removed|is not a voter|not part of|VoterNotFound', 'MetadataQuorumCommand', '--bootstrap-server', left.address, 'remove-controller',
                 '--controller-id', '9', '--controller-directory-id', directory)
     tools.until(r'LeaderId: +[123]\b(?s:.*)CurrentObservers:.*"id": 9\b', *status)
-    assert not [line for line in apache.wrong() if 'Fatal' in line], apache.wrong()[:10]
+    assert not [line for line in apache.errors() if 'Fatal' in line], apache.errors()[:10]
     apache.close()
 
 
-def from_static(tools):
-    """A quorum that the configuration names is raised to kraft.version 1, and grows."""
+def test_upgrade_from_static(tools):
+    """Upgrades a static quorum to kraft.version 1 and adds a voter."""
     servers = Cluster(3).start()
     at = ['--bootstrap-server', servers.bootstrap]
     tools(KRAFT_VERSION % 0, 'FeatureCommand', *at, 'describe')
@@ -153,8 +153,8 @@ def from_static(tools):
     fourth = Node(4, ports, ','.join(b.controller_address for b in servers.brokers))
     fourth.format('--no-initial-controllers', '--cluster-id', cluster_id).start()
     tools.until('Added controller 4', 'MetadataQuorumCommand', *at, '--command-config', fourth.properties, 'add-controller')
-    said = tools('CurrentVoters', 'MetadataQuorumCommand', *at, 'describe', '--status')
-    assert voters(said) == [1, 2, 3, 4], said
+    output = tools('CurrentVoters', 'MetadataQuorumCommand', *at, 'describe', '--status')
+    assert voters(output) == [1, 2, 3, 4], output
     for broker in [fourth] + servers.brokers:
         broker.kill9()
     servers.close()
@@ -162,14 +162,14 @@ def from_static(tools):
 
 def main():
     tools = Tools()
-    nodes, status = come_and_go(tools)
-    apache_votes(tools, nodes, status)
+    nodes, status = test_add_and_remove(tools)
+    test_kafka_voter(tools, nodes, status)
     for node in nodes:
         node.process.send_signal(signal.SIGTERM)
     for node in nodes:
         node.process.wait(60)
         assert 'runtime error' not in node.log() and 'AddressSanitizer' not in node.log(), node.log()[-3000:]
-    from_static(tools)
+    test_upgrade_from_static(tools)
     tools.close()
 
 
