@@ -1,5 +1,5 @@
-# fuzz_target(NAME SOURCES ... USES ...): one file that defines LLVMFuzzerTestOneInput. With BARNABAS_FUZZ a libFuzzer
-# program; always a test that replays corpus/NAME.
+# fuzz_target(NAME SOURCES ... USES ...) builds a source file that defines LLVMFuzzerTestOneInput and adds a test
+# that replays corpus/NAME. With BARNABAS_FUZZ, it links against libFuzzer.
 if(BARNABAS_FUZZ)
   target_compile_options(barnabas_flags INTERFACE -fsanitize=fuzzer-no-link)
   target_link_options(barnabas_flags INTERFACE -fsanitize=fuzzer-no-link)

@@ -1,7 +1,7 @@
-/* Record batches as a broker gets them: header, checks, decompression, records and their headers.
+/* Fuzzes record batch parsing, validation and decompression.
  *
- * Unpacking stays within its limit; what can be walked to its end can be built again, with the
- * codec it came in, and then holds the same records. */
+ * Decompression must stay within its size limit. A batch that decodes completely must hold the same
+ * records after it is rebuilt with the same codec. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -16,12 +16,12 @@ enum { LIMIT_BYTES = 256 << 10, BUILD_RECORDS = 1000 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static bool same(struct wire_bytes a, struct wire_bytes b)
+static bool bytes_match(struct wire_bytes a, struct wire_bytes b)
 {
     return a.size == b.size && (a.size <= 0 || memcmp(a.data, b.data, (size_t)a.size) == 0);
 }
 
-static void add(struct batch_builder *builder, struct record r)
+static void add_record(struct batch_builder *builder, struct record r)
 {
     struct arena arena = {0};
     struct record_header *headers =
@@ -35,7 +35,7 @@ static void add(struct batch_builder *builder, struct record r)
     arena_free(&arena);
 }
 
-/* Both walks hold the same keys, values and numbers of headers. */
+/* Asserts that two batches have the same keys, values, timestamps and header counts. */
 static void compare(const void *a, size_t a_size, const void *b, size_t b_size)
 {
     struct record_walk x;
@@ -46,7 +46,8 @@ static void compare(const void *a, size_t a_size, const void *b, size_t b_size)
     struct record s;
     while (record_walk_next(&x, &r)) {
         ASSERT(record_walk_next(&y, &s));
-        ASSERT(same(r.key, s.key) && same(r.value, s.value) && r.header_count == s.header_count);
+        ASSERT(bytes_match(r.key, s.key) && bytes_match(r.value, s.value) &&
+               r.header_count == s.header_count);
         ASSERT(r.timestamp == s.timestamp);
         record_control_type(r.key);
     }
@@ -55,7 +56,7 @@ static void compare(const void *a, size_t a_size, const void *b, size_t b_size)
     record_walk_free(&y);
 }
 
-static void build_again(const uint8_t *data, size_t size, const struct batch *batch)
+static void check_round_trip(const uint8_t *data, size_t size, const struct batch *batch)
 {
     struct record_walk w;
     struct batch_builder builder;
@@ -70,7 +71,7 @@ static void build_again(const uint8_t *data, size_t size, const struct batch *ba
     while (record_walk_next(&w, &r)) {
         ASSERT(r.offset >= batch->base_offset && r.offset <= batch_last_offset(batch));
         if (few) {
-            add(&builder, r);
+            add_record(&builder, r);
         }
     }
     struct bytes again = {0};
@@ -89,8 +90,9 @@ static void build_again(const uint8_t *data, size_t size, const struct batch *ba
     record_walk_free(&w);
 }
 
-/* What a broker changes in a batch it takes: the CRC holds where it held, or is made anew. */
-static void patch(const uint8_t *data, const struct batch *batch)
+/* Setting the base offset or leader epoch must not affect the CRC. Setting the append time must
+ * recompute it. */
+static void check_header_updates(const uint8_t *data, const struct batch *batch)
 {
     struct batch after;
     uint8_t *copy = mem_dup(data, batch->size);
@@ -130,7 +132,7 @@ static void validate(const uint8_t *data, struct batch batch)
     mem_free(copy);
 }
 
-/* Batches follow one another, as in a segment and in a produce. */
+/* The input is a sequence of batches, as in a segment or a Produce request. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     enum err error = ERR_NONE;
@@ -142,9 +144,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (error == ERR_NONE) {
             const char *message;
             ASSERT((batch_check_produced(&batch, &message) == 0) == (message == NULL));
-            patch(data + at, &batch);
+            check_header_updates(data + at, &batch);
             validate(data + at, batch);
-            build_again(data + at, batch.size, &batch);
+            check_round_trip(data + at, batch.size, &batch);
             at += batch.size;
         }
     }

@@ -1,4 +1,4 @@
-/* An INI file of any bytes, read as broker settings: load, check, describe, resolve a topic. */
+/* Fuzzes the broker's INI config file: loading, validation, DescribeConfigs and topic defaults. */
 #include <stddef.h>
 #include <stdint.h>
 

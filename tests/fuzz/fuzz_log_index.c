@@ -1,8 +1,9 @@
-/* Offset and time index of a segment: two bytes of the segment's size, two of the offset index's,
- * then both files. All of it is taken for an index of aborted transactions too.
+/* Fuzzes the offset, time and transaction indexes. The input holds the segment size (2 bytes), the
+ * offset index size (2 bytes), the offset index and the time index. The whole input is also decoded
+ * as a transaction index.
  *
- * What is sane stays the same through encoding, every search lands where an entry allows, and new
- * entries go in behind. */
+ * A valid index must survive a round trip, give lookups that match its entries, and accept
+ * appends. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -31,8 +32,8 @@ static void check_searches(const struct segment_index *index)
     ASSERT(index_floor(index, BASE_OFFSET, -1) == 0);
 }
 
-/* As recovery does with an index it trusts. */
-static void go_on(struct segment_index *index)
+/* Appends entries, as recovery does after it has loaded a valid index. */
+static void append_entries(struct segment_index *index)
 {
     int32_t relative = 0;
     int32_t position = 0;
@@ -91,7 +92,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                ERR_NONE);
         ASSERT(second.offset_count == first.offset_count && second.time_count == first.time_count);
         check_searches(&first);
-        go_on(&second);
+        append_entries(&second);
     }
     index_free(&first);
     index_free(&second);

@@ -1,13 +1,12 @@
-/* A partition's directory with anything in it, opened on the simulated disk.
+/* Fuzzes log recovery by opening an arbitrary partition directory on the simulated disk.
  *
- * The first bytes (struct plan) say what there is: one or two segments, or one and a finished
- * compaction's, indexes, a producer snapshot, epochs, checkpoints, the mark of a clean stop, a
- * power failure while it recovers; then come the files. Checksums can be set right, so that what
- * lies behind them is reached.
+ * The input starts with a struct plan, which selects the files, the checkpoint values and an
+ * optional power loss during recovery. The file contents follow. Checksums can be corrected so that
+ * the fuzzer gets past the CRC checks.
  *
- * An open that fails says why and has changed no segment. One that succeeds reaches what was
- * promised and, with nothing trusted unread, gives back whole batches in order up to its end; takes
- * an append; and closed cleanly opens again without another look, at the same offsets. */
+ * A failed open must give an error message and leave the segments unchanged. After a successful
+ * open, the log must reach its checkpointed offsets, return valid batches in order, accept an
+ * append, and reopen at the same offsets after a clean shutdown. */
 #include <endian.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -20,7 +19,7 @@
 #include "common/base/crc32c.h"
 #include "tests/sim/env/sim.h"
 
-enum { CLEAN = 1, COMPACTED = 2, RIGHT_CRC = 4, SWAP = 8 };
+enum { CLEAN = 1, COMPACTED = 2, FIX_CRC = 4, SWAP = 8 };
 enum {
     HEAD_BYTES = 12,
     INPUT_MAX = 16 << 10,
@@ -33,22 +32,22 @@ enum {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* All numbers are a byte; 255 for a checkpoint: no line. */
+/* The input header. A checkpoint value of 255 omits the partition from that checkpoint file. */
 struct plan {
     uint8_t flags;
     uint8_t recovery_point;
     uint8_t high_watermark;
     uint8_t start;
     uint8_t first_size[2];
-    uint8_t second_base; /* 0: there is one segment */
+    uint8_t second_base; /* Base offset of the second segment; 0 if there is none. */
     uint8_t index_size;
     uint8_t timeindex_size;
     uint8_t snapshot_size;
     uint8_t epochs_size;
-    uint8_t crash_at; /* file operation of the first open; 0: none */
+    uint8_t crash_at; /* The file operation at which the first open loses power; 0 for none. */
 };
 
-struct world {
+struct fixture {
     struct sim *sim;
     struct sim_node *node;
     struct log_dir *dir;
@@ -61,68 +60,64 @@ struct world {
     bool crashed;
 };
 
-/* ---- waiting ---- */
-
 static bool answered(void *ctx)
 {
-    const struct world *w = ctx;
-    return w->answered || w->crashed;
+    const struct fixture *fx = ctx;
+    return fx->answered || fx->crashed;
 }
 
-static bool wait_answer(struct world *w)
+static bool wait_for_completion(struct fixture *fx)
 {
-    bool came = sim_run_until(w->sim, answered, w, 600000, 0);
+    bool came = sim_run_until(fx->sim, answered, fx, 600000, 0);
     ASSERT(came);
-    return !w->crashed;
+    return !fx->crashed;
 }
 
 static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
 {
-    struct world *w = ctx;
+    struct fixture *fx = ctx;
     (void)dir;
-    w->found = *found;
-    w->answered = true;
+    fx->found = *found;
+    fx->answered = true;
 }
 
 static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
 {
-    struct world *w = ctx;
+    struct fixture *fx = ctx;
     (void)log;
-    w->opened = *opened;
-    w->answered = true;
+    fx->opened = *opened;
+    fx->answered = true;
 }
 
 static void on_done(void *ctx, enum err error, const struct err_text *text)
 {
-    struct world *w = ctx;
+    struct fixture *fx = ctx;
     (void)text;
-    w->error = error;
-    w->answered = true;
+    fx->error = error;
+    fx->answered = true;
 }
 
 static void on_read(struct log_read *read)
 {
-    ((struct world *)read->ctx)->answered = true;
+    ((struct fixture *)read->ctx)->answered = true;
 }
 
 static void on_crash(void *ctx, struct sim_node *node)
 {
     (void)node;
-    ((struct world *)ctx)->crashed = true;
+    ((struct fixture *)ctx)->crashed = true;
 }
 
-/* ---- opening and closing ---- */
-
-static void drop(struct world *w)
+static void free_log_and_dir(struct fixture *fx)
 {
-    if (w->log != NULL) {
-        log_free(w->log);
+    if (fx->log != NULL) {
+        log_free(fx->log);
     }
-    if (w->dir != NULL) {
-        log_dir_free(w->dir);
+    if (fx->dir != NULL) {
+        log_dir_free(fx->dir);
     }
-    w->log = NULL;
-    w->dir = NULL;
+    fx->log = NULL;
+    fx->dir = NULL;
 }
 
 static void on_end(void *ctx, struct log *log)
@@ -137,43 +132,41 @@ static void on_failed(void *ctx, struct log *log, enum err error, const struct e
     ASSERT(log_failed(log) && error != ERR_NONE && text->text[0] != '\0');
 }
 
-/* False when it crashed. */
-static bool open_log(struct world *w)
+/* Returns false if the node crashed. */
+static bool open_log(struct fixture *fx)
 {
     static const struct log_events events = {
         .written = on_end, .durable = on_end, .failed = on_failed, .full = NULL};
     struct uuid topic_id = uuid_zero();
-    w->answered = false;
-    w->dir = log_dir_open(sim_node_env(w->node), DIR, on_dir, w);
-    if (!wait_answer(w)) {
+    fx->answered = false;
+    fx->dir = log_dir_open(sim_node_env(fx->node), DIR, on_dir, fx);
+    if (!wait_for_completion(fx)) {
         return false;
     }
-    ASSERT(w->found.error == ERR_NONE && w->found.formatted);
-    w->answered = false;
-    w->log = log_open(w->dir, "t", 0, &topic_id, &w->config, ENV_WORKER_APPEND, ENV_WORKER_COMMIT,
-                      &events, on_opened, w);
-    return wait_answer(w);
+    ASSERT(fx->found.error == ERR_NONE && fx->found.formatted);
+    fx->answered = false;
+    fx->log = log_open(fx->dir, "t", 0, &topic_id, &fx->config, ENV_WORKER_APPEND,
+                       ENV_WORKER_COMMIT, &events, on_opened, fx);
+    return wait_for_completion(fx);
 }
 
-static bool close_log(struct world *w)
+static bool close_log(struct fixture *fx)
 {
-    w->answered = false;
-    log_close(w->log, on_done, w);
-    (void)wait_answer(w);
-    enum err closed = w->error;
-    log_free(w->log);
-    w->log = NULL;
-    w->answered = false;
-    log_dir_close(w->dir, 1, on_done, w);
-    (void)wait_answer(w);
-    ASSERT(w->error == ERR_NONE || closed != ERR_NONE);
-    drop(w);
+    fx->answered = false;
+    log_close(fx->log, on_done, fx);
+    (void)wait_for_completion(fx);
+    enum err closed = fx->error;
+    log_free(fx->log);
+    fx->log = NULL;
+    fx->answered = false;
+    log_dir_close(fx->dir, 1, on_done, fx);
+    (void)wait_for_completion(fx);
+    ASSERT(fx->error == ERR_NONE || closed != ERR_NONE);
+    free_log_and_dir(fx);
     return closed == ERR_NONE;
 }
 
-/* ---- what the disk holds ---- */
-
-static void right_batches(uint8_t *data, size_t size)
+static void fix_batch_crcs(uint8_t *data, size_t size)
 {
     struct batch batch;
     for (size_t at = 0; batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE;
@@ -184,34 +177,34 @@ static void right_batches(uint8_t *data, size_t size)
     }
 }
 
-/* Takes up to `want` bytes off the input. */
-static void put_next(struct world *w, const char *name, size_t want, const uint8_t **at,
-                     const uint8_t *end, bool right)
+/* Writes the next `want` bytes of input, or all that remain, to the file `name`. */
+static void put_next(struct fixture *fx, const char *name, size_t want, const uint8_t **at,
+                     const uint8_t *end, bool fix_crc)
 {
     size_t left = (size_t)(end - *at);
     size_t size = want < left ? want : left;
     char path[64];
     uint8_t *copy = mem_alloc(size + 1);
     memcpy(copy, *at, size);
-    if (right && strstr(name, ".snapshot") != NULL && size > SNAPSHOT_SUM_AT) {
+    if (fix_crc && strstr(name, ".snapshot") != NULL && size > SNAPSHOT_SUM_AT) {
         uint32_t crc = htobe32(crc32c(copy + SNAPSHOT_SUM_AT, size - SNAPSHOT_SUM_AT));
         memcpy(copy + SNAPSHOT_CRC_AT, &crc, sizeof crc);
-    } else if (right && strstr(name, ".log") != NULL) {
-        right_batches(copy, size);
+    } else if (fix_crc && strstr(name, ".log") != NULL) {
+        fix_batch_crcs(copy, size);
     }
     snprintf(path, sizeof path, PART "/%s", name);
-    sim_disk_put(w->node, path, copy, size);
+    sim_disk_put(fx->node, path, copy, size);
     mem_free(copy);
     *at += size;
 }
 
-static void put_text(struct world *w, const char *path, struct bytes *text)
+static void put_text(struct fixture *fx, const char *path, struct bytes *text)
 {
-    sim_disk_put(w->node, path, text->data, text->size);
+    sim_disk_put(fx->node, path, text->data, text->size);
     bytes_free(text);
 }
 
-static void put_checkpoint(struct world *w, const char *path, uint8_t offset)
+static void put_checkpoint(struct fixture *fx, const char *path, uint8_t offset)
 {
     struct checkpoint c = {0};
     struct bytes out = {0};
@@ -219,59 +212,60 @@ static void put_checkpoint(struct world *w, const char *path, uint8_t offset)
         checkpoint_add(&c, "t", 0, offset);
     }
     checkpoint_format(&c, &out);
-    put_text(w, path, &out);
+    put_text(fx, path, &out);
     checkpoint_free(&c);
 }
 
-static void put_dir(struct world *w, const struct plan *plan)
+static void put_dir(struct fixture *fx, const struct plan *plan)
 {
     struct log_dir_meta meta = {.cluster_id = "c", .node_id = 1};
     struct bytes out = {0};
     meta.directory_id = uuid_from_number(5);
-    sim_disk_mkdir(w->node, DIR);
-    sim_disk_mkdir(w->node, PART);
+    sim_disk_mkdir(fx->node, DIR);
+    sim_disk_mkdir(fx->node, PART);
     struct uuid topic_id = uuid_zero();
     struct bytes named = {0};
     meta_format(&meta, &out);
-    put_text(w, DIR "/meta.properties", &out);
-    /* As every partition's has it: an empty directory would be what a deletion has left. */
+    put_text(fx, DIR "/meta.properties", &out);
+    /* Without partition.metadata, an empty directory would look like an interrupted deletion. */
     partition_metadata_format(&topic_id, &named);
-    put_text(w, PART "/partition.metadata", &named);
-    put_checkpoint(w, DIR "/recovery-point-offset-checkpoint", plan->recovery_point);
-    put_checkpoint(w, DIR "/replication-offset-checkpoint", plan->high_watermark);
-    put_checkpoint(w, DIR "/log-start-offset-checkpoint", plan->start);
+    put_text(fx, PART "/partition.metadata", &named);
+    put_checkpoint(fx, DIR "/recovery-point-offset-checkpoint", plan->recovery_point);
+    put_checkpoint(fx, DIR "/replication-offset-checkpoint", plan->high_watermark);
+    put_checkpoint(fx, DIR "/log-start-offset-checkpoint", plan->start);
     if (plan->flags & CLEAN) {
         struct bytes mark = {0};
         clean_shutdown_format(7, &mark);
-        put_text(w, DIR "/.kafka_cleanshutdown", &mark);
+        put_text(fx, DIR "/.kafka_cleanshutdown", &mark);
     }
 }
 
-static void put_all(struct world *w, const struct plan *plan, const uint8_t *at, const uint8_t *end)
+static void put_all(struct fixture *fx, const struct plan *plan, const uint8_t *at,
+                    const uint8_t *end)
 {
     char name[64];
-    bool right = plan->flags & RIGHT_CRC;
+    bool fix_crc = plan->flags & FIX_CRC;
     size_t first = (size_t)plan->first_size[0] << 8 | plan->first_size[1];
-    put_dir(w, plan);
+    put_dir(fx, plan);
     if (plan->index_size > 0) {
-        put_next(w, "00000000000000000000.index", plan->index_size, &at, end, right);
-        put_next(w, "00000000000000000000.timeindex", plan->timeindex_size, &at, end, right);
+        put_next(fx, "00000000000000000000.index", plan->index_size, &at, end, fix_crc);
+        put_next(fx, "00000000000000000000.timeindex", plan->timeindex_size, &at, end, fix_crc);
     }
     if (plan->snapshot_size > 0) {
         snprintf(name, sizeof name, "%020d.snapshot", plan->second_base);
-        put_next(w, name, plan->snapshot_size, &at, end, right);
+        put_next(fx, name, plan->snapshot_size, &at, end, fix_crc);
     }
     if (plan->epochs_size > 0) {
-        put_next(w, "leader-epoch-checkpoint", plan->epochs_size, &at, end, right);
+        put_next(fx, "leader-epoch-checkpoint", plan->epochs_size, &at, end, fix_crc);
     }
     if (plan->second_base > 0) {
-        put_next(w, "00000000000000000000.log", first, &at, end, right);
+        put_next(fx, "00000000000000000000.log", first, &at, end, fix_crc);
         snprintf(name, sizeof name, "%020d.log%s", plan->second_base,
                  plan->flags & SWAP ? ".swap" : "");
     } else {
         snprintf(name, sizeof name, "%020d.log%s", 0, plan->flags & SWAP ? ".swap" : "");
     }
-    put_next(w, name, INPUT_MAX, &at, end, right);
+    put_next(fx, name, INPUT_MAX, &at, end, fix_crc);
 }
 
 static void sum_segment(void *ctx, const char *path, const uint8_t *data, size_t size)
@@ -284,31 +278,29 @@ static void sum_segment(void *ctx, const char *path, const uint8_t *data, size_t
     }
 }
 
-static uint32_t sum_of(const struct world *w)
+static uint32_t checksum_segments(const struct fixture *fx)
 {
     uint32_t sum = 0;
-    sim_disk_walk(w->node, PART, sum_segment, &sum);
+    sim_disk_walk(fx->node, PART, sum_segment, &sum);
     return sum;
 }
 
-/* ---- what the log gives ---- */
-
-/* All of it, in order. With `trusted` parts damage may be found, and is named. */
-static void read_all(struct world *w, bool trusted)
+/* Reads the whole log. If recovery skipped some data (`trusted`), a read may report corruption. */
+static void read_all(struct fixture *fx, bool trusted)
 {
-    int64_t at = log_start(w->log);
+    int64_t at = log_start(fx->log);
     int64_t last = -1;
-    while (at < log_end(w->log) && !log_failed(w->log)) {
+    while (at < log_end(fx->log) && !log_failed(fx->log)) {
         struct log_read read = {.offset = at,
-                                .limit_offset = log_end(w->log),
+                                .limit_offset = log_end(fx->log),
                                 .max_bytes = 300,
                                 .whole_first = true,
                                 .want_bytes = true,
                                 .done = on_read,
-                                .ctx = w};
-        w->answered = false;
-        if (!log_read(w->log, &read)) {
-            (void)wait_answer(w);
+                                .ctx = fx};
+        fx->answered = false;
+        if (!log_read(fx->log, &read)) {
+            (void)wait_for_completion(fx);
         }
         env_file_unref(read.file);
         if (read.error != ERR_NONE) {
@@ -317,7 +309,7 @@ static void read_all(struct world *w, bool trusted)
             return;
         }
         if (read.size == 0) {
-            ASSERT(read.next_offset == at); /* a gap that has no batch behind it */
+            ASSERT(read.next_offset == at); /* The log ends in an offset gap. */
             return;
         }
         ASSERT(read.next_offset > at && read.bytes != NULL);
@@ -336,71 +328,70 @@ static void read_all(struct world *w, bool trusted)
 
 static bool is_durable(void *ctx)
 {
-    const struct world *w = ctx;
-    return log_failed(w->log) || log_durable_end(w->log) == log_assigned_end(w->log);
+    const struct fixture *fx = ctx;
+    return log_failed(fx->log) || log_durable_end(fx->log) == log_assigned_end(fx->log);
 }
 
-static void append_one(struct world *w)
+static void append_one(struct fixture *fx)
 {
     struct batch_builder builder;
     struct bytes out = {0};
     struct log_append_result result;
     struct wire_bytes key = {.data = (const uint8_t *)"k", .size = 1};
-    if (log_failed(w->log) || log_end(w->log) > INT64_MAX / 2) {
+    if (log_failed(fx->log) || log_end(fx->log) > INT64_MAX / 2) {
         return;
     }
     batch_builder_init(&builder);
     batch_builder_add(&builder, 5, key, key, NULL, 0);
     ASSERT(batch_build(&builder, &out, NULL) == ERR_NONE);
     struct buf *buf = buf_copy(out.data, out.size);
-    log_append_as_leader(w->log, buf, 0, buf->size, INT32_MAX, &result);
-    ASSERT(result.error == 0 && result.base_offset == w->opened.end_offset);
+    log_append_as_leader(fx->log, buf, 0, buf->size, INT32_MAX, &result);
+    ASSERT(result.error == 0 && result.base_offset == fx->opened.end_offset);
     buf_unref(buf);
     bytes_free(&out);
     batch_builder_free(&builder);
-    bool durable = sim_run_until(w->sim, is_durable, w, 60000, 0);
+    bool durable = sim_run_until(fx->sim, is_durable, fx, 60000, 0);
     ASSERT(durable);
 }
 
-/* ---- one input ---- */
-
-static void live_on(struct world *w, const struct plan *plan)
+static void check_recovered_log(struct fixture *fx, const struct plan *plan)
 {
     bool trusted = (plan->flags & CLEAN) || plan->recovery_point != 0 || plan->crash_at != 0;
-    ASSERT(log_start(w->log) == w->opened.start_offset && log_end(w->log) == w->opened.end_offset);
-    ASSERT(log_start(w->log) <= log_end(w->log));
-    ASSERT(log_durable_end(w->log) == log_end(w->log));
-    ASSERT(plan->recovery_point == UINT8_MAX || log_end(w->log) >= plan->recovery_point);
-    ASSERT(plan->high_watermark == UINT8_MAX || log_end(w->log) >= plan->high_watermark);
-    read_all(w, trusted);
-    append_one(w);
-    int64_t start = log_start(w->log);
-    int64_t end = log_end(w->log);
-    if (!log_failed(w->log) && close_log(w)) {
-        bool opened = open_log(w);
-        ASSERT(opened && w->found.clean_shutdown);
-        ASSERT(trusted || w->opened.error == ERR_NONE);
-        if (w->opened.error == ERR_NONE) {
-            ASSERT(trusted || w->opened.recovered_bytes == 0);
-            ASSERT(w->opened.cut_bytes == 0);
-            ASSERT(w->opened.start_offset == start && w->opened.end_offset == end);
-            read_all(w, trusted);
+    ASSERT(log_start(fx->log) == fx->opened.start_offset &&
+           log_end(fx->log) == fx->opened.end_offset);
+    ASSERT(log_start(fx->log) <= log_end(fx->log));
+    ASSERT(log_durable_end(fx->log) == log_end(fx->log));
+    ASSERT(plan->recovery_point == UINT8_MAX || log_end(fx->log) >= plan->recovery_point);
+    ASSERT(plan->high_watermark == UINT8_MAX || log_end(fx->log) >= plan->high_watermark);
+    read_all(fx, trusted);
+    append_one(fx);
+    int64_t start = log_start(fx->log);
+    int64_t end = log_end(fx->log);
+    if (!log_failed(fx->log) && close_log(fx)) {
+        bool opened = open_log(fx);
+        ASSERT(opened && fx->found.clean_shutdown);
+        ASSERT(trusted || fx->opened.error == ERR_NONE);
+        if (fx->opened.error == ERR_NONE) {
+            ASSERT(trusted || fx->opened.recovered_bytes == 0);
+            ASSERT(fx->opened.cut_bytes == 0);
+            ASSERT(fx->opened.start_offset == start && fx->opened.end_offset == end);
+            read_all(fx, trusted);
         }
     }
 }
 
-static void open_first(struct world *w, const struct plan *plan)
+static void open_first(struct fixture *fx, const struct plan *plan)
 {
     if (plan->crash_at > 0) {
-        sim_node_crash_at_op(w->node, plan->crash_at, SIM_POWER, on_crash, w);
+        sim_node_crash_at_op(fx->node, plan->crash_at, SIM_POWER, on_crash, fx);
     }
-    bool opened = open_log(w);
-    sim_node_crash_at_op(w->node, 0, SIM_POWER, NULL, NULL);
+    bool opened = open_log(fx);
+    sim_node_crash_at_op(fx->node, 0, SIM_POWER, NULL, NULL);
     if (!opened) {
-        drop(w);
-        sim_node_restart(w->node);
-        w->crashed = false;
-        opened = open_log(w);
+        free_log_and_dir(fx);
+        sim_node_restart(fx->node);
+        fx->crashed = false;
+        opened = open_log(fx);
     }
     ASSERT(opened);
 }
@@ -409,30 +400,30 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct plan plan;
     struct sim_options options = {.seed = 1};
-    struct world w = {0};
-    _Static_assert(sizeof plan == HEAD_BYTES, "a byte is a byte");
+    struct fixture fx = {0};
+    _Static_assert(sizeof plan == HEAD_BYTES, "struct plan must have no padding");
     if (size < sizeof plan || size > INPUT_MAX) {
         return 0;
     }
     memcpy(&plan, data, sizeof plan);
-    w.sim = sim_new(&options);
-    w.node = sim_node_new(w.sim, "one", "10.0.0.1");
-    w.config = log_config_default();
-    w.config.compacted = (plan.flags & COMPACTED) != 0;
-    w.config.index_interval_bytes = 100;
-    put_all(&w, &plan, data + sizeof plan, data + size);
-    uint32_t before = sum_of(&w);
-    open_first(&w, &plan);
-    ASSERT((w.opened.error == ERR_NONE) == (w.opened.text.text[0] == '\0'));
-    if (w.opened.error == ERR_NONE) {
-        live_on(&w, &plan);
+    fx.sim = sim_new(&options);
+    fx.node = sim_node_new(fx.sim, "one", "10.0.0.1");
+    fx.config = log_config_default();
+    fx.config.compacted = (plan.flags & COMPACTED) != 0;
+    fx.config.index_interval_bytes = 100;
+    put_all(&fx, &plan, data + sizeof plan, data + size);
+    uint32_t before = checksum_segments(&fx);
+    open_first(&fx, &plan);
+    ASSERT((fx.opened.error == ERR_NONE) == (fx.opened.text.text[0] == '\0'));
+    if (fx.opened.error == ERR_NONE) {
+        check_recovered_log(&fx, &plan);
     } else if (!(plan.flags & SWAP) && plan.crash_at == 0) {
-        ASSERT(sum_of(&w) == before);
+        ASSERT(checksum_segments(&fx) == before);
     }
-    if (sim_node_up(w.node) && w.dir != NULL) {
-        sim_node_crash(w.node, SIM_KILL);
+    if (sim_node_up(fx.node) && fx.dir != NULL) {
+        sim_node_crash(fx.node, SIM_KILL);
     }
-    drop(&w);
-    sim_free(w.sim);
+    free_log_and_dir(&fx);
+    sim_free(fx.sim);
     return 0;
 }

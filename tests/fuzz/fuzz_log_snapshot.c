@@ -1,8 +1,7 @@
-/* Producer snapshots. The first byte tells whether the checksum is set right, so that what lies
- * behind it is reached; the second what is done to the state.
+/* Fuzzes producer state snapshots. The first two input bytes select whether the CRC is corrected,
+ * the truncation offset and the expiry time. The rest is the file.
  *
- * What was restored is written and restored again to the same bytes, and takes appends, cuts and
- * expiry like any other. */
+ * Restored state must survive a round trip and support appends, truncation and expiry. */
 #include <endian.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -16,7 +15,7 @@ enum { HEAD_BYTES = 2, CRC_AT = 2, COUNT_AT = 6 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void write_again(struct producers *p)
+static void check_round_trip(struct producers *p)
 {
     struct bytes first = {0};
     struct bytes second = {0};
@@ -31,7 +30,7 @@ static void write_again(struct producers *p)
     bytes_free(&second);
 }
 
-/* The next batch of a producer that is known is right, and then a duplicate. */
+/* Once a producer's next batch is accepted, a retry of it must be detected as a duplicate. */
 static void append_next(struct producers *p)
 {
     if (p->by_id == NULL || p->by_id->count == 0) {
@@ -75,10 +74,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ASSERT((e == ERR_NONE) == (text.text[0] == '\0'));
     ASSERT(e == ERR_NONE || producers_count(&p) == 0);
     if (e == ERR_NONE) {
-        write_again(&p);
+        check_round_trip(&p);
         append_next(&p);
         (void)producers_truncate(&p, (int64_t)data[1] << (data[0] >> 3));
-        write_again(&p);
+        check_round_trip(&p);
         producers_expire(&p, data[1], 100);
     }
     producers_free(&p);

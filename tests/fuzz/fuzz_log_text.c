@@ -1,7 +1,7 @@
-/* The small text files of a log directory, as a disk may give them back: the first byte says which,
- * the rest is the file.
+/* Fuzzes the parsers for the text files in a log directory. The first input byte selects the
+ * parser.
  *
- * What cannot be read says why; what can be read is written again, and then reads the same. */
+ * Rejected input must produce an error message. Accepted input must survive a round trip. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -11,19 +11,19 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void same_bytes(struct bytes *a, struct bytes *b)
+static void assert_equal_and_free(struct bytes *a, struct bytes *b)
 {
     ASSERT(a->size == b->size && (a->size == 0 || memcmp(a->data, b->data, a->size) == 0));
     bytes_free(a);
     bytes_free(b);
 }
 
-static void explained(enum err e, const struct err_text *text)
+static void assert_error_has_message(enum err e, const struct err_text *text)
 {
     ASSERT((e == ERR_NONE) == (text->text[0] == '\0'));
 }
 
-/* recovery-point-offset-checkpoint and the three others of its form. */
+/* Parses the format of recovery-point-offset-checkpoint and the other offset checkpoint files. */
 static void try_checkpoint(const uint8_t *data, size_t size)
 {
     struct checkpoint first = {0};
@@ -32,19 +32,19 @@ static void try_checkpoint(const uint8_t *data, size_t size)
     struct bytes b = {0};
     struct err_text text = {""};
     enum err e = checkpoint_parse(data, size, &first, &text);
-    explained(e, &text);
+    assert_error_has_message(e, &text);
     if (e == ERR_NONE) {
         checkpoint_format(&first, &a);
         ASSERT(checkpoint_parse(a.data, a.size, &second, NULL) == ERR_NONE);
         ASSERT(second.count == first.count);
         checkpoint_format(&second, &b);
-        same_bytes(&a, &b);
+        assert_equal_and_free(&a, &b);
         checkpoint_free(&second);
         checkpoint_free(&first);
     }
 }
 
-/* leader-epoch-checkpoint. */
+/* Parses the input as a leader-epoch-checkpoint file. */
 static void try_epochs(const uint8_t *data, size_t size)
 {
     struct epochs first = {0};
@@ -53,12 +53,12 @@ static void try_epochs(const uint8_t *data, size_t size)
     struct bytes b = {0};
     struct err_text text = {""};
     enum err e = epochs_parse(data, size, &first, &text);
-    explained(e, &text);
+    assert_error_has_message(e, &text);
     if (e == ERR_NONE) {
         epochs_format(&first, &a);
         ASSERT(epochs_parse(a.data, a.size, &second, NULL) == ERR_NONE);
         epochs_format(&second, &b);
-        same_bytes(&a, &b);
+        assert_equal_and_free(&a, &b);
         for (size_t i = 0; i < first.count; i++) {
             int32_t found = -1;
             int64_t end = -1;
@@ -82,7 +82,7 @@ static void try_meta(const uint8_t *data, size_t size)
     struct bytes out = {0};
     struct err_text text = {""};
     enum err e = meta_parse(data, size, &first, &text);
-    explained(e, &text);
+    assert_error_has_message(e, &text);
     if (e == ERR_NONE) {
         meta_format(&first, &out);
         ASSERT(meta_parse(out.data, out.size, &second, NULL) == ERR_NONE);
@@ -100,7 +100,7 @@ static void try_partition_metadata(const uint8_t *data, size_t size)
     struct bytes out = {0};
     struct err_text text = {""};
     enum err e = partition_metadata_parse(data, size, &first, &text);
-    explained(e, &text);
+    assert_error_has_message(e, &text);
     if (e == ERR_NONE) {
         partition_metadata_format(&first, &out);
         ASSERT(partition_metadata_parse(out.data, out.size, &second, NULL) == ERR_NONE);
@@ -109,7 +109,7 @@ static void try_partition_metadata(const uint8_t *data, size_t size)
     }
 }
 
-/* .kafka_cleanshutdown */
+/* Parses the input as a .kafka_cleanshutdown file. */
 static void try_clean_shutdown(const uint8_t *data, size_t size)
 {
     struct bytes out = {0};
@@ -120,7 +120,7 @@ static void try_clean_shutdown(const uint8_t *data, size_t size)
     bytes_free(&out);
 }
 
-/* Names of partition directories and of segments. */
+/* Parses the input as a partition directory name and as a segment file name. */
 static void try_names(const uint8_t *data, size_t size)
 {
     char name[LOG_NAME_MAX];
@@ -142,11 +142,11 @@ static void try_names(const uint8_t *data, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static void (*const tries[])(const uint8_t *data, size_t size) = {
+    static void (*const parsers[])(const uint8_t *data, size_t size) = {
         try_checkpoint,         try_epochs,         try_meta,
         try_partition_metadata, try_clean_shutdown, try_names};
     if (size > 0) {
-        tries[data[0] % (sizeof tries / sizeof tries[0])](data + 1, size - 1);
+        parsers[data[0] % (sizeof parsers / sizeof parsers[0])](data + 1, size - 1);
     }
     return 0;
 }

@@ -1,8 +1,7 @@
-/* Records of the metadata log as another controller may have written them: a run of records, each
- * behind two bytes of length, applied one after the other.
+/* Fuzzes the replay of metadata records. Each record in the input has a 2-byte length prefix.
  *
- * A record the image does not take ends the run. What was taken can be read from end to end, and a
- * clone taken before a record is untouched by it. */
+ * Replay stops at the first rejected record. The metadata image must remain fully readable, and a
+ * record must not affect clones that were made before it was applied. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -16,7 +15,7 @@ enum { CLONES_MAX = 16 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Adds up all it can reach, so that what is not there is touched. */
+/* Sums the fields of an image, so that the sanitizers detect any invalid pointer in it. */
 struct reader {
     const struct image *image;
     uint64_t sum;
@@ -118,7 +117,7 @@ static uint64_t read_image(const struct image *image)
     return r.sum + image_topic_count(image) + image_partition_count(image);
 }
 
-/* Applies one record to `image`; false when it is not taken. */
+/* Applies one record to `image`. Returns false if the record is rejected. */
 static bool apply(struct image *image, struct image_delta *delta, struct wire_in *in,
                   int64_t offset)
 {

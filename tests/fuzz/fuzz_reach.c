@@ -1,5 +1,5 @@
-/* What stands in files that others wrote, and what brokers say before they are known: Java's
- * properties, the login in them, and the messages of SCRAM, cut at each NUL. */
+/* Fuzzes the client's parsers for Java properties files, JAAS configs and SCRAM server messages.
+ * NUL bytes separate the SCRAM messages in the input. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -25,28 +25,28 @@ static enum err on_pair(void *ctx, int line, const char *key, const char *value,
     return ERR_NONE;
 }
 
-static void zeros(uint8_t *to, size_t size)
+static void fill_with_zeros(uint8_t *to, size_t size)
 {
-    memset(to, 0, size); /* the nonce is AAAAAAAAAAAAAAAAAAAA */
+    memset(to, 0, size); /* This makes the client nonce AAAAAAAAAAAAAAAAAAAA. */
 }
 
-static void converse(const uint8_t *data, size_t size)
+static void run_scram_exchange(const uint8_t *data, size_t size)
 {
-    struct client_login_options o = {"SCRAM-SHA-256", "user", "pencil", zeros};
+    struct client_login_options o = {"SCRAM-SHA-256", "user", "pencil", fill_with_zeros};
     struct client_login *l = NULL;
     enum err e = client_login_new(&o, &l, NULL);
     ASSERT(e == ERR_NONE);
     struct client_sasl *s = client_login_start(l);
-    struct err_text why = {""};
+    struct err_text error_text = {""};
     enum client_sasl_step step = CLIENT_SASL_SEND;
     for (int i = 0; i < 3 && step == CLIENT_SASL_SEND; i++) {
         const uint8_t *end = i > 0 ? memchr(data, 0, size) : data;
         size_t part = end != NULL ? (size_t)(end - data) : size;
-        struct bytes answer = {0};
-        step = s->step(s, (struct slice){.data = data, .size = part}, &answer, &why);
-        ASSERT((step == CLIENT_SASL_FAILED) == (why.text[0] != '\0'));
-        ASSERT((step == CLIENT_SASL_SEND) == (answer.size > 0));
-        bytes_free(&answer);
+        struct bytes response = {0};
+        step = s->step(s, (struct slice){.data = data, .size = part}, &response, &error_text);
+        ASSERT((step == CLIENT_SASL_FAILED) == (error_text.text[0] != '\0'));
+        ASSERT((step == CLIENT_SASL_SEND) == (response.size > 0));
+        bytes_free(&response);
         part += part < size && i > 0;
         data += part;
         size -= part;
@@ -61,7 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     int line = 0;
     properties_read("fuzz", (const char *)data, size, on_pair, &line, &text);
     if (size > 0) {
-        converse(data, size);
+        run_scram_exchange(data, size);
     }
     return 0;
 }

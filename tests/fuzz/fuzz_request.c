@@ -1,7 +1,7 @@
-/* A stream of bytes as a broker gets it: frames, request headers, request bodies of every version.
+/* Fuzzes request decoding: framing, headers, and the bodies of all API versions.
  *
- * Whatever it is, nothing is read beyond it and what is allocated stays within what wire.h
- * promises; a body that can be read can be said again, and then reads the same. */
+ * Decoding must not read past the input or exceed the allocation limit in wire.h. A body that
+ * decodes must survive a round trip. */
 #include <stddef.h>
 #include <stdint.h>
 
@@ -15,7 +15,7 @@ enum { MAX_FRAME_BYTES = 1 << 20 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void say_again(const struct wire_message *m, int16_t version, const void *msg)
+static void check_round_trip(const struct wire_message *m, int16_t version, const void *msg)
 {
     struct wire_out out = {0};
     ASSERT(wire_encode(m, version, msg, &out) == ERR_NONE);
@@ -37,7 +37,7 @@ static void read_body(const struct wire_message *m, int16_t version, struct wire
     enum err error = wire_decode(m, version, &in, msg, &arena);
     ASSERT(arena.used_bytes <= size * WIRE_DECODE_BYTES_PER_BYTE + WIRE_DECODE_BYTES_EXTRA);
     if (error == ERR_NONE) {
-        say_again(m, version, msg);
+        check_round_trip(m, version, msg);
     }
     arena_free(&arena);
     mem_free(msg);
@@ -50,7 +50,7 @@ static void read_frame(const struct buf *frame)
     if (wire_get_request_header(&in, &header) == ERR_NONE) {
         const struct wire_api *api = wire_api_of(header.api_key);
         read_body(api->request, header.api_version, in);
-        /* The rest of the frame as an answer, which is what our own client side reads. */
+        /* Decoding the same bytes as a response covers the client side too. */
         read_body(api->response, header.api_version, in);
     }
 }

@@ -1,5 +1,5 @@
-/* A snapshot of a tape, as somebody else's file may have it: refused, or read, judged, and written
- * again as something that reads the same. */
+/* Fuzzes the decoder for cluster snapshots in console recordings. An accepted snapshot must be safe
+ * to run health checks on and must survive a round trip. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Gives every file named, or in a directory named, to the fuzz target this is linked with. */
+/* Runs a fuzz target without libFuzzer on the files and directories given on the command line. */
 #include <dirent.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -9,7 +9,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Number of inputs run; -1 when one cannot be read. */
+/* Returns 1 (the number of inputs run), or -1 if the file cannot be read. */
 static int replay_file(const char *path)
 {
     FILE *file = fopen(path, "rb");
@@ -25,7 +25,7 @@ static int replay_file(const char *path)
     uint8_t *data = mem_alloc(size + 1);
     size_t got = fread(data, 1, size, file);
     fclose(file);
-    /* From memory of exactly that size, so that a byte read beyond it is seen. */
+    /* An allocation of the exact size lets AddressSanitizer detect reads past the end. */
     uint8_t *exact = mem_dup(data, got > 0 ? got : 1);
     mem_free(data);
     if (got == size) {
@@ -65,7 +65,7 @@ int main(int argc, char **argv)
         ran += more;
     }
     if (ran == 0) {
-        fprintf(stderr, "%s: no inputs: name files or directories of inputs\n", argv[0]);
+        fprintf(stderr, "%s: no inputs found; pass corpus files or directories\n", argv[0]);
         return 1;
     }
     printf("%s: %d inputs\n", argv[0], ran);

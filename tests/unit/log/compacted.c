@@ -1,5 +1,5 @@
-/* What a compacted log must hold: of every key the latest record, byte for byte at its offset, and
- * nothing that was never appended. */
+/* Checks a compacted log against the reference model. The latest record of each key must be
+ * unchanged and at its original offset, and every record must be one that the test appended. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 
 #include "tests/unit/log/rig.h"
 
-/* A record of the log or of the model. */
+/* A decoded record from the log or the reference model. */
 struct seen_record {
     int64_t offset;
     int64_t timestamp;
@@ -24,7 +24,8 @@ struct seen {
     size_t capacity;
 };
 
-static void walk(const uint8_t *data, size_t size, struct seen *seen, struct bytes *keep)
+static void collect_records(const uint8_t *data, size_t size, struct seen *seen,
+                            struct bytes *values)
 {
     struct record_walk w;
     struct record record;
@@ -34,29 +35,29 @@ static void walk(const uint8_t *data, size_t size, struct seen *seen, struct byt
         struct seen_record item = {.offset = record.offset,
                                    .timestamp = record.timestamp,
                                    .tombstone = record.value.size < 0,
-                                   .value_size = keep->size};
+                                   .value_size = values->size};
         memcpy(&item.key, record.key.data, 4);
         if (record.value.size > 0) {
-            bytes_append(keep, record.value.data, (size_t)record.value.size);
+            bytes_append(values, record.value.data, (size_t)record.value.size);
         }
-        item.value_size = keep->size - item.value_size;
+        item.value_size = values->size - item.value_size;
         *MEM_PUSH(seen->items, seen->count, seen->capacity) = item;
     }
     assert_int_equal(w.in.error, ERR_NONE);
     record_walk_free(&w);
 }
 
-/* Values lie one after the other in `keep`. */
-static void point(struct seen *seen, const struct bytes *keep)
+/* Points each record at its value. The values are stored consecutively in `values`. */
+static void set_value_pointers(struct seen *seen, const struct bytes *values)
 {
     size_t at = 0;
     for (size_t i = 0; i < seen->count; i++) {
-        seen->items[i].value = keep->data + at;
+        seen->items[i].value = values->data + at;
         at += seen->items[i].value_size;
     }
 }
 
-static bool read_log(struct rig *r, struct seen *seen, struct bytes *keep)
+static bool read_log(struct rig *r, struct seen *seen, struct bytes *values)
 {
     int64_t last = -1;
     for (int64_t at = log_start(r->log); at < log_end(r->log);) {
@@ -66,7 +67,7 @@ static bool read_log(struct rig *r, struct seen *seen, struct bytes *keep)
             return false;
         }
         if (r->error != ERR_NONE) {
-            print_message("read at %lld: %s\n", (long long)at, r->text.text);
+            print_message("read at offset %lld failed: %s\n", (long long)at, r->text.text);
         }
         assert_int_equal(r->error, ERR_NONE);
         for (size_t i = 0; bytes != NULL && i < bytes->size;) {
@@ -75,12 +76,12 @@ static bool read_log(struct rig *r, struct seen *seen, struct bytes *keep)
             assert_true(batch_crc_ok(bytes->data + i, &b));
             assert_true(b.base_offset > last);
             last = batch_last_offset(&b);
-            walk(bytes->data + i, b.size, seen, keep);
+            collect_records(bytes->data + i, b.size, seen, values);
             i += b.size;
         }
         if (bytes == NULL) {
             assert_true(next > at || at >= last);
-            break; /* a gap up to the end */
+            break; /* The log ends in an offset gap. */
         }
         assert_true(next > at);
         at = next;
@@ -108,33 +109,33 @@ static void compare(const struct rig *r, const struct seen *model, const struct 
 {
     for (size_t i = 0; i < log->count; i++) {
         const struct seen_record *is = &log->items[i];
-        const struct seen_record *was = at_offset(model, is->offset);
-        assert_non_null(was);
-        if (was == NULL) {
+        const struct seen_record *expected = at_offset(model, is->offset);
+        assert_non_null(expected);
+        if (expected == NULL) {
             return;
         }
-        assert_int_equal(is->timestamp, was->timestamp);
-        assert_int_equal(is->key, was->key);
-        assert_int_equal(is->tombstone, was->tombstone);
-        assert_int_equal(is->value_size, was->value_size);
-        assert_memory_equal(is->value, was->value, is->value_size);
+        assert_int_equal(is->timestamp, expected->timestamp);
+        assert_int_equal(is->key, expected->key);
+        assert_int_equal(is->tombstone, expected->tombstone);
+        assert_int_equal(is->value_size, expected->value_size);
+        assert_memory_equal(is->value, expected->value, is->value_size);
     }
-    bool met[RIG_KEYS] = {false};
+    bool key_seen[RIG_KEYS] = {false};
     for (size_t i = model->count; i > 0; i--) {
-        const struct seen_record *was = &model->items[i - 1];
-        assert_true(was->key < RIG_KEYS);
-        if (!met[was->key] && at_offset(log, was->offset) == NULL) {
-            if (!was->tombstone || !r->tombstones_may_go) {
-                print_message("the latest of key %u, at offset %lld, is gone\n", was->key,
-                              (long long)was->offset);
+        const struct seen_record *expected = &model->items[i - 1];
+        assert_true(expected->key < RIG_KEYS);
+        if (!key_seen[expected->key] && at_offset(log, expected->offset) == NULL) {
+            if (!expected->tombstone || !r->tombstones_may_go) {
+                print_message("the latest record of key %u (offset %lld) is missing\n",
+                              expected->key, (long long)expected->offset);
             }
-            assert_true(was->tombstone && r->tombstones_may_go);
-            /* Then nothing older of it may show. */
+            assert_true(expected->tombstone && r->tombstones_may_go);
+            /* Once a tombstone is removed, no older record of its key may remain. */
             for (size_t k = 0; k < log->count; k++) {
-                assert_false(log->items[k].key == was->key);
+                assert_false(log->items[k].key == expected->key);
             }
         }
-        met[was->key] = true;
+        key_seen[expected->key] = true;
     }
 }
 
@@ -147,12 +148,12 @@ bool rig_check_compacted(struct rig *r)
     for (size_t i = 0; i < r->model.count; i++) {
         const struct rig_batch *b = &r->model.items[i];
         if (b->last < log_end(r->log)) {
-            walk(b->bytes->data, b->bytes->size, &model, &model_values);
+            collect_records(b->bytes->data, b->bytes->size, &model, &model_values);
         }
     }
     bool done = read_log(r, &log, &log_values);
-    point(&model, &model_values);
-    point(&log, &log_values);
+    set_value_pointers(&model, &model_values);
+    set_value_pointers(&log, &log_values);
     if (done) {
         compare(r, &model, &log);
     }

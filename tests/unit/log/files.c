@@ -1,4 +1,4 @@
-/* Reading a partition's files as a stranger would: by FORMAT.md alone. */
+/* Validates a partition's files against FORMAT.md without using the log module's own readers. */
 #include <endian.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -28,7 +28,7 @@ static int64_t be64_at(const struct bytes *in, size_t at)
     return (int64_t)be64toh(value);
 }
 
-static void get(struct rig *r, int64_t base, const char *suffix, struct bytes *out)
+static void read_segment_file(struct rig *r, int64_t base, const char *suffix, struct bytes *out)
 {
     char path[256];
     snprintf(path, sizeof path, PARTITION "/%020lld%s", (long long)base, suffix);
@@ -37,7 +37,7 @@ static void get(struct rig *r, int64_t base, const char *suffix, struct bytes *o
     }
 }
 
-/* Every entry names a batch that begins at its position and ends at its offset. */
+/* Each offset index entry must hold the position and last offset of one batch. */
 static void check_offsets(const struct bytes *log, const struct bytes *index, int64_t base)
 {
     int64_t last = -1;
@@ -55,7 +55,8 @@ static void check_offsets(const struct bytes *log, const struct bytes *index, in
     }
 }
 
-/* No batch up to an entry's offset has a larger timestamp, and the largest of all has an entry. */
+/* Each time index entry must hold the largest timestamp up to its offset. The segment's largest
+ * timestamp must have an entry. */
 static void check_times(const struct bytes *log, const struct bytes *times, int64_t base)
 {
     int64_t largest = -1;
@@ -83,39 +84,39 @@ static void check_times(const struct bytes *log, const struct bytes *times, int6
     }
 }
 
-struct walk {
+struct scan {
     struct rig *r;
     int64_t end_offset;
     int segments;
 };
 
-static void check_segment(struct walk *walk, int64_t base, const uint8_t *data, size_t size)
+static void check_segment(struct scan *scan, int64_t base, const uint8_t *data, size_t size)
 {
     struct bytes log = {.data = (uint8_t *)(uintptr_t)data, .size = size};
     struct bytes index = {0};
     struct bytes times = {0};
-    assert_true(base >= walk->end_offset);
-    walk->end_offset = base;
+    assert_true(base >= scan->end_offset);
+    scan->end_offset = base;
     for (size_t at = 0; at < size;) {
         struct batch batch;
         assert_int_equal(batch_parse(data + at, size - at, &batch, NULL), ERR_NONE);
         assert_true(batch_crc_ok(data + at, &batch));
-        assert_true(batch.base_offset >= walk->end_offset);
-        walk->end_offset = batch_next_offset(&batch);
+        assert_true(batch.base_offset >= scan->end_offset);
+        scan->end_offset = batch_next_offset(&batch);
         at += batch.size;
     }
-    get(walk->r, base, ".index", &index);
-    get(walk->r, base, ".timeindex", &times);
+    read_segment_file(scan->r, base, ".index", &index);
+    read_segment_file(scan->r, base, ".timeindex", &times);
     check_offsets(&log, &index, base);
     check_times(&log, &times, base);
     bytes_free(&index);
     bytes_free(&times);
-    walk->segments++;
+    scan->segments++;
 }
 
 static void on_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
-    struct walk *walk = ctx;
+    struct scan *scan = ctx;
     const char *name = path + strlen(PARTITION "/");
     const char *dot = strchr(name, '.');
     assert_non_null(dot == NULL ? strstr("leader-epoch-checkpoint", name) : dot);
@@ -123,17 +124,17 @@ static void on_file(void *ctx, const char *path, const uint8_t *data, size_t siz
         return;
     }
     if (strcmp(dot, ".log") == 0) {
-        check_segment(walk, strtoll(name, NULL, 10), data, size);
+        check_segment(scan, strtoll(name, NULL, 10), data, size);
     } else if (strstr(name, ".deleted") == NULL && strstr(name, ".cleaned") == NULL &&
                strcmp(dot, ".index") != 0 && strcmp(dot, ".timeindex") != 0 &&
                strcmp(dot, ".snapshot") != 0 && strcmp(name, "partition.metadata") != 0) {
-        fail_msg("%s is left behind", path);
+        fail_msg("unexpected file in the partition directory: %s", path);
     }
 }
 
 void rig_check_files(struct rig *r)
 {
-    struct walk walk = {.r = r, .end_offset = -1};
-    sim_disk_walk(r->node, PARTITION, on_file, &walk);
-    assert_true(walk.segments > 0);
+    struct scan scan = {.r = r, .end_offset = -1};
+    sim_disk_walk(r->node, PARTITION, on_file, &scan);
+    assert_true(scan.segments > 0);
 }

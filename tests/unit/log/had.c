@@ -15,7 +15,7 @@ static void push(struct had_list *list, const struct had *had)
     *MEM_PUSH(list->items, list->count, list->capacity) = copy;
 }
 
-static void list_forget(struct had_list *list)
+static void clear_batches(struct had_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
         buf_unref(list->items[i].bytes);
@@ -49,8 +49,8 @@ void had_cut(struct had_model *m, int64_t offset)
 
 void had_forget(struct had_model *m)
 {
-    list_forget(&m->now);
-    list_forget(&m->ever);
+    clear_batches(&m->now);
+    clear_batches(&m->ever);
 }
 
 size_t had_from(const struct had_model *m, int64_t offset)
@@ -83,9 +83,10 @@ void had_check(const struct had_model *m, int64_t offset, const uint8_t *data, s
     for (size_t at = 0; at < size; at += b.size) {
         assert_int_equal(batch_parse(data + at, size - at, &b, NULL), ERR_NONE);
         if (i == m->now.count || !is(&m->now.items[i], data + at, b.size)) {
-            fail_msg("read from %lld: at offset %lld is not what was written at %lld",
-                     (long long)offset, (long long)b.base_offset,
-                     i == m->now.count ? -1LL : (long long)m->now.items[i].base);
+            fail_msg(
+                "read from offset %lld: the batch at %lld differs from the expected batch at %lld",
+                (long long)offset, (long long)b.base_offset,
+                i == m->now.count ? -1LL : (long long)m->now.items[i].base);
         }
         i++;
     }
@@ -110,28 +111,28 @@ void had_adopt(struct had_model *m, int64_t start, int64_t durable, const uint8_
     m->now = (struct had_list){0};
     for (; i < was.count && was.items[i].last < start; i++) {
         if (durable >= start) {
-            push(&m->now, &was.items[i]); /* gone by right; its producer is remembered */
+            push(&m->now, &was.items[i]); /* Producer state outlives deleted batches. */
         }
     }
     for (size_t at = 0; at < size; at += b.size) {
         assert_int_equal(batch_parse(data + at, size - at, &b, NULL), ERR_NONE);
         const struct had *had = find(&m->ever, data + at, b.size);
         if (had == NULL) {
-            /* One seed in thousands ends here without a defect: the simulated power loss tears a
-             * write at any byte, also within a batch's leader epoch, which its CRC does not cover
-             * (test_log_together 5207 1). */
-            fail_msg("at offset %lld is what was never written", (long long)b.base_offset);
+            /* About one seed in thousands fails here without a bug (test_log_multi_log 5207 1). A
+             * simulated power loss can tear a write inside the leader epoch, which the CRC does not
+             * cover. */
+            fail_msg("the batch at offset %lld was never appended", (long long)b.base_offset);
             return;
         }
         bool same = i < was.count && was.items[i].bytes == had->bytes;
         if (!same && batch_last_offset(&b) < durable) {
-            fail_msg("at offset %lld is not what was durable", (long long)b.base_offset);
+            fail_msg("the durable batch at offset %lld has changed", (long long)b.base_offset);
         }
         push(&m->now, had);
         i++;
     }
     if (i < was.count && was.items[i].last < durable) {
-        fail_msg("what was durable at offset %lld is lost", (long long)was.items[i].base);
+        fail_msg("the durable batch at offset %lld was lost", (long long)was.items[i].base);
     }
-    list_forget(&was);
+    clear_batches(&was);
 }

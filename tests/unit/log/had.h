@@ -1,4 +1,4 @@
-/* What one log must hold, by what it was given: for tests in which logs live long. */
+/* A reference model of the batches that a log must contain, for long randomized tests. */
 #ifndef TESTS_UNIT_LOG_HAD_H
 #define TESTS_UNIT_LOG_HAD_H
 
@@ -16,29 +16,30 @@ struct had {
 };
 
 struct had_list {
-    struct had *items; /* ascending, but in `ever` */
+    struct had *items; /* Sorted by offset, except in the `history` list. */
     size_t count;
     size_t capacity;
 };
 
 struct had_model {
-    struct had_list now;  /* given and not cut */
-    struct had_list ever; /* all that was given since the topic was made */
+    struct had_list now;  /* Batches that were appended and not truncated. */
+    struct had_list ever; /* All batches appended since the topic was created. */
 };
 
-/* One batch, as the log has changed it. Takes its own reference. */
+/* Adds one batch whose offset and epoch are already assigned. Takes its own reference to
+ * `bytes`. */
 void had_add(struct had_model *m, struct buf *bytes);
-/* Drops the batches that reach `offset`. */
+/* Removes the batches whose last offset is at least `offset`. */
 void had_cut(struct had_model *m, int64_t offset);
 void had_forget(struct had_model *m);
-/* The first batch that reaches `offset`, by its place; now.count when there is none. */
+/* Returns the index of the first batch that ends at or after `offset`, or current.count. */
 size_t had_from(const struct had_model *m, int64_t offset);
-/* The last of that producer; NULL when there is none. */
+/* Returns the producer's last batch, or NULL. */
 const struct had *had_last_of(const struct had_model *m, int64_t producer_id);
-/* Whole batches, as read from `offset` on: the very ones there are, none left out. */
+/* Asserts that `data`, read from `offset`, matches consecutive batches of the model. */
 void had_check(const struct had_model *m, int64_t offset, const uint8_t *data, size_t size);
-/* Takes over what a crash has left, of which `data` is the whole from `start` on. Below `durable`
- * nothing may be missing or other, above it lies what was once given. */
+/* Updates the model after a crash. `data` is the recovered log from offset `start`. Asserts that it
+ * is unchanged below `durable` and that every later batch was appended at some time. */
 void had_adopt(struct had_model *m, int64_t start, int64_t durable, const uint8_t *data,
                size_t size);
 

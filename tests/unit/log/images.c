@@ -1,4 +1,4 @@
-/* A directory taken from the simulated disk, put back as often as a test damages it. */
+/* Saves, restores and compares directories on the simulated disk. */
 #include "tests/unit/log/images.h"
 
 #include <setjmp.h>
@@ -56,7 +56,7 @@ struct comparison {
     char differs[256];
 };
 
-/* What a clean stop left is taken away when the directory is opened. */
+/* Opening a log directory always removes the clean shutdown files and creates the lock file. */
 static bool may_change(const char *path, const char *suffix)
 {
     size_t length = strlen(path);
@@ -92,7 +92,7 @@ void dir_image_same(const struct dir_image *image, const char *suffix)
     assert_string_equal(c.differs, "");
     for (int i = 0; i < image->count; i++) {
         if (!c.seen[i] && !may_change(image->files[i].path, suffix)) {
-            fail_msg("%s is gone", image->files[i].path);
+            fail_msg("%s was unexpectedly deleted", image->files[i].path);
         }
     }
 }

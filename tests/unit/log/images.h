@@ -1,4 +1,4 @@
-/* A directory taken from the simulated disk, put back as often as a test damages it. */
+/* An in-memory copy of a directory on the simulated disk. Tests restore it between corruptions. */
 #ifndef TESTS_UNIT_LOG_IMAGES_H
 #define TESTS_UNIT_LOG_IMAGES_H
 
@@ -21,10 +21,10 @@ struct dir_image {
 
 void dir_image_take(struct dir_image *image, struct sim_node *node, const char *root);
 void dir_image_free(struct dir_image *image);
-/* Replaces all of the directory; between two lives. */
+/* Replaces the directory with the saved copy. The node must be stopped. */
 void dir_image_put(const struct dir_image *image);
-/* Nothing was changed whose name ends so, but the clean marker, which every opening takes away, and
- * the lock. */
+/* Asserts that files whose names end in `suffix` are unchanged. Ignores the clean shutdown marker,
+ * the segment manifest and the lock file. */
 void dir_image_same(const struct dir_image *image, const char *suffix);
 struct file_image *dir_image_find(struct dir_image *image, const char *path);
 

@@ -1,6 +1,8 @@
-/* log_export DIR [compacted]: writes the log directory of a short life into DIR, which must exist,
- * for Kafka's own tools to read: several segments, compressed batches, idempotent producers,
- * epochs, a truncation, transactions; or of a compacted log's. */
+/* Usage: log_export DIR [compacted]
+ *
+ * Writes a sample log directory into the existing DIR for Apache Kafka's tools to verify. The log
+ * has several segments, compressed batches, idempotent producers, leader epochs, a truncation and
+ * transactions. It is optionally compacted. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>

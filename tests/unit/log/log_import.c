@@ -1,6 +1,8 @@
-/* log_import DIR TOPIC PARTITION: opens a partition of a log directory that another program wrote,
- * Apache Kafka say, on a simulated disk, and reads all of it. Prints
- * "START END RECORDS RECOVERED_BYTES CUT_BYTES". Exit: 0, or 1 with words. */
+/* Usage: log_import DIR TOPIC PARTITION
+ *
+ * Copies a partition written by Apache Kafka to a simulated disk, opens it and reads every batch.
+ * Prints "START END RECORDS RECOVERED_BYTES TRUNCATED_BYTES". On failure, prints an error and exits
+ * with status 1. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,12 +14,12 @@
 #include "common/wire/batch.h"
 #include "tests/sim/env/sim.h"
 
-#define HERE "/data/logs"
+#define SIM_LOG_DIR "/data/logs"
 
 static struct log_opened opened;
 static bool dir_opened;
-static bool log_came;
-static bool read_came;
+static bool open_done;
+static bool read_done;
 
 static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
 {
@@ -30,15 +32,15 @@ static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *f
     }
 }
 
-static void on_log(void *ctx, struct log *log, const struct log_opened *how)
+static void on_log(void *ctx, struct log *log, const struct log_opened *result)
 {
     (void)ctx;
     (void)log;
-    opened = *how;
-    log_came = true;
+    opened = *result;
+    open_done = true;
 }
 
-static void on_news(void *ctx, struct log *log)
+static void ignore_event(void *ctx, struct log *log)
 {
     (void)ctx;
     (void)log;
@@ -55,7 +57,7 @@ static void on_failed(void *ctx, struct log *log, enum err error, const struct e
 static void on_read(struct log_read *read)
 {
     (void)read;
-    read_came = true;
+    read_done = true;
 }
 
 static bool is_set(void *ctx)
@@ -78,7 +80,7 @@ static void copy_file(struct sim_node *node, const char *from, const char *to)
     fclose(file);
 }
 
-/* The plain files of a directory. */
+/* Copies the regular files in `from` to the simulated disk. */
 static void copy_dir(struct sim_node *node, const char *from, const char *to)
 {
     DIR *dir = opendir(from);
@@ -100,7 +102,7 @@ static void copy_dir(struct sim_node *node, const char *from, const char *to)
     closedir(dir);
 }
 
-/* Records from `at` on; -1 when a batch is not right. */
+/* Counts the records from offset `at`. Returns -1 on a read error or a corrupt batch. */
 static int64_t count_records(struct sim *sim, struct log *log, int64_t at)
 {
     int64_t records = 0;
@@ -111,18 +113,18 @@ static int64_t count_records(struct sim *sim, struct log *log, int64_t at)
                                 .whole_first = true,
                                 .want_bytes = true,
                                 .done = on_read};
-        read_came = log_read(log, &read);
-        (void)sim_run_until(sim, is_set, &read_came, 60000, 0);
+        read_done = log_read(log, &read);
+        (void)sim_run_until(sim, is_set, &read_done, 60000, 0);
         env_file_unref(read.file);
         if (read.error != ERR_NONE || read.next_offset == at) {
-            fprintf(stderr, "at offset %lld: %s\n", (long long)at, read.text.text);
+            fprintf(stderr, "read at offset %lld failed: %s\n", (long long)at, read.text.text);
             return -1;
         }
         for (size_t i = 0; i < read.size;) {
             struct batch batch;
             if (batch_parse(read.bytes->data + i, read.size - i, &batch, NULL) != ERR_NONE ||
                 !batch_crc_ok(read.bytes->data + i, &batch)) {
-                fprintf(stderr, "the batch after offset %lld is damaged\n", (long long)at);
+                fprintf(stderr, "corrupt batch at or after offset %lld\n", (long long)at);
                 return -1;
             }
             records += batch.records_count;
@@ -137,7 +139,7 @@ static int64_t count_records(struct sim *sim, struct log *log, int64_t at)
 int main(int argc, char **argv)
 {
     static const struct log_events events = {
-        .written = on_news, .durable = on_news, .failed = on_failed};
+        .written = ignore_event, .durable = ignore_event, .failed = on_failed};
     struct sim_options options = {.seed = 1};
     struct log_config config = log_config_default();
     struct uuid any = uuid_zero();
@@ -150,16 +152,16 @@ int main(int argc, char **argv)
     struct sim *sim = sim_new(&options);
     struct sim_node *node = sim_node_new(sim, "one", "10.0.0.1");
     snprintf(from, sizeof from, "%s/%s-%s", argv[1], argv[2], argv[3]);
-    snprintf(to, sizeof to, HERE "/%s-%s", argv[2], argv[3]);
-    copy_dir(node, argv[1], HERE);
+    snprintf(to, sizeof to, SIM_LOG_DIR "/%s-%s", argv[2], argv[3]);
+    copy_dir(node, argv[1], SIM_LOG_DIR);
     copy_dir(node, from, to);
-    struct log_dir *dir = log_dir_open(sim_node_env(node), HERE, on_dir, NULL);
+    struct log_dir *dir = log_dir_open(sim_node_env(node), SIM_LOG_DIR, on_dir, NULL);
     (void)sim_run_until(sim, is_set, &dir_opened, 60000, 0);
     struct log *log = log_open(dir, argv[2], atoi(argv[3]), &any, &config, ENV_WORKER_APPEND,
                                ENV_WORKER_COMMIT, &events, on_log, NULL);
-    (void)sim_run_until(sim, is_set, &log_came, 60000, 0);
+    (void)sim_run_until(sim, is_set, &open_done, 60000, 0);
     int64_t records = -1;
-    if (!log_came || opened.error != ERR_NONE) {
+    if (!open_done || opened.error != ERR_NONE) {
         fprintf(stderr, "%s\n", opened.text.text);
     } else {
         records = count_records(sim, log, log_start(log));

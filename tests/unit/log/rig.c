@@ -25,7 +25,7 @@ static void batches_add(struct rig_batches *b, const struct rig_batch *batch)
     *MEM_PUSH(b->items, b->count, b->capacity) = copy;
 }
 
-static void batches_cut(struct rig_batches *b, int64_t offset)
+static void batches_truncate(struct rig_batches *b, int64_t offset)
 {
     while (b->count > 0 && b->items[b->count - 1].last >= offset) {
         buf_unref(b->items[--b->count].bytes);
@@ -48,7 +48,7 @@ struct rig *rig_new(uint64_t seed)
     return r;
 }
 
-static void drop_core(struct rig *r)
+static void free_log_and_dir(struct rig *r)
 {
     if (r->log != NULL) {
         log_free(r->log);
@@ -65,16 +65,14 @@ void rig_free(struct rig *r)
     if (sim_node_up(r->node) && (r->log != NULL || r->dir != NULL)) {
         sim_node_crash(r->node, SIM_KILL);
     }
-    drop_core(r);
+    free_log_and_dir(r);
     sim_free(r->sim);
     batches_free(&r->model);
     batches_free(&r->ever);
     mem_free(r);
 }
 
-/* ---- waiting ---- */
-
-static bool reached_answer(void *ctx)
+static bool reached_completion(void *ctx)
 {
     struct rig *r = ctx;
     return r->answered || r->crashed;
@@ -82,7 +80,7 @@ static bool reached_answer(void *ctx)
 
 bool rig_wait_answer(struct rig *r)
 {
-    sim_run_until(r->sim, reached_answer, r, 600000, 0);
+    sim_run_until(r->sim, reached_completion, r, 600000, 0);
     if (r->crashed) {
         return false;
     }
@@ -133,8 +131,6 @@ bool rig_run(struct rig *r, int64_t for_ms)
     }
     return !r->crashed;
 }
-
-/* ---- opening and closing ---- */
 
 static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
 {
@@ -276,8 +272,6 @@ void rig_forget(struct rig *r)
     r->durable = 0;
 }
 
-/* ---- appending and cutting ---- */
-
 struct buf *rig_build(struct rig *r, int records, size_t value_bytes, int producer,
                       int64_t timestamp_ms)
 {
@@ -347,7 +341,7 @@ int16_t rig_append(struct rig *r, int records, size_t value_bytes, int producer)
     return rig_append_at(r, records, value_bytes, producer, env_wall_ms(r->env));
 }
 
-static void learn_sequences(struct rig *r)
+static void rebuild_sequences(struct rig *r)
 {
     for (int p = 0; p < RIG_PRODUCERS; p++) {
         r->next_sequence[p] = 0;
@@ -362,21 +356,19 @@ static void learn_sequences(struct rig *r)
 void rig_truncate(struct rig *r, int64_t offset)
 {
     log_truncate(r->log, offset);
-    batches_cut(&r->model, offset);
-    learn_sequences(r);
+    batches_truncate(&r->model, offset);
+    rebuild_sequences(r);
     r->epoch++;
     log_begin_epoch(r->log, r->epoch);
 }
 
 void rig_forget_lost(struct rig *r)
 {
-    batches_cut(&r->model, log_end(r->log));
-    learn_sequences(r);
+    batches_truncate(&r->model, log_end(r->log));
+    rebuild_sequences(r);
     r->durable = log_durable_end(r->log);
     r->unchecked = false;
 }
-
-/* ---- crashes ---- */
 
 static void note_crash(struct rig *r)
 {
@@ -409,14 +401,12 @@ void rig_crash(struct rig *r, enum sim_crash how)
 void rig_restart(struct rig *r)
 {
     assert_true(r->crashed);
-    drop_core(r);
+    free_log_and_dir(r);
     sim_node_restart(r->node);
     r->env = sim_node_env(r->node);
     r->crashed = false;
     r->unchecked = true;
 }
-
-/* ---- reading and comparing ---- */
 
 static void on_read(struct log_read *read)
 {
@@ -436,7 +426,7 @@ struct buf *rig_read(struct rig *r, int64_t offset, uint32_t max_bytes, int64_t 
     r->answered = false;
     r->error = ERR_NONE;
     if (!log_read(r->log, &read)) {
-        sim_run_until(r->sim, reached_answer, r, 600000, 0);
+        sim_run_until(r->sim, reached_completion, r, 600000, 0);
         if (r->crashed) {
             return NULL;
         }
@@ -468,7 +458,7 @@ static const struct rig_batch *find(const struct rig_batches *in, int64_t base, 
     return NULL;
 }
 
-/* Every batch of the log, in order. */
+/* Reads and verifies every batch of the log. Returns false if the node crashed. */
 static bool read_all(struct rig *r, struct rig_batches *out)
 {
     int64_t at = log_start(r->log);
@@ -480,7 +470,7 @@ static bool read_all(struct rig *r, struct rig_batches *out)
             return false;
         }
         if (r->error != ERR_NONE) {
-            print_message("read at %lld: %s\n", (long long)at, r->text.text);
+            print_message("read at offset %lld failed: %s\n", (long long)at, r->text.text);
         }
         assert_int_equal(r->error, ERR_NONE);
         assert_non_null(bytes);
@@ -532,7 +522,7 @@ bool rig_check(struct rig *r)
     assert_true(log_start(r->log) <= r->start || r->start == end);
     assert_true(log_start(r->log) >= r->start_kept);
     if (end < r->durable) {
-        print_message("the log ends at %lld, %lld was durable\n", (long long)end,
+        print_message("log end offset %lld is below the durable offset %lld\n", (long long)end,
                       (long long)r->durable);
     }
     assert_true(end >= r->durable);
@@ -541,12 +531,13 @@ bool rig_check(struct rig *r)
         if (seen.items[i].last < r->durable) {
             const struct rig_batch *was = model_at(r, seen.items[i].base);
             assert_non_null(was);
-            /* The compiler does not know that a failed assertion does not come back. */
+            /* The compiler does not know that a failed assertion never returns. */
             assert_ptr_equal(was != NULL ? was->bytes : NULL, seen.items[i].bytes);
         }
     }
     if (done) {
-        /* What is below the start is gone by right, though its producers are remembered. */
+        /* Batches below the log start offset stay in the model because their producer state
+         * remains. */
         struct rig_batches model = {0};
         for (size_t i = 0; i < r->model.count && r->model.items[i].last < log_start(r->log); i++) {
             batches_add(&model, &r->model.items[i]);
@@ -557,7 +548,7 @@ bool rig_check(struct rig *r)
         batches_free(&seen);
         batches_free(&r->model);
         r->model = model;
-        learn_sequences(r);
+        rebuild_sequences(r);
         r->durable = end;
         r->unchecked = false;
         r->epoch++;

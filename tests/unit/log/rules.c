@@ -32,7 +32,7 @@ struct buf *build(struct rig *r, const struct shape *s)
     return buf;
 }
 
-static int16_t offer(struct rig *r, struct buf *buf)
+static int16_t append_and_unref(struct rig *r, struct buf *buf)
 {
     struct log_append_result result;
     log_append_as_leader(r->log, buf, 0, buf->size, 1, &result);
@@ -43,7 +43,7 @@ static int16_t offer(struct rig *r, struct buf *buf)
 int16_t put_at(struct rig *r, const char *keys, int64_t timestamp)
 {
     struct shape s = {.key = keys, .producer = -1, .timestamp = timestamp};
-    return offer(r, build(r, &s));
+    return append_and_unref(r, build(r, &s));
 }
 
 int16_t put(struct rig *r, const char *keys)
@@ -54,7 +54,7 @@ int16_t put(struct rig *r, const char *keys)
 int16_t put_by(struct rig *r, const char *keys, int producer)
 {
     struct shape s = {.key = keys, .producer = producer, .timestamp = env_wall_ms(r->env)};
-    int16_t error = offer(r, build(r, &s));
+    int16_t error = append_and_unref(r, build(r, &s));
     r->next_sequence[producer] += (int32_t)strlen(keys);
     return error;
 }
@@ -63,10 +63,10 @@ int16_t put_tombstones(struct rig *r, const char *keys)
 {
     struct shape s = {
         .key = keys, .tombstones = true, .producer = -1, .timestamp = env_wall_ms(r->env)};
-    return offer(r, build(r, &s));
+    return append_and_unref(r, build(r, &s));
 }
 
-/* Its records are noise, its CRC is right: what a broken or hostile producer may send. */
+/* Appends a batch with a valid CRC but undecodable records. */
 int16_t put_unreadable(struct rig *r, int64_t timestamp, enum batch_codec codec)
 {
     struct shape s = {.key = "aaaa", .producer = -1, .timestamp = timestamp};
@@ -77,7 +77,7 @@ int16_t put_unreadable(struct rig *r, int64_t timestamp, enum batch_codec codec)
     for (int i = 0; i < 4; i++) {
         buf->data[17 + i] = (uint8_t)(crc >> (24 - 8 * i));
     }
-    return offer(r, buf);
+    return append_and_unref(r, buf);
 }
 
 struct rig *rules_rig(bool compacted)
@@ -113,25 +113,25 @@ const char *holds(struct rig *r)
         struct buf *bytes = rig_read(r, offset, 100000, &next);
         assert_int_equal(r->error, ERR_NONE);
         for (size_t i = 0; bytes != NULL && i < bytes->size;) {
-            struct record_walk walk;
+            struct record_walk iterator;
             struct record record;
             struct batch b;
             size_t before = at;
             assert_int_equal(batch_parse(bytes->data + i, bytes->size - i, &b, NULL), ERR_NONE);
-            bool walks =
-                record_walk_init(&walk, bytes->data + i, bytes->size - i, 1 << 20, NULL) == 0;
-            while (walks && record_walk_next(&walk, &record)) {
+            bool decodable =
+                record_walk_init(&iterator, bytes->data + i, bytes->size - i, 1 << 20, NULL) == 0;
+            while (decodable && record_walk_next(&iterator, &record)) {
                 at += (size_t)snprintf(text + at, sizeof text - at, "%s%c%lld", at > 0 ? " " : "",
                                        record.key.data[0] - (record.value.size < 0 ? 32 : 0),
                                        (long long)record.offset);
             }
-            const char *around = !walks || walk.in.error != ERR_NONE ? "{}" : "[]";
+            const char *brackets = !decodable || iterator.in.error != ERR_NONE ? "{}" : "[]";
             if (at == before) {
                 at += (size_t)snprintf(text + at, sizeof text - at, "%s%c%d-%d%c",
-                                       at > 0 ? " " : "", around[0], (int)b.base_offset,
-                                       (int)batch_last_offset(&b), around[1]);
+                                       at > 0 ? " " : "", brackets[0], (int)b.base_offset,
+                                       (int)batch_last_offset(&b), brackets[1]);
             }
-            record_walk_free(&walk);
+            record_walk_free(&iterator);
             i += b.size;
         }
         bool more = bytes != NULL && next > offset;

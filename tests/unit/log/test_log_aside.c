@@ -1,5 +1,5 @@
-/* A partition's directory that is set aside, and whoever opens its name meanwhile; opening with
- * every batch checked; what a damaged log leaves to the next start. */
+/* Tests renaming partition directories to -stray, interrupted deletions, and full verification when
+ * a log is opened. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -32,26 +32,26 @@ static struct rig *filled_and_closed(uint64_t seed, int batches)
     return r;
 }
 
-struct aside {
+struct renamed {
     bool answered;
     enum err error;
 };
 
-static void on_aside(void *ctx, enum err error, const struct err_text *text)
+static void on_renamed(void *ctx, enum err error, const struct err_text *text)
 {
-    struct aside *aside = ctx;
+    struct renamed *renamed = ctx;
     (void)text;
-    aside->error = error;
-    aside->answered = true;
+    renamed->error = error;
+    renamed->answered = true;
 }
 
 struct strays {
     int files;
     size_t bytes;
-    bool named; /* topic-3.HEX-stray */
+    bool named; /* The name has the form topic-3.HEX-stray. */
 };
 
-static void look(void *ctx, const char *path, const uint8_t *data, size_t size)
+static void count_stray_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
     struct strays *s = ctx;
     const char *at = strstr(path, "/topic-3.");
@@ -67,24 +67,24 @@ static void look(void *ctx, const char *path, const uint8_t *data, size_t size)
 static struct strays strays_of(struct rig *r)
 {
     struct strays s = {0};
-    sim_disk_walk(r->node, "/data", look, &s);
+    sim_disk_walk(r->node, "/data", count_stray_file, &s);
     return s;
 }
 
-/* The name is free at once for whoever opens it: they wait until the old directory has gone, and
- * then know nothing of it, also after a crash. */
-static void test_opened_meanwhile(void **state)
+/* Opening a partition during its rename to -stray waits for the rename. The new log inherits no
+ * state from the old one, even after a crash. */
+static void test_open_during_rename(void **state)
 {
     (void)state;
-    struct aside answer = {false, ERR_NONE};
+    struct renamed result = {false, ERR_NONE};
     struct rig *r = filled_and_closed(1, 10);
     assert_true(rig_open_dir(r));
     assert_true(log_dir_holds(r->dir, "topic", 3, &r->topic_id));
-    log_dir_set_aside(r->dir, "topic", 3, "a test says so", on_aside, &answer);
+    log_dir_set_aside(r->dir, "topic", 3, "injected by the test", on_renamed, &result);
     assert_false(log_dir_holds(r->dir, "topic", 3, &r->topic_id));
     rig_forget(r);
     assert_true(rig_open_log(r));
-    /* By it the recovery point would pass epochs that are in no file yet. */
+    /* An inherited recovery point could skip leader epochs that are not yet checkpointed. */
     assert_int_equal(r->log->entry->saved_recovery_point, 0);
     assert_true(r->opened.created);
     assert_int_equal(log_end(r->log), 0);
@@ -95,7 +95,7 @@ static void test_opened_meanwhile(void **state)
     fill(r, 2);
     rig_crash(r, SIM_POWER);
     rig_restart(r);
-    assert_true(rig_open(r)); /* a line of the old one would call it damaged */
+    assert_true(rig_open(r)); /* A stale checkpoint entry would make this fail. */
     assert_true(rig_check(r));
     assert_true(rig_close(r));
     assert_int_equal(strays_of(r).files, s.files);
@@ -106,19 +106,19 @@ static void test_crashes(void **state)
 {
     (void)state;
     for (uint64_t k = 1; k < 12; k++) {
-        struct aside answer = {false, ERR_NONE};
+        struct renamed result = {false, ERR_NONE};
         struct rig *r = filled_and_closed(20 + k, 10);
         assert_true(rig_open_dir(r));
         rig_crash_at(r, k, SIM_POWER);
-        log_dir_set_aside(r->dir, "topic", 3, "a test says so", on_aside, &answer);
-        bool there = rig_run(r, 500);
-        if (there) {
+        log_dir_set_aside(r->dir, "topic", 3, "injected by the test", on_renamed, &result);
+        bool survived = rig_run(r, 500);
+        if (survived) {
             rig_crash(r, SIM_POWER);
         }
         rig_restart(r);
-        bool aside = strays_of(r).files > 0;
-        assert_true(aside || !answer.answered); /* what was answered has happened */
-        if (aside) {
+        bool renamed = strays_of(r).files > 0;
+        assert_true(renamed || !result.answered); /* A completed rename is durable. */
+        if (renamed) {
             rig_forget(r);
         }
         assert_true(rig_open(r));
@@ -128,32 +128,33 @@ static void test_crashes(void **state)
     }
 }
 
-static void test_no_room_for_it(void **state)
+static void test_rename_enospc(void **state)
 {
     (void)state;
-    struct aside answer = {false, ERR_NONE};
+    struct renamed result = {false, ERR_NONE};
     struct rig *r = filled_and_closed(3, 10);
     assert_true(rig_open_dir(r));
     sim_disk_fail(r->node, 1U << SIM_RENAME, "topic-3", 1, ERR_NO_SPACE, false);
-    log_dir_set_aside(r->dir, "topic", 3, "a test says so", on_aside, &answer);
-    assert_true(rig_open_log(r)); /* nothing has changed */
-    assert_true(answer.answered);
-    assert_int_equal(answer.error, ERR_NO_SPACE);
+    log_dir_set_aside(r->dir, "topic", 3, "injected by the test", on_renamed, &result);
+    assert_true(rig_open_log(r)); /* The original log is intact. */
+    assert_true(result.answered);
+    assert_int_equal(result.error, ERR_NO_SPACE);
     assert_false(log_dir_failed(r->dir));
     assert_true(rig_check_exact(r));
     rig_free(r);
 }
 
-/* It has its new name, only the sync of that found no room: nothing of it is the next one's. */
-static void test_no_room_for_the_sync(void **state)
+/* The rename succeeds but the directory fsync fails with ENOSPC. The new log must still inherit no
+ * state from the old one. */
+static void test_directory_sync_enospc(void **state)
 {
     (void)state;
-    struct aside answer = {false, ERR_NONE};
+    struct renamed result = {false, ERR_NONE};
     struct rig *r = filled_and_closed(6, 10);
     assert_true(rig_open_dir(r));
     sim_disk_fail(r->node, 1U << SIM_SYNC_DIR, "/data/logs", 1, ERR_NO_SPACE, true);
-    log_dir_set_aside(r->dir, "topic", 3, "a test says so", on_aside, &answer);
-    assert_true(rig_run(r, 500) && answer.answered);
+    log_dir_set_aside(r->dir, "topic", 3, "injected by the test", on_renamed, &result);
+    assert_true(rig_run(r, 500) && result.answered);
     assert_true(strays_of(r).bytes > 1000);
     sim_disk_heal(r->node);
     rig_forget(r);
@@ -162,26 +163,26 @@ static void test_no_room_for_the_sync(void **state)
     fill(r, 2);
     rig_crash(r, SIM_POWER);
     rig_restart(r);
-    assert_true(rig_open(r)); /* a line of the old one would call it damaged */
+    assert_true(rig_open(r)); /* A stale checkpoint entry would make this fail. */
     assert_true(rig_check(r));
     rig_free(r);
 }
 
-/* Who waits for the name while there is no room, which a stop does not wait for. */
-static void test_stop_without_room(void **state)
+/* Shutdown cancels an open that is waiting for a rename on a full disk. */
+static void test_shutdown_on_full_disk(void **state)
 {
     (void)state;
-    struct aside answer = {false, ERR_NONE};
-    const struct err_text full = {"a test says so"};
+    struct renamed result = {false, ERR_NONE};
+    const struct err_text full = {"injected by the test"};
     struct rig *r = filled_and_closed(4, 10);
     assert_true(rig_open_dir(r));
     sim_disk_fail(r->node, 1U << SIM_WRITE, "checkpoint", 1, ERR_NO_SPACE, true);
     sim_disk_limit(r->node, sim_disk_used(r->node) + 10);
     dir_full(r->dir, &full);
-    log_dir_set_aside(r->dir, "topic", 3, "a test says so", on_aside, &answer);
+    log_dir_set_aside(r->dir, "topic", 3, "injected by the test", on_renamed, &result);
     log_dir_hurry(r->dir);
     assert_false(rig_open_log(r));
-    assert_true(answer.answered);
+    assert_true(result.answered);
     assert_int_equal(r->error, ERR_CANCELLED);
     rig_free(r);
 }
@@ -192,9 +193,9 @@ static void on_deleted(void *ctx, enum err error)
     *(bool *)ctx = true;
 }
 
-/* A partition that is deleted where its new name finds no room: after a crash nobody takes what is
- * left for his own, of which a disk without a journal may have kept any. */
-static void test_deleted_in_its_place(void **state)
+/* If the rename to -delete fails with ENOSPC, the files are deleted in place. A new log must not
+ * adopt leftover segments after a crash, even if the file system reorders the unlinks. */
+static void test_delete_in_place(void **state)
 {
     (void)state;
     bool deleted = false;
@@ -235,13 +236,13 @@ static void on_gone(void *ctx, enum err error)
     r->log = NULL;
 }
 
-/* Wherever it crashes: the next of its name begins with nothing, or finds what is left to be
- * another's. */
-static void test_crashes_of_a_deletion(void **state)
+/* After a crash at any point of a deletion, a new topic with the same name either starts empty or
+ * detects the topic ID mismatch. */
+static void test_crash_during_deletion(void **state)
 {
     (void)state;
     bool deleted = false;
-    for (uint64_t k = 2; !deleted; k++) { /* each crash in two ways */
+    for (uint64_t k = 2; !deleted; k++) { /* Alternates between a kill and a power loss. */
         struct rig *r = rig_new(20 + k);
         assert_true(rig_open(r));
         log_begin_epoch(r->log, 0);
@@ -268,13 +269,13 @@ static void test_crashes_of_a_deletion(void **state)
     }
 }
 
-/* An empty directory tells of a loss as a missing one does: this broker is not in sync by having
- * been so. */
-static void test_emptied_is_not_whole(void **state)
+/* An empty or missing partition directory indicates data loss, so the broker must not report its
+ * logs as intact. */
+static void test_empty_directory_means_data_loss(void **state)
 {
     (void)state;
-    enum { LEFT, MISSING, EMPTY, WAYS };
-    for (int way = LEFT; way < WAYS; way++) {
+    enum { INTACT, MISSING, EMPTY, VARIANTS };
+    for (int variant = INTACT; variant < VARIANTS; variant++) {
         struct rig *r = rig_new(9);
         assert_true(rig_open(r));
         log_begin_epoch(r->log, 0);
@@ -283,20 +284,20 @@ static void test_emptied_is_not_whole(void **state)
         log_dir_mark_synced(r->dir, 5);
         assert_true(rig_run(r, 10000));
         rig_crash(r, SIM_KILL);
-        if (way != LEFT) {
+        if (variant != INTACT) {
             sim_disk_remove(r->node, TOPIC_DIR);
         }
-        if (way == EMPTY) {
+        if (variant == EMPTY) {
             sim_disk_mkdir(r->node, TOPIC_DIR);
         }
         rig_restart(r);
         assert_true(rig_open_dir(r));
-        assert_int_equal(r->found.whole_broker_epoch, way == LEFT ? 5 : -1);
+        assert_int_equal(r->found.whole_broker_epoch, variant == INTACT ? 5 : -1);
         rig_free(r);
     }
 }
 
-/* What was known to be good is not looked at again, unless somebody asks for that. */
+/* After a clean shutdown, opening a log checks its batches only if config.verify is set. */
 static void test_verify(void **state)
 {
     (void)state;
@@ -314,8 +315,8 @@ static void test_verify(void **state)
     }
 }
 
-/* A log that did not open is not closed cleanly by a clean stop of the others. */
-static void test_no_clean_mark(void **state)
+/* The clean shutdown marker is not written if any log failed to open. */
+static void test_no_clean_marker_after_failed_open(void **state)
 {
     (void)state;
     struct rig *r = filled_and_closed(5, 10);
@@ -335,11 +336,16 @@ static void test_no_clean_mark(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_opened_meanwhile),      cmocka_unit_test(test_crashes),
-        cmocka_unit_test(test_no_room_for_it),        cmocka_unit_test(test_no_room_for_the_sync),
-        cmocka_unit_test(test_stop_without_room),     cmocka_unit_test(test_verify),
-        cmocka_unit_test(test_no_clean_mark),         cmocka_unit_test(test_deleted_in_its_place),
-        cmocka_unit_test(test_crashes_of_a_deletion), cmocka_unit_test(test_emptied_is_not_whole),
+        cmocka_unit_test(test_open_during_rename),
+        cmocka_unit_test(test_crashes),
+        cmocka_unit_test(test_rename_enospc),
+        cmocka_unit_test(test_directory_sync_enospc),
+        cmocka_unit_test(test_shutdown_on_full_disk),
+        cmocka_unit_test(test_verify),
+        cmocka_unit_test(test_no_clean_marker_after_failed_open),
+        cmocka_unit_test(test_delete_in_place),
+        cmocka_unit_test(test_crash_during_deletion),
+        cmocka_unit_test(test_empty_directory_means_data_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* When compaction starts. Source: Apache Kafka 4.3.1, LogCleaner and LogCleanerManager; KIP-354. */
+/* Tests when compaction starts. Source: Apache Kafka 4.3.1, LogCleaner and LogCleanerManager;
+ * KIP-354. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -21,7 +22,7 @@ static void add_segment(struct rig *r, const char *keys, int64_t age_ms)
     queue_flush_soon(r->log);
 }
 
-/* Only max.compaction.lag.ms can make this log due. */
+/* Opens a log in which only max.compaction.lag.ms can trigger compaction. */
 static struct rig *open_with_lags(int64_t min_lag_ms, int64_t max_lag_ms)
 {
     struct rig *r = rules_rig(true);

@@ -1,5 +1,5 @@
-/* Compaction: of each key the latest record stays, at its offset; tombstones go after their time;
- * what producers and readers rely on stays as it was. */
+/* Tests log compaction: the latest record of each key keeps its offset, tombstones expire, and
+ * producer state and concurrent reads are unaffected. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -15,7 +15,7 @@
 static void test_siphash(void **state)
 {
     (void)state;
-    /* The reference implementation's first vectors, key 00 01 .. 0f, input of 0 and 1 bytes. */
+    /* The SipHash reference test vector for the key 00 01 .. 0f and empty input. */
     static const uint8_t key[16] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15};
     static const uint8_t empty[16] = {0xa3, 0x81, 0x7f, 0x04, 0xba, 0x25, 0xa8, 0xe6,
                                       0x6d, 0xf6, 0x72, 0x14, 0xc7, 0x55, 0x02, 0x93};
@@ -26,7 +26,7 @@ static void test_siphash(void **state)
     assert_memory_equal(out, empty, sizeof out);
 }
 
-static void test_keymap(void **state)
+static void test_offset_map(void **state)
 {
     (void)state;
     struct keymap map;
@@ -46,8 +46,6 @@ static void test_keymap(void **state)
     assert_int_equal(keymap_get(&map, &i, sizeof i), -1);
     keymap_free(&map);
 }
-
-/* ---- a log beside a model: what each key's latest record is ---- */
 
 static struct rig *compacted_rig(uint64_t seed)
 {
@@ -73,13 +71,13 @@ static void fill(struct rig *r, int batches)
     log_note_high_watermark(r->log, log_durable_end(r->log));
 }
 
-static void test_latest_stays(void **state)
+static void test_latest_record_is_retained(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 20; seed++) {
         struct rig *r = compacted_rig(seed);
         if (seed % 4 == 0) {
-            /* A map that is full long before the dirty part ends. */
+            /* Use the smallest possible offset map. */
             struct log_cleaner cleaner = log_cleaner_default();
             cleaner.dedupe_buffer_bytes = 1;
             log_dir_configure_cleaner(r->dir, &cleaner);
@@ -119,8 +117,8 @@ static void append_keys(struct rig *r, int32_t count)
     bytes_free(&out);
 }
 
-/* A compaction that got nowhere would be chosen again and again, and no other log of the directory
- * would have its turn. */
+/* Compaction must make progress even if one batch has more keys than the offset map can hold.
+ * Otherwise the cleaner would pick this log forever and starve the others. */
 static void test_more_keys_than_memory(void **state)
 {
     (void)state;
@@ -152,7 +150,7 @@ static void test_bounds(void **state)
     struct rig *r = compacted_rig(3);
     fill(r, 300);
     int64_t before = log_bytes(r->log);
-    log_note_high_watermark(r->log, 5); /* nothing whole below it */
+    log_note_high_watermark(r->log, 5); /* No whole segment is below offset 5. */
     assert_true(rig_run(r, 80000));
     assert_int_equal(log_bytes(r->log), before);
     log_note_high_watermark(r->log, log_durable_end(r->log));
@@ -173,13 +171,13 @@ static void test_bounds(void **state)
     rig_free(r);
 }
 
-/* A tombstone is there until delete.retention.ms after the compaction that first kept it. */
+/* A tombstone remains for delete.retention.ms after the first compaction that retains it. */
 static void test_tombstones(void **state)
 {
     (void)state;
     struct rig *r = compacted_rig(4);
     fill(r, 300);
-    int64_t end = log_end(r->log); /* what lies below is compacted as soon as more has come */
+    int64_t end = log_end(r->log); /* Later appends make these records cleanable. */
     r->keys = 3;
     fill(r, 100);
     assert_true(rig_run(r, 80000));
@@ -199,39 +197,39 @@ static void test_tombstones(void **state)
     rig_free(r);
 }
 
-struct census {
+struct file_counts {
     int segments;
     int snapshots;
 };
 
 static void count_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
-    struct census *census = ctx;
+    struct file_counts *file_counts = ctx;
     const char *dot = strrchr(path, '.');
     (void)data;
     (void)size;
-    census->segments += dot != NULL && strcmp(dot, ".log") == 0;
-    census->snapshots += dot != NULL && strcmp(dot, ".snapshot") == 0;
+    file_counts->segments += dot != NULL && strcmp(dot, ".log") == 0;
+    file_counts->snapshots += dot != NULL && strcmp(dot, ".snapshot") == 0;
 }
 
-/* UnifiedLog.replaceSegments: who goes into another takes its snapshot along. */
-static void test_snapshots_go_with_their_segments(void **state)
+/* Merging segments deletes their producer snapshots (UnifiedLog.replaceSegments). */
+static void test_merge_deletes_snapshots(void **state)
 {
     (void)state;
     struct rig *r = compacted_rig(7);
     for (int round = 0; round < 4; round++) {
-        struct census census = {0};
+        struct file_counts file_counts = {0};
         fill(r, 200);
         assert_true(rig_run(r, 80000));
         rig_check_compacted(r);
-        sim_disk_walk(r->node, "/data/logs/topic-3", count_file, &census);
-        assert_in_range(census.segments, 1, 20);
-        assert_in_range(census.snapshots, 1, census.segments);
+        sim_disk_walk(r->node, "/data/logs/topic-3", count_file, &file_counts);
+        assert_in_range(file_counts.segments, 1, 20);
+        assert_in_range(file_counts.snapshots, 1, file_counts.segments);
     }
     rig_free(r);
 }
 
-/* Who wrote last may repeat it after compaction and a restart, and go on after it. */
+/* Each producer's last sequence number survives compaction and a restart. */
 static void test_producers(void **state)
 {
     (void)state;
@@ -245,7 +243,7 @@ static void test_producers(void **state)
     assert_true(rig_run(r, 80000));
     rig_check_compacted(r);
     rig_crash(r, SIM_KILL);
-    /* Nothing but the log tells of the producers now. */
+    /* Delete the snapshots, so that producer state must be rebuilt from the log. */
     for (int64_t i = 0; i < log_assigned_end(r->log); i++) {
         char path[128];
         snprintf(path, sizeof path, "/data/logs/topic-3/%020lld.snapshot", (long long)i);
@@ -274,7 +272,7 @@ static void test_throttled_and_cancelled(void **state)
     fill(r, 300);
     int64_t before = log_bytes(r->log);
     assert_true(rig_run(r, 80000));
-    assert_int_equal(log_bytes(r->log), before); /* the map alone costs longer */
+    assert_int_equal(log_bytes(r->log), before); /* The offset map is still being built. */
     rig_truncate(r, r->model.items[r->model.count - 20].base);
     log_note_high_watermark(r->log, 0);
     assert_true(rig_wait_durable(r) && rig_run(r, 1000) && rig_check_exact(r));
@@ -282,8 +280,8 @@ static void test_throttled_and_cancelled(void **state)
     rig_free(r);
 }
 
-/* Who takes "compact" off cleanup.policy wants to keep what is there by now. */
-static void test_no_more_after_the_policy(void **state)
+/* Removing "compact" from cleanup.policy cancels a running compaction. */
+static void test_policy_change_cancels_compaction(void **state)
 {
     (void)state;
     struct rig *r = compacted_rig(6);
@@ -306,8 +304,7 @@ static void test_no_more_after_the_policy(void **state)
     rig_free(r);
 }
 
-/* Whoever reads while the result of a compaction takes the place of what it was made of gets the
- * one or the other. */
+/* Reads succeed while cleaned segments are replacing the originals. */
 static void test_read_while_swapped(void **state)
 {
     (void)state;
@@ -334,8 +331,9 @@ static void test_read_while_swapped(void **state)
     }
 }
 
-/* A cut of what a compaction is just reading: a file that ends too early is no damage then. */
-static void test_cut_while_read(void **state)
+/* If a segment is truncated while the cleaner reads it, the short read is not treated as
+ * corruption. */
+static void test_truncate_during_compaction(void **state)
 {
     (void)state;
     for (int ms = 0; ms < 60; ms++) {
@@ -353,29 +351,29 @@ static void test_cut_while_read(void **state)
     }
 }
 
-/* What was copied so far may be as large as a segment. */
-static void test_given_up_leaves_nothing(void **state)
+/* A cancelled compaction deletes its .cleaned file, which can be as large as a segment. */
+static void test_cancel_deletes_cleaned_file(void **state)
 {
     (void)state;
-    static const char *const begun = "/data/logs/topic-3/00000000000000000000.log.cleaned";
+    static const char *const cleaned_path = "/data/logs/topic-3/00000000000000000000.log.cleaned";
     struct rig *r = compacted_rig(6);
     struct log_cleaner cleaner = log_cleaner_default();
     cleaner.io_max_bytes_per_second = 20000;
     log_dir_configure_cleaner(r->dir, &cleaner);
     fill(r, 300);
-    while (!sim_disk_exists(r->node, begun)) {
+    while (!sim_disk_exists(r->node, cleaned_path)) {
         assert_true(rig_run(r, 1));
     }
     log_truncate(r->log, log_end(r->log) - 1);
     assert_true(rig_run(r, 3000));
-    assert_false(sim_disk_exists(r->node, begun));
+    assert_false(sim_disk_exists(r->node, cleaned_path));
     assert_true(rig_close(r));
     rig_free(r);
 }
 
-/* A compaction that is given up half way, for the topic is to be compacted no more, has left gaps
- * by right: they are no damage to who checks every batch. */
-static void test_gaps_of_one_given_up(void **state)
+/* A compaction that is cancelled by a cleanup.policy change leaves offset gaps. Full verification
+ * must not report them as corruption. */
+static void test_gaps_after_cancel_are_valid(void **state)
 {
     (void)state;
     struct rig *r = compacted_rig(6);
@@ -400,9 +398,9 @@ static void test_gaps_of_one_given_up(void **state)
     rig_free(r);
 }
 
-/* Before anything is replaced there is no need to wait for room, which readers would wait for too.
- */
-static void test_read_where_no_name_finds_room(void **state)
+/* ENOSPC while renaming the .cleaned file must not block reads, since no segment was replaced
+ * yet. */
+static void test_read_after_rename_enospc(void **state)
 {
     (void)state;
     struct rig *r = compacted_rig(6);
@@ -425,13 +423,13 @@ static void test_read_where_no_name_finds_room(void **state)
     rig_free(r);
 }
 
-/* What was replaced goes without another name, which might find no room: readers would wait. */
-static void test_swap_wants_no_room(void **state)
+/* Replaced segments are unlinked without a rename, which could fail with ENOSPC and block reads. */
+static void test_swap_needs_no_free_space(void **state)
 {
     (void)state;
     struct rig *r = compacted_rig(6);
     fill(r, 200);
-    r->config.segment_bytes *= 100; /* many become one */
+    r->config.segment_bytes *= 100; /* Makes the cleaner merge segments. */
     log_configure(r->log, &r->config);
     char second[32];
     snprintf(second, sizeof second, "%020lld.", (long long)r->log->segments[1]->base_offset);
@@ -444,12 +442,12 @@ static void test_swap_wants_no_room(void **state)
     rig_free(r);
 }
 
-/* A cut while the result of a compaction waits for room to be put in place: once it has found some
- * nothing more is compacted, and what is written anew above the cut is dirty. */
-static void test_cut_while_swap_waits(void **state)
+/* The log is truncated while a segment swap waits for free space. After the swap, the first dirty
+ * offset must not exceed the truncation offset. */
+static void test_truncate_while_swap_waits(void **state)
 {
     (void)state;
-    for (int segments = 0; segments < 2; segments++) { /* each for itself, or all at once */
+    for (int segments = 0; segments < 2; segments++) { /* Without and with segment merging. */
         struct rig *r = compacted_rig(6);
         sim_disk_fail(r->node, 1U << SIM_RENAME, ".swap", 1, ERR_NO_SPACE, true);
         fill(r, 200);
@@ -474,9 +472,9 @@ static void on_deleted(void *ctx, enum err error)
     ((struct rig *)ctx)->answered = true;
 }
 
-/* A compaction that found no room to put its result in place tries again every second. It does not
- * once its log is closed or deleted, whenever that happens. */
-static void test_no_swap_after_the_end(void **state)
+/* A segment swap that fails with ENOSPC is retried every second. The retries must stop when the log
+ * is closed or deleted. */
+static void test_no_swap_after_close_or_delete(void **state)
 {
     (void)state;
     for (int ms = 0; ms < 2000; ms += 50) {
@@ -506,23 +504,23 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_siphash),
-        cmocka_unit_test(test_keymap),
-        cmocka_unit_test(test_latest_stays),
+        cmocka_unit_test(test_offset_map),
+        cmocka_unit_test(test_latest_record_is_retained),
         cmocka_unit_test(test_more_keys_than_memory),
         cmocka_unit_test(test_bounds),
         cmocka_unit_test(test_tombstones),
-        cmocka_unit_test(test_snapshots_go_with_their_segments),
+        cmocka_unit_test(test_merge_deletes_snapshots),
         cmocka_unit_test(test_producers),
         cmocka_unit_test(test_throttled_and_cancelled),
-        cmocka_unit_test(test_no_more_after_the_policy),
-        cmocka_unit_test(test_no_swap_after_the_end),
+        cmocka_unit_test(test_policy_change_cancels_compaction),
+        cmocka_unit_test(test_no_swap_after_close_or_delete),
         cmocka_unit_test(test_read_while_swapped),
-        cmocka_unit_test(test_cut_while_read),
-        cmocka_unit_test(test_swap_wants_no_room),
-        cmocka_unit_test(test_cut_while_swap_waits),
-        cmocka_unit_test(test_given_up_leaves_nothing),
-        cmocka_unit_test(test_gaps_of_one_given_up),
-        cmocka_unit_test(test_read_where_no_name_finds_room),
+        cmocka_unit_test(test_truncate_during_compaction),
+        cmocka_unit_test(test_swap_needs_no_free_space),
+        cmocka_unit_test(test_truncate_while_swap_waits),
+        cmocka_unit_test(test_cancel_deletes_cleaned_file),
+        cmocka_unit_test(test_gaps_after_cancel_are_valid),
+        cmocka_unit_test(test_read_after_rename_enospc),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

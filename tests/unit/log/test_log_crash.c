@@ -1,7 +1,5 @@
-/* Crashes at random file operations of random lives: what was reported durable is there, byte for
- * byte; the log opens; it goes on. (At every operation of a scripted life:
- * test_log_crash_points.c.)
- */
+/* Tests crash recovery with random workloads and with specific races. The log must reopen, keep all
+ * durable batches and accept appends. See also test_log_crash_points.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -14,7 +12,8 @@
 #include "common/wire/kafka_error.h"
 #include "tests/unit/log/rig.h"
 
-/* Batches of one size, so that what a lost cut leaves behind begins where a new batch ends. */
+/* With equal batch sizes, stale data from an unsynced truncation lines up with new batch
+ * boundaries. */
 static bool same_size;
 
 static bool append_some(struct rig *r, int batches)
@@ -25,7 +24,7 @@ static bool append_some(struct rig *r, int batches)
         size_t bytes = same_size ? 60 : 20 + rng_below(&r->rng, 300);
         int16_t error = rig_append(r, records, bytes, producer);
         if (error == KAFKA_KAFKA_STORAGE_ERROR && !log_failed(r->log)) {
-            /* A cut's job is reading the producers anew. */
+            /* Producer state is being reloaded after a truncation; retry. */
             if (!rig_run(r, 1)) {
                 return false;
             }
@@ -43,7 +42,7 @@ static bool append_some(struct rig *r, int batches)
     return !r->crashed;
 }
 
-/* After the crash: opens, holds what it must, and goes on. */
+/* Restarts after a crash and checks that the log has the expected contents and accepts appends. */
 static void resume(struct rig *r)
 {
     rig_restart(r);
@@ -64,7 +63,7 @@ static void resume(struct rig *r)
     assert_true(rig_check_exact(r));
 }
 
-static void test_random_lives(void **state)
+static void test_random_crashes(void **state)
 {
     (void)state;
     const char *count = getenv("LOG_SEEDS");
@@ -83,7 +82,7 @@ static void test_random_lives(void **state)
             r->config.flush_messages = 1 + (int64_t)rng_below(&r->rng, 20);
             r->config.flush_ms = 50;
         }
-        for (int lives = 0; lives < 4; lives++) {
+        for (int run = 0; run < 4; run++) {
             rig_crash_at(r, 1 + rng_below(&r->rng, 400),
                          rng_below(&r->rng, 2) ? SIM_KILL : SIM_POWER);
             if (r->log == NULL && (!rig_open(r) || !rig_check(r))) {
@@ -95,23 +94,23 @@ static void test_random_lives(void **state)
                 continue;
             }
             while (!r->crashed) {
-                uint64_t what = rng_below(&r->rng, 20);
+                uint64_t action = rng_below(&r->rng, 20);
                 int64_t end = log_assigned_end(r->log);
-                if (what < 13) {
+                if (action < 13) {
                     (void)append_some(r, 1 + (int)rng_below(&r->rng, 6));
-                } else if (what == 13 && r->model.count > 3) {
+                } else if (action == 13 && r->model.count > 3) {
                     size_t at = r->model.count - 1 - rng_below(&r->rng, r->model.count / 2);
                     if (r->model.items[at].base >= log_start(r->log)) {
                         rig_truncate(r, r->model.items[at].base);
                     }
-                } else if (what == 14 && end > log_start(r->log)) {
+                } else if (action == 14 && end > log_start(r->log)) {
                     log_advance_start(r->log, log_start(r->log) + 1);
-                } else if (what == 15) {
+                } else if (action == 15) {
                     log_note_high_watermark(r->log, log_durable_end(r->log));
                     (void)rig_run(r, 6000);
-                } else if (what == 16) {
+                } else if (action == 16) {
                     (void)rig_run(r, 61000);
-                } else if (what == 17) {
+                } else if (action == 17) {
                     (void)(rig_wait_written(r) && rig_check_exact(r));
                 } else {
                     (void)rig_run(r, (int64_t)rng_below(&r->rng, 30));
@@ -123,14 +122,13 @@ static void test_random_lives(void **state)
     }
 }
 
-static bool durable_past_cut(void *ctx)
+static bool durable_past_truncation(void *ctx)
 {
     return log_durable_end(((struct rig *)ctx)->log) > 4;
 }
 
-/* A sync that began before a cut ends after new batches were written over what it covered: it says
- * nothing about them. */
-static void test_sync_across_a_cut(void **state)
+/* An fsync that started before a truncation must not mark batches written after it as durable. */
+static void test_sync_across_truncation(void **state)
 {
     (void)state;
     static const struct sim_latency slow = {.min_us = 50000, .max_us = 50000};
@@ -143,12 +141,12 @@ static void test_sync_across_a_cut(void **state)
         assert_int_equal(log_end(r->log), 4);
         sim_disk_latency(r->node, SIM_SYNC, slow);
         assert_true(append_some(r, 6) && rig_wait_written(r));
-        assert_true(rig_run(r, 5)); /* the sync is under way */
+        assert_true(rig_run(r, 5)); /* The fsync is now in progress. */
         sim_disk_latency(r->node, SIM_SYNC, fast);
         rig_truncate(r, 4);
         assert_true(rig_run(r, 5));
         assert_true(append_some(r, 8));
-        assert_true(sim_run_until(r->sim, durable_past_cut, r, 1000, 0));
+        assert_true(sim_run_until(r->sim, durable_past_truncation, r, 1000, 0));
         rig_crash(r, SIM_POWER);
         resume(r);
         rig_free(r);
@@ -166,7 +164,7 @@ static void note_base(void *ctx, const char *path, const uint8_t *data, size_t s
     }
 }
 
-/* Appends by one producer until the disk has another segment; that one's base. */
+/* Appends until a new segment file exists, and returns its base offset. */
 static int64_t fill_segment(struct rig *r, int producer)
 {
     int64_t before = 0;
@@ -181,9 +179,9 @@ static int64_t fill_segment(struct rig *r, int producer)
     return newest;
 }
 
-/* A deletion that a crash cut short is finished at recovery. Who wrote last in what goes then is
- * known only to the snapshot that recovery makes, and is known after the next crash too. */
-static void test_producers_of_what_recovery_drops(void **state)
+/* Recovery completes an interrupted segment deletion. The producer state from those segments is
+ * then only in the snapshot that recovery writes, and must survive further crashes. */
+static void test_producer_state_of_deleted_segments(void **state)
 {
     (void)state;
     char line[80];
@@ -197,7 +195,7 @@ static void test_producers_of_what_recovery_drops(void **state)
     rig_crash(r, SIM_POWER);
     snprintf(line, sizeof line, "0\n1\ntopic 3 %lld\n", (long long)last);
     sim_disk_put(r->node, "/data/logs/log-start-offset-checkpoint", line, strlen(line));
-    for (int i = 0; i < 2; i++) { /* the rolls had not come so far */
+    for (int i = 0; i < 2; i++) { /* Simulate a crash before these snapshots were written. */
         snprintf(path, sizeof path, "/data/logs/topic-3/%020lld.snapshot",
                  (long long)(i == 0 ? between : last));
         assert_true(sim_disk_exists(r->node, path));
@@ -216,9 +214,8 @@ static void test_producers_of_what_recovery_drops(void **state)
     rig_free(r);
 }
 
-/* Of segments below the start, which were being deleted, a disk without a journal may have kept
- * any.
- */
+/* After a crash, a file system without a journal may keep any subset of the deleted segments below
+ * the log start offset. */
 static void test_deletion_out_of_order(void **state)
 {
     (void)state;
@@ -232,7 +229,7 @@ static void test_deletion_out_of_order(void **state)
     (void)fill_segment(r, 0);
     int64_t start = fill_segment(r, 0);
     log_note_high_watermark(r->log, log_end(r->log));
-    assert_true(rig_run(r, 6000)); /* the high watermark's checkpoint */
+    assert_true(rig_run(r, 6000)); /* Wait for the high watermark checkpoint. */
     rig_crash(r, SIM_POWER);
     snprintf(line, sizeof line, "0\n1\ntopic 3 %lld\n", (long long)start);
     sim_disk_put(r->node, "/data/logs/log-start-offset-checkpoint", line, strlen(line));
@@ -248,14 +245,15 @@ static void test_deletion_out_of_order(void **state)
     rig_free(r);
 }
 
-/* The same on a full disk, where no checkpoint can tell that they were deleted. */
-static void test_deletion_out_of_order_without_room(void **state)
+/* On a full disk the log start offset cannot be checkpointed, so segments must be deleted durably
+ * in offset order. */
+static void test_deletion_order_on_full_disk(void **state)
 {
     (void)state;
     char paths[2][80];
     uint64_t syncs = 0;
     struct bytes first = {0};
-    const struct err_text full = {"a test says so"};
+    const struct err_text full = {"injected by the test"};
     struct rig *r = rig_new(24);
     assert_true(rig_open(r));
     log_begin_epoch(r->log, r->epoch);
@@ -291,7 +289,8 @@ static void test_deletion_out_of_order_without_room(void **state)
     rig_free(r);
 }
 
-/* The start lies within the only batch of a producer, of whom no snapshot tells. */
+/* Recovery restores a producer that has no snapshot and whose only batch spans the log start
+ * offset. */
 static void test_producer_at_the_start(void **state)
 {
     (void)state;
@@ -302,7 +301,7 @@ static void test_producer_at_the_start(void **state)
     assert_true(rig_wait_durable(r));
     log_note_high_watermark(r->log, 10);
     log_advance_start(r->log, 5);
-    assert_true(rig_run(r, 70000)); /* the checkpoints */
+    assert_true(rig_run(r, 70000)); /* Wait for the checkpoints. */
     rig_crash(r, SIM_POWER);
     rig_restart(r);
     assert_true(rig_open(r));
@@ -312,7 +311,7 @@ static void test_producer_at_the_start(void **state)
     rig_free(r);
 }
 
-/* A stop does not wait for what reads segment after segment, and takes nothing from it. */
+/* Shutdown cancels log recovery, and the next start still recovers the log. */
 static void test_stop_while_recovering(void **state)
 {
     (void)state;
@@ -338,13 +337,13 @@ static void test_stop_while_recovering(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sync_across_a_cut),
-        cmocka_unit_test(test_producers_of_what_recovery_drops),
+        cmocka_unit_test(test_sync_across_truncation),
+        cmocka_unit_test(test_producer_state_of_deleted_segments),
         cmocka_unit_test(test_deletion_out_of_order),
-        cmocka_unit_test(test_deletion_out_of_order_without_room),
+        cmocka_unit_test(test_deletion_order_on_full_disk),
         cmocka_unit_test(test_producer_at_the_start),
         cmocka_unit_test(test_stop_while_recovering),
-        cmocka_unit_test(test_random_lives),
+        cmocka_unit_test(test_random_crashes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,9 @@
-/* A scripted life that touches the disk in every way there is, and a crash at every one of its file
- * operations: the process killed (the write it stood in may be torn) and the machine losing power
- * (what was not synced is kept, lost or torn). After each: the log opens, everything durable is
- * there, in order and byte for byte, nothing else is, the start has not gone back, the indexes
- * agree with the segments, it goes on. Some are crashed a second time while they recover. */
+/* Runs a fixed scenario and crashes it at each file operation in turn. A kill may tear the current
+ * write; a power loss may also drop or tear any unsynced data. Some runs crash again during
+ * recovery.
+ *
+ * After each crash the log must reopen with all durable batches, no unknown batches, its
+ * checkpointed start offset and valid indexes, and must accept appends. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -19,7 +20,7 @@ static bool append_some(struct rig *r, int batches)
         int16_t error =
             rig_append(r, 1 + (int)rng_below(&r->rng, 3), 20 + rng_below(&r->rng, 300), producer);
         if (error == KAFKA_KAFKA_STORAGE_ERROR && !log_failed(r->log)) {
-            /* A cut's job is reading the producers anew. */
+            /* Producer state is being reloaded after a truncation; retry. */
             if (!rig_run(r, 1)) {
                 return false;
             }
@@ -34,8 +35,8 @@ static bool append_some(struct rig *r, int batches)
     return !r->crashed;
 }
 
-/* Long enough for checkpoints and for what waits to be deleted. */
-static bool rest(struct rig *r)
+/* Waits long enough for checkpoints and delayed file deletions. */
+static bool wait_for_checkpoints(struct rig *r)
 {
     int64_t start = log_start(r->log);
     if (!rig_run(r, 130000)) {
@@ -45,36 +46,35 @@ static bool rest(struct rig *r)
     return true;
 }
 
-static bool grow_and_cut(struct rig *r)
+static bool append_and_truncate(struct rig *r)
 {
     log_begin_epoch(r->log, r->epoch);
     if (!append_some(r, 25) || !rig_wait_durable(r) || !append_some(r, 5)) {
         return false;
     }
     log_note_high_watermark(r->log, log_durable_end(r->log));
-    if (!rest(r) || !append_some(r, 8)) {
+    if (!wait_for_checkpoints(r) || !append_some(r, 8)) {
         return false;
     }
     rig_truncate(r, r->model.items[r->model.count - 3].base);
     if (!append_some(r, 4) || !rig_wait_durable(r)) {
         return false;
     }
-    rig_truncate(r,
-                 r->model.items[r->model.count / 2].base); /* segments go, below the checkpoints */
+    rig_truncate(r, r->model.items[r->model.count / 2].base); /* Below the checkpoints. */
     return rig_wait_written(r) && append_some(r, 20) && rig_wait_durable(r);
 }
 
-static bool shorten(struct rig *r)
+static bool apply_retention(struct rig *r)
 {
     log_advance_start(r->log, r->model.items[8].base);
     r->start = log_start(r->log);
-    if (!append_some(r, 6) || !rest(r) || !rig_check_exact(r)) {
+    if (!append_some(r, 6) || !wait_for_checkpoints(r) || !rig_check_exact(r)) {
         return false;
     }
     r->config.retention_bytes = 6000;
     log_configure(r->log, &r->config);
     log_tend(r->log, log_durable_end(r->log));
-    if (!rest(r)) {
+    if (!wait_for_checkpoints(r)) {
         return false;
     }
     r->config.retention_bytes = -1;
@@ -85,8 +85,8 @@ static bool shorten(struct rig *r)
     }
     int64_t before = log_start(r->log);
     log_tend(r->log, log_durable_end(r->log));
-    bool done = rest(r);
-    assert_true(!done || log_start(r->log) > before); /* all of it, into an empty segment */
+    bool done = wait_for_checkpoints(r);
+    assert_true(!done || log_start(r->log) > before); /* All segments expired. */
     r->config.retention_ms = -1;
     return done && append_some(r, 3) && rig_wait_durable(r) && rig_check_exact(r);
 }
@@ -100,7 +100,7 @@ static void on_deleted(void *ctx, enum err error)
     r->log = NULL;
 }
 
-/* Deletes the log; a new topic of that name may be opened after it. */
+/* Deletes the log, so that a new topic can reuse its name. */
 static bool delete_log(struct rig *r)
 {
     r->answered = false;
@@ -116,10 +116,10 @@ static bool delete_log(struct rig *r)
     return true;
 }
 
-/* A life that does everything. False when it ended in the crash. */
-static bool life(struct rig *r)
+/* Appends, truncates, applies retention, reopens and deletes a log. Returns false on a crash. */
+static bool run_scenario(struct rig *r)
 {
-    if (!rig_open(r) || !grow_and_cut(r) || !shorten(r) || !rig_close(r)) {
+    if (!rig_open(r) || !append_and_truncate(r) || !apply_retention(r) || !rig_close(r)) {
         return false;
     }
     rig_check_files(r);
@@ -150,8 +150,8 @@ static void must(struct rig *r, bool good, const char *what)
     assert_true(good);
 }
 
-/* A deletion that was under way has happened or not; one that has answered has. */
-static void settle_deletion(struct rig *r)
+/* An interrupted deletion may or may not have taken effect. A completed deletion must have. */
+static void resolve_deletion(struct rig *r)
 {
     bool gone = !sim_disk_exists(r->node, "/data/logs/topic-3");
     if (r->deleting) {
@@ -163,13 +163,14 @@ static void settle_deletion(struct rig *r)
     }
 }
 
-/* After the crash: opens, holds what it must, and goes on. `again`: the recovery is crashed too. */
-static void resume(struct rig *r, uint64_t again, enum sim_crash how)
+/* Restarts after a crash and verifies the log. If `second_crash_op` is not 0, the node crashes
+ * again at that file operation of the recovery. */
+static void resume(struct rig *r, uint64_t second_crash_op, enum sim_crash how)
 {
-    settle_deletion(r);
+    resolve_deletion(r);
     rig_restart(r);
-    if (again > 0) {
-        rig_crash_at(r, again, how);
+    if (second_crash_op > 0) {
+        rig_crash_at(r, second_crash_op, how);
         if (!rig_open(r)) {
             must(r, r->crashed, "open after a crash");
             rig_restart(r);
@@ -178,11 +179,11 @@ static void resume(struct rig *r, uint64_t again, enum sim_crash how)
     }
     must(r, r->log != NULL || rig_open(r), "open");
     assert_true(rig_check(r));
-    if (again > 0) {
-        /* What recovery itself dropped is known to the next one. */
+    if (second_crash_op > 0) {
+        /* The changes made by recovery must survive another crash. */
         rig_crash(r, how);
         rig_restart(r);
-        must(r, rig_open(r), "open once more");
+        must(r, rig_open(r), "open after a second crash");
         assert_true(rig_check(r));
     }
     assert_true(append_some(r, 12) && rig_wait_durable(r));
@@ -195,8 +196,8 @@ static void resume(struct rig *r, uint64_t again, enum sim_crash how)
     assert_true(rig_check_exact(r));
 }
 
-/* A life of a compacted log: its compactions write, sync and swap; then it is a log like others. */
-static bool compacted_life(struct rig *r)
+/* Appends to a log and compacts it three times. Returns false on a crash. */
+static bool run_compaction_scenario(struct rig *r)
 {
     r->config.compacted = true;
     r->config.cleanup_delete = false;
@@ -226,12 +227,12 @@ static bool compacted_life(struct rig *r)
     return true;
 }
 
-static void resume_compacted(struct rig *r, uint64_t again, enum sim_crash how)
+static void resume_compacted(struct rig *r, uint64_t second_crash_op, enum sim_crash how)
 {
     int64_t durable = r->durable;
     rig_restart(r);
-    if (again > 0) {
-        rig_crash_at(r, again, how);
+    if (second_crash_op > 0) {
+        rig_crash_at(r, second_crash_op, how);
         if (!rig_open(r)) {
             must(r, r->crashed, "open after a crash");
             rig_restart(r);
@@ -260,7 +261,7 @@ static void crash_compaction_everywhere(enum sim_crash how, uint64_t seed, bool 
     for (;; k++) {
         struct rig *r = rig_new(seed);
         rig_crash_at(r, k, how);
-        bool ended = compacted_life(r);
+        bool ended = run_compaction_scenario(r);
         if (!ended) {
             must(r, r->crashed, "life");
             resume_compacted(r, twice ? 1 + k * 7 % 60 : 0, how);
@@ -286,7 +287,7 @@ static void test_power_compaction_everywhere(void **state)
     crash_compaction_everywhere(SIM_POWER, 5, true);
 }
 
-/* Those that crash twice are one in three: the first crashes are among the other tests'. */
+/* With `twice`, only every third crash point is used; the single-crash tests cover them all. */
 static void crash_everywhere(enum sim_crash how, uint64_t seed, bool twice)
 {
     const char *other = getenv("LOG_POINTS_SEED");
@@ -295,7 +296,7 @@ static void crash_everywhere(enum sim_crash how, uint64_t seed, bool twice)
     for (;; k += twice ? 3 : 1) {
         struct rig *r = rig_new(seed);
         rig_crash_at(r, k, how);
-        bool ended = life(r);
+        bool ended = run_scenario(r);
         if (!ended) {
             must(r, r->crashed, "life");
             resume(r, twice ? 1 + k * 7 % 60 : 0, how);
@@ -313,7 +314,7 @@ static void test_without_crash(void **state)
 {
     (void)state;
     struct rig *r = rig_new(5);
-    must(r, life(r), "life");
+    must(r, run_scenario(r), "life");
     rig_free(r);
 }
 

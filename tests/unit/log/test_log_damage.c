@@ -1,7 +1,9 @@
-/* Files that are not what was written. Every file cut at every byte: the last segment is truncated
- * to its last whole batch, what can be made anew is, what cannot be read is refused by name and
- * nothing is changed. Ten thousand single bits flipped in segments: damage is never served, and
- * nothing below what was promised is ever truncated. */
+/* Tests recovery from truncated and corrupt files. A torn last segment is truncated to its last
+ * complete batch, and indexes and snapshots are rebuilt. Any other unreadable file fails the open
+ * with an error that names it.
+ *
+ * After a bit flip in a segment, a batch with a bad CRC is never served and checkpointed data is
+ * never truncated. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -14,15 +16,15 @@
 #include "tests/unit/log/rig.h"
 
 #define PARTITION "/data/logs/topic-3/"
-enum { FLIPS = 80 }; /* unless LOG_FLIPS says otherwise */
+enum { FLIPS = 80 }; /* The environment variable LOG_FLIPS overrides this. */
 
-/* A crashed log of several segments: what is checkpointed as high watermark ends in the middle of
- * the last but one, the recovery point where the second begins. */
-struct scene {
+/* A stopped log with several segments, and a copy of its files. Recovery must not truncate below
+ * the `checkpointed` offset. */
+struct scenario {
     struct rig *r;
     struct dir_image image;
     int64_t promised;
-    int64_t last_base; /* of the last segment */
+    int64_t last_base; /* Base offset of the last segment. */
     char last_path[160];
 };
 
@@ -37,7 +39,7 @@ static void fill(struct rig *r, int batches)
 
 static void find_last(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
-    struct scene *s = ctx;
+    struct scenario *s = ctx;
     (void)data;
     const char *dot = strrchr(path, '.');
     if (dot != NULL && strcmp(dot, ".log") == 0 && size > 0) {
@@ -46,9 +48,9 @@ static void find_last(void *ctx, const char *path, const uint8_t *data, size_t s
     }
 }
 
-static struct scene set(uint64_t seed, bool clean)
+static struct scenario scenario_new(uint64_t seed, bool clean)
 {
-    struct scene s = {.r = rig_new(seed)};
+    struct scenario s = {.r = rig_new(seed)};
     struct rig *r = s.r;
     r->config.segment_bytes = 1800;
     assert_true(rig_open(r));
@@ -58,11 +60,11 @@ static struct scene set(uint64_t seed, bool clean)
     fill(r, 12);
     log_note_high_watermark(r->log, log_end(r->log));
     s.promised = log_end(r->log);
-    assert_true(rig_run(r, 130000)); /* checkpoints */
+    assert_true(rig_run(r, 130000)); /* Wait for the checkpoints. */
     fill(r, 20);
     if (clean) {
         s.promised = log_end(r->log);
-        assert_true(rig_close(r) && rig_open_dir(r)); /* so that there is a life to crash */
+        assert_true(rig_close(r) && rig_open_dir(r)); /* Reopen for the crash below. */
         assert_true(r->found.clean_shutdown);
         sim_disk_put(r->node, "/data/logs/.kafka_cleanshutdown",
                      "{\"version\":0,\"brokerEpoch\":9}", 29);
@@ -74,14 +76,14 @@ static struct scene set(uint64_t seed, bool clean)
     return s;
 }
 
-static void strike(struct scene *s)
+static void scenario_free(struct scenario *s)
 {
     dir_image_free(&s->image);
     rig_free(s->r);
 }
 
-/* The place of the batch with that base offset in the model. */
-static size_t place_of(const struct rig *r, int64_t base)
+/* Returns the index in the model of the batch with this base offset. */
+static size_t batch_index(const struct rig *r, int64_t base)
 {
     size_t i = 0;
     while (i < r->model.count && r->model.items[i].base < base) {
@@ -90,7 +92,7 @@ static size_t place_of(const struct rig *r, int64_t base)
     return i;
 }
 
-/* Reads all there is: exactly the first `count` batches of the model. */
+/* Asserts that the log holds exactly the first `count` batches of the model. */
 static void check_first(struct rig *r, size_t count)
 {
     size_t all = r->model.count;
@@ -105,15 +107,13 @@ static void crash(struct rig *r)
     rig_crash(r, SIM_POWER);
 }
 
-/* ---- cut at every byte ---- */
-
-static void test_last_segment_is_cut_at_every_byte(void **state)
+static void test_last_segment_torn_at_every_byte(void **state)
 {
     (void)state;
-    struct scene s = set(1, false);
+    struct scenario s = scenario_new(1, false);
     struct rig *r = s.r;
     struct bytes whole = dir_image_find(&s.image, s.last_path)->content;
-    size_t first = place_of(r, s.last_base);
+    size_t first = batch_index(r, s.last_base);
     size_t from = r->model.count - 3; /* the last three batches */
     size_t good = 0;
     for (size_t i = first; i < from; i++) {
@@ -128,10 +128,10 @@ static void test_last_segment_is_cut_at_every_byte(void **state)
         }
         dir_image_put(&s.image);
         sim_disk_put(r->node, s.last_path, whole.data, cut);
-        for (int life = 0; life < 2; life++) { /* the second finds nothing left to do */
+        for (int run = 0; run < 2; run++) { /* The second recovery must truncate nothing. */
             rig_restart(r);
             assert_true(rig_open(r));
-            assert_int_equal(r->opened.cut_bytes, life == 0 ? cut - good : 0);
+            assert_int_equal(r->opened.cut_bytes, run == 0 ? cut - good : 0);
             check_first(r, whole_batches);
             struct bytes now = {0};
             assert_true(sim_disk_get(r->node, s.last_path, &now));
@@ -141,37 +141,44 @@ static void test_last_segment_is_cut_at_every_byte(void **state)
         }
     }
     assert_int_equal(whole_batches, r->model.count);
-    strike(&s);
+    scenario_free(&s);
 }
 
-/* What opening does with a file that was cut. */
-enum answer { MADE_ANEW, REFUSED_LOG, REFUSED_DIRECTORY, AS_IF_ABSENT, AS_IF_WHOLE, NOT_ASKED };
+/* The expected result of opening a log after one of its files was truncated. */
+enum expectation {
+    REBUILT,
+    LOG_REJECTED,
+    DIRECTORY_REJECTED,
+    AS_IF_ABSENT,
+    AS_IF_INTACT,
+    NOT_TESTED
+};
 
-static enum answer expected(const char *path, size_t cut, size_t size)
+static enum expectation expected(const char *path, size_t cut, size_t size)
 {
     const char *name = strrchr(path, '/') + 1;
     const char *dot = strchr(name, '.');
     bool ids = strcmp(name, "meta.properties") == 0 || strcmp(name, "partition.metadata") == 0;
     if (ids && cut + 1 == size) {
-        return AS_IF_WHOLE; /* they end with an id, whose length is known */
+        return AS_IF_INTACT; /* Only the newline after a fixed-length ID is missing. */
     }
     if (strcmp(name, "meta.properties") == 0) {
-        return REFUSED_DIRECTORY;
+        return DIRECTORY_REJECTED;
     }
     if (strcmp(name, "partition.metadata") == 0) {
-        return REFUSED_LOG;
+        return LOG_REJECTED;
     }
     if (strstr(name, "checkpoint") != NULL) {
         bool of_partition = strstr(path, PARTITION) != NULL;
-        return cut == 0 ? AS_IF_ABSENT : of_partition ? REFUSED_LOG : REFUSED_DIRECTORY;
+        return cut == 0 ? AS_IF_ABSENT : of_partition ? LOG_REJECTED : DIRECTORY_REJECTED;
     }
-    bool made = dot != NULL && (strcmp(dot, ".index") == 0 || strcmp(dot, ".timeindex") == 0 ||
-                                strcmp(dot, ".snapshot") == 0);
-    return made ? MADE_ANEW : NOT_ASKED;
+    bool rebuilt = dot != NULL && (strcmp(dot, ".index") == 0 || strcmp(dot, ".timeindex") == 0 ||
+                                   strcmp(dot, ".snapshot") == 0);
+    return rebuilt ? REBUILT : NOT_TESTED;
 }
 
-/* All records are there, in order, and their producers are known: who goes on is taken on. */
-static void check_whole(struct rig *r)
+/* Asserts that all records are present and that every producer can continue its sequence. */
+static void check_intact(struct rig *r)
 {
     check_first(r, r->model.count);
     size_t all = r->model.count;
@@ -193,8 +200,8 @@ static void check_whole(struct rig *r)
     r->epoch--;
 }
 
-static void check_refused(struct scene *s, const char *path, const struct dir_image *damaged,
-                          bool directory)
+static void check_rejected(struct scenario *s, const char *path, const struct dir_image *damaged,
+                           bool directory)
 {
     struct rig *r = s->r;
     bool opened = rig_open_dir(r);
@@ -202,30 +209,30 @@ static void check_refused(struct scene *s, const char *path, const struct dir_im
     assert_false(opened && rig_open_log(r));
     assert_int_equal(r->error, ERR_CORRUPT);
     if (strstr(r->text.text, path) == NULL) {
-        fail_msg("%s is not named: %s", path, r->text.text);
+        fail_msg("the error message does not mention %s: %s", path, r->text.text);
     }
     dir_image_same(damaged, "");
 }
 
-static void open_damaged(struct scene *s, int file, enum answer answer)
+static void open_damaged(struct scenario *s, int file, enum expectation expectation)
 {
     struct rig *r = s->r;
     struct dir_image damaged;
     dir_image_take(&damaged, r->node, "/data/logs");
     rig_restart(r);
-    switch (answer) {
-    case MADE_ANEW:
+    switch (expectation) {
+    case REBUILT:
     case AS_IF_ABSENT:
-    case AS_IF_WHOLE:
+    case AS_IF_INTACT:
         assert_true(rig_open(r));
         assert_int_equal(r->opened.cut_bytes, 0);
-        check_whole(r);
+        check_intact(r);
         break;
-    case REFUSED_LOG:
-    case REFUSED_DIRECTORY:
-        check_refused(s, s->image.files[file].path, &damaged, answer == REFUSED_DIRECTORY);
+    case LOG_REJECTED:
+    case DIRECTORY_REJECTED:
+        check_rejected(s, s->image.files[file].path, &damaged, expectation == DIRECTORY_REJECTED);
         break;
-    case NOT_ASKED:
+    case NOT_TESTED:
         break;
     }
     dir_image_free(&damaged);
@@ -239,11 +246,11 @@ static bool same_kind(const char *a, const char *b)
     return x != NULL && y != NULL && strcmp(x, y) == 0 && strstr(a, PARTITION) != NULL;
 }
 
-/* One of each kind is enough: the newest. */
-static void cut_everything(bool clean)
+/* Truncates the newest file of each type to various lengths, and opens the log each time. */
+static void truncate_each_file(bool clean)
 {
-    struct scene s = set(2, clean);
-    int seen[NOT_ASKED + 1] = {0};
+    struct scenario s = scenario_new(2, clean);
+    int seen[NOT_TESTED + 1] = {0};
     for (int i = 0; i < s.image.count; i++) {
         const struct file_image *file = &s.image.files[i];
         bool newer = false;
@@ -252,43 +259,41 @@ static void cut_everything(bool clean)
         }
         size_t step = file->content.size > 100 && getenv("LOG_FLIPS") == NULL ? 13 : 1;
         for (size_t cut = 0; !newer && cut < file->content.size; cut += step) {
-            enum answer answer = expected(file->path, cut, file->content.size);
-            if (answer == NOT_ASKED) {
+            enum expectation expectation = expected(file->path, cut, file->content.size);
+            if (expectation == NOT_TESTED) {
                 break;
             }
-            seen[answer]++;
+            seen[expectation]++;
             dir_image_put(&s.image);
             sim_disk_put(s.r->node, file->path, file->content.data, cut);
-            open_damaged(&s, i, answer);
+            open_damaged(&s, i, expectation);
         }
     }
-    for (int i = 0; i < NOT_ASKED; i++) {
+    for (int i = 0; i < NOT_TESTED; i++) {
         assert_true(seen[i] > 0);
     }
-    strike(&s);
+    scenario_free(&s);
 }
 
-static void test_every_file_is_cut_at_every_byte(void **state)
+static void test_truncated_files_after_crash(void **state)
 {
     (void)state;
-    cut_everything(false);
+    truncate_each_file(false);
 }
 
-static void test_every_file_is_cut_after_a_clean_stop(void **state)
+static void test_truncated_files_after_clean_shutdown(void **state)
 {
     (void)state;
-    cut_everything(true);
+    truncate_each_file(true);
 }
 
-/* ---- single bits ---- */
-
-/* What a flip did. */
+/* Counts bit flips by outcome. */
 struct outcome {
-    int refused; /* at opening */
-    int cut;     /* as a torn tail, above everything promised */
-    int found;   /* by a reader */
-    /* Kafka's format leaves epochs and base offsets out of the CRC. An offset is held against its
-     * neighbours', which the last batch of all and the first that a reader looks at lack. */
+    int refused; /* The log failed to open. */
+    int cut;     /* Recovery truncated the batch as a torn write. */
+    int found;   /* A read reported the corruption. */
+    /* Undetected. The batch CRC excludes the leader epoch and base offset, and a base offset can be
+     * checked only against adjacent batches. */
     int unseen;
 };
 
@@ -296,8 +301,8 @@ struct flip {
     struct file_image *file;
     int64_t at;
     uint8_t mask;
-    size_t batch;  /* its place in the model */
-    int64_t place; /* of the byte in its batch */
+    size_t batch;  /* Index of the batch in the model. */
+    int64_t place; /* Byte position within the batch. */
 };
 
 static bool is_segment(const char *path)
@@ -306,7 +311,7 @@ static bool is_segment(const char *path)
     return dot != NULL && strcmp(dot, ".log") == 0;
 }
 
-static struct flip draw_flip(struct scene *s)
+static struct flip draw_flip(struct scenario *s)
 {
     struct rig *r = s->r;
     int64_t total = 0;
@@ -323,7 +328,7 @@ static struct flip draw_flip(struct scene *s)
             flip.at -= size;
         }
     }
-    flip.batch = place_of(r, strtoll(strrchr(flip.file->path, '/') + 1, NULL, 10));
+    flip.batch = batch_index(r, strtoll(strrchr(flip.file->path, '/') + 1, NULL, 10));
     flip.place = flip.at;
     while (flip.place >= (int64_t)r->model.items[flip.batch].bytes->size) {
         flip.place -= (int64_t)r->model.items[flip.batch++].bytes->size;
@@ -331,8 +336,8 @@ static struct flip draw_flip(struct scene *s)
     return flip;
 }
 
-/* Reads until it ends or says where the damage is. False: it told of none. */
-static bool read_up_to_damage(struct scene *s, const struct flip *flip)
+/* Reads the log from the start. Returns true if a read reports the corruption. */
+static bool read_up_to_damage(struct scenario *s, const struct flip *flip)
 {
     struct rig *r = s->r;
     int64_t at = log_start(r->log);
@@ -346,7 +351,7 @@ static bool read_up_to_damage(struct scene *s, const struct flip *flip)
             assert_int_equal(r->error, ERR_CORRUPT);
             assert_non_null(strstr(r->text.text, flip->file->path));
             assert_non_null(strstr(r->text.text, "at offset"));
-            /* Of two whose offsets contradict each other either may be the one. */
+            /* If the offsets of adjacent batches conflict, either batch may be reported. */
             size_t before = flip->batch > 0 && flip->place < 8 ? flip->batch - 1 : flip->batch;
             assert_true(at == r->model.items[flip->batch].base ||
                         at == r->model.items[before].base);
@@ -373,7 +378,7 @@ static bool read_up_to_damage(struct scene *s, const struct flip *flip)
     return false;
 }
 
-static void open_flipped(struct scene *s, const struct flip *flip, struct outcome *outcome)
+static void open_flipped(struct scenario *s, const struct flip *flip, struct outcome *outcome)
 {
     struct rig *r = s->r;
     struct dir_image damaged;
@@ -410,30 +415,32 @@ static void open_flipped(struct scene *s, const struct flip *flip, struct outcom
 static void flip_bits(uint64_t seed, bool clean)
 {
     const char *many = getenv("LOG_FLIPS");
-    struct scene s = set(seed, clean);
+    struct scenario s = scenario_new(seed, clean);
     struct outcome outcome = {0};
     int flips = many == NULL ? FLIPS : (int)strtol(many, NULL, 10);
     for (int i = 0; i < flips; i++) {
         struct flip flip = draw_flip(&s);
         open_flipped(&s, &flip, &outcome);
     }
-    print_message("%d flips: %d refused, %d cut off, %d found by reading, %d unseen\n", flips,
-                  outcome.refused, outcome.cut, outcome.found, outcome.unseen);
+    print_message(
+        "%d bit flips: %d failed to open, %d truncated, %d detected on read, %d undetected\n",
+        flips, outcome.refused, outcome.cut, outcome.found, outcome.unseen);
     assert_true(outcome.found > 0 && (clean || (outcome.refused > 0 && outcome.cut > 0)));
-    strike(&s);
+    scenario_free(&s);
 }
 
-static void test_flips_below_what_was_promised(void **state)
+static void test_flips_after_clean_shutdown(void **state)
 {
     (void)state;
     flip_bits(3, true);
 }
 
-/* Not under the CRC, and behind it there is no neighbour to hold it against. */
+/* The last batch's base offset is not covered by the CRC and has no next batch to be checked
+ * against. */
 static void test_flips_of_the_last_offset(void **state)
 {
     (void)state;
-    struct scene s = set(5, true);
+    struct scenario s = scenario_new(5, true);
     struct rig *r = s.r;
     struct flip flip = {.file = dir_image_find(&s.image, s.last_path), .batch = r->model.count - 1};
     struct outcome outcome = {0};
@@ -446,7 +453,7 @@ static void test_flips_of_the_last_offset(void **state)
         open_flipped(&s, &flip, &outcome);
     }
     assert_true(outcome.refused >= 32);
-    strike(&s);
+    scenario_free(&s);
 }
 
 static void test_flips_after_a_crash(void **state)
@@ -458,10 +465,10 @@ static void test_flips_after_a_crash(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_last_segment_is_cut_at_every_byte),
-        cmocka_unit_test(test_every_file_is_cut_at_every_byte),
-        cmocka_unit_test(test_every_file_is_cut_after_a_clean_stop),
-        cmocka_unit_test(test_flips_below_what_was_promised),
+        cmocka_unit_test(test_last_segment_torn_at_every_byte),
+        cmocka_unit_test(test_truncated_files_after_crash),
+        cmocka_unit_test(test_truncated_files_after_clean_shutdown),
+        cmocka_unit_test(test_flips_after_clean_shutdown),
         cmocka_unit_test(test_flips_of_the_last_offset),
         cmocka_unit_test(test_flips_after_a_crash),
     };

@@ -1,4 +1,4 @@
-/* What the epoch cache's file is believed to hold. */
+/* Tests how the log tracks which epochs have been written to leader-epoch-checkpoint. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "broker/log/log_internal.h"
 #include "tests/unit/log/rules.h"
 
-static void lead_at_once(void *ctx, struct log *log, const struct log_opened *opened)
+static void become_leader_on_open(void *ctx, struct log *log, const struct log_opened *opened)
 {
     struct rig *r = ctx;
     assert_int_equal(opened->error, ERR_NONE);
@@ -17,9 +17,8 @@ static void lead_at_once(void *ctx, struct log *log, const struct log_opened *op
     r->answered = true;
 }
 
-/* A crash came before the file, and the log is led again as soon as it is open: the epoch that
- * begins before the file is written holds the recovery point back until it is in the file, not for
- * as long as this broker leads. */
+/* A new leader epoch starts while the recovered epochs are still being checkpointed. It must hold
+ * back the recovery point only until it has been checkpointed too. */
 static void test_epoch_begun_while_others_are_saved(void **state)
 {
     (void)state;
@@ -37,7 +36,7 @@ static void test_epoch_begun_while_others_are_saved(void **state)
     log_dir_configure_checkpoints(r->dir, 100, 100);
     r->answered = false;
     r->log = log_open(r->dir, "topic", 3, &r->topic_id, &r->config, ENV_WORKER_APPEND,
-                      ENV_WORKER_COMMIT, &(struct log_events){0}, lead_at_once, r);
+                      ENV_WORKER_COMMIT, &(struct log_events){0}, become_leader_on_open, r);
     assert_true(rig_wait_answer(r) && rig_run(r, 100));
     for (int i = 0; i < 40; i++) {
         assert_int_equal(rig_append(r, 2, 300, -1), 0);
@@ -59,9 +58,9 @@ static void copy_at(struct rig *r, int64_t base, int32_t epoch)
     buf_unref(buf);
 }
 
-/* A cut within a gap ends lower than it was asked to; an epoch that begins between the two is in no
- * file yet. */
-static void test_epoch_begun_in_a_gap_that_was_cut(void **state)
+/* Truncating inside an offset gap leaves the log end below the requested offset. An epoch that
+ * starts between the two offsets must still be checkpointed. */
+static void test_epoch_starts_in_truncated_gap(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(false);
@@ -85,7 +84,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_epoch_begun_while_others_are_saved),
-        cmocka_unit_test(test_epoch_begun_in_a_gap_that_was_cut),
+        cmocka_unit_test(test_epoch_starts_in_truncated_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,9 @@
-/* The k-th file operation of a life fails, for every k. Whatever it was: nothing is called durable
- * after the log has failed, no append is taken, every error says what and where, nothing leaks; and
- * the next start, on a disk that works, finds all that was durable. For want of room nothing fails
- * but a sync.
+/* Injects an I/O error at each file operation of a scenario. A failed log must reject appends and
+ * stop advancing its durable offset, errors must name the path, and a restart on a healthy disk
+ * must find all durable data. ENOSPC is fatal only during an fsync.
  *
- * To the log EIO, EMFILE and ENOMEM are one error (common/base/err.c), EROFS another, ENOSPC a
- * third. Short writes and EINTR end in broker/os: tests/env_contract/test_real_faults.c. */
+ * The log distinguishes three errors: EIO (which includes EMFILE and ENOMEM), EROFS and ENOSPC.
+ * Short writes and EINTR are handled in broker/os and tested in tests/env_contract. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -20,7 +19,7 @@ static bool append_some(struct rig *r, int batches)
         int producer = (int)rng_below(&r->rng, RIG_PRODUCERS + 1) - 1;
         int16_t error = rig_append(r, 1 + (int)rng_below(&r->rng, 3), 200, producer);
         if (error == KAFKA_KAFKA_STORAGE_ERROR && !log_failed(r->log)) {
-            assert_true(rig_run(r, 200)); /* full, or a cut's job reads the producers anew */
+            assert_true(rig_run(r, 200)); /* The disk is full or producer state is reloading. */
             i--;
             continue;
         }
@@ -33,8 +32,8 @@ static bool append_some(struct rig *r, int batches)
     return rig_wait_durable(r);
 }
 
-/* A read may fail without the log. */
-static void read_on(struct rig *r)
+/* Reads the whole log. A read may fail without taking the log offline. */
+static void read_whole_log(struct rig *r)
 {
     int64_t next = 0;
     for (int64_t at = log_start(r->log); at < log_end(r->log); at = next) {
@@ -47,7 +46,7 @@ static void read_on(struct rig *r)
     }
 }
 
-static bool life(struct rig *r)
+static bool run_scenario(struct rig *r)
 {
     if (!rig_open(r)) {
         return false;
@@ -66,12 +65,12 @@ static bool life(struct rig *r)
         return false;
     }
     log_advance_start(r->log, r->model.items[5].base);
-    read_on(r);
+    read_whole_log(r);
     assert_true(rig_run(r, 130000));
     return !log_failed(r->log) && rig_close(r) && rig_open(r) && append_some(r, 3) && rig_close(r);
 }
 
-static void failed_is_failed(struct rig *r)
+static void check_stays_failed(struct rig *r)
 {
     int64_t durable = log_durable_end(r->log);
     assert_int_equal(rig_append(r, 1, 10, -1), KAFKA_KAFKA_STORAGE_ERROR);
@@ -81,13 +80,13 @@ static void failed_is_failed(struct rig *r)
     assert_int_equal(rig_append(r, 1, 10, -1), KAFKA_KAFKA_STORAGE_ERROR);
 }
 
-/* False when k was past the end. */
-static bool live_with_fault_at(uint64_t k, unsigned op_mask, enum err error, bool lasting)
+/* Fails the k-th file operation. Returns false if the scenario has fewer than k operations. */
+static bool run_with_fault_at(uint64_t k, unsigned op_mask, enum err error, bool persistent)
 {
     struct rig *r = rig_new(7);
     r->config.segment_bytes = 2000;
-    sim_disk_fail(r->node, op_mask, NULL, k, error, lasting);
-    bool whole = life(r);
+    sim_disk_fail(r->node, op_mask, NULL, k, error, persistent);
+    bool whole = run_scenario(r);
     bool hit = sim_disk_failed(r->node) > 0;
     assert_true(whole || hit);
     sim_disk_heal(r->node);
@@ -95,21 +94,23 @@ static bool live_with_fault_at(uint64_t k, unsigned op_mask, enum err error, boo
         bool runs = r->ready && r->log != NULL;
         assert_true(runs || strstr(r->text.text, "/data") != NULL);
         if (runs && log_failed(r->log)) {
-            failed_is_failed(r);
+            check_stays_failed(r);
         }
     }
     rig_crash(r, k % 2 == 0 ? SIM_KILL : SIM_POWER);
     rig_restart(r);
     if (!rig_open(r)) {
-        fail_msg("after operation %d failed: %s", (int)k, r->text.text);
+        fail_msg("cannot reopen the log after file operation %d failed: %s", (int)k, r->text.text);
     }
     assert_true(rig_check(r));
-    if (!lasting && k % 4 == 0) {
-        /* What a failed sync has lost was read from the system's memory, until the power failed. */
+    if (!persistent && k % 4 == 0) {
+        /* After a failed fsync, recovery may have read data that exists only in the page cache. A
+         * power loss exposes that. */
         rig_crash(r, SIM_POWER);
         rig_restart(r);
         if (!rig_open(r)) {
-            fail_msg("lost after operation %d had failed: %s", (int)k, r->text.text);
+            fail_msg("cannot reopen the log after failed file operation %d and a power loss: %s",
+                     (int)k, r->text.text);
         }
         assert_true(rig_check(r));
     }
@@ -118,41 +119,39 @@ static bool live_with_fault_at(uint64_t k, unsigned op_mask, enum err error, boo
     return hit;
 }
 
-static int every(unsigned op_mask, enum err error, bool lasting, uint64_t step)
+static int fail_each_operation(unsigned op_mask, enum err error, bool persistent, uint64_t step)
 {
     uint64_t k = 1;
-    while (live_with_fault_at(k, op_mask, error, lasting)) {
+    while (run_with_fault_at(k, op_mask, error, persistent)) {
         k += step;
     }
-    print_message("%d operations\n", (int)k - 1);
+    print_message("%d file operations covered\n", (int)k - 1);
     return (int)k;
 }
 
-static void test_once(void **state)
+static void test_transient_error(void **state)
 {
     (void)state;
-    assert_true(every(SIM_ANY_OP, ERR_IO, false, 1) > 150);
+    assert_true(fail_each_operation(SIM_ANY_OP, ERR_IO, false, 1) > 150);
 }
 
-static void test_for_good(void **state)
+static void test_permanent_error(void **state)
 {
     (void)state;
-    assert_true(every(SIM_ANY_OP, ERR_IO, true, 2) > 150);
+    assert_true(fail_each_operation(SIM_ANY_OP, ERR_IO, true, 2) > 150);
 }
 
 static void test_read_only(void **state)
 {
     (void)state;
-    assert_true(every(SIM_ANY_OP, ERR_ACCESS, true, 5) > 150);
+    assert_true(fail_each_operation(SIM_ANY_OP, ERR_ACCESS, true, 5) > 150);
 }
 
-static void test_no_room(void **state)
+static void test_enospc(void **state)
 {
     (void)state;
-    assert_true(every(SIM_ANY_OP, ERR_NO_SPACE, false, 3) > 150);
+    assert_true(fail_each_operation(SIM_ANY_OP, ERR_NO_SPACE, false, 3) > 150);
 }
-
-/* ---- the end of a log ---- */
 
 static void on_deleted(void *ctx, enum err error)
 {
@@ -161,8 +160,8 @@ static void on_deleted(void *ctx, enum err error)
     r->answered = true;
 }
 
-/* Closed or deleted right after a cut, with records behind it, while the disk fails. False when the
- * k-th operation was past the end. */
+/* Truncates, appends, and then closes or deletes the log, while the disk fails from the k-th
+ * operation on. Returns false if there were fewer than k operations. */
 static bool end_with_fault_at(uint64_t k, enum err error, bool deleted)
 {
     struct rig *r = rig_new(7);
@@ -180,9 +179,9 @@ static bool end_with_fault_at(uint64_t k, enum err error, bool deleted)
         r->answered = false;
         log_delete(r->log, on_deleted, r);
         r->log = NULL;
-        (void)rig_wait_answer(r); /* asserts that there is one */
+        (void)rig_wait_answer(r); /* Asserts that the callback runs. */
     } else {
-        (void)rig_close_log(r); /* as well */
+        (void)rig_close_log(r); /* Asserts that the callback runs. */
     }
     bool hit = sim_disk_failed(r->node) > 0;
     assert_true(hit || r->error == ERR_NONE);
@@ -190,7 +189,7 @@ static bool end_with_fault_at(uint64_t k, enum err error, bool deleted)
     return hit;
 }
 
-static void test_the_end_is_told(void **state)
+static void test_close_and_delete_always_complete(void **state)
 {
     (void)state;
     uint64_t closing = 1;
@@ -201,7 +200,8 @@ static void test_the_end_is_told(void **state)
     while (end_with_fault_at(deleting, ERR_IO, true)) {
         deleting++;
     }
-    print_message("%d and %d operations\n", (int)closing - 1, (int)deleting - 1);
+    print_message("file operations covered: %d for close, %d for delete\n", (int)closing - 1,
+                  (int)deleting - 1);
     assert_true(closing > 20 && deleting > 2);
 }
 
@@ -212,8 +212,9 @@ static void note_opened(void *ctx, struct log *log, const struct log_opened *ope
     *(bool *)ctx = true;
 }
 
-/* A deletion that waits for room ends with the directory. */
-static void test_deleted_without_room(void **state)
+/* A deletion that is waiting for free space completes with an error when the log directory
+ * fails. */
+static void test_delete_on_full_disk(void **state)
 {
     (void)state;
     const struct log_events events = {0};
@@ -244,7 +245,7 @@ static void test_deleted_without_room(void **state)
     rig_free(r);
 }
 
-static void expect_no_way_out(void *ctx, const char *path, const uint8_t *data, size_t size)
+static void expect_no_delete_suffix(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
     (void)ctx;
     (void)data;
@@ -252,7 +253,7 @@ static void expect_no_way_out(void *ctx, const char *path, const uint8_t *data, 
     assert_null(strstr(path, "-delete"));
 }
 
-/* Once renamed it is not deleted for good before that is synced; and its files go. */
+/* A deletion completes only after the rename to -delete is synced. The files are removed later. */
 static void test_deletion_waits_for_the_sync(void **state)
 {
     (void)state;
@@ -273,19 +274,19 @@ static void test_deletion_waits_for_the_sync(void **state)
     assert_int_equal(r->error, ERR_NONE);
     assert_true(sim_disk_ops_of(r->node, SIM_SYNC_DIR) > syncs);
     assert_true(rig_run(r, 3000));
-    sim_disk_walk(r->node, "/data/logs", expect_no_way_out, NULL);
+    sim_disk_walk(r->node, "/data/logs", expect_no_delete_suffix, NULL);
     rig_free(r);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_once),
-        cmocka_unit_test(test_for_good),
+        cmocka_unit_test(test_transient_error),
+        cmocka_unit_test(test_permanent_error),
         cmocka_unit_test(test_read_only),
-        cmocka_unit_test(test_no_room),
-        cmocka_unit_test(test_the_end_is_told),
-        cmocka_unit_test(test_deleted_without_room),
+        cmocka_unit_test(test_enospc),
+        cmocka_unit_test(test_close_and_delete_always_complete),
+        cmocka_unit_test(test_delete_on_full_disk),
         cmocka_unit_test(test_deletion_waits_for_the_sync),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

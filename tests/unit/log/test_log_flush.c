@@ -1,4 +1,4 @@
-/* When a log is synced that need not be at once: flush.messages and flush.ms, set and changed. */
+/* Tests flush.messages and flush.ms, including changes at run time. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -27,7 +27,7 @@ static void durable_after(struct rig *r, int64_t for_ms, int64_t durable)
     assert_int_equal(log_durable_end(r->log), durable);
 }
 
-/* Batches of two records. */
+/* Each batch holds two records. */
 static void test_flush_messages(void **state)
 {
     (void)state;
@@ -38,18 +38,18 @@ static void test_flush_messages(void **state)
     durable_after(r, 100000, 0);
     configure(r, 8, INT64_MAX);
     durable_after(r, 100000, 0);
-    fill(r, 1); /* eight are enough */
+    fill(r, 1); /* This reaches flush.messages=8. */
     durable_after(r, 50, 8);
     fill(r, 3);
     durable_after(r, 100000, 8);
-    configure(r, 1, INT64_MAX); /* now every write is synced, those that wait too */
+    configure(r, 1, INT64_MAX); /* This also flushes the pending records. */
     durable_after(r, 50, 14);
     fill(r, 1);
     durable_after(r, 50, 16);
     sim_disk_latency(r->node, SIM_SYNC, (struct sim_latency){200000, 200000, 0, 0});
     fill(r, 1);
     durable_after(r, 100, 16);
-    configure(r, INT64_MAX, INT64_MAX); /* the sync under way counts, what comes after waits */
+    configure(r, INT64_MAX, INT64_MAX); /* The running fsync completes; no new one starts. */
     fill(r, 1);
     durable_after(r, 1000, 18);
     assert_true(rig_check_exact(r) && rig_close(r));
@@ -70,7 +70,7 @@ static void test_flush_ms(void **state)
     fill(r, 1);
     durable_after(r, 180, 0);
     durable_after(r, 60, 4);
-    /* Raised, lowered and taken away while it runs. */
+    /* Raise, lower and disable flush.ms while its timer is running. */
     fill(r, 1);
     durable_after(r, 300, 4);
     configure(r, INT64_MAX, 1000);
@@ -84,9 +84,9 @@ static void test_flush_ms(void **state)
     durable_after(r, 100, 8);
     configure(r, INT64_MAX, INT64_MAX);
     durable_after(r, 100000, 8);
-    configure(r, INT64_MAX, 500); /* it has waited for long enough */
+    configure(r, INT64_MAX, 500); /* The pending records are already overdue. */
     durable_after(r, 50, 10);
-    /* What is written while a sync runs has a time of its own. */
+    /* Records written during an fsync get their own flush.ms deadline. */
     sim_disk_latency(r->node, SIM_SYNC, (struct sim_latency){400000, 400000, 0, 0});
     fill(r, 1);
     durable_after(r, 700, 10);
@@ -98,7 +98,7 @@ static void test_flush_ms(void **state)
     rig_free(r);
 }
 
-/* A roll syncs what it closes: the time of what comes after begins anew. */
+/* A roll syncs the old segment, so the flush.ms timer restarts with the next append. */
 static void test_flush_ms_after_a_roll(void **state)
 {
     (void)state;
@@ -109,7 +109,7 @@ static void test_flush_ms_after_a_roll(void **state)
     assert_true(rig_open(r));
     fill(r, 1);
     assert_true(rig_run(r, 200));
-    log_tend(r->log, log_end(r->log)); /* past segment.ms */
+    log_tend(r->log, log_end(r->log)); /* Rolls, because segment.ms has passed. */
     durable_after(r, 100, 2);
     durable_after(r, 150, 2);
     fill(r, 1);
@@ -125,8 +125,8 @@ static void on_opened(void *ctx, struct log *log, const struct log_opened *opene
     assert_int_equal(opened->error, ERR_NONE);
 }
 
-/* A log that is closed while its directory goes on is durable, with the names of its last segments:
- * the next checkpoint says so. */
+/* Closing one log while the log directory stays open must sync its segments and their directory
+ * entries, because the next recovery point checkpoint covers them. */
 static void closed_among_many(uint64_t seed)
 {
     const struct log_events events = {0};
@@ -141,7 +141,7 @@ static void closed_among_many(uint64_t seed)
     }
     for (int i = 0; i < 20; i++) {
         assert_int_equal(rig_append(r, 2, 300, 0), 0);
-        assert_true(i > 0 || rig_run(r, 1000)); /* the epoch's file is saved */
+        assert_true(i > 0 || rig_run(r, 1000)); /* Wait for the epoch checkpoint. */
     }
     assert_true(rig_close_log(r));
     log_free(r->log);

@@ -1,5 +1,5 @@
-/* A full disk: nothing acknowledged is touched, nothing goes offline, and with room again all goes
- * on without a restart. */
+/* Tests a full disk. Acknowledged data stays intact, logs stay online, and writes resume without a
+ * restart once space is freed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "common/wire/kafka_error.h"
 #include "tests/unit/log/rig.h"
 
-static const unsigned ROOM_OPS =
+static const unsigned ALLOCATING_OPS =
     1U << SIM_WRITE | 1U << SIM_TRUNCATE | 1U << SIM_RENAME | 1U << SIM_MKDIR;
 
 static bool durable_or_full(void *ctx)
@@ -19,7 +19,7 @@ static bool durable_or_full(void *ctx)
     return log_dir_full(r->dir) || log_durable_end(r->log) == log_assigned_end(r->log);
 }
 
-/* Appends until one is refused for want of room. */
+/* Appends until a batch is rejected because the disk is full. */
 static void fill_up(struct rig *r)
 {
     for (int i = 0; i < 100000; i++) {
@@ -36,7 +36,7 @@ static void fill_up(struct rig *r)
 static void test_full_and_freed(void **state)
 {
     (void)state;
-    struct rig *r = rig_new(6); /* the log is the first to find no room */
+    struct rig *r = rig_new(6); /* With this seed, a segment write runs out of space first. */
     assert_true(rig_open(r));
     log_begin_epoch(r->log, 0);
     sim_disk_limit(r->node, 40000);
@@ -50,7 +50,7 @@ static void test_full_and_freed(void **state)
     int64_t end = log_end(r->log);
     assert_true(end > 20 && end < log_assigned_end(r->log));
     assert_int_equal(log_durable_end(r->log), end);
-    /* What is there is served; the follower's side is refused too. */
+    /* Reads still succeed, but follower appends are rejected too. */
     int64_t next = 0;
     struct buf *bytes = rig_read(r, 0, 1000000, &next);
     assert_int_equal(r->error, ERR_NONE);
@@ -71,8 +71,8 @@ static void test_full_and_freed(void **state)
     rig_free(r);
 }
 
-/* Who waits is told so, also when it was another who found no room. */
-static void test_others_are_told(void **state)
+/* A log with queued writes gets the disk-full event even if another log hit ENOSPC. */
+static void test_other_logs_are_notified(void **state)
 {
     (void)state;
     struct rig *r = rig_new(6);
@@ -80,12 +80,12 @@ static void test_others_are_told(void **state)
     log_begin_epoch(r->log, 0);
     assert_int_equal(rig_append(r, 2, 300, -1), 0);
     assert_true(rig_wait_durable(r));
-    sim_disk_limit(r->node, sim_disk_used(r->node) + 100); /* for one batch more */
+    sim_disk_limit(r->node, sim_disk_used(r->node) + 100); /* One more batch fits. */
     sim_disk_latency(r->node, SIM_WRITE, (struct sim_latency){.min_us = 50000, .max_us = 50000});
     assert_int_equal(rig_append(r, 1, 10, -1), 0);
     assert_true(rig_run(r, 1));
-    assert_int_equal(rig_append(r, 1, 10, -1), 0); /* behind it */
-    struct err_text text = {"another log has found no room"};
+    assert_int_equal(rig_append(r, 1, 10, -1), 0); /* Queued behind the first write. */
+    struct err_text text = {"another log ran out of disk space"};
     dir_full(r->dir, &text);
     assert_true(rig_run(r, 3000));
     assert_int_equal(log_end(r->log), 3);
@@ -93,8 +93,8 @@ static void test_others_are_told(void **state)
     rig_free(r);
 }
 
-/* There is some room, but not for what waits: it is no use to try that every second. */
-static void test_room_for_what_waits(void **state)
+/* A queued write is not retried until there is enough free space for all of it. */
+static void test_retry_waits_for_enough_space(void **state)
 {
     (void)state;
     struct rig *r = rig_new(7);
@@ -109,9 +109,9 @@ static void test_room_for_what_waits(void **state)
     rig_free(r);
 }
 
-/* Retention makes the room, although its own checkpoint finds none, and without waiting for
- * file.delete.delay.ms. */
-static void test_retention_makes_room(void **state)
+/* On a full disk, retention deletes segments even if it cannot write its checkpoint, and does not
+ * wait for file.delete.delay.ms. */
+static void test_retention_frees_space(void **state)
 {
     (void)state;
     struct rig *r = rig_new(2);
@@ -119,7 +119,7 @@ static void test_retention_makes_room(void **state)
     assert_true(rig_open(r));
     sim_disk_limit(r->node, 40000);
     fill_up(r);
-    sim_disk_fail(r->node, ROOM_OPS, "checkpoint.tmp", 1, ERR_NO_SPACE, true);
+    sim_disk_fail(r->node, ALLOCATING_OPS, "checkpoint.tmp", 1, ERR_NO_SPACE, true);
     log_tend(r->log, log_end(r->log));
     assert_true(rig_run(r, 3000));
     sim_disk_heal(r->node);
@@ -130,8 +130,9 @@ static void test_retention_makes_room(void **state)
     rig_free(r);
 }
 
-/* Where partitions are many, all that fills the disk may be active segments. */
-static void test_retention_of_the_active_makes_room(void **state)
+/* Retention must be able to free an active segment: with many partitions, those alone can fill a
+ * disk. */
+static void test_retention_frees_active_segment(void **state)
 {
     (void)state;
     enum { LIMIT = 40000 };
@@ -144,11 +145,12 @@ static void test_retention_of_the_active_makes_room(void **state)
         assert_int_equal(rig_append(r, 2, 300, 0), 0);
         assert_true(rig_wait_durable(r));
     }
-    sim_disk_fail(r->node, ROOM_OPS, "checkpoint.tmp", 1, ERR_NO_SPACE, false);
+    sim_disk_fail(r->node, ALLOCATING_OPS, "checkpoint.tmp", 1, ERR_NO_SPACE, false);
     int64_t end = log_end(r->log);
     log_note_high_watermark(r->log, end);
     assert_true(rig_run(r, 6000) && log_dir_full(r->dir));
-    sim_disk_fail(r->node, 1U << SIM_OPEN, ".log", 1, ERR_NO_SPACE, false); /* the next one's */
+    /* The roll fails once. */
+    sim_disk_fail(r->node, 1U << SIM_OPEN, ".log", 1, ERR_NO_SPACE, false);
     log_tend(r->log, end);
     assert_true(rig_run(r, 2500));
     assert_false(log_dir_full(r->dir));
@@ -161,8 +163,8 @@ static void test_retention_of_the_active_makes_room(void **state)
     rig_free(r);
 }
 
-/* So does who deletes records, before the disk is found to be full or after. */
-static void test_moved_start_makes_room(void **state)
+/* DeleteRecords frees space, whether it arrives before or after the disk is found to be full. */
+static void test_delete_records_frees_space(void **state)
 {
     (void)state;
     for (int late = 0; late < 2; late++) {
@@ -179,7 +181,7 @@ static void test_moved_start_makes_room(void **state)
             }
         }
         int64_t before = log_bytes(r->log);
-        sim_disk_fail(r->node, ROOM_OPS, "checkpoint.tmp", 1, ERR_NO_SPACE, true);
+        sim_disk_fail(r->node, ALLOCATING_OPS, "checkpoint.tmp", 1, ERR_NO_SPACE, true);
         sim_disk_fail(r->node, 1U << SIM_RENAME, "topic-3", 1, ERR_NO_SPACE, true);
         log_advance_start(r->log, log_durable_end(r->log) / 2);
         assert_true(rig_run(r, 1500));
@@ -195,8 +197,8 @@ static void on_deleted(void *ctx, enum err error)
     r->answered = true;
 }
 
-/* Nor does a partition that is deleted wait for a name of its directory. */
-static void test_deletion_wants_no_room(void **state)
+/* Deleting a partition succeeds even if renaming its directory fails with ENOSPC. */
+static void test_deletion_needs_no_space(void **state)
 {
     (void)state;
     struct rig *r = rig_new(2);
@@ -213,8 +215,8 @@ static void test_deletion_wants_no_room(void **state)
     rig_free(r);
 }
 
-/* One without records has no directory at all, whatever is said first of its new name. */
-static void test_deletion_of_nothing(void **state)
+/* An empty partition has no directory. Deleting it succeeds even if the rename reports ENOSPC. */
+static void test_delete_empty_partition(void **state)
 {
     (void)state;
     struct rig *r = rig_new(2);
@@ -228,7 +230,7 @@ static void test_deletion_of_nothing(void **state)
     rig_free(r);
 }
 
-/* A crash while it is full: what was durable is there. */
+/* Durable records survive a crash while the disk is full. */
 static void test_crash_while_full(void **state)
 {
     (void)state;
@@ -240,7 +242,7 @@ static void test_crash_while_full(void **state)
         assert_true(rig_run(r, (int64_t)rng_below(&r->rng, 3000)));
         rig_crash(r, seed % 2 == 0 ? SIM_KILL : SIM_POWER);
         rig_restart(r);
-        /* It opens, though there is no room still. */
+        /* The log opens even though the disk is still full. */
         assert_true(rig_open(r) && rig_check(r));
         sim_disk_limit(r->node, 1 << 30);
         assert_true(rig_run(r, 3000));
@@ -250,7 +252,8 @@ static void test_crash_while_full(void **state)
     }
 }
 
-/* A stop while it is full says so, leaves no clean marker and loses nothing durable. */
+/* Closing on a full disk returns an error, writes no clean shutdown marker and keeps durable
+ * data. */
 static void test_close_while_full(void **state)
 {
     (void)state;
@@ -262,7 +265,7 @@ static void test_close_while_full(void **state)
     assert_false(rig_close(r));
     assert_int_equal(r->error, ERR_NO_SPACE);
     assert_false(log_dir_failed(r->dir));
-    /* Whether the few bytes of its checkpoints found room is chance. */
+    /* The checkpoint files may or may not fit in the remaining space. */
     if (!rig_close_dir(r)) {
         assert_int_equal(r->error, ERR_NO_SPACE);
         log_dir_free(r->dir);
@@ -276,8 +279,8 @@ static void test_close_while_full(void **state)
     rig_free(r);
 }
 
-/* A part of a batch is in the file when the cut comes that drops it. */
-static void test_cut_what_found_no_room(void **state)
+/* Truncation removes a batch whose write ran out of space. */
+static void test_truncate_partial_write(void **state)
 {
     (void)state;
     struct rig *r = rig_new(6);
@@ -300,9 +303,9 @@ static void test_cut_what_found_no_room(void **state)
     rig_free(r);
 }
 
-/* A log that could not be closed for want of room is opened again in the same life: what was known
- * of it before it was cut is not taken for a promise. */
-static void test_open_again_after_a_cut(void **state)
+/* A truncated log fails to close with ENOSPC and is reopened by the same process. Offsets recorded
+ * before the truncation must not make it look corrupt. */
+static void test_reopen_after_truncation(void **state)
 {
     (void)state;
     struct rig *r = rig_new(4);
@@ -320,7 +323,7 @@ static void test_open_again_after_a_cut(void **state)
     assert_true(rig_run(r, 130500) && log_dir_full(r->dir));
     log_truncate(r->log, 20);
     assert_true(rig_run(r, 20) && log_dir_full(r->dir));
-    sim_disk_fail(r->node, ROOM_OPS, NULL, 1, ERR_NO_SPACE, true);
+    sim_disk_fail(r->node, ALLOCATING_OPS, NULL, 1, ERR_NO_SPACE, true);
     assert_false(rig_close_log(r));
     assert_int_equal(r->error, ERR_NO_SPACE);
     log_free(r->log);
@@ -332,17 +335,17 @@ static void test_open_again_after_a_cut(void **state)
     rig_free(r);
 }
 
-/* The disk stays full until an append was refused 15 times. */
-static void append_through(struct rig *r, int batches)
+/* Appends batches with retries. Clears the injected fault after 15 rejections. */
+static void append_with_retries(struct rig *r, int batches)
 {
-    int refused = 0;
+    int rejected = 0;
     for (int i = 0; i < batches; i++) {
         int16_t error = rig_append(r, 1 + (int)rng_below(&r->rng, 3), rng_below(&r->rng, 300),
                                    (int)rng_below(&r->rng, RIG_PRODUCERS + 1) - 1);
         if (error == KAFKA_KAFKA_STORAGE_ERROR) {
             assert_false(log_failed(r->log));
             assert_true(rig_run(r, 200));
-            if (++refused == 15) {
+            if (++rejected == 15) {
                 sim_disk_heal(r->node);
             }
             i--;
@@ -355,7 +358,7 @@ static void append_through(struct rig *r, int batches)
     }
 }
 
-static void wait_for_room(struct rig *r)
+static void wait_for_space(struct rig *r)
 {
     assert_true(rig_run(r, 2500));
     if (log_dir_full(r->dir)) {
@@ -365,27 +368,28 @@ static void wait_for_room(struct rig *r)
     assert_true(rig_wait_durable(r));
 }
 
-/* A life that writes every kind of file. The k-th operation that takes room finds none, and when
- * `lasting` so do those of the next seconds. False when k was past the end. */
-static bool live_with_no_room_at(uint64_t k, bool lasting)
+/* Runs a scenario that writes every file type. The k-th operation that needs space fails with
+ * ENOSPC; if `persistent`, so do those of the next few seconds. Returns false if there were fewer
+ * than k. */
+static bool run_with_enospc_at(uint64_t k, bool persistent)
 {
     struct rig *r = rig_new(77);
     sim_disk_latency(r->node, SIM_WRITE, (struct sim_latency){.min_us = 500, .max_us = 5000});
     assert_true(rig_open(r));
     log_begin_epoch(r->log, 0);
-    sim_disk_fail(r->node, ROOM_OPS, NULL, k, ERR_NO_SPACE, lasting);
-    append_through(r, 60);
-    wait_for_room(r);
+    sim_disk_fail(r->node, ALLOCATING_OPS, NULL, k, ERR_NO_SPACE, persistent);
+    append_with_retries(r, 60);
+    wait_for_space(r);
     log_note_high_watermark(r->log, log_durable_end(r->log));
     assert_true(rig_run(r, 70000));
-    wait_for_room(r);
+    wait_for_space(r);
     rig_truncate(r, r->model.items[r->model.count / 2].base);
-    append_through(r, 50);
-    wait_for_room(r);
+    append_with_retries(r, 50);
+    wait_for_space(r);
     log_advance_start(r->log, r->model.items[8].base);
-    append_through(r, 30);
+    append_with_retries(r, 30);
     assert_true(rig_run(r, 130000));
-    wait_for_room(r);
+    wait_for_space(r);
     bool hit = sim_disk_failed(r->node) > 0;
     sim_disk_heal(r->node);
     assert_false(log_failed(r->log) || log_dir_failed(r->dir) || log_dir_full(r->dir));
@@ -397,20 +401,20 @@ static bool live_with_no_room_at(uint64_t k, bool lasting)
     return hit;
 }
 
-static void test_no_room_anywhere(void **state)
+static void test_enospc_at_every_operation(void **state)
 {
     (void)state;
     int hits = 0;
-    while (live_with_no_room_at((uint64_t)hits + 1, false)) {
-        (void)live_with_no_room_at((uint64_t)hits + 1, true);
+    while (run_with_enospc_at((uint64_t)hits + 1, false)) {
+        (void)run_with_enospc_at((uint64_t)hits + 1, true);
         hits++;
     }
-    print_message("%d operations that take room\n", hits);
+    print_message("injected ENOSPC at %d file operations\n", hits);
     assert_true(hits > 70);
 }
 
-/* A sync that finds no room has lost what it had taken: that is a broken disk. */
-static void test_sync_without_room(void **state)
+/* ENOSPC from fsync means that written data was lost, so the log directory goes offline. */
+static void test_sync_enospc(void **state)
 {
     (void)state;
     struct rig *r = rig_new(5);
@@ -423,8 +427,7 @@ static void test_sync_without_room(void **state)
     rig_free(r);
 }
 
-/* A disk that breaks while it is full: only who looks for room notices, since nothing is written.
- */
+/* Nothing is written to a full disk, so the free space poll must detect a disk failure. */
 static void test_breaks_while_full(void **state)
 {
     (void)state;
@@ -440,19 +443,19 @@ static void test_breaks_while_full(void **state)
     rig_free(r);
 }
 
-/* The same while a write is on its way that will find no room: nothing waits for some any more. */
-static void test_no_room_after_the_end(void **state)
+/* A write that hits ENOSPC after its log directory has failed is dropped instead of retried. */
+static void test_enospc_after_directory_failure(void **state)
 {
     (void)state;
     struct rig *r = rig_new(6);
     assert_true(rig_open(r));
     assert_int_equal(rig_append(r, 2, 300, 0), 0);
-    assert_true(rig_wait_durable(r) && rig_run(r, 500)); /* nobody looks for room so soon */
+    assert_true(rig_wait_durable(r) && rig_run(r, 500)); /* Before the next space check. */
     sim_disk_latency(r->node, SIM_WRITE, (struct sim_latency){10000, 10000, 0, 0});
     sim_disk_limit(r->node, sim_disk_used(r->node));
     assert_int_equal(rig_append(r, 2, 300, 0), 0);
     assert_true(rig_run(r, 1) && r->log->writer.busy);
-    struct err_text text = {"somebody else's sync failed"};
+    struct err_text text = {"fsync of another log failed"};
     dir_fail(r->dir, ERR_IO, &text);
     assert_true(rig_run(r, 1000));
     assert_true(list_empty(&r->log->writer.batches));
@@ -461,9 +464,9 @@ static void test_no_room_after_the_end(void **state)
     rig_free(r);
 }
 
-/* An epoch that finds no room is held by its records alone: no checkpoint may tell the next opening
- * not to look at them. */
-static void test_epoch_without_room(void **state)
+/* If leader-epoch-checkpoint cannot be written, the recovery point must not pass the new epoch,
+ * because recovery has to rebuild the epoch from the batches. */
+static void test_epoch_checkpoint_enospc(void **state)
 {
     (void)state;
     struct rig *r = rig_new(6);
@@ -472,7 +475,7 @@ static void test_epoch_without_room(void **state)
     log_begin_epoch(r->log, r->epoch);
     assert_int_equal(rig_append(r, 2, 300, 0), 0);
     assert_true(rig_wait_durable(r) && rig_run(r, 1000));
-    sim_disk_fail(r->node, ROOM_OPS, "leader-epoch-checkpoint", 1, ERR_NO_SPACE, true);
+    sim_disk_fail(r->node, ALLOCATING_OPS, "leader-epoch-checkpoint", 1, ERR_NO_SPACE, true);
     log_begin_epoch(r->log, ++r->epoch);
     for (int i = 0; i < 40; i++) {
         assert_int_equal(rig_append(r, 2, 300, 0), 0);
@@ -486,9 +489,9 @@ static void test_epoch_without_room(void **state)
     rig_free(r);
 }
 
-/* A snapshot from before the segments that are left, the only one there is: what its producer wrote
- * since then it does not know, so it says nothing of him. */
-static void test_old_snapshot_is_not_believed(void **state)
+/* A producer snapshot older than the first remaining segment is ignored, because it misses the
+ * sequence numbers in the deleted segments. */
+static void test_stale_snapshot_is_ignored(void **state)
 {
     (void)state;
     struct rig *r = rig_new(7);
@@ -497,7 +500,7 @@ static void test_old_snapshot_is_not_believed(void **state)
     assert_int_equal(rig_append(r, 1, 300, 0), 0);
     assert_true(rig_wait_durable(r) && rig_close(r) && rig_open(r));
     log_dir_configure_checkpoints(r->dir, 100, 100);
-    sim_disk_fail(r->node, ROOM_OPS, ".snapshot", 1, ERR_NO_SPACE, true);
+    sim_disk_fail(r->node, ALLOCATING_OPS, ".snapshot", 1, ERR_NO_SPACE, true);
     for (int i = 0; i < 12; i++) {
         assert_int_equal(rig_append(r, 1, 300, i / 6), 0);
     }
@@ -510,17 +513,16 @@ static void test_old_snapshot_is_not_believed(void **state)
         rig_restart(r);
         assert_true(rig_open(r));
         assert_int_equal(log_start(r->log), 11);
-        rig_truncate(r, 12); /* and with it the snapshot that the opening has made */
+        rig_truncate(r, 12); /* Discards the snapshot that recovery wrote. */
         assert_true(rig_wait_durable(r) && rig_run(r, 1000));
     }
     assert_int_equal(rig_append(r, 1, 300, 0), 0);
     rig_free(r);
 }
 
-/* What lies below the start was deleted to make room, and the checkpoint that would say so finds
- * none: then the name of the segment that is left is all that tells where the log begins, also when
- * it is cut there. */
-static void test_crash_in_a_cut_to_the_start(void **state)
+/* If the log start offset cannot be checkpointed, only the first segment's file name records it.
+ * That file must survive a crash during a truncation to the log start offset. */
+static void test_crash_while_truncating_to_start(void **state)
 {
     (void)state;
     bool crashed = true;
@@ -532,7 +534,7 @@ static void test_crash_in_a_cut_to_the_start(void **state)
         }
         assert_true(rig_wait_durable(r) && rig_run(r, 100));
         int64_t start = r->log->segments[2]->base_offset;
-        sim_disk_fail(r->node, ROOM_OPS, "checkpoint.tmp", 1, ERR_NO_SPACE, true);
+        sim_disk_fail(r->node, ALLOCATING_OPS, "checkpoint.tmp", 1, ERR_NO_SPACE, true);
         log_advance_start(r->log, start);
         assert_true(rig_run(r, 500));
         assert_int_equal(r->log->segments[0]->base_offset, start);
@@ -555,24 +557,24 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_full_and_freed),
-        cmocka_unit_test(test_room_for_what_waits),
-        cmocka_unit_test(test_others_are_told),
-        cmocka_unit_test(test_retention_makes_room),
-        cmocka_unit_test(test_retention_of_the_active_makes_room),
-        cmocka_unit_test(test_moved_start_makes_room),
-        cmocka_unit_test(test_deletion_wants_no_room),
-        cmocka_unit_test(test_deletion_of_nothing),
+        cmocka_unit_test(test_retry_waits_for_enough_space),
+        cmocka_unit_test(test_other_logs_are_notified),
+        cmocka_unit_test(test_retention_frees_space),
+        cmocka_unit_test(test_retention_frees_active_segment),
+        cmocka_unit_test(test_delete_records_frees_space),
+        cmocka_unit_test(test_deletion_needs_no_space),
+        cmocka_unit_test(test_delete_empty_partition),
         cmocka_unit_test(test_crash_while_full),
         cmocka_unit_test(test_close_while_full),
-        cmocka_unit_test(test_no_room_anywhere),
-        cmocka_unit_test(test_sync_without_room),
+        cmocka_unit_test(test_enospc_at_every_operation),
+        cmocka_unit_test(test_sync_enospc),
         cmocka_unit_test(test_breaks_while_full),
-        cmocka_unit_test(test_no_room_after_the_end),
-        cmocka_unit_test(test_epoch_without_room),
-        cmocka_unit_test(test_old_snapshot_is_not_believed),
-        cmocka_unit_test(test_open_again_after_a_cut),
-        cmocka_unit_test(test_cut_what_found_no_room),
-        cmocka_unit_test(test_crash_in_a_cut_to_the_start),
+        cmocka_unit_test(test_enospc_after_directory_failure),
+        cmocka_unit_test(test_epoch_checkpoint_enospc),
+        cmocka_unit_test(test_stale_snapshot_is_ignored),
+        cmocka_unit_test(test_reopen_after_truncation),
+        cmocka_unit_test(test_truncate_partial_write),
+        cmocka_unit_test(test_crash_while_truncating_to_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,5 @@
-/* The metadata log on a full disk: it is not refused but tries all the while, and whoever found no
- * room leaves it what there is. Without it no topic could be deleted to make some. And a disk that
- * is full of files, not of bytes. */
+/* Tests the metadata log on a full disk. It keeps retrying writes and may use the remaining space,
+ * because deleting a topic to free space needs a metadata record. Also tests inode exhaustion. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -31,8 +30,7 @@ static void note_opened(void *ctx, struct log *log, const struct log_opened *ope
     *(bool *)ctx = true;
 }
 
-/* What a write had put there before it found no more room is left to the metadata log, which is
- * not refused and tries all the while. */
+/* A data log that runs out of space leaves the remaining bytes to the metadata log. */
 static void test_last_bytes_are_for_metadata(void **state)
 {
     (void)state;
@@ -61,17 +59,17 @@ static void test_last_bytes_are_for_metadata(void **state)
     rig_free(r);
 }
 
-/* Nor does anything else keep the bytes that were too few for it. */
-static void test_nobody_keeps_the_last_bytes(void **state)
+/* A segment roll or checkpoint that hits ENOSPC releases the space of its partial files. */
+static void test_partial_files_are_removed(void **state)
 {
     (void)state;
-    enum { ROLL, CHECKPOINT, WAYS };
+    enum { ROLL, CHECKPOINT, VARIANTS };
     const struct log_events events = {0};
     const struct uuid id = uuid_from_number(99);
     char name[200];
     memset(name, 'm', sizeof name);
     name[sizeof name - 1] = '\0';
-    for (int way = 0; way < WAYS; way++) {
+    for (int variant = 0; variant < VARIANTS; variant++) {
         struct rig *r = rig_new(7);
         struct log_append_result result;
         bool opened = false;
@@ -84,7 +82,7 @@ static void test_nobody_keeps_the_last_bytes(void **state)
         struct buf *buf = rig_build(r, 1, 10, -1, 1000);
         assert_true(rig_run(r, 70000) && opened);
         sim_disk_limit(r->node, sim_disk_used(r->node) + 150);
-        if (way == ROLL) {
+        if (variant == ROLL) {
             r->config.segment_ms = 1;
             log_configure(r->log, &r->config);
             log_tend(r->log, 0);
@@ -103,8 +101,8 @@ static void test_nobody_keeps_the_last_bytes(void **state)
     }
 }
 
-/* Nor do the directories of partitions that were to get their first records. */
-static void test_nobody_keeps_the_last_blocks(void **state)
+/* A partition directory is removed again if its creation hits ENOSPC. */
+static void test_partial_directory_is_removed(void **state)
 {
     (void)state;
     struct rig *r = rig_new(7);
@@ -124,8 +122,8 @@ static void on_line(void *ctx, enum trace_level level, const char *line)
     *(int *)ctx += strstr(line, "is full") != NULL || strstr(line, "accepts writes again") != NULL;
 }
 
-/* Bytes there are, but no inode, which nobody sees before he tries: that is every second, and no
- * news every time. */
+/* Inode exhaustion does not show in the free byte count, so the write is retried every second. The
+ * resulting log messages must be rate-limited. */
 static void test_no_inode(void **state)
 {
     (void)state;
@@ -144,9 +142,9 @@ static void test_no_inode(void **state)
     rig_free(r);
 }
 
-/* Nor may its cut wait for room: it says which topics are to be deleted. What is known to be
- * durable on disk has to be taken back first, for which there are those bytes. */
-static void test_metadata_is_cut(void **state)
+/* Truncating the metadata log must not wait for free space, even though it first has to checkpoint
+ * a lower recovery point. */
+static void test_metadata_log_truncation(void **state)
 {
     (void)state;
     const struct log_events events = {0};
@@ -164,7 +162,7 @@ static void test_metadata_is_cut(void **state)
         log_append_as_leader(metadata, copy, 0, copy->size, 0, &result);
         buf_unref(copy);
     }
-    assert_true(rig_run(r, 70000)); /* the recovery point is written */
+    assert_true(rig_run(r, 70000)); /* Wait for the recovery point checkpoint. */
     sim_disk_limit(r->node, 40000);
     fill_up(r);
     assert_true(rig_run(r, 3000) && log_dir_full(r->dir));
@@ -183,9 +181,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_last_bytes_are_for_metadata),
-        cmocka_unit_test(test_metadata_is_cut),
-        cmocka_unit_test(test_nobody_keeps_the_last_bytes),
-        cmocka_unit_test(test_nobody_keeps_the_last_blocks),
+        cmocka_unit_test(test_metadata_log_truncation),
+        cmocka_unit_test(test_partial_files_are_removed),
+        cmocka_unit_test(test_partial_directory_is_removed),
         cmocka_unit_test(test_no_inode),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Logs with gaps between their batches, as compaction leaves them and a follower copies them. */
+/* Tests logs with offset gaps between batches, which compaction creates and followers replicate. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -20,9 +20,9 @@ static void copy_at(struct rig *r, int64_t base)
     buf_unref(buf);
 }
 
-/* UnifiedLog.append as follower asks for offsets that ascend, no more: the gaps of a log that was
- * compacted once stay when its policy is changed. */
-static void test_follower_takes_gaps(void **state)
+/* A follower requires only increasing offsets (UnifiedLog.append), since gaps remain after a topic
+ * stops being compacted. */
+static void test_follower_accepts_gaps(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(false);
@@ -44,9 +44,9 @@ static void test_follower_takes_gaps(void **state)
     rig_free(r);
 }
 
-/* A cut within such a gap, and a record behind it that is on its way: who reads up to there may
- * find the file shorter than it was, or than it will be, or no file yet. */
-static void read_while_a_gap_is_cut(int32_t segment_bytes)
+/* Reads must succeed while a truncation inside a gap and a later append are in progress, although
+ * the segment file may be shorter than expected or not exist yet. */
+static void read_while_truncating_in_gap(int32_t segment_bytes)
 {
     struct rig *r = rules_rig(false);
     for (int64_t base = 0; base < 100; base += 20) {
@@ -74,11 +74,11 @@ static void read_while_a_gap_is_cut(int32_t segment_bytes)
     rig_free(r);
 }
 
-static void test_read_while_a_gap_is_cut(void **state)
+static void test_read_while_truncating_in_gap(void **state)
 {
     (void)state;
-    read_while_a_gap_is_cut(1 << 20);
-    read_while_a_gap_is_cut(100);
+    read_while_truncating_in_gap(1 << 20);
+    read_while_truncating_in_gap(100);
 }
 
 static void on_lookup(struct log_lookup *lookup)
@@ -86,8 +86,8 @@ static void on_lookup(struct log_lookup *lookup)
     ((struct rig *)lookup->ctx)->answered = true;
 }
 
-/* Nothing can be found before the cut is done: the worker is not asked all the while. */
-static void test_reader_waits_for_the_cut(void **state)
+/* A read that depends on a pending truncation waits for it instead of polling the disk. */
+static void test_read_waits_for_truncation(void **state)
 {
     (void)state;
     for (int by_time = 0; by_time < 2; by_time++) {
@@ -124,39 +124,42 @@ static void test_reader_waits_for_the_cut(void **state)
     }
 }
 
-/* What is left by a cut may end before it: in a gap, or where a batch begins that reaches over it.
- * No checkpoint may promise more than that, or the log would be taken for damaged. */
-static void test_cut_ends_earlier(void **state)
+/* Truncating inside a gap or a batch leaves the log end below the requested offset. Checkpoints
+ * must not exceed the real end, or recovery would report corruption. */
+static void test_truncation_ends_below_target(void **state)
 {
     (void)state;
-    for (int how = 0; how < 12; how++) {
-        struct rig *r = rules_rig(how % 2 == 0);
+    for (int variant = 0; variant < 12; variant++) {
+        struct rig *r = rules_rig(variant % 2 == 0);
         for (int64_t base = 0; base < 100; base += 20) {
             copy_at(r, base);
         }
         assert_true(rig_wait_durable(r));
         log_note_high_watermark(r->log, log_end(r->log));
-        log_advance_start(r->log, how % 3 == 0 ? 5 : 0); /* behind all that is left */
+        log_advance_start(r->log, variant % 3 == 0 ? 5 : 0); /* Past the surviving records. */
         assert_true(rig_run(r, 70000) && rig_close(r) && rig_open(r));
-        log_truncate(r->log, how % 3 == 1 ? 41 : 10);
-        if (how < 6) {
-            assert_true(rig_wait_durable(r) && rig_run(r, how < 3 ? 100 : 70000));
-            assert_int_equal(log_end(r->log), how % 3 == 0 ? 5 : how % 3 == 1 ? 22 : 2);
+        log_truncate(r->log, variant % 3 == 1 ? 41 : 10);
+        if (variant < 6) {
+            assert_true(rig_wait_durable(r) && rig_run(r, variant < 3 ? 100 : 70000));
+            assert_int_equal(log_end(r->log), variant % 3 == 0 ? 5 : variant % 3 == 1 ? 22 : 2);
             rig_crash(r, SIM_POWER);
             rig_restart(r);
         } else {
             assert_true(rig_close(r));
         }
         if (!rig_open(r)) {
-            fail_msg("%d: %s", how, r->text.text);
+            fail_msg("variant %d: cannot open the log: %s", variant, r->text.text);
         }
-        assert_string_equal(holds(r), how % 3 == 0 ? "" : how % 3 == 1 ? "a0 b1 a20 b21" : "a0 b1");
+        assert_string_equal(holds(r), variant % 3 == 0   ? ""
+                                      : variant % 3 == 1 ? "a0 b1 a20 b21"
+                                                         : "a0 b1");
         rig_free(r);
     }
 }
 
-/* Nor after another cut, before anything behind the first is durable. */
-static void test_cut_ends_earlier_twice(void **state)
+/* A second truncation must not raise the recoverable end offset before the new batches are
+ * durable. */
+static void test_two_truncations_end_below_target(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(false);
@@ -174,7 +177,7 @@ static void test_cut_ends_earlier_twice(void **state)
     assert_int_equal(log_shown_end(r->log), 2);
     assert_true(rig_wait_durable(r) && rig_run(r, 1000));
     assert_int_equal(log_shown_end(r->log), 5);
-    /* What follows is promised again. */
+    /* The recoverable end offset advances again once later batches are durable. */
     copy_at(r, 60);
     assert_true(rig_wait_durable(r));
     log_truncate(r->log, 50);
@@ -185,9 +188,9 @@ static void test_cut_ends_earlier_twice(void **state)
     rig_free(r);
 }
 
-/* The second cut syncs the segment it ends in. Those before it, begun since the first, may be lost
- * with the power still: until they are durable the first cut's end is all there is to promise. */
-static void test_power_lost_after_two_cuts(void **state)
+/* A second truncation syncs only the segment that it ends in. Checkpoints must stay at the first
+ * truncation's offset until the segments in between are durable too. */
+static void test_power_loss_after_two_truncations(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 100; seed++) {
@@ -221,9 +224,9 @@ static void test_power_lost_after_two_cuts(void **state)
     }
 }
 
-/* A log that was to start anew is closed before there is room for that. Opened again it is what it
- * was, gaps and all: nothing of it may go while the checkpoints on disk still promise it. */
-static void test_closed_before_it_starts_anew(void **state)
+/* The log is closed while a full truncation waits for free space. It must reopen unchanged, because
+ * the checkpoints on disk still refer to its records. */
+static void test_close_during_full_truncation(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(true);
@@ -254,8 +257,8 @@ static void test_closed_before_it_starts_anew(void **state)
     rig_free(r);
 }
 
-/* What is left between two cuts, before the first is done, may end in a gap below the second. */
-static void test_cut_again_in_a_gap(void **state)
+/* A second truncation, requested before the first completes, may also land in an offset gap. */
+static void test_second_truncation_in_gap(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(false);
@@ -273,20 +276,20 @@ static void test_cut_again_in_a_gap(void **state)
     rig_free(r);
 }
 
-/* Nothing may be left of more offsets than a segment can span. What is copied from behind such a
- * gap follows a segment, an empty one whose file is there, or one without a file. */
+/* A gap can exceed the 31-bit offset range of a segment. The active segment before the gap may have
+ * records, be an empty file, or have no file yet. */
 static void test_gap_wider_than_a_segment(void **state)
 {
     (void)state;
-    for (int how = 0; how < 12; how++) {
-        struct rig *r = rules_rig(how < 6);
+    for (int variant = 0; variant < 12; variant++) {
+        struct rig *r = rules_rig(variant < 6);
         copy_at(r, 0);
-        if (how % 3 == 1) {
+        if (variant % 3 == 1) {
             log_truncate_fully(r->log, 7);
             assert_true(rig_run(r, 100));
-        } else if (how % 3 == 2) {
+        } else if (variant % 3 == 2) {
             assert_true(rig_wait_durable(r) && rig_run(r, 2 * HOUR_MS));
-            log_tend(r->log, 0); /* rolls */
+            log_tend(r->log, 0); /* Rolls the segment. */
         }
         copy_at(r, 5000000000);
         copy_at(r, 5000000002);
@@ -296,9 +299,9 @@ static void test_gap_wider_than_a_segment(void **state)
         assert_true(rig_run(r, 10000));
         const char *all = "a0 b1 a5000000000 b5000000001 a5000000002 b5000000003 a9000000000 "
                           "b9000000001";
-        all += how % 3 == 1 ? strlen("a0 b1 ") : 0;
+        all += variant % 3 == 1 ? strlen("a0 b1 ") : 0;
         assert_string_equal(holds(r), all);
-        if (how / 3 % 2 == 0) {
+        if (variant / 3 % 2 == 0) {
             assert_true(rig_close(r));
         } else {
             rig_crash(r, SIM_POWER);
@@ -315,7 +318,8 @@ static void test_gap_wider_than_a_segment(void **state)
     }
 }
 
-/* The empty segment, whose file is being made, is not the one that is written. */
+/* A batch after a huge gap goes to a new segment while the empty active one is still being
+ * created. */
 static void test_deleted_all_then_gap(void **state)
 {
     (void)state;
@@ -324,7 +328,7 @@ static void test_deleted_all_then_gap(void **state)
         copy_at(r, 0);
         assert_true(rig_wait_durable(r) && rig_run(r, 2 * HOUR_MS));
         log_note_high_watermark(r->log, log_end(r->log));
-        log_tend(r->log, 0); /* rolls */
+        log_tend(r->log, 0); /* Rolls the segment. */
         sim_disk_latency(r->node, SIM_OPEN, (struct sim_latency){.min_us = 20000, .max_us = 20000});
         log_advance_start(r->log, 2);
         assert_true(rig_run(r, ms));
@@ -338,18 +342,18 @@ static void test_deleted_all_then_gap(void **state)
     }
 }
 
-/* Nothing may be left of the first offsets either. They are the log's all the same: who has read
- * none of them yet goes on here when this copy comes to lead. */
+/* A gap before the first batch does not move the log start offset, so a consumer positioned in the
+ * gap can continue if this replica becomes leader. */
 static void test_begins_with_a_gap(void **state)
 {
     (void)state;
-    for (int how = 0; how < 2; how++) {
+    for (int variant = 0; variant < 2; variant++) {
         struct rig *r = rules_rig(true);
         int64_t next = 0;
         copy_at(r, 30);
         copy_at(r, 60);
         assert_true(rig_wait_durable(r));
-        if (how == 0) {
+        if (variant == 0) {
             assert_true(rig_close(r));
         } else {
             rig_crash(r, SIM_POWER);
@@ -364,31 +368,31 @@ static void test_begins_with_a_gap(void **state)
     }
 }
 
-/* With nothing below the cut there is no record that leads to it: the log ends where it begins. */
-static void test_cut_in_the_first_gap(void **state)
+/* Truncating before the first batch moves the log end offset back to the log start offset. */
+static void test_truncate_in_leading_gap(void **state)
 {
     (void)state;
-    for (int how = 0; how < 4; how++) {
-        int64_t first = how % 2 == 0 ? 30 : 5000000000;
+    for (int variant = 0; variant < 4; variant++) {
+        int64_t first = variant % 2 == 0 ? 30 : 5000000000;
         struct rig *r = rules_rig(true);
         copy_at(r, first);
-        assert_true(how < 2 || rig_wait_durable(r));
+        assert_true(variant < 2 || rig_wait_durable(r));
         log_truncate(r->log, first - 10);
         assert_true(rig_wait_durable(r) && rig_run(r, 1000));
         assert_int_equal(log_end(r->log), 0);
         copy_at(r, first - 10);
         assert_true(rig_wait_durable(r) && rig_close(r) && rig_open(r));
-        assert_string_equal(holds(r), how % 2 == 0 ? "a20 b21" : "a4999999990 b4999999991");
+        assert_string_equal(holds(r), variant % 2 == 0 ? "a20 b21" : "a4999999990 b4999999991");
         rig_free(r);
     }
 }
 
-/* The log may begin, and by a cut end, in a gap behind its last record. What follows in the next
- * segment is no less there for it. */
+/* The log start and end offsets may both lie in a gap after the last record. Recovery must keep a
+ * segment that was rolled there. */
 static void test_rolled_in_a_gap(void **state)
 {
     (void)state;
-    for (int how = 0; how < 2; how++) {
+    for (int variant = 0; variant < 2; variant++) {
         struct rig *r = rules_rig(false);
         copy_at(r, 0);
         copy_at(r, 20);
@@ -399,9 +403,9 @@ static void test_rolled_in_a_gap(void **state)
         log_truncate(r->log, 35);
         assert_true(rig_wait_durable(r) && rig_run(r, 2 * HOUR_MS));
         assert_int_equal(log_end(r->log), 30);
-        log_tend(r->log, 0); /* rolls */
+        log_tend(r->log, 0); /* Rolls the segment. */
         copy_at(r, 30);
-        assert_true(rig_wait_durable(r) && rig_run(r, how * 70000));
+        assert_true(rig_wait_durable(r) && rig_run(r, variant * 70000));
         rig_crash(r, SIM_POWER);
         rig_restart(r);
         if (!rig_open(r)) {
@@ -412,8 +416,8 @@ static void test_rolled_in_a_gap(void **state)
     }
 }
 
-/* What comes in the place of committed records that were cut off is not committed for that. */
-static void test_cut_lowers_the_mark(void **state)
+/* Truncation lowers the high watermark, so the replacement records do not count as committed. */
+static void test_truncation_lowers_high_watermark(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(false);
@@ -429,9 +433,9 @@ static void test_cut_lowers_the_mark(void **state)
     rig_free(r);
 }
 
-/* KIP-101: an epoch goes with its last record, or without one when the log is cut where it began;
- * and does not come back with the next opening. */
-static void test_cut_ends_epochs(void **state)
+/* KIP-101: truncating to an epoch's start offset removes the epoch, even if it has no records. It
+ * must not reappear when the log is reopened. */
+static void test_truncation_removes_epochs(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(false);
@@ -451,8 +455,8 @@ static void test_cut_ends_epochs(void **state)
     rig_free(r);
 }
 
-/* A cut while the epochs are being saved, below which none of them began. */
-static void test_cut_while_epochs_are_saved(void **state)
+/* A truncation that removes no epoch arrives while leader-epoch-checkpoint is being written. */
+static void test_truncate_during_epoch_checkpoint(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(false);
@@ -468,11 +472,11 @@ static void test_cut_while_epochs_are_saved(void **state)
     assert_int_equal(r->log->entry->kept_recovery_point, 6);
     r->epoch = 3;
     assert_int_equal(rig_append(r, 1, 10, -1), 0);
-    assert_true(epochs_wait(r->log, 7)); /* the file says nothing of it yet */
+    assert_true(epochs_wait(r->log, 7)); /* Epoch 3 is not checkpointed yet. */
     rig_free(r);
 }
 
-/* Indexes have 31 bits for how far an offset is from its segment's first. */
+/* Indexes store 31-bit relative offsets, so the segment must roll before they overflow. */
 static void test_gaps_add_up(void **state)
 {
     (void)state;
@@ -485,9 +489,9 @@ static void test_gaps_add_up(void **state)
     rig_free(r);
 }
 
-/* Offsets are not under the CRC. A batch that claims one beyond those that follow it is damaged,
- * not they: it is cut off with them, and does not stand where it says. */
-static void test_no_gap_before_what_follows(void **state)
+/* The CRC does not cover the base offset. A batch whose offset exceeds that of the next batch is
+ * corrupt, and recovery must truncate it instead of assuming a gap. */
+static void test_corrupt_offset_is_not_a_gap(void **state)
 {
     (void)state;
     static const char path[] = "/data/logs/topic-3/00000000000000000000.log";
@@ -499,7 +503,7 @@ static void test_no_gap_before_what_follows(void **state)
     assert_int_equal(put(r, "ef"), 0);
     assert_true(rig_wait_durable(r));
     rig_crash(r, SIM_KILL);
-    assert_true(sim_disk_flip(r->node, path, second + 7, 0x10)); /* offset 18, not 2 */
+    assert_true(sim_disk_flip(r->node, path, second + 7, 0x10)); /* Offset 2 becomes 18. */
     rig_restart(r);
     assert_true(rig_open(r));
     assert_string_equal(holds(r), "a0 b1");
@@ -511,7 +515,7 @@ static void on_deleted_read(struct log_read *read)
     ((struct rig *)read->ctx)->answered = true;
 }
 
-/* What is deleted while it is looked for is out of range, and no trouble of the disk. */
+/* Reading records that are deleted concurrently returns ERR_OUT_OF_RANGE, not a disk error. */
 static void test_read_while_it_is_deleted(void **state)
 {
     (void)state;
@@ -537,24 +541,24 @@ static void test_read_while_it_is_deleted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_follower_takes_gaps),
-        cmocka_unit_test(test_read_while_a_gap_is_cut),
-        cmocka_unit_test(test_reader_waits_for_the_cut),
-        cmocka_unit_test(test_cut_ends_earlier),
-        cmocka_unit_test(test_cut_ends_earlier_twice),
-        cmocka_unit_test(test_power_lost_after_two_cuts),
-        cmocka_unit_test(test_closed_before_it_starts_anew),
-        cmocka_unit_test(test_cut_again_in_a_gap),
+        cmocka_unit_test(test_follower_accepts_gaps),
+        cmocka_unit_test(test_read_while_truncating_in_gap),
+        cmocka_unit_test(test_read_waits_for_truncation),
+        cmocka_unit_test(test_truncation_ends_below_target),
+        cmocka_unit_test(test_two_truncations_end_below_target),
+        cmocka_unit_test(test_power_loss_after_two_truncations),
+        cmocka_unit_test(test_close_during_full_truncation),
+        cmocka_unit_test(test_second_truncation_in_gap),
         cmocka_unit_test(test_gap_wider_than_a_segment),
         cmocka_unit_test(test_deleted_all_then_gap),
         cmocka_unit_test(test_begins_with_a_gap),
-        cmocka_unit_test(test_cut_in_the_first_gap),
+        cmocka_unit_test(test_truncate_in_leading_gap),
         cmocka_unit_test(test_rolled_in_a_gap),
-        cmocka_unit_test(test_cut_lowers_the_mark),
-        cmocka_unit_test(test_cut_ends_epochs),
-        cmocka_unit_test(test_cut_while_epochs_are_saved),
+        cmocka_unit_test(test_truncation_lowers_high_watermark),
+        cmocka_unit_test(test_truncation_removes_epochs),
+        cmocka_unit_test(test_truncate_during_epoch_checkpoint),
         cmocka_unit_test(test_gaps_add_up),
-        cmocka_unit_test(test_no_gap_before_what_follows),
+        cmocka_unit_test(test_corrupt_offset_is_not_a_gap),
         cmocka_unit_test(test_read_while_it_is_deleted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
-/* A start after a clean stop reads no segment, and believes what the stop left only where it fits.
- */
+/* Tests the segment manifest, which a clean shutdown writes so that the next start need not read
+ * any segment. The manifest is used only if it matches the files. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -16,14 +16,14 @@
 
 enum { SEGMENTS_MAX = 64 };
 
-struct shape {
+struct layout {
     size_t count;
     struct known_segment segments[SEGMENTS_MAX];
 };
 
-static void look(const struct rig *r, struct shape *out)
+static void capture_layout(const struct rig *r, struct layout *out)
 {
-    *out = (struct shape){.count = r->log->segment_count};
+    *out = (struct layout){.count = r->log->segment_count};
     assert_in_range(out->count, 3, SEGMENTS_MAX);
     for (size_t i = 0; i < out->count; i++) {
         const struct segment *s = r->log->segments[i];
@@ -38,8 +38,8 @@ static void look(const struct rig *r, struct shape *out)
     }
 }
 
-/* Segments, producers, times that do not grow; closed. */
-static struct rig *closed_rig(uint64_t seed, struct shape *shape)
+/* Creates and closes a log with several segments, several producers and out-of-order timestamps. */
+static struct rig *closed_rig(uint64_t seed, struct layout *layout)
 {
     struct rig *r = rig_new(seed);
     assert_true(rig_open(r));
@@ -48,12 +48,12 @@ static struct rig *closed_rig(uint64_t seed, struct shape *shape)
         assert_int_equal(rig_append_at(r, 2, 150, i % RIG_PRODUCERS, 5000 + i * 37 % 900), 0);
     }
     assert_true(rig_wait_durable(r) && rig_run(r, 1000));
-    look(r, shape);
+    capture_layout(r, layout);
     assert_true(rig_close(r));
     return r;
 }
 
-/* Opens; how many reads of segments that took. */
+/* Opens the log and returns the number of segment reads that this took. */
 static uint64_t reads_of_opening(struct rig *r)
 {
     uint64_t before = sim_disk_segment_reads(r->node);
@@ -66,19 +66,19 @@ static void test_reads_nothing(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 20; seed++) {
-        struct shape before;
-        struct shape after;
+        struct layout before;
+        struct layout after;
         struct rig *r = closed_rig(seed, &before);
-        for (int start = 0; start < 3; start++) { /* nothing is written in the last */
+        for (int start = 0; start < 3; start++) { /* Only the first run appends. */
             assert_int_equal(reads_of_opening(r), 0);
-            look(r, &after);
+            capture_layout(r, &after);
             assert_memory_equal(&before, &after, sizeof before);
             assert_int_equal(r->opened.recovered_bytes, 0);
             if (start == 0) {
                 assert_true(rig_check_exact(r));
-                assert_int_equal(rig_append(r, 3, 100, 1), 0); /* its sequence goes on */
+                assert_int_equal(rig_append(r, 3, 100, 1), 0); /* Continues the sequence. */
                 assert_true(rig_wait_durable(r) && rig_run(r, 1000));
-                look(r, &before);
+                capture_layout(r, &before);
             }
             assert_true(rig_close(r));
             rig_check_files(r);
@@ -101,11 +101,11 @@ static void rewrite(struct rig *r, const char *path, const char *from, const cha
     bytes_free(&content);
 }
 
-static void check_read_anew(struct rig *r, const struct shape *before)
+static void check_manifest_is_ignored(struct rig *r, const struct layout *before)
 {
-    struct shape after;
+    struct layout after;
     assert_true(reads_of_opening(r) > 0);
-    look(r, &after);
+    capture_layout(r, &after);
     for (size_t i = 0; i < before->count; i++) {
         assert_int_equal(before->segments[i].end_offset, after.segments[i].end_offset);
     }
@@ -113,38 +113,38 @@ static void check_read_anew(struct rig *r, const struct shape *before)
     rig_free(r);
 }
 
-/* Another broker was there: its marker is of another epoch. */
-static void test_another_stop(void **state)
+/* The manifest is ignored if the clean shutdown marker has a different broker epoch. */
+static void test_broker_epoch_mismatch(void **state)
 {
     (void)state;
-    struct shape before;
+    struct layout before;
     struct rig *r = closed_rig(30, &before);
     rewrite(r, MARKER, "9", "8");
-    check_read_anew(r, &before);
+    check_manifest_is_ignored(r, &before);
 }
 
 static void test_damaged(void **state)
 {
     (void)state;
-    struct shape before;
+    struct layout before;
     struct rig *r = closed_rig(31, &before);
     rewrite(r, ROOT DIR_KNOWN_FILE, " 0 ", " 1 ");
-    check_read_anew(r, &before);
+    check_manifest_is_ignored(r, &before);
     r = closed_rig(32, &before);
     struct bytes content = {0};
     assert_true(sim_disk_get(r->node, ROOT DIR_KNOWN_FILE, &content));
     sim_disk_put(r->node, ROOT DIR_KNOWN_FILE, content.data, content.size - 20);
     bytes_free(&content);
-    check_read_anew(r, &before);
+    check_manifest_is_ignored(r, &before);
 }
 
-/* An index that is gone is made anew, as ever. */
+/* A missing index is rebuilt even if the manifest is valid. */
 static void test_missing_index(void **state)
 {
     (void)state;
     static const char *const names[] = {".index", ".timeindex"};
     for (size_t which = 0; which < 2; which++) {
-        struct shape before;
+        struct layout before;
         struct rig *r = closed_rig(33, &before);
         char path[100];
         snprintf(path, sizeof path, TOPIC_DIR "%020d%s", 0, names[which]);
@@ -158,13 +158,13 @@ static void test_missing_index(void **state)
     }
 }
 
-/* A segment that is not as long as it was, the last or another, is not passed over. */
-static void test_size_does_not_fit(void **state)
+/* A segment whose size differs from the manifest is scanned and reported as corrupt. */
+static void test_size_mismatch(void **state)
 {
     (void)state;
     for (int last = 0; last < 2; last++) {
         for (int more = 0; more < 2; more++) {
-            struct shape before;
+            struct layout before;
             struct rig *r = closed_rig(34, &before);
             const struct known_segment *k = &before.segments[last ? before.count - 1 : 1];
             char path[100];
@@ -183,11 +183,11 @@ static void test_size_does_not_fit(void **state)
     }
 }
 
-/* The log that is there may have changed meanwhile: its own file tells, not what was known. */
-static void test_of_another_topic(void **state)
+/* The topic ID in partition.metadata is checked even if the manifest is valid. */
+static void test_topic_id_mismatch(void **state)
 {
     (void)state;
-    struct shape before;
+    struct layout before;
     struct rig *r = closed_rig(36, &before);
     char id[UUID_TEXT_BYTES];
     rewrite(r, TOPIC_DIR "partition.metadata", uuid_format(&r->topic_id, id),
@@ -197,11 +197,11 @@ static void test_of_another_topic(void **state)
     rig_free(r);
 }
 
-/* Nothing of it is believed after a crash. */
+/* The manifest is deleted at startup, so it cannot be used after a crash. */
 static void test_crash(void **state)
 {
     (void)state;
-    struct shape before;
+    struct layout before;
     struct rig *r = closed_rig(35, &before);
     assert_int_equal(reads_of_opening(r), 0);
     assert_false(sim_disk_exists(r->node, ROOT DIR_KNOWN_FILE));
@@ -216,9 +216,9 @@ static void test_crash(void **state)
     rig_free(r);
 }
 
-/* A stop right after a cut: the log has grown past where a later epoch began, which the file of
- * epochs knows still, with batches of the one before. */
-static void test_epochs_after_a_cut(void **state)
+/* The log is truncated, grows past the start of a removed epoch, and is closed at once. The removed
+ * epoch must not remain in leader-epoch-checkpoint. */
+static void test_epochs_after_truncation(void **state)
 {
     (void)state;
     struct rig *r = rig_new(13);
@@ -241,8 +241,8 @@ static void test_epochs_after_a_cut(void **state)
     rig_free(r);
 }
 
-/* After a crash the broker was stopped before it had opened its logs, for want of a quorum say: it
- * has looked at none of them. */
+/* After a crash, the broker is stopped before it opens its logs (for example, because it has no
+ * quorum). The next start must still recover them. */
 static void test_stopped_before_it_opened(void **state)
 {
     (void)state;
@@ -270,11 +270,15 @@ static void test_stopped_before_it_opened(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_reads_nothing),      cmocka_unit_test(test_stopped_before_it_opened),
-        cmocka_unit_test(test_another_stop),       cmocka_unit_test(test_damaged),
-        cmocka_unit_test(test_missing_index),      cmocka_unit_test(test_size_does_not_fit),
-        cmocka_unit_test(test_of_another_topic),   cmocka_unit_test(test_crash),
-        cmocka_unit_test(test_epochs_after_a_cut),
+        cmocka_unit_test(test_reads_nothing),
+        cmocka_unit_test(test_stopped_before_it_opened),
+        cmocka_unit_test(test_broker_epoch_mismatch),
+        cmocka_unit_test(test_damaged),
+        cmocka_unit_test(test_missing_index),
+        cmocka_unit_test(test_size_mismatch),
+        cmocka_unit_test(test_topic_id_mismatch),
+        cmocka_unit_test(test_crash),
+        cmocka_unit_test(test_epochs_after_truncation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

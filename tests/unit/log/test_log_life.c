@@ -1,4 +1,5 @@
-/* What a log does when nothing crashes, and what it says when the disk does. */
+/* Tests the basic log operations (append, retention, reopen, delete) and the reporting of disk
+ * errors. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -27,7 +28,7 @@ static struct rig *opened_rig(uint64_t seed)
     return r;
 }
 
-static void test_ends(void **state)
+static void test_end_offsets(void **state)
 {
     (void)state;
     struct rig *r = opened_rig(1);
@@ -38,7 +39,7 @@ static void test_ends(void **state)
     assert_int_equal(log_durable_end(r->log), 0);
     assert_true(rig_wait_durable(r));
     assert_true(rig_run(r, 10));
-    assert_int_equal(r->written_news, 1); /* one write for the turn */
+    assert_int_equal(r->written_news, 1); /* The three appends share one write. */
     assert_int_equal(r->durable_news, 1);
     assert_true(rig_check_exact(r));
     rig_free(r);
@@ -49,20 +50,20 @@ static struct buf *copy_of(const struct rig *r, size_t at)
     return buf_copy(r->model.items[at].bytes->data, r->model.items[at].bytes->size);
 }
 
-static int16_t offer_to(struct log *log, struct buf *buf, int32_t epoch,
-                        struct log_append_result *result)
+static int16_t append_buf_to(struct log *log, struct buf *buf, int32_t epoch,
+                             struct log_append_result *result)
 {
     log_append_as_leader(log, buf, 0, buf->size, epoch, result);
     buf_unref(buf);
     return result->error;
 }
 
-static int16_t offer(struct rig *r, struct buf *buf, struct log_append_result *result)
+static int16_t append_buf(struct rig *r, struct buf *buf, struct log_append_result *result)
 {
-    return offer_to(r->log, buf, r->epoch, result);
+    return append_buf_to(r->log, buf, r->epoch, result);
 }
 
-static void test_refusals(void **state)
+static void test_rejected_appends(void **state)
 {
     (void)state;
     struct rig *r = opened_rig(3);
@@ -70,10 +71,10 @@ static void test_refusals(void **state)
     fill(r, 1);
     struct buf *bad = copy_of(r, 0);
     bad->size -= 1;
-    assert_int_equal(offer(r, bad, &result), KAFKA_CORRUPT_MESSAGE);
+    assert_int_equal(append_buf(r, bad, &result), KAFKA_CORRUPT_MESSAGE);
     bad = copy_of(r, 0);
-    bad->data[16] = 1; /* magic */
-    assert_int_equal(offer(r, bad, &result), KAFKA_INVALID_RECORD);
+    bad->data[16] = 1; /* The magic byte. */
+    assert_int_equal(append_buf(r, bad, &result), KAFKA_INVALID_RECORD);
     assert_int_equal(rig_append(r, 4, 1100, -1), KAFKA_RECORD_LIST_TOO_LARGE);
     r->config.max_message_bytes = 1000;
     log_configure(r->log, &r->config);
@@ -91,34 +92,35 @@ static void test_duplicates(void **state)
     struct rig *r = opened_rig(4);
     struct log_append_result result;
     fill(r, 8);
-    /* One still on its way to the disk, one long there, one that was read back from a snapshot. */
-    assert_int_equal(offer(r, copy_of(r, 7), &result), 0);
+    /* Duplicates are detected for a queued batch, a durable batch and a batch restored from a
+     * snapshot. */
+    assert_int_equal(append_buf(r, copy_of(r, 7), &result), 0);
     assert_true(result.duplicate);
     assert_int_equal(result.base_offset, 14);
     assert_int_equal(log_assigned_end(r->log), 16);
     assert_true(rig_wait_durable(r));
-    assert_int_equal(offer(r, copy_of(r, 3), &result), 0);
+    assert_int_equal(append_buf(r, copy_of(r, 3), &result), 0);
     assert_true(result.duplicate);
     assert_int_equal(result.base_offset, 6);
     assert_true(rig_close(r) && rig_open(r));
-    assert_int_equal(offer(r, copy_of(r, 7), &result), 0);
+    assert_int_equal(append_buf(r, copy_of(r, 7), &result), 0);
     assert_true(result.duplicate);
     assert_int_equal(result.base_offset, 14);
     assert_int_equal(result.last_offset, 15);
-    r->config.log_append_time = true; /* which is the original's, too */
+    r->config.log_append_time = true; /* A duplicate reports the original append time. */
     log_configure(r->log, &r->config);
     int64_t at = env_wall_ms(r->env);
     struct buf *again = rig_build(r, 1, 100, 0, at);
-    assert_int_equal(offer(r, buf_copy(again->data, again->size), &result), 0);
+    assert_int_equal(append_buf(r, buf_copy(again->data, again->size), &result), 0);
     assert_true(rig_run(r, 1000));
-    assert_int_equal(offer(r, again, &result), 0);
+    assert_int_equal(append_buf(r, again, &result), 0);
     assert_true(result.duplicate);
     assert_int_equal(result.append_time_ms, at);
     rig_free(r);
 }
 
-/* A repeat of a batch that was cut must be taken, not answered as a duplicate. */
-static void test_cut_forgets_producers(void **state)
+/* A retry of a truncated batch must be appended, not treated as a duplicate. */
+static void test_truncation_reverts_producer_state(void **state)
 {
     (void)state;
     struct rig *r = opened_rig(5);
@@ -129,11 +131,11 @@ static void test_cut_forgets_producers(void **state)
     struct log_append_result result;
     struct buf *again = copy_of(r, 6);
     rig_truncate(r, 6);
-    assert_int_equal(offer(r, copy_of(r, 5), &result), KAFKA_KAFKA_STORAGE_ERROR);
+    assert_int_equal(append_buf(r, copy_of(r, 5), &result), KAFKA_KAFKA_STORAGE_ERROR);
     assert_true(rig_run(r, 100));
-    assert_int_equal(offer(r, copy_of(r, 5), &result), 0);
+    assert_int_equal(append_buf(r, copy_of(r, 5), &result), 0);
     assert_true(result.duplicate);
-    assert_int_equal(offer(r, again, &result), 0);
+    assert_int_equal(append_buf(r, again, &result), 0);
     assert_false(result.duplicate);
     assert_int_equal(result.base_offset, 6);
     rig_free(r);
@@ -149,7 +151,7 @@ static void test_retention(void **state)
     fill(r, 40);
     assert_true(rig_wait_durable(r) && rig_run(r, 20000));
     log_tend(r->log, 10);
-    assert_int_equal(log_start(r->log), 0); /* nothing whole below the high watermark */
+    assert_int_equal(log_start(r->log), 0); /* No whole segment is committed yet. */
     log_tend(r->log, log_end(r->log));
     assert_int_equal(log_start(r->log), log_end(r->log));
     assert_true(rig_run(r, 300));
@@ -179,8 +181,8 @@ static void test_retention(void **state)
     rig_free(r);
 }
 
-/* A bit that flips below what was promised stops the opening, names the place and changes nothing.
- */
+/* A bit flip below the checkpointed high watermark fails the open. The error names the file and
+ * offset, and the segment is not truncated. */
 static void test_corruption_is_not_a_torn_tail(void **state)
 {
     (void)state;
@@ -216,7 +218,7 @@ static void on_other(void *ctx, struct log *log, const struct log_opened *opened
     *(bool *)ctx = true;
 }
 
-/* The same found by a reader: that log fails, by name, and the others go on. */
+/* Corruption found by a read takes only that log offline. The error names the file and offset. */
 static void test_damage_is_found_by_reading(void **state)
 {
     (void)state;
@@ -225,12 +227,12 @@ static void test_damage_is_found_by_reading(void **state)
         bool other_open = false;
         static const struct log_events none = {0};
         fill(r, 30);
-        assert_true(rig_wait_durable(r) && rig_close(r) && rig_open(r)); /* nothing is hot */
+        assert_true(rig_wait_durable(r) && rig_close(r) && rig_open(r)); /* Drops caches. */
         struct log *other =
             log_open(r->dir, "other", 0, &r->topic_id, &r->config, ENV_WORKER_APPEND,
                      ENV_WORKER_COMMIT, &none, on_other, &other_open);
         assert_true(rig_run(r, 100) && other_open);
-        /* A length, a byte of the records, the time a lookup is for. */
+        /* Corrupt the batch length, a record byte or the magic byte. */
         int64_t batch = r->model.items[4].base;
         int64_t at = 4 * (int64_t)r->model.items[0].bytes->size;
         assert_true(sim_disk_flip(r->node, SEGMENT_0,
@@ -240,7 +242,7 @@ static void test_damage_is_found_by_reading(void **state)
                                   0x10));
         int64_t next = 0;
         struct buf *bytes = rig_read(r, 0, 100000, &next);
-        assert_int_equal(r->error, ERR_NONE); /* as far as it is good */
+        assert_int_equal(r->error, ERR_NONE); /* The read stops before the corrupt batch. */
         assert_int_equal(next, batch);
         buf_unref(bytes);
         assert_null(rig_read(r, next, 100000, &next));
@@ -255,7 +257,7 @@ static void test_damage_is_found_by_reading(void **state)
         assert_false(log_dir_failed(r->dir) || log_failed(other));
         assert_int_equal(rig_append(r, 1, 10, -1), KAFKA_KAFKA_STORAGE_ERROR);
         struct log_append_result result;
-        assert_int_equal(offer_to(other, copy_of(r, 0), 0, &result), 0);
+        assert_int_equal(append_buf_to(other, copy_of(r, 0), 0, &result), 0);
         assert_true(rig_run(r, 1000));
         assert_int_equal(log_durable_end(other), 2);
         log_free(other);
@@ -263,7 +265,7 @@ static void test_damage_is_found_by_reading(void **state)
     }
 }
 
-/* Cut at every byte of the last batches: the log ends at the last whole one. */
+/* Wherever the segment is torn, recovery truncates it to the last complete batch. */
 static void test_torn_tail(void **state)
 {
     (void)state;
@@ -278,13 +280,13 @@ static void test_torn_tail(void **state)
         ends[i + 1] = ends[i] + r->model.items[i].bytes->size;
     }
     assert_int_equal(ends[6], whole.size);
-    for (size_t cut = ends[3]; cut <= whole.size; cut++) {
-        sim_disk_put(r->node, SEGMENT_0, whole.data, cut);
+    for (size_t length = ends[3]; length <= whole.size; length++) {
+        sim_disk_put(r->node, SEGMENT_0, whole.data, length);
         rig_restart(r);
         assert_true(rig_open(r));
-        int full = cut == ends[6] ? 6 : cut >= ends[5] ? 5 : cut >= ends[4] ? 4 : 3;
+        int full = length == ends[6] ? 6 : length >= ends[5] ? 5 : length >= ends[4] ? 4 : 3;
         assert_int_equal(log_end(r->log), full * 2);
-        assert_int_equal(r->opened.cut_bytes, cut - ends[full]);
+        assert_int_equal(r->opened.cut_bytes, length - ends[full]);
         rig_crash(r, SIM_KILL);
     }
     bytes_free(&whole);
@@ -306,7 +308,7 @@ static void test_failed_disk(unsigned ops, enum err error)
     assert_int_equal(log_assigned_end(r->log), log_end(r->log));
     assert_int_equal(rig_append(r, 1, 10, -1), KAFKA_KAFKA_STORAGE_ERROR);
     r->durable = durable;
-    assert_false(rig_close(r)); /* says so, and leaves no clean marker */
+    assert_false(rig_close(r)); /* No clean shutdown marker is written. */
     rig_crash(r, SIM_POWER);
     r->durable = durable;
     rig_restart(r);
@@ -316,7 +318,7 @@ static void test_failed_disk(unsigned ops, enum err error)
     rig_free(r);
 }
 
-/* A disk that cannot be read when a log opens is told from files that are damaged. */
+/* An I/O error while opening a log is reported as a disk failure, not as corruption. */
 static void test_failing_open(void **state)
 {
     (void)state;
@@ -344,8 +346,8 @@ static void test_failures(void **state)
     test_failed_disk(1U << SIM_SYNC, ERR_IO);
 }
 
-/* DeleteRecords in the middle of a segment is on disk with the next checkpoint. */
-static void test_start_is_kept(void **state)
+/* The next checkpoint persists a log start offset that DeleteRecords moved into a segment. */
+static void test_start_offset_is_checkpointed(void **state)
 {
     (void)state;
     struct rig *r = opened_rig(13);
@@ -361,8 +363,9 @@ static void test_start_is_kept(void **state)
     rig_free(r);
 }
 
-/* Segments below it go only once it is: the first that is left may begin earlier. */
-static void test_start_is_kept_first(void **state)
+/* Segments are deleted only after the new log start offset is checkpointed, because the first
+ * remaining segment may begin below it. */
+static void test_checkpoint_precedes_deletion(void **state)
 {
     (void)state;
     struct rig *r = opened_rig(16);
@@ -381,10 +384,9 @@ static void test_start_is_kept_first(void **state)
     rig_free(r);
 }
 
-/* An unclean leader's log may end below where ours begins: ours starts anew there. What is written
- * there then is not to be taken for deleted, by the start that was on disk before, whenever the
- * power fails. */
-static void test_start_goes_back(void **state)
+/* After an unclean election, a follower may truncate below its log start offset. After a power
+ * loss, the old checkpointed start offset must not hide the records written since. */
+static void test_truncate_below_start_offset(void **state)
 {
     (void)state;
     bool crashed = true;
@@ -413,9 +415,8 @@ static void test_start_goes_back(void **state)
     }
 }
 
-/* Without a sync the high watermark may run ahead of the disk; the checkpoint must not promise it.
- */
-static void test_high_watermark_is_no_promise(void **state)
+/* Without fsync the high watermark can exceed the durable offset, but its checkpoint must not. */
+static void test_checkpoint_excludes_unsynced_data(void **state)
 {
     (void)state;
     struct rig *r = rig_new(15);
@@ -472,7 +473,7 @@ static void on_deleted(void *ctx, enum err error)
     r->log = NULL;
 }
 
-static void test_delete_and_again(void **state)
+static void test_delete_and_recreate(void **state)
 {
     (void)state;
     struct rig *r = opened_rig(12);
@@ -509,9 +510,8 @@ static void note_deleted(void *ctx, enum err error)
     *(bool *)ctx = true;
 }
 
-/* A topic deleted right after its first record: its directory may be in the making, or wait for
- * that until another's is made. Nothing of it stays. */
-static void test_delete_before_it_is_made(void **state)
+/* A partition that is deleted while its directory creation is queued or running leaves no files. */
+static void test_delete_during_creation(void **state)
 {
     (void)state;
     const struct log_events events = {0};
@@ -544,23 +544,23 @@ static void test_delete_before_it_is_made(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ends),
-        cmocka_unit_test(test_refusals),
+        cmocka_unit_test(test_end_offsets),
+        cmocka_unit_test(test_rejected_appends),
         cmocka_unit_test(test_duplicates),
-        cmocka_unit_test(test_cut_forgets_producers),
+        cmocka_unit_test(test_truncation_reverts_producer_state),
         cmocka_unit_test(test_retention),
         cmocka_unit_test(test_corruption_is_not_a_torn_tail),
         cmocka_unit_test(test_damage_is_found_by_reading),
         cmocka_unit_test(test_torn_tail),
         cmocka_unit_test(test_failures),
         cmocka_unit_test(test_failing_open),
-        cmocka_unit_test(test_start_is_kept),
-        cmocka_unit_test(test_start_is_kept_first),
-        cmocka_unit_test(test_start_goes_back),
-        cmocka_unit_test(test_high_watermark_is_no_promise),
+        cmocka_unit_test(test_start_offset_is_checkpointed),
+        cmocka_unit_test(test_checkpoint_precedes_deletion),
+        cmocka_unit_test(test_truncate_below_start_offset),
+        cmocka_unit_test(test_checkpoint_excludes_unsynced_data),
         cmocka_unit_test(test_log_append_time),
-        cmocka_unit_test(test_delete_and_again),
-        cmocka_unit_test(test_delete_before_it_is_made),
+        cmocka_unit_test(test_delete_and_recreate),
+        cmocka_unit_test(test_delete_during_creation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

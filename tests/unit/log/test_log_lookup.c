@@ -1,6 +1,5 @@
-/* ListOffsets by time, beside a model of every record's timestamp: while the records are on their
- * way to the file, after the start moved into a batch, in segments that are closed and in the one
- * that is written. */
+/* Tests ListOffsets lookups by timestamp against a reference model. Covers pending writes, a log
+ * start offset inside a batch, and both rolled and active segments. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -23,7 +22,7 @@ static void on_lookup(struct log_lookup *lookup)
     ((struct rig *)lookup->ctx)->answered = true;
 }
 
-static struct log_lookup ask(struct rig *r, int64_t timestamp_ms, int64_t limit)
+static struct log_lookup run_lookup(struct rig *r, int64_t timestamp_ms, int64_t limit)
 {
     struct log_lookup lookup = {
         .timestamp_ms = timestamp_ms, .limit_offset = limit, .done = on_lookup, .ctx = r};
@@ -38,7 +37,7 @@ static struct log_lookup ask(struct rig *r, int64_t timestamp_ms, int64_t limit)
 
 static int64_t look_up(struct rig *r, int64_t timestamp_ms, int64_t limit)
 {
-    return ask(r, timestamp_ms, limit).offset;
+    return run_lookup(r, timestamp_ms, limit).offset;
 }
 
 static void test_lookup(void **state)
@@ -58,7 +57,7 @@ static void test_lookup(void **state)
         }
         assert_int_equal(look_up(r, 1590, 177), -1);
         assert_int_equal(look_up(r, 1002, 2), -1);
-        assert_int_equal(ask(r, 1002, 3).leader_epoch, 0);
+        assert_int_equal(run_lookup(r, 1002, 3).leader_epoch, 0);
         assert_int_equal(look_up(r, LOG_MAX_TIMESTAMP, INT64_MAX), 179);
         assert_int_equal(look_up(r, LOG_MAX_TIMESTAMP, 150), 149);
         assert_true(rig_close(r) && rig_open(r));
@@ -66,7 +65,7 @@ static void test_lookup(void **state)
     rig_free(r);
 }
 
-/* One segment is looked at for it, however many there are. */
+/* A MAX_TIMESTAMP lookup reads only one segment. */
 static void test_largest_of_many_segments(void **state)
 {
     (void)state;
@@ -77,17 +76,18 @@ static void test_largest_of_many_segments(void **state)
     assert_true(rig_wait_durable(r) && rig_run(r, 1000));
     uint64_t before = sim_disk_segment_reads(r->node);
     assert_int_equal(look_up(r, LOG_MAX_TIMESTAMP, INT64_MAX), 299);
-    assert_in_range(sim_disk_segment_reads(r->node) - before, 1, 2); /* its headers, the batch */
+    assert_in_range(sim_disk_segment_reads(r->node) - before, 1, 2);
     rig_free(r);
 }
 
-/* rig_build gives the records of a batch ascending timestamps, a millisecond apart. */
+/* fixture_build() gives the records of a batch timestamps that increase by 1 ms. */
 static int64_t timestamp_of(const struct rig_batch *batch, int64_t offset)
 {
     return batch->max_timestamp - (batch->last - offset);
 }
 
-/* The first record between start and limit that reaches `timestamp_ms`, or that has the largest. */
+/* Returns the first offset below `limit` with a timestamp of at least `timestamp_ms`, or -1. For
+ * LOG_MAX_TIMESTAMP, returns the offset with the largest timestamp. */
 static int64_t expected(const struct rig *r, int64_t timestamp_ms, int64_t limit)
 {
     int64_t offset = -1;
@@ -95,11 +95,11 @@ static int64_t expected(const struct rig *r, int64_t timestamp_ms, int64_t limit
     for (size_t i = 0; i < r->model.count; i++) {
         const struct rig_batch *batch = &r->model.items[i];
         for (int64_t at = batch->base; at <= batch->last && at < limit; at++) {
-            int64_t its = timestamp_of(batch, at);
-            if (at >= log_start(r->log) && its > largest) {
-                largest = its;
+            int64_t record_ms = timestamp_of(batch, at);
+            if (at >= log_start(r->log) && record_ms > largest) {
+                largest = record_ms;
                 offset = at;
-                if (timestamp_ms != LOG_MAX_TIMESTAMP && its >= timestamp_ms) {
+                if (timestamp_ms != LOG_MAX_TIMESTAMP && record_ms >= timestamp_ms) {
                     return at;
                 }
             }
@@ -114,14 +114,15 @@ static void check(struct rig *r)
     int64_t limit =
         rng_below(&r->rng, 3) == 0 ? end : (int64_t)rng_below(&r->rng, (uint64_t)end + 1);
     int64_t last = r->model.count == 0 ? 1000 : r->model.items[r->model.count - 1].max_timestamp;
-    int64_t back = rng_below(&r->rng, 2) == 0 ? 40 : last - 1000 + 1; /* of late, or any time */
+    int64_t range_ms = rng_below(&r->rng, 2) == 0 ? 40 : last - 1000 + 1;
     int64_t timestamp_ms = rng_below(&r->rng, 3) == 0
                                ? LOG_MAX_TIMESTAMP
-                               : last + 10 - (int64_t)rng_below(&r->rng, (uint64_t)back);
+                               : last + 10 - (int64_t)rng_below(&r->rng, (uint64_t)range_ms);
     int64_t wanted = expected(r, timestamp_ms, limit);
     int64_t got = look_up(r, timestamp_ms, limit);
     if (got != wanted) {
-        fail_msg("time %lld below offset %lld of [%lld, %lld): %lld, expected %lld",
+        fail_msg("lookup of timestamp %lld below offset %lld in log [%lld, %lld) returned %lld, "
+                 "expected %lld",
                  (long long)timestamp_ms, (long long)limit, (long long)log_start(r->log),
                  (long long)end, (long long)got, (long long)wanted);
     }
@@ -138,9 +139,9 @@ static void test_while_it_is_written(void **state)
             uint64_t burst = rng_below(&r->rng, 5) == 0 ? 20 : 3;
             for (uint64_t n = rng_below(&r->rng, burst); n > 0; n--) {
                 int records = 1 + (int)rng_below(&r->rng, 4);
-                int64_t late =
-                    seed % 2 == 0 ? 0 : (int64_t)r->model.count * 3; /* mostly in order */
-                int64_t at = 1000 + late + (int64_t)rng_below(&r->rng, seed % 2 == 0 ? 1000 : 10);
+                int64_t drift_ms = seed % 2 == 0 ? 0 : (int64_t)r->model.count * 3;
+                int64_t at =
+                    1000 + drift_ms + (int64_t)rng_below(&r->rng, seed % 2 == 0 ? 1000 : 10);
                 assert_int_equal(rig_append_at(r, records, rng_below(&r->rng, 200), -1, at), 0);
             }
             if (rng_below(&r->rng, 20) == 0) {
@@ -157,8 +158,8 @@ static void test_while_it_is_written(void **state)
     }
 }
 
-/* Where the log begins within a segment a failure is no sign that this is being deleted: it is
- * answered, once, and not looked at again and again. */
+/* A read error in the segment that contains the log start offset is reported. It must not be
+ * mistaken for a concurrent deletion and retried forever. */
 static void test_failure_where_the_log_begins(void **state)
 {
     (void)state;
@@ -186,8 +187,7 @@ static void test_failure_where_the_log_begins(void **state)
     }
 }
 
-/* Started anew where its old segments reached, and there is no room yet to begin with: those are
- * gone, and nothing is looked for in them. */
+/* While a full truncation waits for free space, lookups must not search the old segments. */
 static void test_nothing_between_start_and_end(void **state)
 {
     (void)state;
@@ -195,7 +195,7 @@ static void test_nothing_between_start_and_end(void **state)
     for (int i = 0; i < 10; i++) {
         assert_int_equal(rig_append_at(r, 2, 50, -1, 1000 + 10 * i), 0);
     }
-    assert_true(rig_wait_durable(r) && rig_close(r) && rig_open(r)); /* no file is open */
+    assert_true(rig_wait_durable(r) && rig_close(r) && rig_open(r)); /* Closes files. */
     sim_disk_fail(r->node, 1U << SIM_OPEN, "15.log", 1, ERR_NO_SPACE, true);
     log_truncate_fully(r->log, 15);
     assert_true(rig_run(r, 500));
@@ -204,7 +204,7 @@ static void test_nothing_between_start_and_end(void **state)
     rig_free(r);
 }
 
-/* A time index that lost its end, though the stop was a clean one, hides no record. */
+/* Lookups find every record even if the time index was truncated after a clean shutdown. */
 static void test_short_time_index(void **state)
 {
     (void)state;

@@ -1,4 +1,5 @@
-/* The parts without a disk: indexes, epochs, producers, checkpoint texts, snapshot bytes. */
+/* Tests the file formats and in-memory state of indexes, leader epochs, checkpoints and
+ * producers. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -20,7 +21,7 @@ static void test_index_floor(void **state)
     assert_int_equal(index_floor(&index, 100, 118), 500);
     assert_int_equal(index_floor(&index, 100, 5000), 900);
     index_add_time(&index, 100, 1000, 104);
-    index_add_time(&index, 100, 1000, 109); /* not above */
+    index_add_time(&index, 100, 1000, 109); /* Ignored: the timestamp did not increase. */
     index_add_time(&index, 100, 2000, 115);
     assert_int_equal(index.time_count, 2);
     assert_int_equal(index_time_floor(&index, 100, 1000), 100);
@@ -53,7 +54,7 @@ static void test_index_bytes(void **state)
     assert_int_equal(back.offsets[1].position, 900);
     index_free(&back);
     assert_int_equal(index_decode(&back, &offsets, &times, 100, 900, NULL), ERR_CORRUPT);
-    offsets.data[11] = 9; /* not ascending */
+    offsets.data[11] = 9; /* The offsets no longer increase. */
     assert_int_equal(index_decode(&back, &offsets, &times, 100, 2000, NULL), ERR_CORRUPT);
     offsets.size--;
     assert_int_equal(index_decode(&back, &offsets, &times, 100, 2000, NULL), ERR_CORRUPT);
@@ -87,7 +88,7 @@ static void test_epochs(void **state)
     assert_int_equal(epochs_at(&e, 9), -1);
     assert_int_equal(epochs_at(&e, 39), 2);
     assert_int_equal(epochs_at(&e, 40), 5);
-    assert_true(epochs_assign(&e, 6, 40)); /* 5 wrote nothing */
+    assert_true(epochs_assign(&e, 6, 40)); /* Replaces epoch 5, which has no records. */
     assert_int_equal(e.count, 2);
     assert_true(epochs_truncate_start(&e, 20));
     assert_int_equal(e.entries[0].start_offset, 20);
@@ -102,7 +103,7 @@ static void test_epochs(void **state)
     assert_int_equal(back.count, 1);
     epochs_free(&back);
     assert_int_equal(epochs_parse("0\n2\n2 20\n2 30\n", 14, &back, NULL), ERR_CORRUPT);
-    assert_int_equal(epochs_parse("", 0, &back, NULL), ERR_NONE); /* Kafka's before the first */
+    assert_int_equal(epochs_parse("", 0, &back, NULL), ERR_NONE); /* Kafka creates it empty. */
     assert_int_equal(back.count, 0);
     bytes_free(&text);
     epochs_free(&e);
@@ -125,13 +126,13 @@ static void test_checkpoint(void **state)
     assert_int_equal(back.count, 2);
     assert_string_equal(back.lines[0].topic, "a.topic");
     checkpoint_free(&back);
-    assert_int_equal(checkpoint_parse("", 0, &back, &why), ERR_NONE); /* Kafka's before the first */
+    assert_int_equal(checkpoint_parse("", 0, &back, &why), ERR_NONE); /* Kafka creates it empty. */
     assert_int_equal(back.count, 0);
-    for (size_t cut = 1; cut + 1 < text.size; cut++) {
-        enum err e = checkpoint_parse(text.data, cut, &back, &why);
+    for (size_t length = 1; length + 1 < text.size; length++) {
+        enum err e = checkpoint_parse(text.data, length, &back, &why);
         if (e == ERR_NONE) {
-            /* Only a shorter last number can pass. */
-            assert_true(cut > text.size - 20);
+            /* A truncated file can parse only if it ends inside the last number. */
+            assert_true(length > text.size - 20);
             checkpoint_free(&back);
         }
     }
@@ -180,8 +181,6 @@ static void test_meta(void **state)
     assert_int_equal(clean_shutdown_parse("", 0), -1);
 }
 
-/* ---- producers ---- */
-
 static struct producer_append batch_of(int64_t id, int16_t epoch, int32_t sequence, int32_t count,
                                        int64_t offset)
 {
@@ -223,7 +222,7 @@ static void test_producer_rules(void **state)
     assert_int_equal(check(&p, batch_of(1, 3, 4, 2, 14), &duplicate), KAFKA_NONE);
     assert_true(duplicate);
     assert_int_equal(check(&p, batch_of(1, 3, 2, 2, 14), &duplicate),
-                     KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER); /* the sixth last is forgotten */
+                     KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER); /* Only five batches are cached. */
     assert_int_equal(check(&p, batch_of(1, 3, 15, 1, 14), &duplicate),
                      KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
     assert_int_equal(check(&p, batch_of(1, 2, 14, 1, 14), &duplicate),
@@ -235,8 +234,9 @@ static void test_producer_rules(void **state)
     assert_int_equal(check(&p, batch_of(2, 0, 0, 1, 22), &duplicate), KAFKA_NONE);
     assert_int_equal(check(&p, batch_of(2, 0, 1, 1, 22), &duplicate),
                      KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
-    /* ProducerStateManager.isProducerExpired: at the very time, but not in a transaction. The time
-     * that counts is ours: the records are as old as they like. */
+    /* A producer expires exactly at the timeout, unless it has an open transaction
+     * (ProducerStateManager.isProducerExpired). Expiry uses the broker's clock, not record
+     * timestamps. */
     producers_expire(&p, 90000, 500);
     assert_int_equal(producers_count(&p), 2);
     update(&p, batch_of(1, 3, 14, 1, 22));
@@ -257,8 +257,8 @@ static void test_producer_rules(void **state)
     producers_free(&p);
 }
 
-/* ProducerAppendInfo.checkSequence and ProducerStateEntry.update: a marker ends the transaction and
- * says which epoch is the producer's, no sequence; with a new epoch the first is awaited. */
+/* A transaction marker sets the producer epoch but has no sequence number. After an epoch bump, the
+ * sequence restarts at 0 (ProducerAppendInfo.checkSequence, ProducerStateEntry.update). */
 static void test_producer_marker(void **state)
 {
     (void)state;
@@ -304,7 +304,7 @@ static struct producer_append marker_of(int64_t id, int64_t offset, bool aborts)
     return marker;
 }
 
-/* UnifiedLog.lastStableOffset, ProducerStateManager.completeTxn, TransactionIndex. */
+/* Source: UnifiedLog.lastStableOffset, ProducerStateManager.completeTxn and TransactionIndex. */
 static void test_transactions(void **state)
 {
     (void)state;
@@ -317,9 +317,9 @@ static void test_transactions(void **state)
     update(&p, in_txn(batch_of(2, 0, 0, 2, 5)));
     assert_int_equal(producers_stable_offset(&p, 7), 0);
     update(&p, marker_of(2, 7, true));
-    assert_int_equal(producers_stable_offset(&p, 8), 0); /* 1 is open */
+    assert_int_equal(producers_stable_offset(&p, 8), 0); /* Producer 1's transaction is open. */
     update(&p, marker_of(1, 8, false));
-    assert_int_equal(producers_stable_offset(&p, 8), 0); /* its marker may be lost yet */
+    assert_int_equal(producers_stable_offset(&p, 8), 0); /* The marker is not replicated yet. */
     assert_int_equal(producers_stable_offset(&p, 9), 9);
     producers_pass(&p, 9);
     assert_int_equal(producers_stable_offset(&p, 9), 9);
@@ -331,7 +331,7 @@ static void test_transactions(void **state)
     assert_int_equal(txns_decode(out.data, out.size, 8, &back, NULL), ERR_NONE);
     assert_int_equal(back.count, 1);
     assert_int_equal(txns_decode(out.data, out.size - 1, 8, &back, NULL), ERR_CORRUPT);
-    assert_false(producers_truncate(&p, 8)); /* 1 is open again: only the log knows since when */
+    assert_false(producers_truncate(&p, 8)); /* Removing a marker requires a log replay. */
     txns_free(&back);
     bytes_free(&out);
     producers_free(&p);
@@ -351,7 +351,7 @@ static void test_producer_truncate(void **state)
     for (int i = 2; i < 12; i++) {
         update(&p, batch_of(1, 0, i, 1, i));
     }
-    assert_false(producers_truncate(&p, 5)); /* five are kept: 7 to 11 */
+    assert_false(producers_truncate(&p, 5)); /* Only offsets 7 to 11 are cached. */
     assert_int_equal(producers_count(&p), 0);
     update(&p, batch_of(9, 0, 0, 1, 20));
     assert_true(producers_truncate(&p, 20));
@@ -367,8 +367,9 @@ static void test_producer_truncate(void **state)
 static void test_snapshot_bytes(void **state)
 {
     (void)state;
-    /* version 1, CRC, 1 entry: id 1000, epoch 2, sequence 9, offset 99, delta 4, time 5000, -1, -1
-     */
+    /* The bytes after the version and CRC. One entry: producer ID 1000, epoch 2, last sequence 9,
+     * last offset 99, offset delta 4, timestamp 5000, no coordinator epoch and no open
+     * transaction. */
     static const uint8_t body[] = {
         0, 0, 0,    1,    0,    0,    0,    0,    0,    0,    3,    0xe8, 0,    2,    0,    0,   0,
         9, 0, 0,    0,    0,    0,    0,    0,    99,   0,    0,    0,    4,    0,    0,    0,   0,
@@ -400,7 +401,7 @@ static void test_snapshot_bytes(void **state)
     producers_free(&p);
 }
 
-/* A producer may have five batches unanswered: it repeats them all after a restart. */
+/* A producer can have five batches in flight and may retry all of them after a broker restart. */
 static void test_snapshot_keeps_five(void **state)
 {
     (void)state;
@@ -427,7 +428,7 @@ static void test_snapshot_keeps_five(void **state)
     producers_free(&p);
 }
 
-static void renew(struct producers *p)
+static void snapshot_and_restore(struct producers *p)
 {
     struct producers back = {0};
     struct bytes out = {0};
@@ -438,15 +439,15 @@ static void renew(struct producers *p)
     bytes_free(&out);
 }
 
-/* A restart is no silence: the time after which a producer is forgotten begins with it. Otherwise a
- * repeat that comes after the restart would be written twice. */
-static void test_restart_forgets_nobody(void **state)
+/* The producer expiry timer starts again after a restart. Otherwise a retry that arrives after a
+ * long downtime would be written twice. */
+static void test_restart_resets_expiry(void **state)
 {
     (void)state;
     struct producers p = {0};
     bool duplicate = false;
-    update(&p, batch_of(1, 0, INT32_MAX - 1, 5, 0)); /* its sequences go on at 0 */
-    renew(&p);
+    update(&p, batch_of(1, 0, INT32_MAX - 1, 5, 0)); /* The sequence wraps to 0. */
+    snapshot_and_restore(&p);
     producers_expire(&p, 90000, 500);
     assert_int_equal(check(&p, batch_of(1, 0, INT32_MAX - 1, 5, 5), &duplicate), KAFKA_NONE);
     assert_true(duplicate);
@@ -457,21 +458,21 @@ static void test_restart_forgets_nobody(void **state)
     producers_free(&p);
 }
 
-/* What lies before a snapshot's batches, and where its markers are, is for the log to say. */
-static void test_cut_after_a_restart(void **state)
+/* Truncating into state that was restored from a snapshot requires a log replay. */
+static void test_truncate_after_restart(void **state)
 {
     (void)state;
     struct producers p = {0};
     update(&p, batch_of(1, 0, 0, 5, 0));
-    renew(&p);
+    snapshot_and_restore(&p);
     update(&p, batch_of(1, 0, 5, 5, 5));
     assert_true(producers_truncate(&p, 5));
     assert_false(producers_truncate(&p, 2));
     producers_free(&p);
     update(&p, in_txn(batch_of(2, 0, 0, 5, 0)));
     update(&p, marker_of(2, 5, true));
-    renew(&p);
-    assert_false(producers_truncate(&p, 5)); /* the transaction is open again */
+    snapshot_and_restore(&p);
+    assert_false(producers_truncate(&p, 5)); /* This reopens the transaction. */
     producers_free(&p);
 }
 
@@ -489,8 +490,8 @@ int main(void)
         cmocka_unit_test(test_producer_truncate),
         cmocka_unit_test(test_snapshot_bytes),
         cmocka_unit_test(test_snapshot_keeps_five),
-        cmocka_unit_test(test_restart_forgets_nobody),
-        cmocka_unit_test(test_cut_after_a_restart),
+        cmocka_unit_test(test_restart_resets_expiry),
+        cmocka_unit_test(test_truncate_after_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Reads of many logs in one directory, of which few may have files open: ranges lent to answers,
- * copies where none can be lent, and writers that wait for neither. */
+/* Tests reads from more logs than the open file limit allows. A read pins a file for zero-copy
+ * sending, or copies the data if no more files can be pinned. Readers must not starve writers. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -10,20 +10,20 @@
 #include "tests/sim/env/sim_internal.h"
 #include "tests/unit/log/rig.h"
 
-enum { MANY = 40, FILES_MAX = 8, OPENING_MOST = 16, VALUE_BYTES = 1000 };
+enum { LOG_COUNT = 40, FILES_MAX = 8, CONCURRENT_OPENS_MAX = 16, VALUE_BYTES = 1000 };
 enum { IDLE_MS = 130 * 1000 };
 
-struct shelf {
+struct log_set {
     struct rig *r;
-    struct log *logs[MANY];
-    struct log_read reads[MANY];
-    int waiting; /* opens, closes and reads that have not answered */
+    struct log *logs[LOG_COUNT];
+    struct log_read reads[LOG_COUNT];
+    int waiting; /* Number of pending opens, closes and reads. */
     int errors;
 };
 
 static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
 {
-    struct shelf *s = ctx;
+    struct log_set *s = ctx;
     (void)log;
     s->errors += opened->error != ERR_NONE;
     s->waiting--;
@@ -31,7 +31,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_opened *opene
 
 static void on_closed(void *ctx, enum err error, const struct err_text *text)
 {
-    struct shelf *s = ctx;
+    struct log_set *s = ctx;
     (void)text;
     s->errors += error != ERR_NONE;
     s->waiting--;
@@ -39,20 +39,20 @@ static void on_closed(void *ctx, enum err error, const struct err_text *text)
 
 static void on_read(struct log_read *read)
 {
-    struct shelf *s = read->ctx;
+    struct log_set *s = read->ctx;
     s->errors += read->error != ERR_NONE;
     s->waiting--;
 }
 
-static bool nothing_waits(void *ctx)
+static bool all_completed(void *ctx)
 {
-    return ((struct shelf *)ctx)->waiting == 0;
+    return ((struct log_set *)ctx)->waiting == 0;
 }
 
 static bool all_durable(void *ctx)
 {
-    struct shelf *s = ctx;
-    for (int i = 0; i < MANY; i++) {
+    struct log_set *s = ctx;
+    for (int i = 0; i < LOG_COUNT; i++) {
         if (log_durable_end(s->logs[i]) < log_assigned_end(s->logs[i])) {
             return false;
         }
@@ -60,7 +60,7 @@ static bool all_durable(void *ctx)
     return true;
 }
 
-static void wait_for(struct shelf *s, bool (*until)(void *ctx))
+static void wait_for(struct log_set *s, bool (*until)(void *ctx))
 {
     assert_true(sim_run_until(s->r->sim, until, s, 60000, 0));
     assert_int_equal(s->errors, 0);
@@ -68,32 +68,32 @@ static void wait_for(struct shelf *s, bool (*until)(void *ctx))
 
 static const struct log_events silence = {NULL, NULL, NULL, NULL};
 
-static void shelf_open(struct shelf *s)
+static void open_logs(struct log_set *s)
 {
     assert_true(rig_open_dir(s->r));
     log_dir_limit_open_files(s->r->dir, FILES_MAX);
-    for (int i = 0; i < MANY; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         s->waiting++;
         s->logs[i] = log_open(s->r->dir, "shelf", i, &s->r->topic_id, &s->r->config,
                               ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &silence, on_opened, s);
     }
-    wait_for(s, nothing_waits);
+    wait_for(s, all_completed);
 }
 
-static void shelf_close(struct shelf *s)
+static void close_logs(struct log_set *s)
 {
-    for (int i = 0; i < MANY; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         s->waiting++;
         log_close(s->logs[i], on_closed, s);
     }
-    wait_for(s, nothing_waits);
-    for (int i = 0; i < MANY; i++) {
+    wait_for(s, all_completed);
+    for (int i = 0; i < LOG_COUNT; i++) {
         log_free(s->logs[i]);
     }
     assert_true(rig_close_dir(s->r));
 }
 
-static void append_batch(const struct shelf *s, struct log *log)
+static void append_batch(const struct log_set *s, struct log *log)
 {
     struct log_append_result result;
     struct buf *buf = rig_build(s->r, 1, VALUE_BYTES, -1, 1000);
@@ -102,19 +102,19 @@ static void append_batch(const struct shelf *s, struct log *log)
     buf_unref(buf);
 }
 
-/* One batch to every log, on the disk. */
-static void shelf_append(struct shelf *s)
+/* Appends one batch to every log and waits until all are durable. */
+static void append_to_all(struct log_set *s)
 {
-    for (int i = 0; i < MANY; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         append_batch(s, s->logs[i]);
     }
     wait_for(s, all_durable);
 }
 
-/* The last first: which is lent, and the first is not. */
-static void shelf_read(struct shelf *s, uint32_t copy_max_bytes, bool whole_first)
+/* Reads the logs in reverse order, so that log 0 is too late to pin its file. */
+static void read_from_all(struct log_set *s, uint32_t copy_max_bytes, bool whole_first)
 {
-    for (int i = MANY - 1; i >= 0; i--) {
+    for (int i = LOG_COUNT - 1; i >= 0; i--) {
         s->reads[i] = (struct log_read){.offset = 0,
                                         .limit_offset = log_end(s->logs[i]),
                                         .max_bytes = 1 << 20,
@@ -124,18 +124,18 @@ static void shelf_read(struct shelf *s, uint32_t copy_max_bytes, bool whole_firs
                                         .ctx = s};
         s->waiting += !log_read(s->logs[i], &s->reads[i]);
     }
-    assert_in_range(s->r->dir->files.reads_opening, 0, OPENING_MOST);
-    wait_for(s, nothing_waits);
+    assert_in_range(s->r->dir->files.reads_opening, 0, CONCURRENT_OPENS_MAX);
+    wait_for(s, all_completed);
     assert_int_equal(s->r->dir->files.reads_opening, 0);
 }
 
-/* How many came as ranges of files, as copies, or not at all. */
-static void count(const struct shelf *s, int *lent, int *copied, int *none)
+/* Counts the reads that returned a pinned file, a copy, or no data. */
+static void count(const struct log_set *s, int *pinned, int *copied, int *none)
 {
-    *lent = *copied = *none = 0;
-    for (int i = 0; i < MANY; i++) {
+    *pinned = *copied = *none = 0;
+    for (int i = 0; i < LOG_COUNT; i++) {
         const struct log_read *read = &s->reads[i];
-        *lent += read->file != NULL;
+        *pinned += read->file != NULL;
         *copied += read->bytes != NULL;
         *none += read->size == 0;
         assert_true(read->size == 0 || (read->file == NULL) != (read->bytes == NULL));
@@ -157,9 +157,9 @@ static void count(const struct shelf *s, int *lent, int *copied, int *none)
     }
 }
 
-static void give_back(struct shelf *s)
+static void release_reads(struct log_set *s)
 {
-    for (int i = 0; i < MANY; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         env_file_unref(s->reads[i].file);
         buf_unref(s->reads[i].bytes);
         s->reads[i].file = NULL;
@@ -167,171 +167,170 @@ static void give_back(struct shelf *s)
     }
 }
 
-static void shelf_new(struct shelf *s, uint64_t seed, bool cold)
+static void log_set_init(struct log_set *s, uint64_t seed, bool cold)
 {
-    *s = (struct shelf){.r = rig_new(seed)};
-    shelf_open(s);
-    shelf_append(s);
+    *s = (struct log_set){.r = rig_new(seed)};
+    open_logs(s);
+    append_to_all(s);
     if (cold) {
-        shelf_close(s);
-        shelf_open(s);
+        close_logs(s);
+        open_logs(s);
     }
 }
 
-static void shelf_free(struct shelf *s)
+static void log_set_free(struct log_set *s)
 {
-    give_back(s);
-    shelf_close(s);
+    release_reads(s);
+    close_logs(s);
     rig_free(s->r);
 }
 
-enum { BESIDES = 1 }; /* the directory's lock */
+enum { LOCK_FILES = 1 }; /* The log directory's lock file is always open. */
 
-static void check_open(const struct shelf *s)
+static void check_open(const struct log_set *s)
 {
-    assert_true(rig_run(s->r, 2000)); /* jobs that have other files open end */
-    assert_in_range(sim_disk_open_files(s->r->node), 0, FILES_MAX + BESIDES);
+    assert_true(rig_run(s->r, 2000)); /* Let background jobs close their files. */
+    assert_in_range(sim_disk_open_files(s->r->node), 0, FILES_MAX + LOCK_FILES);
 }
 
-/* Once nothing was written or read for a while. */
-static void check_closed(const struct shelf *s)
+/* Asserts that all segment files are closed after an idle period. */
+static void check_closed(const struct log_set *s)
 {
     assert_true(rig_run(s->r, IDLE_MS));
-    assert_int_equal(sim_disk_open_files(s->r->node), BESIDES);
+    assert_int_equal(sim_disk_open_files(s->r->node), LOCK_FILES);
 }
 
-/* More logs are read than files may be open, and nobody has sent what was read yet: half of the
- * files are lent at most, the others are told to come again, and writers go on. Once what was lent
- * is sent the next are served. */
-static void lend_few(uint64_t seed, bool cold)
+/* Unsent responses can pin at most half of the open file limit. Further reads return no data until
+ * those files are released, while writes continue. */
+static void check_pin_limit(uint64_t seed, bool cold)
 {
-    struct shelf s;
-    int lent = 0;
+    struct log_set s;
+    int pinned = 0;
     int copied = 0;
     int none = 0;
-    shelf_new(&s, seed, cold);
-    shelf_read(&s, 1, false);
-    count(&s, &lent, &copied, &none);
-    assert_int_equal(lent, FILES_MAX / 2);
-    assert_int_equal(none, MANY - lent);
+    log_set_init(&s, seed, cold);
+    read_from_all(&s, 1, false);
+    count(&s, &pinned, &copied, &none);
+    assert_int_equal(pinned, FILES_MAX / 2);
+    assert_int_equal(none, LOG_COUNT - pinned);
     check_open(&s);
-    give_back(&s);
+    release_reads(&s);
     assert_true(rig_run(s.r, 5));
     s.reads[0].offset = 0;
-    s.waiting += !log_read(s.logs[0], &s.reads[0]); /* which had none */
-    wait_for(&s, nothing_waits);
+    s.waiting += !log_read(s.logs[0], &s.reads[0]); /* Retry a read that got no data. */
+    wait_for(&s, all_completed);
     assert_true(s.reads[0].file != NULL && s.reads[1].file == NULL);
     for (int i = 0; i < 3; i++) {
-        shelf_append(&s);
+        append_to_all(&s);
         check_open(&s);
     }
-    give_back(&s);
+    release_reads(&s);
     assert_true(rig_run(s.r, 5));
-    shelf_read(&s, 1, false);
-    count(&s, &lent, &copied, &none);
-    assert_int_equal(lent, FILES_MAX / 2);
+    read_from_all(&s, 1, false);
+    count(&s, &pinned, &copied, &none);
+    assert_int_equal(pinned, FILES_MAX / 2);
     check_open(&s);
-    shelf_free(&s);
+    log_set_free(&s);
 }
 
-static void test_lend_few_cold(void **state)
+static void test_pin_limit_cold(void **state)
 {
     (void)state;
-    lend_few(1, true);
+    check_pin_limit(1, true);
 }
 
-static void test_lend_few_hot(void **state)
+static void test_pin_limit_hot(void **state)
 {
     (void)state;
-    lend_few(2, false);
+    check_pin_limit(2, false);
 }
 
-/* Where a copy is allowed nobody goes without. */
-static void test_copy_the_others(void **state)
+/* Every read returns data if copying is allowed. */
+static void test_copy_fallback(void **state)
 {
     (void)state;
-    struct shelf s;
-    int lent = 0;
+    struct log_set s;
+    int pinned = 0;
     int copied = 0;
     int none = 0;
-    shelf_new(&s, 3, false);
-    shelf_append(&s);
-    shelf_read(&s, 2 * VALUE_BYTES, false);
-    count(&s, &lent, &copied, &none);
+    log_set_init(&s, 3, false);
+    append_to_all(&s);
+    read_from_all(&s, 2 * VALUE_BYTES, false);
+    count(&s, &pinned, &copied, &none);
     assert_int_equal(none, 0);
-    assert_true(copied >= MANY - FILES_MAX / 2);
+    assert_true(copied >= LOG_COUNT - FILES_MAX / 2);
     check_open(&s);
-    give_back(&s);
-    shelf_close(&s);
-    shelf_open(&s);
-    shelf_read(&s, 4 * VALUE_BYTES, false);
-    count(&s, &lent, &copied, &none);
-    assert_int_equal(copied, MANY); /* cold and small: no file is worth it */
-    shelf_free(&s);
+    release_reads(&s);
+    close_logs(&s);
+    open_logs(&s);
+    read_from_all(&s, 4 * VALUE_BYTES, false);
+    count(&s, &pinned, &copied, &none);
+    assert_int_equal(copied, LOG_COUNT); /* Small reads from closed files are always copied. */
+    log_set_free(&s);
 }
 
-/* A batch that has to come whole does, however large. */
-static void test_first_comes_whole(void **state)
+/* A read that requires at least one batch gets it even if the batch exceeds copy_max_bytes. */
+static void test_min_one_batch(void **state)
 {
     (void)state;
-    struct shelf s;
-    int lent = 0;
+    struct log_set s;
+    int pinned = 0;
     int copied = 0;
     int none = 0;
-    shelf_new(&s, 4, true);
-    shelf_read(&s, 1, true);
-    count(&s, &lent, &copied, &none);
-    assert_int_equal(lent, FILES_MAX / 2);
-    assert_int_equal(copied, MANY - lent);
-    shelf_free(&s);
+    log_set_init(&s, 4, true);
+    read_from_all(&s, 1, true);
+    count(&s, &pinned, &copied, &none);
+    assert_int_equal(pinned, FILES_MAX / 2);
+    assert_int_equal(copied, LOG_COUNT - pinned);
+    log_set_free(&s);
 }
 
-/* Files that were lent stay counted when their logs are closed under them. */
-static void test_lent_outlives_its_log(void **state)
+/* A pinned file counts against the limit even after its segment is deleted. */
+static void test_pin_outlives_segment(void **state)
 {
     (void)state;
-    struct shelf s;
-    int lent = 0;
+    struct log_set s;
+    int pinned = 0;
     int none = 0;
-    shelf_new(&s, 5, true);
-    shelf_read(&s, 1, false);
-    for (int i = 0; i < MANY; i++) {
+    log_set_init(&s, 5, true);
+    read_from_all(&s, 1, false);
+    for (int i = 0; i < LOG_COUNT; i++) {
         log_truncate_fully(s.logs[i], 100);
     }
-    shelf_append(&s);
-    struct log_read first[MANY];
+    append_to_all(&s);
+    struct log_read first[LOG_COUNT];
     memcpy(first, s.reads, sizeof first);
-    for (int i = 0; i < MANY; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         s.reads[i].file = NULL;
     }
-    shelf_append(&s);
+    append_to_all(&s);
     check_open(&s);
-    for (int i = 0; i < MANY; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         s.reads[i].offset = 100;
         s.reads[i].limit_offset = log_end(s.logs[i]);
         s.waiting += !log_read(s.logs[i], &s.reads[i]);
     }
-    wait_for(&s, nothing_waits);
-    for (int i = 0; i < MANY; i++) {
-        lent += s.reads[i].file != NULL;
+    wait_for(&s, all_completed);
+    for (int i = 0; i < LOG_COUNT; i++) {
+        pinned += s.reads[i].file != NULL;
         none += s.reads[i].size == 0;
     }
-    assert_int_equal(lent, 0); /* all that may be lent still is */
-    assert_int_equal(none, MANY);
-    for (int i = 0; i < MANY; i++) {
+    assert_int_equal(pinned, 0); /* The earlier reads still hold all the pins. */
+    assert_int_equal(none, LOG_COUNT);
+    for (int i = 0; i < LOG_COUNT; i++) {
         env_file_unref(first[i].file);
     }
-    check_closed(&s); /* or the disk would keep what was deleted */
-    shelf_free(&s);
+    check_closed(&s); /* An open file would keep its disk space allocated. */
+    log_set_free(&s);
 }
 
-/* As many logs as files may be open, written to without end: another has its turn all the same. */
+/* Continuously written logs that use up the open file limit must not starve another log. */
 static void test_busy_writers_let_others_in(void **state)
 {
     (void)state;
-    struct shelf s;
-    shelf_new(&s, 9, false);
-    struct log *other = s.logs[MANY - 1];
+    struct log_set s;
+    log_set_init(&s, 9, false);
+    struct log *other = s.logs[LOG_COUNT - 1];
     struct log_config config = s.r->config;
     config.segment_bytes = 1 << 30;
     for (int i = 0; i < FILES_MAX; i++) {
@@ -349,7 +348,7 @@ static void test_busy_writers_let_others_in(void **state)
         assert_true(rig_run(s.r, 1));
     }
     assert_int_equal(log_durable_end(other), log_assigned_end(other));
-    shelf_free(&s);
+    log_set_free(&s);
 }
 
 static void on_held(struct log_read *read)
@@ -357,8 +356,7 @@ static void on_held(struct log_read *read)
     ((struct rig *)read->ctx)->answered = true;
 }
 
-/* A write that may open no file because of readers goes on when they have let go, without news from
- * anybody else. */
+/* A write that is blocked by the open file limit resumes as soon as readers release their files. */
 static void test_write_waits_for_readers(void **state)
 {
     (void)state;
@@ -394,39 +392,39 @@ static void test_write_waits_for_readers(void **state)
     rig_free(r);
 }
 
-/* Files that nobody wants are closed, and opened again for who does. */
+/* Idle files are closed, and reopened on demand. */
 static void test_idle_files_are_closed(void **state)
 {
     (void)state;
-    struct shelf s;
-    shelf_new(&s, 6, false);
-    assert_true(sim_disk_open_files(s.r->node) > BESIDES);
+    struct log_set s;
+    log_set_init(&s, 6, false);
+    assert_true(sim_disk_open_files(s.r->node) > LOCK_FILES);
     check_closed(&s);
-    shelf_append(&s);
-    shelf_read(&s, 1, false);
-    give_back(&s);
+    append_to_all(&s);
+    read_from_all(&s, 1, false);
+    release_reads(&s);
     check_closed(&s);
-    shelf_free(&s);
+    log_set_free(&s);
 }
 
-/* One that is written to now and then is not. */
+/* A file that is written occasionally stays open. */
 static void test_used_file_stays_open(void **state)
 {
     (void)state;
-    struct shelf s;
-    shelf_new(&s, 7, false);
+    struct log_set s;
+    log_set_init(&s, 7, false);
     check_closed(&s);
     for (int i = 0; i < 10; i++) {
         append_batch(&s, s.logs[0]);
         assert_true(rig_run(s.r, IDLE_MS / 4));
         assert_non_null(log_active(s.logs[0])->file);
     }
-    shelf_free(&s);
+    log_set_free(&s);
 }
 
 static void on_time(struct log_lookup *lookup)
 {
-    struct shelf *s = lookup->ctx;
+    struct log_set *s = lookup->ctx;
     s->errors += lookup->error != ERR_NONE;
     s->waiting--;
 }
@@ -440,15 +438,15 @@ static void copy_at(struct rig *r, int64_t base)
     buf_unref(buf);
 }
 
-/* A reader finds nothing more in one segment; before it comes to the next, what belongs into the
- * first is written, and more behind it. That is not to be passed over. */
-static void test_nothing_is_passed_over(void **state)
+/* A read reaches the end of a segment while appends to that segment and the next are pending. It
+ * must not skip the batch that is added to the first segment. */
+static void test_no_batch_is_skipped(void **state)
 {
     (void)state;
     const struct sim_latency slow = {.min_us = 9000, .max_us = 9000};
     for (int ms = 0; ms < 60; ms++) {
         struct rig *r = rig_new(1);
-        struct shelf s = {.r = r, .waiting = 2};
+        struct log_set s = {.r = r, .waiting = 2};
         struct log_read read = {.offset = 2,
                                 .limit_offset = INT64_MAX,
                                 .max_bytes = 1000,
@@ -464,13 +462,13 @@ static void test_nothing_is_passed_over(void **state)
         assert_true(rig_close(r) && rig_open(r));
         sim_disk_latency(r->node, SIM_WRITE, slow);
         sim_disk_latency(r->node, SIM_READ, slow);
-        log_truncate(r->log, 10); /* in a gap: 2 is a place to read from */
+        log_truncate(r->log, 10); /* Offset 10 is in a gap; offset 2 stays readable. */
         copy_at(r, 12);
         copy_at(r, 30);
         assert_true(rig_run(r, ms));
         s.waiting -= log_read(r->log, &read);
         log_lookup(r->log, &lookup);
-        wait_for(&s, nothing_waits);
+        wait_for(&s, all_completed);
         assert_true(read.next_offset == 2 || read.next_offset == 14);
         assert_true(lookup.offset == -1 || lookup.offset == 12);
         buf_unref(read.bytes);
@@ -481,16 +479,16 @@ static void test_nothing_is_passed_over(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_lend_few_cold),
-        cmocka_unit_test(test_lend_few_hot),
-        cmocka_unit_test(test_copy_the_others),
-        cmocka_unit_test(test_first_comes_whole),
-        cmocka_unit_test(test_lent_outlives_its_log),
+        cmocka_unit_test(test_pin_limit_cold),
+        cmocka_unit_test(test_pin_limit_hot),
+        cmocka_unit_test(test_copy_fallback),
+        cmocka_unit_test(test_min_one_batch),
+        cmocka_unit_test(test_pin_outlives_segment),
         cmocka_unit_test(test_idle_files_are_closed),
         cmocka_unit_test(test_used_file_stays_open),
         cmocka_unit_test(test_write_waits_for_readers),
         cmocka_unit_test(test_busy_writers_let_others_in),
-        cmocka_unit_test(test_nothing_is_passed_over),
+        cmocka_unit_test(test_no_batch_is_skipped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

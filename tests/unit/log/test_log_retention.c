@@ -1,5 +1,5 @@
-/* Kafka's rules of rolling and retention: each test names the place in Kafka 4.3.1 that it follows
- * (broker/log/README.md has the list). */
+/* Tests segment rolling and retention. Each test cites the Apache Kafka 4.3.1 code that it
+ * follows. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,8 +9,8 @@
 
 #include "tests/unit/log/rules.h"
 
-/* LogSegment.timeWaitedForRoll: by the records' time; LogConfig.randomSegmentJitter takes some off.
- * Old records (of a copy) do not end a segment for being old. */
+/* Time-based rolling compares record timestamps (LogSegment.timeWaitedForRoll), less a random
+ * jitter (LogConfig.randomSegmentJitter). Old timestamps alone do not cause a roll. */
 static void test_roll_by_time(void **state)
 {
     (void)state;
@@ -41,7 +41,8 @@ static void test_roll_by_time(void **state)
     bool early = false;
     bool late = false;
     for (int i = 4; i < 30; i++) {
-        /* Within its whole time, and at it less all jitter there may be. */
+        /* A segment never rolls at segment.ms minus the maximum jitter, but sometimes rolls after
+         * that. */
         assert_int_equal(put_at(r, "g", past + (int64_t)i * 10 * HOUR_MS), 0);
         assert_true(rig_wait_durable(r));
         size_t before = segment_count(r);
@@ -57,8 +58,8 @@ static void test_roll_by_time(void **state)
     rig_free(r);
 }
 
-/* LogSegment.largestTimestamp: records without timestamps count from when they were written, also
- * after a restart. */
+/* Records without timestamps expire by their write time, even after a restart
+ * (LogSegment.largestTimestamp). */
 static void test_records_without_time(void **state)
 {
     (void)state;
@@ -83,8 +84,8 @@ static void test_records_without_time(void **state)
     rig_free(r);
 }
 
-/* LocalLog.deletableSegments: of all segments only the last may stop it by being empty, and one
- * reaches up to where the next begins. */
+/* An empty segment stops retention only if it is the last one, and a segment extends to the next
+ * segment's base offset (LocalLog.deletableSegments). */
 static void test_retention_of_compacted(void **state)
 {
     (void)state;
@@ -92,7 +93,7 @@ static void test_retention_of_compacted(void **state)
     int64_t old = env_wall_ms(r->env);
     int64_t late = old + 20 * (int64_t)HOUR_MS;
     r->config.cleanup_delete = true;
-    r->config.segment_bytes = 300; /* about one batch each, and no two fit one compacted segment */
+    r->config.segment_bytes = 300; /* One batch per segment, too large to be merged. */
     r->config.segment_ms = INT64_C(1000) * HOUR_MS;
     log_configure(r->log, &r->config);
     assert_int_equal(put_at(r, "abcdefghijklmnop", old), 0);
@@ -103,7 +104,7 @@ static void test_retention_of_compacted(void **state)
     assert_string_equal(holds(r), "z16 a32 b33 c34 d35 e36 f37 g38 h39 i40 j41 k42 l43 m44 n45 o46 "
                                   "p47 a48 b49 c50 d51 e52 f53 g54 h55 i56 j57 k58 l59 m60 n61 o62 "
                                   "p63");
-    assert_int_equal(segment_count(r), 4); /* the first is empty, the second ends in a gap */
+    assert_int_equal(segment_count(r), 4); /* The first is empty; the second ends in a gap. */
     assert_true(rig_close(r) && rig_open(r) && rig_run(r, 8 * (int64_t)HOUR_MS));
     log_tend(r->log, log_durable_end(r->log));
     assert_int_equal(log_start(r->log), 0);
@@ -120,7 +121,8 @@ static void test_retention_of_compacted(void **state)
     rig_free(r);
 }
 
-/* log.flush.offset.checkpoint.interval.ms, replica.high.watermark.checkpoint.interval.ms. */
+/* Checkpoints follow log.flush.offset.checkpoint.interval.ms and
+ * replica.high.watermark.checkpoint.interval.ms. */
 static void test_checkpoint_intervals(void **state)
 {
     (void)state;
@@ -140,9 +142,10 @@ static void test_checkpoint_intervals(void **state)
             for (int late = 0; late < 2; late++) {
                 struct bytes got = {0};
                 assert_true(rig_run(r, late ? 400 : every_ms - 200));
-                bool there = sim_disk_get(r->node, names[i], &got) && got.size == strlen(wanted) &&
-                             memcmp(got.data, wanted, got.size) == 0;
-                assert_int_equal(there, late);
+                bool written = sim_disk_get(r->node, names[i], &got) &&
+                               got.size == strlen(wanted) &&
+                               memcmp(got.data, wanted, got.size) == 0;
+                assert_int_equal(written, late);
                 bytes_free(&got);
             }
         }
@@ -150,8 +153,9 @@ static void test_checkpoint_intervals(void **state)
     rig_free(r);
 }
 
-/* UnifiedLog.deleteRetentionSizeBreachedSegments takes the active segment too. */
-static void test_retention_of_nothing(void **state)
+/* retention.bytes=0 deletes the active segment too
+ * (UnifiedLog.deleteRetentionSizeBreachedSegments). */
+static void test_zero_retention_bytes(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(false);
@@ -163,7 +167,7 @@ static void test_retention_of_nothing(void **state)
     assert_int_equal(log_start(r->log), 0);
     r->config.retention_bytes = 0;
     log_configure(r->log, &r->config);
-    log_tend(r->log, 1); /* not above the high watermark */
+    log_tend(r->log, 1); /* Retention stops at the high watermark. */
     assert_int_equal(log_start(r->log), 0);
     for (int again = 0; again < 3; again++) {
         log_tend(r->log, 2);
@@ -178,8 +182,8 @@ static void test_retention_of_nothing(void **state)
     rig_free(r);
 }
 
-/* UnifiedLog.deleteLogStartOffsetBreachedSegments: a segment whose records were all deleted while
- * it was written goes once it is rolled, whatever keeps the others. */
+/* An active segment that is entirely below the log start offset is deleted once it rolls, under any
+ * cleanup policy (UnifiedLog.deleteLogStartOffsetBreachedSegments). */
 static void test_deleted_before_it_was_rolled(void **state)
 {
     (void)state;
@@ -196,9 +200,9 @@ static void test_deleted_before_it_was_rolled(void **state)
     }
 }
 
-/* LeaderEpochFileCache.truncateFromStart, endOffsetFor: an epoch whose records were all deleted
- * ended where the log begins, not somewhere below. */
-static void test_epochs_go_with_their_records(void **state)
+/* An epoch whose records were all deleted ends at the log start offset
+ * (LeaderEpochFileCache.truncateFromStart and endOffsetFor). */
+static void test_deletion_removes_epochs(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(false);
@@ -209,7 +213,7 @@ static void test_epochs_go_with_their_records(void **state)
     }
     assert_true(rig_wait_durable(r) && rig_run(r, 1000));
     log_advance_start(r->log, 5);
-    for (int lives = 0; lives < 2; lives++) {
+    for (int run = 0; run < 2; run++) {
         log_end_of_epoch(r->log, 1, &epoch, &end);
         assert_int_equal(epoch, 1);
         assert_int_equal(end, 5);
@@ -226,10 +230,10 @@ int main(void)
         cmocka_unit_test(test_roll_by_time),
         cmocka_unit_test(test_records_without_time),
         cmocka_unit_test(test_retention_of_compacted),
-        cmocka_unit_test(test_retention_of_nothing),
+        cmocka_unit_test(test_zero_retention_bytes),
         cmocka_unit_test(test_checkpoint_intervals),
         cmocka_unit_test(test_deleted_before_it_was_rolled),
-        cmocka_unit_test(test_epochs_go_with_their_records),
+        cmocka_unit_test(test_deletion_removes_epochs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Little room: for one index and not for the next, for who is closed and not for records. */
+/* Tests a nearly full disk, on which some writes succeed and others fail. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "broker/log/log_internal.h"
 #include "tests/unit/log/rig.h"
 
-static void live(bool roomless)
+static void recover_and_apply_retention(bool disk_full)
 {
     struct rig *r = rig_new(3);
     assert_true(rig_open(r));
@@ -18,12 +18,12 @@ static void live(bool roomless)
     }
     assert_true(rig_run(r, 1000));
     rig_crash(r, SIM_KILL);
-    if (roomless) {
+    if (disk_full) {
         sim_disk_fail(r->node, 1U << SIM_WRITE, ".index", 1, ERR_NO_SPACE, false);
     }
     rig_restart(r);
     assert_true(rig_open(r));
-    assert_int_equal(sim_disk_failed(r->node), roomless);
+    assert_int_equal(sim_disk_failed(r->node), disk_full);
     r->unchecked = false;
     assert_true(r->log->segment_count > 4);
     assert_true(rig_run(r, 10000));
@@ -36,15 +36,15 @@ static void live(bool roomless)
     rig_free(r);
 }
 
-static void test_retention_passes_it(void **state)
+static void test_retention_after_index_enospc(void **state)
 {
     (void)state;
-    live(false);
-    live(true);
+    recover_and_apply_retention(false);
+    recover_and_apply_retention(true);
 }
 
-/* A log that was compacted once, by another policy, is to begin anew, and the broker stops before
- * there is room for that: its gaps are no damage still. */
+/* The broker stops while the full truncation of a formerly compacted log waits for free space. The
+ * log's offset gaps must still be accepted at the next start. */
 static void test_gaps_outlast_a_stop(void **state)
 {
     (void)state;
@@ -72,18 +72,19 @@ static void test_gaps_outlast_a_stop(void **state)
     assert_int_equal(r->error, ERR_NO_SPACE);
     sim_disk_heal(r->node);
     assert_true(rig_close_dir(r));
-    r->config.verify = true; /* as where metadata says "lost"; or the recovery point lies lower */
+    r->config.verify = true; /* Make recovery scan every segment. */
     if (!rig_open(r)) {
         fail_msg("%s", r->text.text);
     }
     log_truncate_fully(r->log, log_end(r->log) + 10);
     assert_true(rig_run(r, 1000));
-    assert_int_equal(r->log->entry->cleaned, -1); /* another gap would be damage */
+    assert_int_equal(r->log->entry->cleaned, -1); /* No longer marked compacted. */
     rig_free(r);
 }
 
-/* Records leave some for metadata, but not who is closed: it would not be closed cleanly. */
-static void test_some_is_kept(void **state)
+/* Appends leave reserved space for the metadata log. A closing log may use the reserve, so that it
+ * can shut down cleanly. */
+static void test_reserved_space(void **state)
 {
     (void)state;
     const int64_t total = 160000;
@@ -92,7 +93,7 @@ static void test_some_is_kept(void **state)
     log_begin_epoch(r->log, 0);
     sim_disk_limit(r->node, total);
     while (rig_append(r, 2, 300, -1) == 0) {
-        assert_true(rig_run(r, 300)); /* indexes and the like take some as well */
+        assert_true(rig_run(r, 300)); /* Let index and snapshot writes finish. */
     }
     int64_t left = total - sim_disk_used(r->node);
     assert_in_range(left, log_room_kept(total), 2 * log_room_kept(total));
@@ -109,9 +110,9 @@ static void test_some_is_kept(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_retention_passes_it),
+        cmocka_unit_test(test_retention_after_index_enospc),
         cmocka_unit_test(test_gaps_outlast_a_stop),
-        cmocka_unit_test(test_some_is_kept),
+        cmocka_unit_test(test_reserved_space),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,4 @@
-/* Kafka's rules of compaction and replication where they are easily got wrong: each test names the
- * place in Kafka 4.3.1 that it follows (broker/log/README.md has the list). */
+/* Tests edge cases of compaction. The tests cite the Apache Kafka 4.3.1 code that they follow. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -12,11 +11,9 @@
 #include "broker/log/log_internal.h"
 #include "tests/unit/log/rules.h"
 
-/* ---- compaction ---- */
-
-/* Cleaner.cleanInto: the last batch of a round is retained, if need be without records (here of a
- * topic that took records without keys before its policy was changed). Otherwise nothing would
- * bring a copy of the log to its end. */
+/* The last batch of a cleaning round is retained even if it becomes empty, so that followers can
+ * reach the log end offset (Cleaner.cleanInto). Here it is empty because its records have no
+ * keys. */
 static void test_last_batch_stays(void **state)
 {
     (void)state;
@@ -34,7 +31,8 @@ static void test_last_batch_stays(void **state)
     rig_free(r);
 }
 
-/* MemoryRecords.filterTo, DefaultRecordBatch.writeEmptyHeader. */
+/* A producer's last batch is retained as an empty header (MemoryRecords.filterTo,
+ * DefaultRecordBatch.writeEmptyHeader). */
 static void test_empty_batch(void **state)
 {
     (void)state;
@@ -66,18 +64,19 @@ static void first_batch(struct rig *r, int64_t offset, struct batch *b)
     assert_non_null(bytes);
     assert_int_equal(batch_parse(bytes->data, bytes->size, b, NULL), ERR_NONE);
     assert_true(batch_crc_ok(bytes->data, b));
-    struct record_walk walk;
+    struct record_walk iterator;
     struct record record;
-    assert_int_equal(record_walk_init(&walk, bytes->data, bytes->size, 1 << 20, NULL), ERR_NONE);
-    while (record_walk_next(&walk, &record)) {
-        assert_int_equal(record.timestamp, b->max_timestamp); /* build() gives all the same */
+    assert_int_equal(record_walk_init(&iterator, bytes->data, bytes->size, 1 << 20, NULL),
+                     ERR_NONE);
+    while (record_walk_next(&iterator, &record)) {
+        assert_int_equal(record.timestamp, b->max_timestamp);
     }
-    record_walk_free(&walk);
+    record_walk_free(&iterator);
     buf_unref(bytes);
 }
 
-/* KIP-534: the first compaction that keeps a tombstone sets the horizon, in place of the base
- * timestamp and with attribute bit 6; at the horizon it may go, and no sooner. */
+/* KIP-534: the first compaction that retains a tombstone stores the delete horizon in the base
+ * timestamp and sets attribute bit 6. The tombstone remains until that time. */
 static void test_delete_horizon(void **state)
 {
     (void)state;
@@ -95,7 +94,7 @@ static void test_delete_horizon(void **state)
     assert_int_equal(b.attributes, BATCH_DELETE_HORIZON);
     assert_true(horizon <= latest && horizon > latest - 200000);
     assert_int_equal(b.max_timestamp, at);
-    r->config.delete_retention_ms = 0; /* it was set for good */
+    r->config.delete_retention_ms = 0; /* This does not change an existing delete horizon. */
     log_configure(r->log, &r->config);
     assert_int_equal(put(r, "b"), 0);
     settle(r);
@@ -112,7 +111,8 @@ static void test_delete_horizon(void **state)
     rig_free(r);
 }
 
-/* LogCleanerManager.cleanableOffsets: without min.compaction.lag.ms no timestamp is looked at. */
+/* Timestamps are ignored unless min.compaction.lag.ms is set
+ * (LogCleanerManager.cleanableOffsets). */
 static void test_future_records_are_compacted(void **state)
 {
     (void)state;
@@ -125,7 +125,8 @@ static void test_future_records_are_compacted(void **state)
     rig_free(r);
 }
 
-/* The same place: a checkpoint above the end is of a log that was lost; all of it is dirty. */
+/* A cleaner checkpoint above the log end offset is stale, so the whole log is dirty
+ * (LogCleanerManager.cleanableOffsets). */
 static void test_checkpoint_above_end(void **state)
 {
     (void)state;
@@ -147,8 +148,8 @@ static void on_lookup(struct log_lookup *lookup)
     ((struct rig *)lookup->ctx)->answered = true;
 }
 
-/* Kafka walks records at append and never has such a batch. It is kept, shadows nothing and stops
- * nothing: neither compaction nor a look-up may take a log offline for what a client wrote. */
+/* A stored batch with undecodable records is retained and supersedes no other record. Neither
+ * compaction nor a timestamp lookup may take the log offline because of it. */
 static void test_unreadable_records(void **state)
 {
     (void)state;
@@ -194,7 +195,7 @@ static void test_unreadable_batch_keeps_tombstones(void **state)
     rig_free(r);
 }
 
-/* Skipping the batch would leave its keys out of the key map for good. */
+/* The cleaner must decompress an oversized batch, or its keys would never enter the offset map. */
 static void test_compaction_ignores_decompressed_limit(void **state)
 {
     (void)state;
@@ -211,8 +212,8 @@ static void test_compaction_ignores_decompressed_limit(void **state)
     rig_free(r);
 }
 
-/* LogCleanerManager.maybeTruncateCheckpoint: what comes after a cut is dirty. */
-static void test_cut_makes_dirty(void **state)
+/* Records appended after a truncation are dirty (LogCleanerManager.maybeTruncateCheckpoint). */
+static void test_truncation_resets_dirty_offset(void **state)
 {
     (void)state;
     struct rig *r = rules_rig(true);
@@ -229,7 +230,7 @@ static void test_cut_makes_dirty(void **state)
     rig_free(r);
 }
 
-static void copy(struct rig *r, const struct shape *s)
+static void append_as_follower(struct rig *r, const struct shape *s)
 {
     int64_t next = 0;
     struct buf *buf = build(r, s);
@@ -239,8 +240,8 @@ static void copy(struct rig *r, const struct shape *s)
     buf_unref(buf);
 }
 
-/* What Apache Kafka left of transactions: kept whole, and nothing is touched from the first open
- * one on (UnifiedLog.lastStableOffset). */
+/* Transactional batches are retained unchanged, and compaction stops at the first open transaction
+ * (UnifiedLog.lastStableOffset). */
 static void test_transactions_stay(void **state)
 {
     (void)state;
@@ -261,7 +262,7 @@ static void test_transactions_stay(void **state)
                           .flags = batches[i].flags,
                           .producer = batches[i].producer,
                           .timestamp = env_wall_ms(r->env)};
-        copy(r, &s);
+        append_as_follower(r, &s);
         if (i == 3 || i == 5) {
             assert_true(rig_wait_durable(r) && rig_run(r, 2 * HOUR_MS));
             log_tend(r->log, 0);
@@ -272,8 +273,8 @@ static void test_transactions_stay(void **state)
     rig_free(r);
 }
 
-/* What a tombstone deletes is still there where transactions are kept whole: without it that would
- * show again. */
+/* Transactional records are never removed, so a later tombstone must stay too. Otherwise the
+ * deleted value would reappear. */
 static void test_tombstone_of_a_transaction(void **state)
 {
     (void)state;
@@ -282,9 +283,9 @@ static void test_tombstone_of_a_transaction(void **state)
     log_configure(r->log, &r->config);
     assert_int_equal(put_tombstones(r, "c"), 0);
     struct shape s = {.key = "a", .flags = BATCH_TRANSACTIONAL, .producer = 1, .timestamp = 1000};
-    copy(r, &s);
+    append_as_follower(r, &s);
     s = (struct shape){.key = "x", .flags = BATCH_TRANSACTIONAL | BATCH_CONTROL, .producer = 1};
-    copy(r, &s);
+    append_as_follower(r, &s);
     assert_int_equal(put_tombstones(r, "a"), 0);
     settle(r);
     assert_string_equal(holds(r), "C0 a1 x2 A3");
@@ -314,8 +315,8 @@ static void test_overdue_is_rolled(void **state)
     rig_free(r);
 }
 
-/* The largest timestamp is a record's, not that of a batch whose records are gone. (Kafka finds
- * none then.) */
+/* A MAX_TIMESTAMP lookup ignores batches that compaction has emptied. Kafka returns no offset
+ * here. */
 static void test_largest_time_has_a_record(void **state)
 {
     (void)state;
@@ -341,8 +342,7 @@ static void test_largest_time_has_a_record(void **state)
     rig_free(r);
 }
 
-/* However much is taken off by chance: what is left of the time is not none, or every batch would
- * get a segment of its own. */
+/* Jitter must not reduce the roll interval to zero, or every batch would get its own segment. */
 static void test_jitter_leaves_some_time(void **state)
 {
     (void)state;
@@ -359,8 +359,7 @@ static void test_jitter_leaves_some_time(void **state)
     rig_free(r);
 }
 
-/* A segment of which a compaction left nothing is one like any other for the next, after a crash
- * too. */
+/* Segments that compaction has emptied can be recovered and compacted again. */
 static void test_emptied_segments(void **state)
 {
     (void)state;
@@ -405,9 +404,9 @@ static struct batch rebuilt(struct bytes *bytes, int64_t below_offset, int64_t h
     return batch;
 }
 
-/* MemoryRecords.filterTo: the header's largest timestamp is that of what is left, which need not be
- * the last; one without records has no delete horizon any more. */
-static void test_header_of_what_is_left(void **state)
+/* A filtered batch gets the largest timestamp of its remaining records. An empty batch loses its
+ * delete horizon (MemoryRecords.filterTo). */
+static void test_filtered_batch_header(void **state)
 {
     (void)state;
     struct batch_builder builder;
@@ -436,16 +435,18 @@ static void test_uncommitted_records_supersede_nothing(void **state)
     struct rig *r = rules_rig(true);
     int64_t now_ms = env_wall_ms(r->env);
     assert_int_equal(put(r, "aab"), 0);
-    copy(r, &(struct shape){
-                .key = "a", .flags = BATCH_TRANSACTIONAL, .producer = 1, .timestamp = now_ms});
+    append_as_follower(
+        r, &(struct shape){
+               .key = "a", .flags = BATCH_TRANSACTIONAL, .producer = 1, .timestamp = now_ms});
     /* "x" ends the transaction without committing it. */
-    copy(r, &(struct shape){.key = "x",
-                            .flags = BATCH_TRANSACTIONAL | BATCH_CONTROL,
-                            .producer = 1,
-                            .timestamp = now_ms});
+    append_as_follower(r, &(struct shape){.key = "x",
+                                          .flags = BATCH_TRANSACTIONAL | BATCH_CONTROL,
+                                          .producer = 1,
+                                          .timestamp = now_ms});
     settle(r);
-    copy(r, &(struct shape){
-                .key = "b", .flags = BATCH_TRANSACTIONAL, .producer = 2, .timestamp = now_ms});
+    append_as_follower(
+        r, &(struct shape){
+               .key = "b", .flags = BATCH_TRANSACTIONAL, .producer = 2, .timestamp = now_ms});
     settle(r);
     assert_string_equal(holds(r), "a1 b2 a3 x4 b5");
     rig_free(r);
@@ -461,7 +462,7 @@ int main(void)
         cmocka_unit_test(test_checkpoint_above_end),
         cmocka_unit_test(test_unreadable_records),
         cmocka_unit_test(test_unreadable_batch_keeps_tombstones),
-        cmocka_unit_test(test_cut_makes_dirty),
+        cmocka_unit_test(test_truncation_resets_dirty_offset),
         cmocka_unit_test(test_transactions_stay),
         cmocka_unit_test(test_uncommitted_records_supersede_nothing),
         cmocka_unit_test(test_tombstone_of_a_transaction),
@@ -469,7 +470,7 @@ int main(void)
         cmocka_unit_test(test_largest_time_has_a_record),
         cmocka_unit_test(test_jitter_leaves_some_time),
         cmocka_unit_test(test_emptied_segments),
-        cmocka_unit_test(test_header_of_what_is_left),
+        cmocka_unit_test(test_filtered_batch_header),
         cmocka_unit_test(test_compaction_ignores_decompressed_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

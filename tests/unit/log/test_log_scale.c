@@ -1,5 +1,5 @@
-/* What many logs in one directory share: directories made late and together, few open files, a
- * clean stop and start that leave the segments alone. */
+/* Tests many logs in one log directory: lazy partition creation, shared syncs, the open file limit
+ * and clean shutdown. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -35,9 +35,8 @@ static void on_deleted(void *ctx, enum err error)
     r->log = NULL;
 }
 
-/* A log without records has no directory; with its first it has one that survives a power failure,
- * as the record does. */
-static void test_made_with_the_first_record(void **state)
+/* The partition directory is created with the first record, and both survive a power loss. */
+static void test_created_with_first_record(void **state)
 {
     (void)state;
     struct rig *r = opened_rig(21);
@@ -61,7 +60,7 @@ static void test_made_with_the_first_record(void **state)
     rig_free(r);
 }
 
-static void test_deleted_before_it_was_made(void **state)
+static void test_deleted_before_creation(void **state)
 {
     (void)state;
     struct rig *r = opened_rig(22);
@@ -76,8 +75,9 @@ static void test_deleted_before_it_was_made(void **state)
     rig_free(r);
 }
 
-/* A directory that appears while the broker runs is not written into. */
-static void test_appeared_meanwhile(void **state)
+/* The broker does not write into a partition directory that another process created after
+ * startup. */
+static void test_foreign_directory(void **state)
 {
     (void)state;
     static const char path[] = "/data/logs/topic-3/00000000000000000000.log";
@@ -97,9 +97,9 @@ static void test_appeared_meanwhile(void **state)
     rig_free(r);
 }
 
-/* A process dies while it makes the directory, wherever that is; the next one finds it whole in the
- * system's memory, writes beside it, and then the power goes. */
-static void test_killed_while_made_and_then_no_power(void **state)
+/* The broker is killed while it creates a partition directory. The next process finds the unsynced
+ * directory in the page cache, appends to it, and then loses power. */
+static void test_kill_during_creation_then_power_loss(void **state)
 {
     (void)state;
     for (uint64_t seed = 40; seed < 60; seed++) {
@@ -125,8 +125,8 @@ static void test_killed_while_made_and_then_no_power(void **state)
     }
 }
 
-/* A segment was the active one when the recovery point was written at its very end, and was closed
- * after that: a crash then may tear its indexes. */
+/* A segment that ends exactly at the recovery point may have rolled after the checkpoint, so a
+ * crash can still tear its indexes. */
 static void test_torn_index_at_the_recovery_point(void **state)
 {
     (void)state;
@@ -152,24 +152,22 @@ static void test_torn_index_at_the_recovery_point(void **state)
     rig_free(r);
 }
 
-/* ---- many logs ---- */
-
 #define FEW_FILES 5
 
-enum { CROWD = 20 };
+enum { LOG_COUNT = 20 };
 
 struct crowd;
 
 struct member {
     struct crowd *crowd;
     struct log *log;
-    int64_t durable; /* when it crashed */
+    int64_t durable; /* The durable end offset at the last crash or close. */
 };
 
 struct crowd {
     struct rig *r;
-    struct member members[CROWD];
-    int waiting; /* members that have not answered */
+    struct member members[LOG_COUNT];
+    int waiting; /* Number of pending opens and closes. */
     int failed;
     bool durable_wanted;
     bool few_files;
@@ -197,11 +195,11 @@ static void crowd_closed(void *ctx, enum err error, const struct err_text *text)
 
 static const struct log_events silence = {NULL, NULL, NULL, NULL};
 
-static bool nobody_waits(void *ctx)
+static bool all_completed(void *ctx)
 {
     struct crowd *c = ctx;
     int behind = 0;
-    for (int i = 0; c->durable_wanted && i < CROWD; i++) {
+    for (int i = 0; c->durable_wanted && i < LOG_COUNT; i++) {
         struct log *log = c->members[i].log;
         behind += !log_failed(log) && log_durable_end(log) < log_assigned_end(log);
     }
@@ -211,7 +209,7 @@ static bool nobody_waits(void *ctx)
 static bool crowd_wait(struct crowd *c)
 {
     if (!c->r->crashed) {
-        assert_true(sim_run_until(c->r->sim, nobody_waits, c, 600000, 0));
+        assert_true(sim_run_until(c->r->sim, all_completed, c, 600000, 0));
     }
     c->durable_wanted = false;
     return !c->r->crashed;
@@ -225,7 +223,7 @@ static bool crowd_open(struct crowd *c)
     if (c->few_files) {
         log_dir_limit_open_files(c->r->dir, FEW_FILES);
     }
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         struct member *m = &c->members[i];
         m->crowd = c;
         c->waiting++;
@@ -247,7 +245,7 @@ static void member_append(struct crowd *c, int i, int32_t epoch)
 
 static void crowd_append(struct crowd *c, int32_t epoch)
 {
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         member_append(c, i, epoch);
     }
     c->durable_wanted = true;
@@ -255,14 +253,14 @@ static void crowd_append(struct crowd *c, int32_t epoch)
 
 static bool crowd_close(struct crowd *c)
 {
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         c->waiting++;
         log_close(c->members[i].log, crowd_closed, &c->members[i]);
     }
     if (!crowd_wait(c)) {
         return false;
     }
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         c->members[i].durable = log_durable_end(c->members[i].log);
         log_free(c->members[i].log);
         c->members[i].log = NULL;
@@ -270,10 +268,10 @@ static bool crowd_close(struct crowd *c)
     return rig_close_dir(c->r);
 }
 
-/* What the crash left of the core. */
+/* Records each log's durable end offset after a crash, and frees the log. */
 static void crowd_drop(struct crowd *c)
 {
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         struct member *m = &c->members[i];
         if (m->log != NULL) {
             int64_t durable = log_durable_end(m->log);
@@ -289,7 +287,7 @@ static void crowd_drop(struct crowd *c)
 static void crowd_check(struct crowd *c)
 {
     assert_int_equal(c->failed, 0);
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         const struct member *m = &c->members[i];
         assert_true(log_end(m->log) >= m->durable);
         if (m->durable > 0) {
@@ -298,8 +296,8 @@ static void crowd_check(struct crowd *c)
     }
 }
 
-/* Two lives that append to every log and stop; false when it crashed. */
-static bool crowd_live(struct crowd *c)
+/* Opens, appends to and closes every log, twice. Returns false if the node crashed. */
+static bool log_set_run(struct crowd *c)
 {
     for (int32_t epoch = 1; epoch <= 2; epoch++) {
         if (!crowd_open(c)) {
@@ -314,13 +312,13 @@ static bool crowd_live(struct crowd *c)
     return true;
 }
 
-static uint64_t crowd_once(uint64_t seed, uint64_t crash_at, enum sim_crash how)
+static uint64_t run_with_crash_at(uint64_t seed, uint64_t crash_at, enum sim_crash how)
 {
     struct crowd c = {.r = rig_new(seed), .few_files = seed % 2 == 0};
     if (crash_at > 0) {
         rig_crash_at(c.r, crash_at, how);
     }
-    if (!crowd_live(&c)) {
+    if (!log_set_run(&c)) {
         crowd_drop(&c);
         rig_restart(c.r);
         assert_true(crowd_open(&c));
@@ -333,19 +331,20 @@ static uint64_t crowd_once(uint64_t seed, uint64_t crash_at, enum sim_crash how)
     return ops;
 }
 
-/* Nothing that was durable is lost, and every log opens, wherever it crashed: directories, epochs
- * and clean stops of many logs are synced together. */
+/* Many logs share the syncs for directory creation, epoch checkpoints and shutdown. After a crash
+ * at any point, every log must open with its durable data. */
 static void test_crash_points_of_many(void **state)
 {
     (void)state;
-    uint64_t ops = crowd_once(1, 0, SIM_KILL);
-    assert_true(ops > 10 * CROWD);
+    uint64_t ops = run_with_crash_at(1, 0, SIM_KILL);
+    assert_true(ops > 10 * LOG_COUNT);
     for (uint64_t k = 1; k <= ops; k += 7) {
-        crowd_once(k, k, k % 4 == 0 ? SIM_KILL : SIM_POWER);
+        run_with_crash_at(k, k, k % 4 == 0 ? SIM_KILL : SIM_POWER);
     }
 }
 
-static void expect_no_epochs_beside(void *ctx, const char *path, const uint8_t *data, size_t size)
+static void expect_no_temporary_epoch_file(void *ctx, const char *path, const uint8_t *data,
+                                           size_t size)
 {
     (void)ctx;
     (void)data;
@@ -353,26 +352,26 @@ static void expect_no_epochs_beside(void *ctx, const char *path, const uint8_t *
     assert_null(strstr(path, "leader-epoch-checkpoint.tmp"));
 }
 
-/* Of many new epoch caches some find room and one does not: none keeps it. */
-static void test_epochs_find_no_room(void **state)
+/* If one of a group of epoch checkpoints hits ENOSPC, all their temporary files are removed. */
+static void test_epoch_checkpoints_enospc(void **state)
 {
     (void)state;
     struct crowd c = {.r = rig_new(12)};
     assert_true(crowd_open(&c));
     crowd_append(&c, 0);
     assert_true(crowd_wait(&c) && rig_run(c.r, 1000));
-    sim_disk_fail(c.r->node, 1U << SIM_WRITE, "leader-epoch", CROWD / 2, ERR_NO_SPACE, true);
+    sim_disk_fail(c.r->node, 1U << SIM_WRITE, "leader-epoch", LOG_COUNT / 2, ERR_NO_SPACE, true);
     crowd_append(&c, 1);
     assert_true(rig_run(c.r, 500) && log_dir_full(c.r->dir));
-    sim_disk_walk(c.r->node, "/data/logs", expect_no_epochs_beside, NULL);
+    sim_disk_walk(c.r->node, "/data/logs", expect_no_temporary_epoch_file, NULL);
     sim_disk_heal(c.r->node);
     assert_true(crowd_wait(&c) && crowd_close(&c));
     crowd_drop(&c);
     rig_free(c.r);
 }
 
-/* What a clean stop says is on the disk, of one log and of many, however it was synced before; and
- * the next stop, with nothing written in between, leaves it so. */
+/* A clean shutdown makes all data durable, whatever flush.messages is. A second shutdown without
+ * any writes preserves that state. */
 static void test_power_after_a_clean_stop(void **state)
 {
     (void)state;
@@ -411,7 +410,7 @@ static void test_power_after_a_clean_stop(void **state)
 static int files_open(const struct crowd *c)
 {
     int open = 0;
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         const struct log *log = c->members[i].log;
         for (size_t k = 0; k < log->segment_count; k++) {
             open += log->segments[k]->file != NULL;
@@ -420,8 +419,7 @@ static int files_open(const struct crowd *c)
     return open;
 }
 
-/* More logs than files may be open: all are written and synced in turn, whether syncs are wanted at
- * once or never, and those who have a file open do not keep the others waiting. */
+/* With more logs than the open file limit, every log is still written, with or without fsync. */
 static void write_with_few_files(int64_t flush_messages)
 {
     struct crowd c = {.r = rig_new(31), .few_files = true};
@@ -438,7 +436,7 @@ static void write_with_few_files(int64_t flush_messages)
         assert_true(files_open(&c) <= FEW_FILES);
     }
     assert_true(rig_run(c.r, 60000));
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < LOG_COUNT; i++) {
         assert_int_equal(log_end(c.members[i].log), 30);
         assert_true(flush_messages > 1 || log_durable_end(c.members[i].log) == 30);
     }
@@ -454,8 +452,8 @@ static void test_few_files(void **state)
     write_with_few_files(INT64_MAX);
 }
 
-/* As many as may have a file open are never synced and at rest, or never at rest: one more is
- * written all the same. */
+/* Logs that are idle but unsynced, or always busy, use up the open file limit. One more log must
+ * still be able to write. */
 static void test_one_file_too_many(void **state)
 {
     (void)state;
@@ -478,8 +476,8 @@ static void test_one_file_too_many(void **state)
     }
 }
 
-/* What holds all the files there may be is to be cut, or closed, and must write more before that:
- * its own are synced then, so that they may be closed. */
+/* A log that uses up the open file limit has queued writes when it is truncated or closed. It must
+ * sync and close its own files to finish those writes. */
 static void test_last_writes_find_a_file(void **state)
 {
     (void)state;
@@ -508,13 +506,13 @@ static void test_last_writes_find_a_file(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_made_with_the_first_record),
-        cmocka_unit_test(test_deleted_before_it_was_made),
-        cmocka_unit_test(test_appeared_meanwhile),
-        cmocka_unit_test(test_killed_while_made_and_then_no_power),
+        cmocka_unit_test(test_created_with_first_record),
+        cmocka_unit_test(test_deleted_before_creation),
+        cmocka_unit_test(test_foreign_directory),
+        cmocka_unit_test(test_kill_during_creation_then_power_loss),
         cmocka_unit_test(test_torn_index_at_the_recovery_point),
         cmocka_unit_test(test_power_after_a_clean_stop),
-        cmocka_unit_test(test_epochs_find_no_room),
+        cmocka_unit_test(test_epoch_checkpoints_enospc),
         cmocka_unit_test(test_few_files),
         cmocka_unit_test(test_one_file_too_many),
         cmocka_unit_test(test_last_writes_find_a_file),

@@ -1,10 +1,10 @@
-/* Five logs of one directory, few open files, and everything at once: appends of leaders and, with
- * gaps, of followers, producers that repeat themselves, cuts, moved starts, retention, compaction,
- * changed settings, closing, deleting, readers that hold what they got; a disk that is slow, full
- * now and then, or breaks, as a whole or in one thing only; and a crash or a stop in the middle of
- * it, several times. Some lives are busy, in others a cut or a gap stays at the end for a while.
- * Every call is answered, no log fails or stands still without a reason, what is read or found by
- * its time is what was written, and nothing that was durable is lost. */
+/* A randomized test of five logs that share a directory and a low open file limit. It mixes leader
+ * and follower appends, producer retries, truncation, retention, compaction, config changes, reads,
+ * closes and deletions. The disk may be slow, full or failing, and each run ends in a crash or
+ * shutdown.
+ *
+ * Every operation must complete, a log may fail only after an injected fault, reads must match the
+ * reference model, and durable data must never be lost. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,10 +15,7 @@
 #include "common/wire/kafka_error.h"
 #include "tests/unit/log/together.h"
 
-enum { LIVES = 4, TURNS = 200 };
-
-/* ---- a log's life -------------------------------------------------------------------------------
- */
+enum { RUNS = 4, STEPS = 200 };
 
 static int64_t lower(int64_t a, int64_t b)
 {
@@ -30,7 +27,7 @@ static int64_t higher(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-static void gone(struct one *o)
+static void mark_closed(struct one *o)
 {
     o->log = NULL;
     o->open = false;
@@ -45,7 +42,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_opened *opene
             fail_msg("%s", opened->text.text);
         }
         log_free(log);
-        gone(o);
+        mark_closed(o);
         return;
     }
     if (o->deleting && log_end(log) == 0) {
@@ -53,9 +50,10 @@ static void on_opened(void *ctx, struct log *log, const struct log_opened *opene
         o->durable = 0;
     }
     o->deleting = false;
-    /* The start may lie past the end, in a gap where the log was cut; a crash may take it back. */
+    /* After a truncation in a gap, the log start offset can lie past the last record. A crash may
+     * revert that start offset. */
     if (log_end(log) < o->durable || (!o->blind && log_end(log) != higher(o->durable, o->start))) {
-        fail_msg("log %d ends at %lld, not at %lld", o->number, (long long)log_end(log),
+        fail_msg("log %d has end offset %lld, expected %lld", o->number, (long long)log_end(log),
                  (long long)o->durable);
     }
     o->open = true;
@@ -68,7 +66,8 @@ static void on_full(void *ctx, struct log *log)
     assert_true(o->log == log && o->world->full);
 }
 
-/* Half of them are refused what finds no room; the others wait, as the metadata log does. */
+/* On a full disk, even-numbered logs reject appends. The others queue them, like the metadata
+ * log. */
 static void open_log(struct one *o)
 {
     const struct log_events events = {.full = o->number % 2 == 0 ? on_full : NULL};
@@ -82,17 +81,17 @@ static void note_start(struct one *o)
     o->epochs_from = higher(o->epochs_from, o->start);
 }
 
-/* What is known of a log that ends here, one way or the other. */
-static void note_end(struct one *o, bool surely)
+/* Records the offsets to expect when the log is reopened after a close, deletion or crash. */
+static void note_end(struct one *o, bool is_exact)
 {
     int64_t durable = log_shown_end(o->log);
     if (o->log->truncation.state == TRUNCATION_FULL) {
-        durable = 0; /* what was there may come back */
+        durable = 0; /* The old records may reappear. */
         o->strangers = true;
     }
     o->durable = o->blind && o->number != COMPACTED ? lower(o->durable, durable) : durable;
     note_start(o);
-    o->blind = o->blind || !surely;
+    o->blind = o->blind || !is_exact;
 }
 
 static void on_closed(void *ctx, enum err error, const struct err_text *text)
@@ -105,7 +104,7 @@ static void on_closed(void *ctx, enum err error, const struct err_text *text)
     note_end(o, error == ERR_NONE);
     o->unsure = o->unsure || error != ERR_NONE;
     log_free(o->log);
-    gone(o);
+    mark_closed(o);
 }
 
 static void close_log(struct one *o)
@@ -118,7 +117,7 @@ static void on_deleted(void *ctx, enum err error)
 {
     struct one *o = ctx;
     check_answered(o);
-    gone(o);
+    mark_closed(o);
     if (error != ERR_NONE) {
         assert_true(o->world->broken);
         return;
@@ -166,8 +165,8 @@ static void configure(struct one *o)
     }
 }
 
-/* A compacted log may know of more than it holds: a producer's last batch was compacted away for a
- * later one, and that was cut. */
+/* A compacted log can remember a higher sequence number than it contains, if the producer's last
+ * batch was compacted away and the superseding batch was then truncated. */
 static int32_t next_sequence(const struct one *o, const struct had *last)
 {
     struct log_producer known[RIG_PRODUCERS];
@@ -181,13 +180,13 @@ static int32_t next_sequence(const struct one *o, const struct had *last)
     return sequence + 1;
 }
 
-/* As clients give it: mostly the present. */
-static int64_t some_time(struct world *w)
+/* Returns a record timestamp: usually the current time, occasionally an extreme value. */
+static int64_t random_timestamp(struct world *w)
 {
     int64_t now = env_wall_ms(w->r->env);
     switch (chance(w, 40)) {
     case 0:
-        return -1; /* the first record has none */
+        return -1; /* The first record has no timestamp. */
     case 1:
         return now + INT64_C(1000000000000);
     case 2:
@@ -211,7 +210,7 @@ static struct buf *build(struct one *o, int *producer)
         }
     }
     return rig_build(r, 1 + (int)chance(o->world, 4), chance(o->world, 400), *producer,
-                     some_time(o->world));
+                     random_timestamp(o->world));
 }
 
 static void append(struct one *o)
@@ -225,23 +224,23 @@ static void append(struct one *o)
         assert_false(result.duplicate);
         had_add(&o->had, buf);
     } else if (result.error != KAFKA_RECORD_LIST_TOO_LARGE) {
-        bool by_right = w->full || w->broken || (producer >= 0 && !o->log->producers_known);
-        if (result.error != KAFKA_KAFKA_STORAGE_ERROR || !by_right) {
-            fail_msg("log %d: append refused with %d", o->number, result.error);
+        bool expected = w->full || w->broken || (producer >= 0 && !o->log->producers_known);
+        if (result.error != KAFKA_KAFKA_STORAGE_ERROR || !expected) {
+            fail_msg("log %d: append rejected with error code %d", o->number, result.error);
         }
     }
     buf_unref(buf);
 }
 
-/* A producer that heard no answer. */
-static void append_again(struct one *o)
+/* Retries a producer's last batch, which must be detected as a duplicate. */
+static void retry_last_batch(struct one *o)
 {
     const struct had *had = o->blind ? NULL : had_last_of(&o->had, 1000);
     struct log_append_result result;
     struct batch b;
     if (had == NULL || had->base < log_start(o->log) ||
         batch_parse(had->bytes->data, had->bytes->size, &b, NULL) != ERR_NONE ||
-        (b.attributes & BATCH_LOG_APPEND_TIME) != 0) { /* which is not as it came */
+        (b.attributes & BATCH_LOG_APPEND_TIME) != 0) { /* The broker rewrote this batch. */
         return;
     }
     struct buf *buf = buf_copy(had->bytes->data, had->bytes->size);
@@ -255,7 +254,7 @@ static void append_again(struct one *o)
     buf_unref(buf);
 }
 
-static void copy(struct one *o)
+static void append_as_follower(struct one *o)
 {
     struct world *w = o->world;
     struct err_text text;
@@ -273,7 +272,7 @@ static void copy(struct one *o)
     buf_unref(buf);
 }
 
-static void cut(struct one *o, bool fully)
+static void truncate_log(struct one *o, bool fully)
 {
     int64_t start = log_start(o->log);
     uint64_t length = (uint64_t)(log_assigned_end(o->log) - start);
@@ -302,7 +301,7 @@ static void cut(struct one *o, bool fully)
 static void move_start(struct one *o)
 {
     int64_t start = log_start(o->log);
-    /* Of a topic that is not synced with each write the high watermark is ahead of what is. */
+    /* Without an fsync per write, the high watermark can exceed the durable offset. */
     int64_t durable = chance(o->world, 2) == 0 ? log_durable_end(o->log) : log_end(o->log);
     log_note_high_watermark(o->log, durable);
     o->mark = higher(o->mark, durable);
@@ -313,38 +312,35 @@ static void move_start(struct one *o)
     }
 }
 
-static void act(struct one *o)
+static void run_random_action(struct one *o)
 {
-    uint64_t what = chance(o->world, o->world->calm ? 100 : 160);
+    uint64_t action = chance(o->world, o->world->calm ? 100 : 160);
     if (o->log == NULL) {
         open_log(o);
     } else if (!o->open || o->going) {
         return;
-    } else if (what < 5) {
-        cut(o, what == 0);
-    } else if (what < 25) {
+    } else if (action < 5) {
+        truncate_log(o, action == 0);
+    } else if (action < 25) {
         move_start(o);
-    } else if (what < 29) {
+    } else if (action < 29) {
         configure(o);
-    } else if (what < 55) {
+    } else if (action < 55) {
         start_reading(o);
-    } else if (what == 55) {
+    } else if (action == 55) {
         close_log(o);
-    } else if (what == 56 && chance(o->world, 2) == 0) {
+    } else if (action == 56 && chance(o->world, 2) == 0) {
         delete_log(o);
-    } else if (what == 57) {
+    } else if (action == 57) {
         log_sync_apart(o->log, chance(o->world, 2) == 0);
-    } else if (what < 62) {
-        append_again(o);
-    } else if (what < 85) {
-        copy(o);
+    } else if (action < 62) {
+        retry_last_batch(o);
+    } else if (action < 85) {
+        append_as_follower(o);
     } else {
         append(o);
     }
 }
-
-/* ---- all of them --------------------------------------------------------------------------------
- */
 
 static void check_all(struct world *w)
 {
@@ -358,7 +354,7 @@ static void check_all(struct world *w)
     }
 }
 
-static void make_room(struct world *w)
+static void free_disk_space(struct world *w)
 {
     sim_disk_limit(w->r->node, 1 << 30);
     if (!w->broken) {
@@ -372,7 +368,7 @@ static void fill_or_free(struct world *w)
     if (!w->full && chance(w, 150) == 0) {
         if (w->broken || chance(w, 3) != 0) {
             sim_disk_limit(r->node, sim_disk_used(r->node) + (int64_t)chance(w, 3000));
-        } else { /* one that finds no room, or all from there on, while others still do */
+        } else { /* Inject ENOSPC into one type of operation, once or persistently. */
             static const enum sim_op ops[] = {SIM_WRITE, SIM_TRUNCATE, SIM_MKDIR, SIM_RENAME,
                                               SIM_UNLINK};
             sim_disk_fail(r->node, 1U << ops[chance(w, 5)], NULL, 1 + chance(w, 10), ERR_NO_SPACE,
@@ -380,7 +376,7 @@ static void fill_or_free(struct world *w)
         }
         w->full = true;
     } else if (w->full && chance(w, 40) == 0) {
-        make_room(w);
+        free_disk_space(w);
         assert_true(rig_run(r, 3000));
         w->full = false;
     }
@@ -391,7 +387,7 @@ static void break_disk(struct world *w)
     unsigned ops = chance(w, 2) == 0 ? SIM_ANY_OP : 1 + (unsigned)chance(w, SIM_ANY_OP);
     w->broken = true;
     w->broken_for_good = chance(w, 2) == 0;
-    sim_disk_heal(w->r->node); /* what fill_or_free has failing would go on for good */
+    sim_disk_heal(w->r->node); /* Clear any ENOSPC fault from fill_or_free(). */
     sim_disk_fail(w->r->node, ops, NULL, 1 + chance(w, 200), ERR_IO, w->broken_for_good);
 }
 
@@ -423,7 +419,7 @@ static bool all_closed(void *ctx)
     return closed;
 }
 
-/* Everybody is answered, also by a disk that is broken. */
+/* Closes all logs. Every pending operation must complete, even on a failed disk. */
 static void close_all(struct world *w)
 {
     assert_true(sim_run_until(w->r->sim, all_closed, w, PATIENCE_MS, 0));
@@ -444,29 +440,29 @@ static void crash(struct world *w, enum sim_crash how)
             log_free(o->log);
         }
         o->blind = true;
-        gone(o);
+        mark_closed(o);
     }
     r->crashed = true;
 }
 
-static void end_life(struct world *w)
+static void end_run(struct world *w)
 {
     struct rig *r = w->r;
-    if (!w->broken && chance(w, 3) == 0) { /* else it ends in the middle of things */
-        make_room(w);
+    if (!w->broken && chance(w, 3) == 0) { /* Otherwise stop with work in progress. */
+        free_disk_space(w);
         assert_true(rig_run(r, 3000));
         check_rest(w);
     }
     uint64_t how = chance(w, 4);
     if (w->broken || how == 0) {
-        make_room(w);
+        free_disk_space(w);
         close_all(w);
     }
     if (how == 0 && !w->broken) {
         assert_true(rig_close_dir(r));
     } else {
-        /* Of a disk that takes not even a name the next life knows nothing (DIR_DOUBT_FILE): that
-         * is mounted anew. */
+        /* A permanently failed disk cannot store the write-failure marker file. Simulate a remount,
+         * which drops the page cache like a power loss. */
         crash(w, how % 2 == 0 && !w->broken_for_good ? SIM_KILL : SIM_POWER);
         sim_disk_limit(r->node, 1 << 30);
         sim_disk_heal(r->node);
@@ -477,7 +473,7 @@ static void end_life(struct world *w)
     w->broken_for_good = false;
 }
 
-static void live(struct world *w, bool fills, bool breaks)
+static void run_workload(struct world *w, bool fills, bool breaks)
 {
     struct rig *r = w->r;
     struct log_cleaner cleaner = log_cleaner_default();
@@ -487,15 +483,15 @@ static void live(struct world *w, bool fills, bool breaks)
     log_dir_configure_checkpoints(r->dir, 100 + (int64_t)chance(w, 2000),
                                   100 + (int64_t)chance(w, 5000));
     w->calm = chance(w, 2) == 0;
-    for (int turn = 0; turn < TURNS; turn++) {
-        if (turn % 100 == 0) {
+    for (int step = 0; step < STEPS; step++) {
+        if (step % 100 == 0) {
             log_dir_limit_open_files(r->dir, 4 + (int)chance(w, 8));
         }
         if (breaks && !w->broken && chance(w, 200) == 0) {
             break_disk(w);
         }
         for (uint64_t n = chance(w, 15); n > 0; n--) {
-            act(&w->logs[chance(w, LOGS)]);
+            run_random_action(&w->logs[chance(w, LOGS)]);
         }
         assert_true(rig_run(r, (int64_t)chance(w, chance(w, w->calm ? 8 : 50) == 0 ? 70000 : 8)));
         end_readings(w, false);
@@ -510,7 +506,7 @@ static void live(struct world *w, bool fills, bool breaks)
     }
 }
 
-static void live_often(uint64_t seed, bool fills, bool breaks)
+static void run_seed(uint64_t seed, bool fills, bool breaks)
 {
     struct world w = {.r = rig_new(seed)};
     w.r->keyed = true;
@@ -526,15 +522,15 @@ static void live_often(uint64_t seed, bool fills, bool breaks)
     if (seed % 3 == 0) {
         slow_disk_down(&w);
     }
-    for (int i = 0; i <= LIVES; i++) {
+    for (int i = 0; i <= RUNS; i++) {
         assert_true(rig_open_dir(w.r));
         for (int k = 0; k < LOGS; k++) {
             open_log(&w.logs[k]);
         }
         check_all(&w);
-        if (i < LIVES) {
-            live(&w, fills, breaks);
-            end_life(&w);
+        if (i < RUNS) {
+            run_workload(&w, fills, breaks);
+            end_run(&w);
         }
     }
     crash(&w, SIM_KILL);
@@ -544,42 +540,42 @@ static void live_often(uint64_t seed, bool fills, bool breaks)
     rig_free(w.r);
 }
 
-/* test_log_together FIRST COUNT: others, by hand. */
+/* To try other seeds, run: test_log_multi_log FIRST_SEED COUNT */
 static uint64_t first_seed = 1;
 static uint64_t seed_count = 3;
 
-static void live_seeds(bool fills, bool breaks)
+static void run_seeds(bool fills, bool breaks)
 {
     for (uint64_t i = 0; i < seed_count; i++) {
         print_message("seed %d\n", (int)(first_seed + i));
-        live_often(first_seed + i, fills, breaks);
+        run_seed(first_seed + i, fills, breaks);
     }
 }
 
-static void test_room_enough(void **state)
+static void test_healthy_disk(void **state)
 {
     (void)state;
-    live_seeds(false, false);
+    run_seeds(false, false);
 }
 
-static void test_full_now_and_then(void **state)
+static void test_intermittently_full_disk(void **state)
 {
     (void)state;
-    live_seeds(true, false);
+    run_seeds(true, false);
 }
 
-static void test_broken_now_and_then(void **state)
+static void test_failing_disk(void **state)
 {
     (void)state;
-    live_seeds(true, true);
+    run_seeds(true, true);
 }
 
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_room_enough),
-        cmocka_unit_test(test_full_now_and_then),
-        cmocka_unit_test(test_broken_now_and_then),
+        cmocka_unit_test(test_healthy_disk),
+        cmocka_unit_test(test_intermittently_full_disk),
+        cmocka_unit_test(test_failing_disk),
     };
     if (argc == 3) {
         first_seed = strtoull(argv[1], NULL, 10);

@@ -1,6 +1,5 @@
-/* What appends cost the disk: one write a partition and turn, one sync for many partitions, and
- * nothing of a roll before they are durable. Counted by the simulator, which sees every file
- * operation there is. */
+/* Counts the file operations that appends cause: one write per partition and event-loop callback,
+ * and one sync for many partitions. Appends must not wait for segment rolls. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -10,9 +9,9 @@
 #include "broker/log/log_internal.h"
 #include "tests/unit/log/rig.h"
 
-enum { LOGS_MAX = 64, BATCHES = 5, HOLDERS = 4 };
+enum { LOGS_MAX = 64, BATCHES = 5, BLOCKERS = 4 };
 
-struct several {
+struct log_set {
     struct rig *r;
     struct log *logs[LOGS_MAX];
     int count;
@@ -21,7 +20,7 @@ struct several {
 
 static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
 {
-    struct several *s = ctx;
+    struct log_set *s = ctx;
     (void)log;
     assert_int_equal(opened->error, ERR_NONE);
     s->waiting--;
@@ -29,7 +28,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_opened *opene
 
 static bool all_durable(void *ctx)
 {
-    const struct several *s = ctx;
+    const struct log_set *s = ctx;
     int behind = s->waiting;
     for (int i = 0; i < s->count; i++) {
         behind += log_durable_end(s->logs[i]) < log_assigned_end(s->logs[i]);
@@ -37,12 +36,12 @@ static bool all_durable(void *ctx)
     return behind == 0;
 }
 
-static void wait_durable(struct several *s)
+static void wait_durable(struct log_set *s)
 {
     assert_true(sim_run_until(s->r->sim, all_durable, s, 600000, 0));
 }
 
-static void append_to(struct several *s, int i)
+static void append_to(struct log_set *s, int i)
 {
     struct log_append_result result;
     struct buf *buf = rig_build(s->r, 2, 100, -1, 1000);
@@ -51,11 +50,11 @@ static void append_to(struct several *s, int i)
     buf_unref(buf);
 }
 
-/* Logs with one durable batch each and nothing left to be done for them. */
-static void several_open(struct several *s, uint64_t seed, int count)
+/* Opens `count` logs, appends one batch to each and waits for background work to finish. */
+static void log_set_open(struct log_set *s, uint64_t seed, int count)
 {
     static const struct log_events silence = {NULL, NULL, NULL, NULL};
-    *s = (struct several){.r = rig_new(seed)};
+    *s = (struct log_set){.r = rig_new(seed)};
     s->r->config.segment_bytes = 1 << 20;
     assert_true(rig_open_dir(s->r));
     for (int i = 0; i < count; i++) {
@@ -73,7 +72,7 @@ static void several_open(struct several *s, uint64_t seed, int count)
     assert_true(rig_run(s->r, 3000));
 }
 
-static void several_free(struct several *s)
+static void log_set_free(struct log_set *s)
 {
     sim_node_crash(s->r->node, SIM_KILL);
     for (int i = 0; i < s->count; i++) {
@@ -82,62 +81,62 @@ static void several_free(struct several *s)
     rig_free(s->r);
 }
 
-struct counted {
+struct op_counts {
     uint64_t of[SIM_OPS];
     uint64_t all;
 };
 
-static struct counted count(const struct several *s)
+static struct op_counts count(const struct log_set *s)
 {
-    struct counted c = {.all = sim_disk_ops(s->r->node)};
+    struct op_counts c = {.all = sim_disk_ops(s->r->node)};
     for (int op = 0; op < SIM_OPS; op++) {
         c.of[op] = sim_disk_ops_of(s->r->node, (enum sim_op)op);
     }
     return c;
 }
 
-/* What is appended in one turn to `logs` partitions, in several batches each. */
-static struct counted cost_of_a_turn(int logs)
+/* Appends several batches to each of `logs` partitions at once, and counts the file operations. */
+static struct op_counts measure_appends(int logs)
 {
-    struct several s;
-    several_open(&s, 1, logs);
-    struct counted before = count(&s);
+    struct log_set s;
+    log_set_open(&s, 1, logs);
+    struct op_counts before = count(&s);
     for (int k = 0; k < BATCHES; k++) {
         for (int i = 0; i < logs; i++) {
             append_to(&s, i);
         }
     }
     wait_durable(&s);
-    struct counted after = count(&s);
+    struct op_counts after = count(&s);
     for (int op = 0; op < SIM_OPS; op++) {
         after.of[op] -= before.of[op];
     }
     after.all -= before.all;
-    several_free(&s);
+    log_set_free(&s);
     return after;
 }
 
-/* Few files are synced each for itself ... */
+/* With few partitions, each file is synced separately. */
 static void test_few_partitions(void **state)
 {
     (void)state;
     for (int logs = 1; logs < TOGETHER_MIN; logs++) {
-        struct counted c = cost_of_a_turn(logs);
+        struct op_counts c = measure_appends(logs);
         assert_int_equal(c.of[SIM_WRITE], logs);
         assert_int_equal(c.of[SIM_SYNC], logs);
         assert_int_equal(c.all, 2 * logs);
     }
 }
 
-/* ... many by one call: the first round begins with the first write that ends, the others' wait for
- * the next. */
+/* With many partitions, one syncfs covers them all. The first completed write starts a group
+ * commit, and the other writes join the next one. */
 static void test_many_partitions(void **state)
 {
     (void)state;
     static const int counts[] = {16, LOGS_MAX};
     for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
-        struct counted c = cost_of_a_turn(counts[i]);
-        print_message("%d partitions: %d writes, %d syncs of files, %d of all\n", counts[i],
+        struct op_counts c = measure_appends(counts[i]);
+        print_message("%d partitions: %d writes, %d fdatasync calls, %d syncfs calls\n", counts[i],
                       (int)c.of[SIM_WRITE], (int)c.of[SIM_SYNC], (int)c.of[SIM_SYNC_ALL]);
         assert_int_equal(c.of[SIM_WRITE], counts[i]);
         assert_true(c.of[SIM_SYNC_ALL] >= 1);
@@ -146,17 +145,15 @@ static void test_many_partitions(void **state)
     }
 }
 
-/* ---- rolls ---- */
-
-struct holder {
+struct blocker {
     struct env_job job;
     struct env_lane *lane;
     bool *until;
 };
 
-static void hold(struct env_job *job, struct env_fs *fs)
+static void block_worker(struct env_job *job, struct env_fs *fs)
 {
-    struct holder *h = CONTAINER_OF(job, struct holder, job);
+    struct blocker *h = CONTAINER_OF(job, struct blocker, job);
     int64_t free_bytes = 0;
     int64_t total_bytes = 0;
     while (!*h->until &&
@@ -164,9 +161,9 @@ static void hold(struct env_job *job, struct env_fs *fs)
     }
 }
 
-static void held(struct env_job *job)
+static void on_unblocked(struct env_job *job)
 {
-    struct holder *h = CONTAINER_OF(job, struct holder, job);
+    struct blocker *h = CONTAINER_OF(job, struct blocker, job);
     h->lane = NULL;
 }
 
@@ -175,25 +172,24 @@ static bool has_index(const struct rig *r)
     return sim_disk_exists(r->node, "/data/logs/topic-3/00000000000000000000.index");
 }
 
-/* While the workers that settle closed segments do something else, appends go on and become
- * durable, over the end of many segments: what a roll needs (indexes, snapshot, directory) is not
- * waited for. */
-static void test_rolls_wait_for_nobody(void **state)
+/* Appends become durable across segment rolls even while the background threads that write indexes
+ * and producer snapshots are blocked. */
+static void test_rolls_do_not_block_appends(void **state)
 {
     (void)state;
     struct rig *r = rig_new(2);
-    struct holder holders[HOLDERS] = {0};
+    struct blocker blockers[BLOCKERS] = {0};
     bool released = false;
     sim_disk_latency(r->node, SIM_SPACE, (struct sim_latency){100000, 100000, 0, 0});
     assert_true(rig_open(r));
     log_begin_epoch(r->log, 0);
-    for (int i = 0; i < HOLDERS; i++) {
-        holders[i].until = &released;
-        holders[i].lane = env_lane_open(r->env, ENV_WORKER_BULK);
-        holders[i].job.run = hold;
-        holders[i].job.done = held;
-        env_job_submit(r->env, holders[i].lane, &holders[i].job);
-        env_lane_close(r->env, holders[i].lane);
+    for (int i = 0; i < BLOCKERS; i++) {
+        blockers[i].until = &released;
+        blockers[i].lane = env_lane_open(r->env, ENV_WORKER_BULK);
+        blockers[i].job.run = block_worker;
+        blockers[i].job.done = on_unblocked;
+        env_job_submit(r->env, blockers[i].lane, &blockers[i].job);
+        env_lane_close(r->env, blockers[i].lane);
     }
     assert_true(rig_run(r, 10));
     for (int i = 0; i < 60; i++) {
@@ -216,7 +212,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_few_partitions),
         cmocka_unit_test(test_many_partitions),
-        cmocka_unit_test(test_rolls_wait_for_nobody),
+        cmocka_unit_test(test_rolls_do_not_block_appends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,5 @@
-/* Transactions that Apache Kafka left in a log, or sends to a follower: which are aborted, and
- * where the first open one begins, is always what the batches themselves say, after every kind of
- * end. */
+/* Tests transactional batches replicated from Apache Kafka. The aborted transactions and the last
+ * stable offset must match the batches after truncation, compaction, crashes and restarts. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,23 +10,23 @@
 #include "tests/unit/log/rig.h"
 #include "tests/unit/log/txns.h"
 
-enum { PRODUCERS = 3, ABORTED_MAX = 400, STEPS = 60, LIVES = 6, RANGE = 1 << 20 };
+enum { PRODUCERS = 3, ABORTED_MAX = 400, STEPS = 60, RUNS = 6, RANGE = 1 << 20 };
 
 static void append(struct rig *r, int producer, enum txn_kind kind)
 {
     assert_int_equal(txn_append(r->log, 1000 + producer, kind, env_wall_ms(r->env)), ERR_NONE);
 }
 
-struct found {
-    int64_t open[PRODUCERS]; /* first offset; -1 none */
+struct txn_scan {
+    int64_t open[PRODUCERS]; /* First offset of the open transaction, or -1. */
     int64_t producer[ABORTED_MAX];
     int64_t first[ABORTED_MAX];
     size_t count;
-    int64_t hollow[PRODUCERS]; /* the last marker that aborts what compaction has left nothing of */
-    size_t hollow_count;       /* told all the same */
+    int64_t hollow[PRODUCERS]; /* Offset of the last marker with no data batches. */
+    size_t hollow_count;       /* Reported aborts that have no data batches. */
 };
 
-static void look_at(struct found *f, const uint8_t *data, const struct batch *batch)
+static void scan_batch(struct txn_scan *f, const uint8_t *data, const struct batch *batch)
 {
     int64_t *open = &f->open[batch->producer_id - 1000];
     if ((batch->attributes & BATCH_CONTROL) == 0) {
@@ -35,10 +34,10 @@ static void look_at(struct found *f, const uint8_t *data, const struct batch *ba
         *open = begins ? batch->base_offset : *open;
         return;
     }
-    struct record_walk walk;
+    struct record_walk iterator;
     struct record record;
-    assert_int_equal(record_walk_init(&walk, data, batch->size, 1000, NULL), ERR_NONE);
-    assert_true(record_walk_next(&walk, &record));
+    assert_int_equal(record_walk_init(&iterator, data, batch->size, 1000, NULL), ERR_NONE);
+    assert_true(record_walk_next(&iterator, &record));
     if (*open >= 0 && record_control_type(record.key) == CONTROL_ABORT) {
         assert_true(f->count < ABORTED_MAX);
         f->producer[f->count] = batch->producer_id;
@@ -47,12 +46,12 @@ static void look_at(struct found *f, const uint8_t *data, const struct batch *ba
         f->hollow[batch->producer_id - 1000] = batch->base_offset;
     }
     *open = -1;
-    record_walk_free(&walk);
+    record_walk_free(&iterator);
 }
 
-static void strike_out(void *ctx, int64_t producer_id, int64_t first_offset)
+static void match_aborted_txn(void *ctx, int64_t producer_id, int64_t first_offset)
 {
-    struct found *f = ctx;
+    struct txn_scan *f = ctx;
     for (size_t i = 0; i < f->count; i++) {
         if (f->producer[i] == producer_id && f->first[i] == first_offset) {
             f->first[i] = -1;
@@ -60,23 +59,24 @@ static void strike_out(void *ctx, int64_t producer_id, int64_t first_offset)
         }
     }
     if (first_offset < f->hollow[producer_id - 1000]) {
-        f->hollow_count++; /* from a snapshot that is older than the compaction: it hides nothing */
+        f->hollow_count++; /* Harmless: it comes from a snapshot taken before compaction. */
         return;
     }
-    fail_msg("no transaction of %d from %d on is aborted", (int)producer_id, (int)first_offset);
+    fail_msg("unexpected aborted transaction: producer %d, first offset %d", (int)producer_id,
+             (int)first_offset);
 }
 
 static void check(struct rig *r)
 {
-    struct found f = {.open = {-1, -1, -1}};
-    assert_true(rig_wait_durable(r) && rig_run(r, 200)); /* a cut may read the producers anew */
+    struct txn_scan f = {.open = {-1, -1, -1}};
+    assert_true(rig_wait_durable(r) && rig_run(r, 200)); /* Let producer state reload. */
     int64_t end = log_end(r->log);
     for (int64_t at = log_start(r->log); at < end;) {
         struct buf *bytes = rig_read(r, at, 2000, &at);
         for (size_t i = 0; i < bytes->size;) {
             struct batch batch;
             assert_int_equal(batch_parse(bytes->data + i, bytes->size - i, &batch, NULL), ERR_NONE);
-            look_at(&f, bytes->data + i, &batch);
+            scan_batch(&f, bytes->data + i, &batch);
             i += batch.size;
         }
         buf_unref(bytes);
@@ -86,8 +86,8 @@ static void check(struct rig *r)
         stable = f.open[i] >= 0 && f.open[i] < stable ? f.open[i] : stable;
     }
     assert_int_equal(log_last_stable_offset(r->log, end), stable);
-    size_t told = log_aborted(r->log, 0, RANGE, strike_out, &f);
-    assert_int_equal(told, f.count + f.hollow_count);
+    size_t reported = log_aborted(r->log, 0, RANGE, match_aborted_txn, &f);
+    assert_int_equal(reported, f.count + f.hollow_count);
 }
 
 static void some_transactions(struct rig *r)
@@ -99,7 +99,7 @@ static void some_transactions(struct rig *r)
     }
 }
 
-static void damage_one(struct rig *r)
+static void corrupt_txn_index(struct rig *r)
 {
     for (int64_t base = 0; base < log_end(r->log); base++) {
         char path[128];
@@ -111,7 +111,7 @@ static void damage_one(struct rig *r)
     }
 }
 
-/* All that is open ends, and what is below is compacted. False when it was cut short by a crash. */
+/* Ends all open transactions and compacts the log. Returns false if the node crashed. */
 static bool compact(struct rig *r)
 {
     for (int i = 0; i < PRODUCERS; i++) {
@@ -120,7 +120,7 @@ static bool compact(struct rig *r)
     assert_true(rig_wait_durable(r));
     log_note_high_watermark(r->log, log_end(r->log));
     int32_t segment_bytes = r->config.segment_bytes;
-    r->config.segment_bytes = 10 * segment_bytes; /* many become one */
+    r->config.segment_bytes = 10 * segment_bytes; /* Makes the cleaner merge segments. */
     log_configure(r->log, &r->config);
     if (rng_below(&r->rng, 2) == 0) {
         rig_crash_at(r, 1 + rng_below(&r->rng, 200), SIM_KILL);
@@ -142,7 +142,7 @@ static void reopen(struct rig *r, uint64_t seed)
     check(r);
 }
 
-static void lives(bool compacted)
+static void run_random_scenarios(bool compacted)
 {
     for (uint64_t seed = 1; seed <= 40; seed++) {
         struct rig *r = rig_new(seed);
@@ -151,7 +151,7 @@ static void lives(bool compacted)
         r->config.cleanup_delete = !compacted;
         r->config.min_cleanable_dirty_ratio = 0.01;
         assert_true(rig_open(r));
-        for (int life = 0; life < LIVES; life++) {
+        for (int run = 0; run < RUNS; run++) {
             some_transactions(r);
             if (compacted && !compact(r)) {
                 rig_restart(r);
@@ -165,7 +165,7 @@ static void lives(bool compacted)
             }
             bool clean = rng_below(&r->rng, 3) == 0;
             if (rng_below(&r->rng, 4) == 0) {
-                damage_one(r);
+                corrupt_txn_index(r);
             }
             if (clean) {
                 assert_true(rig_wait_durable(r) && rig_close(r));
@@ -179,19 +179,19 @@ static void lives(bool compacted)
     }
 }
 
-static void test_lives(void **state)
+static void test_random_scenarios(void **state)
 {
     (void)state;
-    lives(false);
+    run_random_scenarios(false);
 }
 
-static void test_lives_of_a_compacted_log(void **state)
+static void test_random_scenarios_with_compaction(void **state)
 {
     (void)state;
-    lives(true);
+    run_random_scenarios(true);
 }
 
-/* A marker above the high watermark may still be lost. */
+/* The last stable offset advances only once the transaction marker is below the high watermark. */
 static void test_marker_is_to_be_replicated(void **state)
 {
     (void)state;
@@ -213,8 +213,8 @@ static void test_marker_is_to_be_replicated(void **state)
     rig_free(r);
 }
 
-/* A reader that is told to stop below where the log begins would begin anew for ever. */
-static void test_start_within_an_open_one(void **state)
+/* The last stable offset is never below the log start offset, or consumers would reset forever. */
+static void test_start_offset_in_open_transaction(void **state)
 {
     (void)state;
     struct rig *r = rig_new(2);
@@ -232,8 +232,8 @@ static void test_start_within_an_open_one(void **state)
     rig_free(r);
 }
 
-/* What was aborted before a cut may not hide what was committed in its place. */
-static void test_marker_is_cut_off(void **state)
+/* A truncated abort marker must not hide a transaction that is later committed. */
+static void test_truncated_marker(void **state)
 {
     (void)state;
     struct rig *r = rig_new(3);
@@ -253,10 +253,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_marker_is_to_be_replicated),
-        cmocka_unit_test(test_start_within_an_open_one),
-        cmocka_unit_test(test_marker_is_cut_off),
-        cmocka_unit_test(test_lives),
-        cmocka_unit_test(test_lives_of_a_compacted_log),
+        cmocka_unit_test(test_start_offset_in_open_transaction),
+        cmocka_unit_test(test_truncated_marker),
+        cmocka_unit_test(test_random_scenarios),
+        cmocka_unit_test(test_random_scenarios_with_compaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Shared by test_log_together's files: what lives together, and those who read it. */
+/* State and helpers shared by the source files of test_log_multi_log. */
 #ifndef TESTS_UNIT_LOG_TOGETHER_H
 #define TESTS_UNIT_LOG_TOGETHER_H
 
@@ -13,20 +13,20 @@ struct one {
     int number;
     struct log *log;
     bool open;
-    bool going; /* closed or deleted: not answered yet */
+    bool going; /* A close or deletion is in progress. */
     struct uuid id;
     uint64_t lives;
     struct log_config config;
     int32_t epoch;
     struct had_model had;
-    bool blind;      /* nobody knows what it holds until it is looked at: see adopt */
-    bool strangers;  /* it may know producers from before all was cut */
-    bool deleting;   /* a crash may leave it or not */
-    int64_t durable; /* of the last life */
+    bool blind;      /* The model may not match the log; see model_reconcile(). */
+    bool strangers;  /* Producer state may predate a full truncation. */
+    bool deleting;   /* After a crash, the log may or may not exist. */
+    int64_t durable; /* The durable end offset of the previous run. */
     int64_t start;
-    int64_t epochs_from; /* a crash may lose those below the start there was */
-    int64_t mark;        /* of the compacted log: nothing below was ever cut ... */
-    bool unsure;         /* ... and nobody knows what a closing without room has left of it */
+    int64_t epochs_from; /* A crash may lose the leader epochs below this offset. */
+    int64_t mark;        /* The compacted log is never truncated below this offset. */
+    bool unsure;         /* A failed close left the log's contents unknown. */
 };
 
 struct reading {
@@ -34,10 +34,10 @@ struct reading {
     struct log_lookup lookup;
     struct one *one;
     struct env_file *held;
-    int64_t start; /* of the log, when it was asked */
+    int64_t start; /* The log start offset when the read began. */
     int64_t end;
     uint32_t generation;
-    bool cut_waits; /* a batch that goes may still be found */
+    bool cut_waits; /* The read may see batches that are being truncated. */
     bool done;
     int64_t until_ms;
     struct list node;
@@ -47,29 +47,30 @@ struct world {
     struct rig *r;
     struct one logs[LOGS];
     struct list readings;
-    bool calm;   /* little is written, between long rests: cuts and gaps stay at the end */
-    bool full;   /* the disk is, or was within these seconds */
-    bool broken; /* an operation has failed, or will */
+    bool calm;   /* Append less and idle more, so that gaps stay at the log end. */
+    bool full;   /* The disk is full, or was a few seconds ago. */
+    bool broken; /* An I/O error has been injected or scheduled. */
     bool broken_for_good;
 };
 
 uint64_t chance(struct world *w, uint64_t below);
-/* Reads all of it and compares; takes over what a crash has left. */
+/* Compares the whole log with the model. After a crash, updates the model to the recovered log. */
 void check_log(struct one *o);
-/* What an idle log takes itself to be is what its segments are. */
+/* Asserts that the reported size of an idle log equals the size of its segment files. */
 void check_size(const struct one *o);
-/* Of the compacted log, of which `data` is all: the latest record of each key below what was
- * durable is there, and nothing that it has taken the place of. */
+/* Asserts that `data`, the whole compacted log, holds the latest durable record of each key. */
 void check_latest(struct one *o, const uint8_t *data, size_t size);
-/* A range or a time is looked for, somewhere in the log; the answer is checked when it comes. */
+/* Starts a random read or timestamp lookup, whose result is verified on completion. */
 void start_reading(struct one *o);
-/* Nobody waits for a log that has gone. */
+/* Asserts that a closed or deleted log has no pending reads. */
 void check_answered(const struct one *o);
-/* Those who have had their time let go; at the end all. Nobody waits for ever. */
+/* Releases the completed reads whose hold time has passed, or all reads. Asserts that none is
+ * stuck. */
 void end_readings(struct world *w, bool all);
-/* Of a struct world: nothing was asked that is not done. */
+/* Returns true if no log has a pending operation. `ctx` is a struct scenario. */
 bool at_rest(void *ctx);
-/* With room, and time, which it takes, everything is done that a log owes the disk. */
+/* Lets the logs idle, then asserts that flushes, segment deletions and checkpoints have
+ * finished. */
 void check_rest(struct world *w);
 
 #endif

@@ -1,4 +1,5 @@
-/* Readers of logs that live together, of which every answer is compared with what was written. */
+/* Random reads and timestamp lookups for test_log_multi_log, checked against the reference
+ * model. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,15 +10,12 @@
 #include "tests/sim/env/sim_internal.h"
 #include "tests/unit/log/together.h"
 
-enum { READER_PATIENCE_MS = 100000 };
+enum { READ_TIMEOUT_MS = 100000 };
 
 uint64_t chance(struct world *w, uint64_t below)
 {
     return rng_below(&w->r->rng, below);
 }
-
-/* ---- what it must hold --------------------------------------------------------------------------
- */
 
 static void check_bytes(const struct one *o, int64_t offset, const uint8_t *data, size_t size)
 {
@@ -34,7 +32,7 @@ static void check_bytes(const struct one *o, int64_t offset, const uint8_t *data
     }
 }
 
-/* All of it, appended to `out`. */
+/* Reads the whole log and appends it to `out`. */
 static void read_log(struct one *o, struct bytes *out)
 {
     struct rig *r = o->world->r;
@@ -47,7 +45,7 @@ static void read_log(struct one *o, struct bytes *out)
             fail_msg("log %d: %s", o->number, r->text.text);
         }
         if (bytes == NULL && o->number == COMPACTED) {
-            return; /* a cut within what was compacted */
+            return; /* The log was truncated inside a compaction gap. */
         }
         assert_non_null(bytes);
         check_bytes(o, at, bytes->data, bytes->size);
@@ -98,11 +96,8 @@ void check_log(struct one *o)
     }
 }
 
-/* ---- readers ------------------------------------------------------------------------------------
- */
-
-/* What was asked for is as it was: no cut, nor a start moved. */
-static bool still_the_same(const struct reading *g)
+/* Returns true if the log was not truncated and its start offset did not move during the read. */
+static bool log_is_unchanged(const struct reading *g)
 {
     const struct log *log = g->one->log;
     return !g->one->blind && !g->cut_waits && log->generation == g->generation &&
@@ -130,7 +125,7 @@ static void on_bytes(struct reading *g)
         check_bytes(g->one, read->offset, copy->data, copy->size);
         buf_unref(copy);
         g->held = read->file;
-    } else if (read->whole_first && read->limit_offset == INT64_MAX && still_the_same(g)) {
+    } else if (read->whole_first && read->limit_offset == INT64_MAX && log_is_unchanged(g)) {
         const struct had_list *now = &g->one->had.now;
         size_t i = had_from(&g->one->had, read->offset);
         assert_true(i == now->count || now->items[i].last >= g->end);
@@ -142,28 +137,28 @@ static void on_read(struct log_read *read)
     on_bytes(read->ctx);
 }
 
-/* The first record that is late enough, or with LOG_MAX_TIMESTAMP the latest; -1 none. */
+/* Returns the offset that a lookup of `timestamp_ms` should find according to the model, or -1. */
 static int64_t find_time(const struct reading *g, int64_t timestamp_ms)
 {
     const struct had_model *had = &g->one->had;
     int64_t found = -1;
     int64_t latest = timestamp_ms == LOG_MAX_TIMESTAMP ? -1 : timestamp_ms - 1;
     for (size_t i = had_from(had, g->start); i < had->now.count; i++) {
-        struct record_walk walk;
+        struct record_walk iterator;
         struct record record;
         const struct buf *bytes = had->now.items[i].bytes;
         if (had->now.items[i].max_timestamp <= latest) {
             continue;
         }
-        assert_int_equal(record_walk_init(&walk, bytes->data, bytes->size, 1 << 20, NULL),
+        assert_int_equal(record_walk_init(&iterator, bytes->data, bytes->size, 1 << 20, NULL),
                          ERR_NONE);
-        while (record_walk_next(&walk, &record)) {
+        while (record_walk_next(&iterator, &record)) {
             if (record.offset >= g->start && record.offset < g->end && record.timestamp > latest) {
                 found = record.offset;
                 latest = timestamp_ms == LOG_MAX_TIMESTAMP ? record.timestamp : INT64_MAX;
             }
         }
-        record_walk_free(&walk);
+        record_walk_free(&iterator);
     }
     return found;
 }
@@ -173,7 +168,7 @@ static void on_time(struct log_lookup *lookup)
     struct reading *g = lookup->ctx;
     g->done = true;
     if (lookup->error == ERR_NONE) {
-        if (still_the_same(g)) {
+        if (log_is_unchanged(g)) {
             assert_int_equal(lookup->offset, find_time(g, lookup->timestamp_ms));
         }
     } else if (lookup->error != ERR_CANCELLED && !g->one->world->broken) {
@@ -201,8 +196,8 @@ void start_reading(struct one *o)
                                         .done = on_time,
                                         .ctx = g};
         if (now->count > 0 && chance(w, 3) != 0) {
-            int64_t its = now->items[chance(w, now->count)].max_timestamp;
-            g->lookup.timestamp_ms = its > 0 ? its + (int64_t)chance(w, 3) - 1 : 0;
+            int64_t batch_ms = now->items[chance(w, now->count)].max_timestamp;
+            g->lookup.timestamp_ms = batch_ms > 0 ? batch_ms + (int64_t)chance(w, 3) - 1 : 0;
         }
         log_lookup(o->log, &g->lookup);
         return;
@@ -233,7 +228,7 @@ void end_readings(struct world *w, bool all)
 {
     LIST_FOREACH(node, &w->readings) {
         struct reading *g = CONTAINER_OF(node, struct reading, node);
-        assert_true(all || g->done || env_now_ms(w->r->env) < g->until_ms + READER_PATIENCE_MS);
+        assert_true(all || g->done || env_now_ms(w->r->env) < g->until_ms + READ_TIMEOUT_MS);
         if (all || (g->done && env_now_ms(w->r->env) >= g->until_ms)) {
             env_file_unref(g->held);
             list_remove(&g->node);

@@ -1,4 +1,4 @@
-/* Logs that live together, when nobody asks anything of them for a while. */
+/* Checks that the logs in test_log_multi_log finish their background work when idle. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -45,7 +45,7 @@ void check_rest(struct world *w)
             assert_true(log->segments[k]->settled && !log->segments[k]->working);
         }
         bool due = log->segment_count > 1 && log->segments[1]->base_offset <= log->start;
-        assert_false(due && log->cleaning.compaction == NULL); /* it was to be deleted */
+        assert_false(due && log->cleaning.compaction == NULL); /* No deletion is overdue. */
         assert_true(!log->creation.done || log->entry->kept_recovery_point == log_shown_end(log));
     }
 }
