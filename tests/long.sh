@@ -122,7 +122,7 @@ run_power() {
 run_damage() {
     build release
     say "Cutting every file of a log at every byte, flipping 20000 bits"
-    LOG_FLIPS=10000 build/release/tests/unit/log/test_log_damage
+    LOG_FLIPS=10000 build/release/tests/unit/log/test_log_corruption
     count $? "damage to logs"
     LOG_FLIPS=1 build/release/tests/broker/test_corrupt_startup_files
     count $? "damage to small files and metadata"

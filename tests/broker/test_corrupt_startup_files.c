@@ -6,7 +6,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/rng.h"
-#include "tests/unit/log/images.h"
+#include "tests/unit/log/disk_images.h"
 #include "tests/broker/one_broker.h"
 
 enum { STRIDE = 41 }; /* Test every 41st byte, or every byte if LOG_FLIPS is set. */

@@ -1,7 +1,7 @@
 /* Tests isolation.level=read_committed on a log with transactions written by Apache Kafka. */
 #include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
-#include "tests/unit/log/txns.h"
+#include "tests/unit/log/txn_batches.h"
 #include "tests/broker/one_broker.h"
 
 enum { ABORTED = 1000, OPEN = 1001 };

@@ -56,19 +56,19 @@ struct fixture {
     struct log_dir_found found;
     struct log_opened opened;
     enum err error;
-    bool answered;
+    bool completed;
     bool crashed;
 };
 
-static bool answered(void *ctx)
+static bool is_completed(void *ctx)
 {
     const struct fixture *fx = ctx;
-    return fx->answered || fx->crashed;
+    return fx->completed || fx->crashed;
 }
 
 static bool wait_for_completion(struct fixture *fx)
 {
-    bool came = sim_run_until(fx->sim, answered, fx, 600000, 0);
+    bool came = sim_run_until(fx->sim, is_completed, fx, 600000, 0);
     ASSERT(came);
     return !fx->crashed;
 }
@@ -78,7 +78,7 @@ static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *f
     struct fixture *fx = ctx;
     (void)dir;
     fx->found = *found;
-    fx->answered = true;
+    fx->completed = true;
 }
 
 static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
@@ -86,7 +86,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_opened *opene
     struct fixture *fx = ctx;
     (void)log;
     fx->opened = *opened;
-    fx->answered = true;
+    fx->completed = true;
 }
 
 static void on_done(void *ctx, enum err error, const struct err_text *text)
@@ -94,12 +94,12 @@ static void on_done(void *ctx, enum err error, const struct err_text *text)
     struct fixture *fx = ctx;
     (void)text;
     fx->error = error;
-    fx->answered = true;
+    fx->completed = true;
 }
 
 static void on_read(struct log_read *read)
 {
-    ((struct fixture *)read->ctx)->answered = true;
+    ((struct fixture *)read->ctx)->completed = true;
 }
 
 static void on_crash(void *ctx, struct sim_node *node)
@@ -138,13 +138,13 @@ static bool open_log(struct fixture *fx)
     static const struct log_events events = {
         .written = on_end, .durable = on_end, .failed = on_failed, .full = NULL};
     struct uuid topic_id = uuid_zero();
-    fx->answered = false;
+    fx->completed = false;
     fx->dir = log_dir_open(sim_node_env(fx->node), DIR, on_dir, fx);
     if (!wait_for_completion(fx)) {
         return false;
     }
     ASSERT(fx->found.error == ERR_NONE && fx->found.formatted);
-    fx->answered = false;
+    fx->completed = false;
     fx->log = log_open(fx->dir, "t", 0, &topic_id, &fx->config, ENV_WORKER_APPEND,
                        ENV_WORKER_COMMIT, &events, on_opened, fx);
     return wait_for_completion(fx);
@@ -152,13 +152,13 @@ static bool open_log(struct fixture *fx)
 
 static bool close_log(struct fixture *fx)
 {
-    fx->answered = false;
+    fx->completed = false;
     log_close(fx->log, on_done, fx);
     (void)wait_for_completion(fx);
     enum err closed = fx->error;
     log_free(fx->log);
     fx->log = NULL;
-    fx->answered = false;
+    fx->completed = false;
     log_dir_close(fx->dir, 1, on_done, fx);
     (void)wait_for_completion(fx);
     ASSERT(fx->error == ERR_NONE || closed != ERR_NONE);
@@ -298,7 +298,7 @@ static void read_all(struct fixture *fx, bool trusted)
                                 .want_bytes = true,
                                 .done = on_read,
                                 .ctx = fx};
-        fx->answered = false;
+        fx->completed = false;
         if (!log_read(fx->log, &read)) {
             (void)wait_for_completion(fx);
         }

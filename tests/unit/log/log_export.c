@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/log/rig.h"
-#include "tests/unit/log/txns.h"
+#include "tests/unit/log/fixture.h"
+#include "tests/unit/log/txn_batches.h"
 
 static void export_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
@@ -43,39 +43,39 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: log_export DIR [compacted]\n");
         return 2;
     }
-    struct rig *r = rig_new(11);
-    r->config.segment_bytes = 60000;
-    r->config.index_interval_bytes = 4096;
-    r->keyed = compacted;
-    r->tombstones_may_go = compacted;
-    r->config.compacted = compacted;
-    r->config.min_cleanable_dirty_ratio = 0.01;
-    r->config.delete_retention_ms = 50000;
-    bool good = rig_open(r);
-    log_begin_epoch(r->log, 0);
+    struct log_fixture *fx = fixture_new(11);
+    fx->config.segment_bytes = 60000;
+    fx->config.index_interval_bytes = 4096;
+    fx->keyed = compacted;
+    fx->tombstones_may_expire = compacted;
+    fx->config.compacted = compacted;
+    fx->config.min_cleanable_dirty_ratio = 0.01;
+    fx->config.delete_retention_ms = 50000;
+    bool good = fixture_open(fx);
+    log_begin_epoch(fx->log, 0);
     for (int i = 0; good && i < 900; i++) {
-        int producer = (int)rng_below(&r->rng, RIG_PRODUCERS + 1) - 1;
-        good =
-            rig_append(r, 1 + (int)rng_below(&r->rng, 5), rng_below(&r->rng, 400), producer) == 0;
-        good = good && (i % 10 != 0 || rig_run(r, (int64_t)rng_below(&r->rng, 100)));
+        int producer = (int)rng_below(&fx->rng, FIXTURE_PRODUCERS + 1) - 1;
+        good = fixture_append(fx, 1 + (int)rng_below(&fx->rng, 5), rng_below(&fx->rng, 400),
+                              producer) == 0;
+        good = good && (i % 10 != 0 || fixture_run(fx, (int64_t)rng_below(&fx->rng, 100)));
         if (compacted && i % 300 == 299) {
-            good = good && rig_wait_durable(r);
-            log_note_high_watermark(r->log, log_end(r->log));
-            good = good && rig_run(r, 80000) && rig_check_compacted(r);
+            good = good && fixture_wait_durable(fx);
+            log_note_high_watermark(fx->log, log_end(fx->log));
+            good = good && fixture_run(fx, 80000) && fixture_check_compacted(fx);
         } else if (i == 500) {
-            rig_truncate(r, r->model.items[r->model.count - 60].base);
-            good = good && rig_run(r, 1000);
+            fixture_truncate(fx, fx->model.items[fx->model.count - 60].base);
+            good = good && fixture_run(fx, 1000);
         }
     }
-    log_note_high_watermark(r->log, log_end(r->log));
-    good = good && rig_wait_durable(r) && rig_run(r, 70000) &&
-           (compacted ? rig_check_compacted(r) : rig_check_exact(r));
+    log_note_high_watermark(fx->log, log_end(fx->log));
+    good = good && fixture_wait_durable(fx) && fixture_run(fx, 70000) &&
+           (compacted ? fixture_check_compacted(fx) : fixture_check_exact(fx));
     for (int i = 0; good && i < 6; i++) {
         static const enum txn_kind kinds[] = {TXN_DATA, TXN_DATA, TXN_ABORT};
-        good = txn_append(r->log, 2000, kinds[i % 3], env_wall_ms(r->env)) == ERR_NONE;
+        good = txn_append(fx->log, 2000, kinds[i % 3], env_wall_ms(fx->env)) == ERR_NONE;
     }
-    good = good && rig_wait_durable(r) && rig_close(r);
-    sim_disk_walk(r->node, "/data/logs", export_file, argv[1]);
-    rig_free(r);
+    good = good && fixture_wait_durable(fx) && fixture_close(fx);
+    sim_disk_walk(fx->node, "/data/logs", export_file, argv[1]);
+    fixture_free(fx);
     return good ? 0 : 1;
 }

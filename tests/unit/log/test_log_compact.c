@@ -10,7 +10,7 @@
 #include "broker/log/cleaner/compact.h"
 #include "broker/log/log_internal.h"
 #include "common/wire/kafka_error.h"
-#include "tests/unit/log/rig.h"
+#include "tests/unit/log/fixture.h"
 
 static void test_siphash(void **state)
 {
@@ -47,58 +47,59 @@ static void test_offset_map(void **state)
     keymap_free(&map);
 }
 
-static struct rig *compacted_rig(uint64_t seed)
+static struct log_fixture *open_compacted_log(uint64_t seed)
 {
-    struct rig *r = rig_new(seed);
-    r->keyed = true;
-    r->config.compacted = true;
-    r->config.cleanup_delete = false;
-    r->config.min_cleanable_dirty_ratio = 0.01;
-    r->config.delete_retention_ms = 150000;
-    assert_true(rig_open(r));
-    log_begin_epoch(r->log, r->epoch);
-    return r;
+    struct log_fixture *fx = fixture_new(seed);
+    fx->keyed = true;
+    fx->config.compacted = true;
+    fx->config.cleanup_delete = false;
+    fx->config.min_cleanable_dirty_ratio = 0.01;
+    fx->config.delete_retention_ms = 150000;
+    assert_true(fixture_open(fx));
+    log_begin_epoch(fx->log, fx->epoch);
+    return fx;
 }
 
-static void fill(struct rig *r, int batches)
+static void fill(struct log_fixture *fx, int batches)
 {
     for (int i = 0; i < batches; i++) {
-        int producer = (int)rng_below(&r->rng, RIG_PRODUCERS + 1) - 1;
+        int producer = (int)rng_below(&fx->rng, FIXTURE_PRODUCERS + 1) - 1;
         assert_int_equal(
-            rig_append(r, 1 + (int)rng_below(&r->rng, 6), rng_below(&r->rng, 80), producer), 0);
+            fixture_append(fx, 1 + (int)rng_below(&fx->rng, 6), rng_below(&fx->rng, 80), producer),
+            0);
     }
-    assert_true(rig_wait_durable(r));
-    log_note_high_watermark(r->log, log_durable_end(r->log));
+    assert_true(fixture_wait_durable(fx));
+    log_note_high_watermark(fx->log, log_durable_end(fx->log));
 }
 
 static void test_latest_record_is_retained(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 20; seed++) {
-        struct rig *r = compacted_rig(seed);
+        struct log_fixture *fx = open_compacted_log(seed);
         if (seed % 4 == 0) {
             /* Use the smallest possible offset map. */
             struct log_cleaner cleaner = log_cleaner_default();
             cleaner.dedupe_buffer_bytes = 1;
-            log_dir_configure_cleaner(r->dir, &cleaner);
+            log_dir_configure_cleaner(fx->dir, &cleaner);
         }
         for (int round = 0; round < 4; round++) {
-            fill(r, 200);
-            int64_t before = log_bytes(r->log);
-            assert_true(rig_run(r, 80000));
-            assert_true(log_bytes(r->log) < before);
-            rig_check_compacted(r);
+            fill(fx, 200);
+            int64_t before = log_bytes(fx->log);
+            assert_true(fixture_run(fx, 80000));
+            assert_true(log_bytes(fx->log) < before);
+            fixture_check_compacted(fx);
         }
-        assert_true(rig_close(r));
-        rig_check_files(r);
-        assert_true(rig_open(r));
-        assert_int_equal(r->opened.recovered_bytes, 0);
-        rig_check_compacted(r);
-        rig_free(r);
+        assert_true(fixture_close(fx));
+        fixture_check_files(fx);
+        assert_true(fixture_open(fx));
+        assert_int_equal(fx->opened.recovered_bytes, 0);
+        fixture_check_compacted(fx);
+        fixture_free(fx);
     }
 }
 
-static void append_keys(struct rig *r, int32_t count)
+static void append_keys(struct log_fixture *fx, int32_t count)
 {
     struct batch_builder b;
     struct bytes out = {0};
@@ -106,11 +107,11 @@ static void append_keys(struct rig *r, int32_t count)
     batch_builder_init(&b);
     for (int32_t i = 0; i < count; i++) {
         struct wire_bytes key = {(const uint8_t *)&i, sizeof i};
-        batch_builder_add(&b, env_wall_ms(r->env), key, key, NULL, 0);
+        batch_builder_add(&b, env_wall_ms(fx->env), key, key, NULL, 0);
     }
     assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
     struct buf *buf = buf_copy(out.data, out.size);
-    log_append_as_leader(r->log, buf, 0, buf->size, r->epoch, &result);
+    log_append_as_leader(fx->log, buf, 0, buf->size, fx->epoch, &result);
     assert_int_equal(result.error, KAFKA_NONE);
     buf_unref(buf);
     batch_builder_free(&b);
@@ -122,79 +123,79 @@ static void append_keys(struct rig *r, int32_t count)
 static void test_more_keys_than_memory(void **state)
 {
     (void)state;
-    struct rig *r = compacted_rig(9);
+    struct log_fixture *fx = open_compacted_log(9);
     struct log_cleaner cleaner = log_cleaner_default();
     cleaner.dedupe_buffer_bytes = 1;
-    log_dir_configure_cleaner(r->dir, &cleaner);
-    int32_t segment_bytes = r->config.segment_bytes;
-    r->config.segment_bytes = 1 << 20;
-    log_configure(r->log, &r->config);
-    append_keys(r, 5000);
-    append_keys(r, 5000);
-    r->config.segment_bytes = segment_bytes;
-    log_configure(r->log, &r->config);
-    fill(r, 300);
-    assert_true(rig_run(r, 200000));
+    log_dir_configure_cleaner(fx->dir, &cleaner);
+    int32_t segment_bytes = fx->config.segment_bytes;
+    fx->config.segment_bytes = 1 << 20;
+    log_configure(fx->log, &fx->config);
+    append_keys(fx, 5000);
+    append_keys(fx, 5000);
+    fx->config.segment_bytes = segment_bytes;
+    log_configure(fx->log, &fx->config);
+    fill(fx, 300);
+    assert_true(fixture_run(fx, 200000));
     int64_t next = 0;
     struct batch first;
-    struct buf *bytes = rig_read(r, 0, 1 << 20, &next);
+    struct buf *bytes = fixture_read(fx, 0, 1 << 20, &next);
     assert_int_equal(batch_parse(bytes->data, bytes->size, &first, NULL), ERR_NONE);
     assert_int_equal(first.base_offset, 5000);
     buf_unref(bytes);
-    rig_free(r);
+    fixture_free(fx);
 }
 
 static void test_bounds(void **state)
 {
     (void)state;
-    struct rig *r = compacted_rig(3);
-    fill(r, 300);
-    int64_t before = log_bytes(r->log);
-    log_note_high_watermark(r->log, 5); /* No whole segment is below offset 5. */
-    assert_true(rig_run(r, 80000));
-    assert_int_equal(log_bytes(r->log), before);
-    log_note_high_watermark(r->log, log_durable_end(r->log));
-    r->config.min_compaction_lag_ms = 1000000;
-    log_configure(r->log, &r->config);
-    assert_true(rig_run(r, 80000));
-    assert_int_equal(log_bytes(r->log), before);
-    r->config.min_compaction_lag_ms = 0;
-    r->config.min_cleanable_dirty_ratio = 1;
-    log_configure(r->log, &r->config);
-    assert_true(rig_run(r, 80000));
-    assert_int_equal(log_bytes(r->log), before);
-    r->config.max_compaction_lag_ms = 150000;
-    log_configure(r->log, &r->config);
-    assert_true(rig_run(r, 80000));
-    assert_true(log_bytes(r->log) < before);
-    rig_check_compacted(r);
-    rig_free(r);
+    struct log_fixture *fx = open_compacted_log(3);
+    fill(fx, 300);
+    int64_t before = log_bytes(fx->log);
+    log_note_high_watermark(fx->log, 5); /* No whole segment is below offset 5. */
+    assert_true(fixture_run(fx, 80000));
+    assert_int_equal(log_bytes(fx->log), before);
+    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    fx->config.min_compaction_lag_ms = 1000000;
+    log_configure(fx->log, &fx->config);
+    assert_true(fixture_run(fx, 80000));
+    assert_int_equal(log_bytes(fx->log), before);
+    fx->config.min_compaction_lag_ms = 0;
+    fx->config.min_cleanable_dirty_ratio = 1;
+    log_configure(fx->log, &fx->config);
+    assert_true(fixture_run(fx, 80000));
+    assert_int_equal(log_bytes(fx->log), before);
+    fx->config.max_compaction_lag_ms = 150000;
+    log_configure(fx->log, &fx->config);
+    assert_true(fixture_run(fx, 80000));
+    assert_true(log_bytes(fx->log) < before);
+    fixture_check_compacted(fx);
+    fixture_free(fx);
 }
 
 /* A tombstone remains for delete.retention.ms after the first compaction that retains it. */
 static void test_tombstones(void **state)
 {
     (void)state;
-    struct rig *r = compacted_rig(4);
-    fill(r, 300);
-    int64_t end = log_end(r->log); /* Later appends make these records cleanable. */
-    r->keys = 3;
-    fill(r, 100);
-    assert_true(rig_run(r, 80000));
-    rig_check_compacted(r);
-    int kept = rig_tombstones(r, end);
+    struct log_fixture *fx = open_compacted_log(4);
+    fill(fx, 300);
+    int64_t end = log_end(fx->log); /* Later appends make these records cleanable. */
+    fx->keys = 3;
+    fill(fx, 100);
+    assert_true(fixture_run(fx, 80000));
+    fixture_check_compacted(fx);
+    int kept = fixture_count_tombstones(fx, end);
     assert_true(kept > 0);
-    fill(r, 100);
-    assert_true(rig_run(r, 80000));
-    rig_check_compacted(r);
-    assert_int_equal(rig_tombstones(r, end), kept);
-    assert_true(rig_run(r, 100000));
-    r->tombstones_may_go = true;
-    fill(r, 100);
-    assert_true(rig_run(r, 80000));
-    rig_check_compacted(r);
-    assert_int_equal(rig_tombstones(r, end), 0);
-    rig_free(r);
+    fill(fx, 100);
+    assert_true(fixture_run(fx, 80000));
+    fixture_check_compacted(fx);
+    assert_int_equal(fixture_count_tombstones(fx, end), kept);
+    assert_true(fixture_run(fx, 100000));
+    fx->tombstones_may_expire = true;
+    fill(fx, 100);
+    assert_true(fixture_run(fx, 80000));
+    fixture_check_compacted(fx);
+    assert_int_equal(fixture_count_tombstones(fx, end), 0);
+    fixture_free(fx);
 }
 
 struct file_counts {
@@ -216,92 +217,92 @@ static void count_file(void *ctx, const char *path, const uint8_t *data, size_t 
 static void test_merge_deletes_snapshots(void **state)
 {
     (void)state;
-    struct rig *r = compacted_rig(7);
+    struct log_fixture *fx = open_compacted_log(7);
     for (int round = 0; round < 4; round++) {
         struct file_counts file_counts = {0};
-        fill(r, 200);
-        assert_true(rig_run(r, 80000));
-        rig_check_compacted(r);
-        sim_disk_walk(r->node, "/data/logs/topic-3", count_file, &file_counts);
+        fill(fx, 200);
+        assert_true(fixture_run(fx, 80000));
+        fixture_check_compacted(fx);
+        sim_disk_walk(fx->node, "/data/logs/topic-3", count_file, &file_counts);
         assert_in_range(file_counts.segments, 1, 20);
         assert_in_range(file_counts.snapshots, 1, file_counts.segments);
     }
-    rig_free(r);
+    fixture_free(fx);
 }
 
 /* Each producer's last sequence number survives compaction and a restart. */
 static void test_producers(void **state)
 {
     (void)state;
-    struct rig *r = compacted_rig(5);
-    fill(r, 200);
+    struct log_fixture *fx = open_compacted_log(5);
+    fill(fx, 200);
     for (int i = 0; i < 300; i++) {
-        assert_int_equal(rig_append(r, 5, 50, -1), 0);
+        assert_int_equal(fixture_append(fx, 5, 50, -1), 0);
     }
-    assert_true(rig_wait_durable(r));
-    log_note_high_watermark(r->log, log_durable_end(r->log));
-    assert_true(rig_run(r, 80000));
-    rig_check_compacted(r);
-    rig_crash(r, SIM_KILL);
+    assert_true(fixture_wait_durable(fx));
+    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    assert_true(fixture_run(fx, 80000));
+    fixture_check_compacted(fx);
+    fixture_crash(fx, SIM_KILL);
     /* Delete the snapshots, so that producer state must be rebuilt from the log. */
-    for (int64_t i = 0; i < log_assigned_end(r->log); i++) {
+    for (int64_t i = 0; i < log_assigned_end(fx->log); i++) {
         char path[128];
         snprintf(path, sizeof path, "/data/logs/topic-3/%020lld.snapshot", (long long)i);
-        if (sim_disk_exists(r->node, path)) {
-            sim_disk_remove(r->node, path);
+        if (sim_disk_exists(fx->node, path)) {
+            sim_disk_remove(fx->node, path);
         }
     }
-    rig_restart(r);
-    assert_true(rig_open(r));
-    for (int p = 0; p < RIG_PRODUCERS; p++) {
-        r->next_sequence[p]++;
-        assert_int_equal(rig_append(r, 1, 10, p), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
-        r->next_sequence[p]--;
-        assert_int_equal(rig_append(r, 1, 10, p), 0);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    for (int p = 0; p < FIXTURE_PRODUCERS; p++) {
+        fx->next_sequence[p]++;
+        assert_int_equal(fixture_append(fx, 1, 10, p), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+        fx->next_sequence[p]--;
+        assert_int_equal(fixture_append(fx, 1, 10, p), 0);
     }
-    rig_free(r);
+    fixture_free(fx);
 }
 
 static void test_throttled_and_cancelled(void **state)
 {
     (void)state;
-    struct rig *r = compacted_rig(6);
+    struct log_fixture *fx = open_compacted_log(6);
     struct log_cleaner cleaner = log_cleaner_default();
     cleaner.io_max_bytes_per_second = 500;
-    log_dir_configure_cleaner(r->dir, &cleaner);
-    fill(r, 300);
-    int64_t before = log_bytes(r->log);
-    assert_true(rig_run(r, 80000));
-    assert_int_equal(log_bytes(r->log), before); /* The offset map is still being built. */
-    rig_truncate(r, r->model.items[r->model.count - 20].base);
-    log_note_high_watermark(r->log, 0);
-    assert_true(rig_wait_durable(r) && rig_run(r, 1000) && rig_check_exact(r));
-    assert_true(rig_close(r) && rig_open(r) && rig_check_exact(r));
-    rig_free(r);
+    log_dir_configure_cleaner(fx->dir, &cleaner);
+    fill(fx, 300);
+    int64_t before = log_bytes(fx->log);
+    assert_true(fixture_run(fx, 80000));
+    assert_int_equal(log_bytes(fx->log), before); /* The offset map is still being built. */
+    fixture_truncate(fx, fx->model.items[fx->model.count - 20].base);
+    log_note_high_watermark(fx->log, 0);
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000) && fixture_check_exact(fx));
+    assert_true(fixture_close(fx) && fixture_open(fx) && fixture_check_exact(fx));
+    fixture_free(fx);
 }
 
 /* Removing "compact" from cleanup.policy cancels a running compaction. */
 static void test_policy_change_cancels_compaction(void **state)
 {
     (void)state;
-    struct rig *r = compacted_rig(6);
+    struct log_fixture *fx = open_compacted_log(6);
     struct log_cleaner cleaner = log_cleaner_default();
     cleaner.io_max_bytes_per_second = 20000;
-    log_dir_configure_cleaner(r->dir, &cleaner);
-    fill(r, 300);
-    int64_t before = log_bytes(r->log);
-    while (r->dir->cleaner.log == NULL) {
-        assert_true(rig_run(r, 1));
+    log_dir_configure_cleaner(fx->dir, &cleaner);
+    fill(fx, 300);
+    int64_t before = log_bytes(fx->log);
+    while (fx->dir->cleaner.log == NULL) {
+        assert_true(fixture_run(fx, 1));
     }
-    r->config.compacted = false;
-    log_configure(r->log, &r->config);
-    assert_true(rig_run(r, 80000));
-    assert_int_equal(log_bytes(r->log), before);
-    r->config.compacted = true;
-    log_configure(r->log, &r->config);
-    assert_true(rig_run(r, 80000));
-    assert_true(log_bytes(r->log) < before);
-    rig_free(r);
+    fx->config.compacted = false;
+    log_configure(fx->log, &fx->config);
+    assert_true(fixture_run(fx, 80000));
+    assert_int_equal(log_bytes(fx->log), before);
+    fx->config.compacted = true;
+    log_configure(fx->log, &fx->config);
+    assert_true(fixture_run(fx, 80000));
+    assert_true(log_bytes(fx->log) < before);
+    fixture_free(fx);
 }
 
 /* Reads succeed while cleaned segments are replacing the originals. */
@@ -309,25 +310,25 @@ static void test_read_while_swapped(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 20; seed++) {
-        struct rig *r = compacted_rig(seed);
-        log_dir_limit_open_files(r->dir, 4);
-        fill(r, 150);
+        struct log_fixture *fx = open_compacted_log(seed);
+        log_dir_limit_open_files(fx->dir, 4);
+        fill(fx, 150);
         struct sim_latency slow = {.min_us = 3000, .max_us = 9000};
-        sim_disk_latency(r->node, SIM_RENAME, slow);
-        sim_disk_latency(r->node, SIM_SYNC_DIR, slow);
-        int64_t before = log_bytes(r->log);
-        assert_true(rig_run(r, 14000));
-        assert_int_equal(log_bytes(r->log), before);
-        for (int64_t at = 0, next = 0; log_bytes(r->log) == before || at < log_end(r->log);) {
-            struct buf *bytes = rig_read(r, at % log_end(r->log), 700, &next);
-            if (r->error != ERR_NONE) {
-                fail_msg("seed %d, offset %lld: %s", (int)seed, (long long)at, r->text.text);
+        sim_disk_latency(fx->node, SIM_RENAME, slow);
+        sim_disk_latency(fx->node, SIM_SYNC_DIR, slow);
+        int64_t before = log_bytes(fx->log);
+        assert_true(fixture_run(fx, 14000));
+        assert_int_equal(log_bytes(fx->log), before);
+        for (int64_t at = 0, next = 0; log_bytes(fx->log) == before || at < log_end(fx->log);) {
+            struct buf *bytes = fixture_read(fx, at % log_end(fx->log), 700, &next);
+            if (fx->error != ERR_NONE) {
+                fail_msg("seed %d, offset %lld: %s", (int)seed, (long long)at, fx->text.text);
             }
             buf_unref(bytes);
-            at = next > at % log_end(r->log) ? next : at + 1;
-            assert_true(rig_run(r, 1));
+            at = next > at % log_end(fx->log) ? next : at + 1;
+            assert_true(fixture_run(fx, 1));
         }
-        rig_free(r);
+        fixture_free(fx);
     }
 }
 
@@ -337,17 +338,17 @@ static void test_truncate_during_compaction(void **state)
 {
     (void)state;
     for (int ms = 0; ms < 60; ms++) {
-        struct rig *r = compacted_rig(6);
-        fill(r, 200);
-        sim_disk_latency(r->node, SIM_READ, (struct sim_latency){.min_us = 4000, .max_us = 9000});
-        while (r->dir->cleaner.log == NULL) {
-            assert_true(rig_run(r, 1));
+        struct log_fixture *fx = open_compacted_log(6);
+        fill(fx, 200);
+        sim_disk_latency(fx->node, SIM_READ, (struct sim_latency){.min_us = 4000, .max_us = 9000});
+        while (fx->dir->cleaner.log == NULL) {
+            assert_true(fixture_run(fx, 1));
         }
-        assert_true(rig_run(r, ms));
-        log_truncate(r->log, r->log->segments[r->log->segment_count - 2]->base_offset + 5);
-        assert_true(rig_run(r, 3000));
-        assert_false(log_failed(r->log));
-        rig_free(r);
+        assert_true(fixture_run(fx, ms));
+        log_truncate(fx->log, fx->log->segments[fx->log->segment_count - 2]->base_offset + 5);
+        assert_true(fixture_run(fx, 3000));
+        assert_false(log_failed(fx->log));
+        fixture_free(fx);
     }
 }
 
@@ -356,19 +357,19 @@ static void test_cancel_deletes_cleaned_file(void **state)
 {
     (void)state;
     static const char *const cleaned_path = "/data/logs/topic-3/00000000000000000000.log.cleaned";
-    struct rig *r = compacted_rig(6);
+    struct log_fixture *fx = open_compacted_log(6);
     struct log_cleaner cleaner = log_cleaner_default();
     cleaner.io_max_bytes_per_second = 20000;
-    log_dir_configure_cleaner(r->dir, &cleaner);
-    fill(r, 300);
-    while (!sim_disk_exists(r->node, cleaned_path)) {
-        assert_true(rig_run(r, 1));
+    log_dir_configure_cleaner(fx->dir, &cleaner);
+    fill(fx, 300);
+    while (!sim_disk_exists(fx->node, cleaned_path)) {
+        assert_true(fixture_run(fx, 1));
     }
-    log_truncate(r->log, log_end(r->log) - 1);
-    assert_true(rig_run(r, 3000));
-    assert_false(sim_disk_exists(r->node, cleaned_path));
-    assert_true(rig_close(r));
-    rig_free(r);
+    log_truncate(fx->log, log_end(fx->log) - 1);
+    assert_true(fixture_run(fx, 3000));
+    assert_false(sim_disk_exists(fx->node, cleaned_path));
+    assert_true(fixture_close(fx));
+    fixture_free(fx);
 }
 
 /* A compaction that is cancelled by a cleanup.policy change leaves offset gaps. Full verification
@@ -376,26 +377,26 @@ static void test_cancel_deletes_cleaned_file(void **state)
 static void test_gaps_after_cancel_are_valid(void **state)
 {
     (void)state;
-    struct rig *r = compacted_rig(6);
+    struct log_fixture *fx = open_compacted_log(6);
     struct log_cleaner cleaner = log_cleaner_default();
     cleaner.io_max_bytes_per_second = 20000;
-    log_dir_configure_cleaner(r->dir, &cleaner);
-    fill(r, 300);
-    while (r->log->cleaning.compaction == NULL || r->log->cleaning.compaction->group == 0) {
-        assert_true(rig_run(r, 1));
+    log_dir_configure_cleaner(fx->dir, &cleaner);
+    fill(fx, 300);
+    while (fx->log->cleaning.compaction == NULL || fx->log->cleaning.compaction->group == 0) {
+        assert_true(fixture_run(fx, 1));
     }
-    r->config.compacted = false;
-    r->config.cleanup_delete = true;
-    log_configure(r->log, &r->config);
-    assert_true(rig_run(r, 3000));
-    assert_null(r->log->cleaning.compaction);
-    assert_true(rig_close(r));
-    r->config.verify = true;
-    if (!rig_open(r)) {
-        fail_msg("%s", r->text.text);
+    fx->config.compacted = false;
+    fx->config.cleanup_delete = true;
+    log_configure(fx->log, &fx->config);
+    assert_true(fixture_run(fx, 3000));
+    assert_null(fx->log->cleaning.compaction);
+    assert_true(fixture_close(fx));
+    fx->config.verify = true;
+    if (!fixture_open(fx)) {
+        fail_msg("%s", fx->text.text);
     }
-    rig_check_compacted(r);
-    rig_free(r);
+    fixture_check_compacted(fx);
+    fixture_free(fx);
 }
 
 /* ENOSPC while renaming the .cleaned file must not block reads, since no segment was replaced
@@ -403,43 +404,43 @@ static void test_gaps_after_cancel_are_valid(void **state)
 static void test_read_after_rename_enospc(void **state)
 {
     (void)state;
-    struct rig *r = compacted_rig(6);
-    sim_disk_fail(r->node, 1U << SIM_RENAME, ".log.cleaned", 1, ERR_NO_SPACE, true);
-    fill(r, 200);
-    while (sim_disk_failed(r->node) == 0) {
-        assert_true(rig_run(r, 1));
+    struct log_fixture *fx = open_compacted_log(6);
+    sim_disk_fail(fx->node, 1U << SIM_RENAME, ".log.cleaned", 1, ERR_NO_SPACE, true);
+    fill(fx, 200);
+    while (sim_disk_failed(fx->node) == 0) {
+        assert_true(fixture_run(fx, 1));
     }
     int64_t next = 0;
-    buf_unref(rig_read(r, 0, 1000, &next));
-    assert_int_equal(r->error, ERR_NONE);
+    buf_unref(fixture_read(fx, 0, 1000, &next));
+    assert_int_equal(fx->error, ERR_NONE);
     assert_true(next > 0);
-    int64_t before = log_bytes(r->log);
-    sim_disk_heal(r->node);
-    assert_true(rig_run(r, 80000));
-    assert_true(log_bytes(r->log) < before);
-    rig_check_compacted(r);
-    assert_true(rig_close(r) && rig_open(r));
-    rig_check_compacted(r);
-    rig_free(r);
+    int64_t before = log_bytes(fx->log);
+    sim_disk_heal(fx->node);
+    assert_true(fixture_run(fx, 80000));
+    assert_true(log_bytes(fx->log) < before);
+    fixture_check_compacted(fx);
+    assert_true(fixture_close(fx) && fixture_open(fx));
+    fixture_check_compacted(fx);
+    fixture_free(fx);
 }
 
 /* Replaced segments are unlinked without a rename, which could fail with ENOSPC and block reads. */
 static void test_swap_needs_no_free_space(void **state)
 {
     (void)state;
-    struct rig *r = compacted_rig(6);
-    fill(r, 200);
-    r->config.segment_bytes *= 100; /* Makes the cleaner merge segments. */
-    log_configure(r->log, &r->config);
+    struct log_fixture *fx = open_compacted_log(6);
+    fill(fx, 200);
+    fx->config.segment_bytes *= 100; /* Makes the cleaner merge segments. */
+    log_configure(fx->log, &fx->config);
     char second[32];
-    snprintf(second, sizeof second, "%020lld.", (long long)r->log->segments[1]->base_offset);
-    sim_disk_fail(r->node, 1U << SIM_RENAME, second, 1, ERR_NO_SPACE, true);
-    int64_t before = log_bytes(r->log);
-    assert_true(rig_run(r, 80000));
-    assert_true(log_bytes(r->log) < before);
-    assert_int_equal(sim_disk_failed(r->node), 0);
-    rig_check_compacted(r);
-    rig_free(r);
+    snprintf(second, sizeof second, "%020lld.", (long long)fx->log->segments[1]->base_offset);
+    sim_disk_fail(fx->node, 1U << SIM_RENAME, second, 1, ERR_NO_SPACE, true);
+    int64_t before = log_bytes(fx->log);
+    assert_true(fixture_run(fx, 80000));
+    assert_true(log_bytes(fx->log) < before);
+    assert_int_equal(sim_disk_failed(fx->node), 0);
+    fixture_check_compacted(fx);
+    fixture_free(fx);
 }
 
 /* The log is truncated while a segment swap waits for free space. After the swap, the first dirty
@@ -448,28 +449,28 @@ static void test_truncate_while_swap_waits(void **state)
 {
     (void)state;
     for (int segments = 0; segments < 2; segments++) { /* Without and with segment merging. */
-        struct rig *r = compacted_rig(6);
-        sim_disk_fail(r->node, 1U << SIM_RENAME, ".swap", 1, ERR_NO_SPACE, true);
-        fill(r, 200);
-        r->config.segment_bytes *= segments == 0 ? 1 : 100;
-        log_configure(r->log, &r->config);
-        while (!log_is_swapping(r->log)) {
-            assert_true(rig_run(r, 100));
+        struct log_fixture *fx = open_compacted_log(6);
+        sim_disk_fail(fx->node, 1U << SIM_RENAME, ".swap", 1, ERR_NO_SPACE, true);
+        fill(fx, 200);
+        fx->config.segment_bytes *= segments == 0 ? 1 : 100;
+        log_configure(fx->log, &fx->config);
+        while (!log_is_swapping(fx->log)) {
+            assert_true(fixture_run(fx, 100));
         }
-        assert_true(rig_run(r, 500));
-        log_truncate(r->log, 5);
-        sim_disk_heal(r->node);
-        assert_true(rig_run(r, 5000));
-        assert_false(log_failed(r->log));
-        assert_in_range(r->log->entry->cleaned + 1, 0, 6);
-        rig_free(r);
+        assert_true(fixture_run(fx, 500));
+        log_truncate(fx->log, 5);
+        sim_disk_heal(fx->node);
+        assert_true(fixture_run(fx, 5000));
+        assert_false(log_failed(fx->log));
+        assert_in_range(fx->log->entry->cleaned + 1, 0, 6);
+        fixture_free(fx);
     }
 }
 
 static void on_deleted(void *ctx, enum err error)
 {
     assert_int_equal(error, ERR_NONE);
-    ((struct rig *)ctx)->answered = true;
+    ((struct log_fixture *)ctx)->completed = true;
 }
 
 /* A segment swap that fails with ENOSPC is retried every second. The retries must stop when the log
@@ -478,25 +479,25 @@ static void test_no_swap_after_close_or_delete(void **state)
 {
     (void)state;
     for (int ms = 0; ms < 2000; ms += 50) {
-        struct rig *r = compacted_rig(6);
-        sim_disk_fail(r->node, 1U << SIM_RENAME, ".swap", 1, ERR_NO_SPACE, true);
-        fill(r, 100);
-        assert_true(rig_run(r, 80000));
-        assert_true(sim_disk_failed(r->node) > 0);
-        assert_true(rig_run(r, ms / 2));
+        struct log_fixture *fx = open_compacted_log(6);
+        sim_disk_fail(fx->node, 1U << SIM_RENAME, ".swap", 1, ERR_NO_SPACE, true);
+        fill(fx, 100);
+        assert_true(fixture_run(fx, 80000));
+        assert_true(sim_disk_failed(fx->node) > 0);
+        assert_true(fixture_run(fx, ms / 2));
         struct sim_latency slow = {.min_us = 300000, .max_us = 300000};
-        sim_disk_latency(r->node, SIM_RENAME, slow);
-        r->answered = false;
+        sim_disk_latency(fx->node, SIM_RENAME, slow);
+        fx->completed = false;
         if (ms / 50 % 2 == 0) {
-            log_delete(r->log, on_deleted, r);
+            log_delete(fx->log, on_deleted, fx);
         } else {
-            assert_true(rig_close_log(r) && rig_run(r, 1100));
-            log_free(r->log);
+            assert_true(fixture_close_log(fx) && fixture_run(fx, 1100));
+            log_free(fx->log);
         }
-        r->log = NULL;
-        assert_true(rig_run(r, 5000) && r->answered);
-        assert_true(rig_close_dir(r));
-        rig_free(r);
+        fx->log = NULL;
+        assert_true(fixture_run(fx, 5000) && fx->completed);
+        assert_true(fixture_close_dir(fx));
+        fixture_free(fx);
     }
 }
 

@@ -10,22 +10,22 @@
 
 #include "broker/log/log_internal.h"
 #include "common/wire/kafka_error.h"
-#include "tests/unit/log/rig.h"
+#include "tests/unit/log/fixture.h"
 
 /* With equal batch sizes, stale data from an unsynced truncation lines up with new batch
  * boundaries. */
 static bool same_size;
 
-static bool append_some(struct rig *r, int batches)
+static bool append_some(struct log_fixture *fx, int batches)
 {
     for (int i = 0; i < batches; i++) {
-        int producer = (int)rng_below(&r->rng, RIG_PRODUCERS + 1) - 1;
-        int records = same_size ? 1 : 1 + (int)rng_below(&r->rng, 3);
-        size_t bytes = same_size ? 60 : 20 + rng_below(&r->rng, 300);
-        int16_t error = rig_append(r, records, bytes, producer);
-        if (error == KAFKA_KAFKA_STORAGE_ERROR && !log_failed(r->log)) {
+        int producer = (int)rng_below(&fx->rng, FIXTURE_PRODUCERS + 1) - 1;
+        int records = same_size ? 1 : 1 + (int)rng_below(&fx->rng, 3);
+        size_t bytes = same_size ? 60 : 20 + rng_below(&fx->rng, 300);
+        int16_t error = fixture_append(fx, records, bytes, producer);
+        if (error == KAFKA_KAFKA_STORAGE_ERROR && !log_failed(fx->log)) {
             /* Producer state is being reloaded after a truncation; retry. */
-            if (!rig_run(r, 1)) {
+            if (!fixture_run(fx, 1)) {
                 return false;
             }
             i--;
@@ -35,32 +35,32 @@ static bool append_some(struct rig *r, int batches)
             print_message("append: error %d\n", error);
             return false;
         }
-        if (rng_below(&r->rng, 3) == 0 && !rig_run(r, 1)) {
+        if (rng_below(&fx->rng, 3) == 0 && !fixture_run(fx, 1)) {
             return false;
         }
     }
-    return !r->crashed;
+    return !fx->crashed;
 }
 
 /* Restarts after a crash and checks that the log has the expected contents and accepts appends. */
-static void resume(struct rig *r)
+static void resume(struct log_fixture *fx)
 {
-    rig_restart(r);
-    bool opened = rig_open(r);
+    fixture_restart(fx);
+    bool opened = fixture_open(fx);
     if (!opened) {
-        print_message("%s\n", r->text.text);
+        print_message("%s\n", fx->text.text);
     }
     assert_true(opened);
-    assert_true(rig_check(r));
-    assert_true(append_some(r, 12));
-    assert_true(rig_wait_durable(r));
-    assert_true(rig_check_exact(r));
-    assert_true(rig_close(r));
-    assert_true(rig_open(r));
-    assert_true(r->found.clean_shutdown);
-    assert_int_equal(r->opened.recovered_bytes, 0);
-    assert_int_equal(r->opened.cut_bytes, 0);
-    assert_true(rig_check_exact(r));
+    assert_true(fixture_check(fx));
+    assert_true(append_some(fx, 12));
+    assert_true(fixture_wait_durable(fx));
+    assert_true(fixture_check_exact(fx));
+    assert_true(fixture_close(fx));
+    assert_true(fixture_open(fx));
+    assert_true(fx->found.clean_shutdown);
+    assert_int_equal(fx->opened.recovered_bytes, 0);
+    assert_int_equal(fx->opened.cut_bytes, 0);
+    assert_true(fixture_check_exact(fx));
 }
 
 static void test_random_crashes(void **state)
@@ -69,62 +69,62 @@ static void test_random_crashes(void **state)
     const char *count = getenv("LOG_SEEDS");
     uint64_t seeds = count == NULL ? 150 : strtoull(count, NULL, 10);
     for (uint64_t seed = 1; seed <= seeds; seed++) {
-        struct rig *r = rig_new(seed * 7919);
+        struct log_fixture *fx = fixture_new(seed * 7919);
         same_size = seed % 3 == 0;
         if (seed % 2 == 0) {
             sim_disk_latency(
-                r->node, SIM_SYNC,
+                fx->node, SIM_SYNC,
                 (struct sim_latency){
                     .min_us = 100, .max_us = 3000, .slow_one_in = 3, .slow_us = 40000});
         }
-        r->config.segment_bytes = 1500 + (int32_t)rng_below(&r->rng, 6000);
-        if (rng_below(&r->rng, 3) == 0) {
-            r->config.flush_messages = 1 + (int64_t)rng_below(&r->rng, 20);
-            r->config.flush_ms = 50;
+        fx->config.segment_bytes = 1500 + (int32_t)rng_below(&fx->rng, 6000);
+        if (rng_below(&fx->rng, 3) == 0) {
+            fx->config.flush_messages = 1 + (int64_t)rng_below(&fx->rng, 20);
+            fx->config.flush_ms = 50;
         }
         for (int run = 0; run < 4; run++) {
-            rig_crash_at(r, 1 + rng_below(&r->rng, 400),
-                         rng_below(&r->rng, 2) ? SIM_KILL : SIM_POWER);
-            if (r->log == NULL && (!rig_open(r) || !rig_check(r))) {
-                if (!r->crashed) {
-                    print_message("seed %llu: %s\n", (unsigned long long)seed, r->text.text);
+            fixture_crash_at(fx, 1 + rng_below(&fx->rng, 400),
+                             rng_below(&fx->rng, 2) ? SIM_KILL : SIM_POWER);
+            if (fx->log == NULL && (!fixture_open(fx) || !fixture_check(fx))) {
+                if (!fx->crashed) {
+                    print_message("seed %llu: %s\n", (unsigned long long)seed, fx->text.text);
                 }
-                assert_true(r->crashed);
-                rig_restart(r);
+                assert_true(fx->crashed);
+                fixture_restart(fx);
                 continue;
             }
-            while (!r->crashed) {
-                uint64_t action = rng_below(&r->rng, 20);
-                int64_t end = log_assigned_end(r->log);
+            while (!fx->crashed) {
+                uint64_t action = rng_below(&fx->rng, 20);
+                int64_t end = log_assigned_end(fx->log);
                 if (action < 13) {
-                    (void)append_some(r, 1 + (int)rng_below(&r->rng, 6));
-                } else if (action == 13 && r->model.count > 3) {
-                    size_t at = r->model.count - 1 - rng_below(&r->rng, r->model.count / 2);
-                    if (r->model.items[at].base >= log_start(r->log)) {
-                        rig_truncate(r, r->model.items[at].base);
+                    (void)append_some(fx, 1 + (int)rng_below(&fx->rng, 6));
+                } else if (action == 13 && fx->model.count > 3) {
+                    size_t at = fx->model.count - 1 - rng_below(&fx->rng, fx->model.count / 2);
+                    if (fx->model.items[at].base >= log_start(fx->log)) {
+                        fixture_truncate(fx, fx->model.items[at].base);
                     }
-                } else if (action == 14 && end > log_start(r->log)) {
-                    log_advance_start(r->log, log_start(r->log) + 1);
+                } else if (action == 14 && end > log_start(fx->log)) {
+                    log_advance_start(fx->log, log_start(fx->log) + 1);
                 } else if (action == 15) {
-                    log_note_high_watermark(r->log, log_durable_end(r->log));
-                    (void)rig_run(r, 6000);
+                    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+                    (void)fixture_run(fx, 6000);
                 } else if (action == 16) {
-                    (void)rig_run(r, 61000);
+                    (void)fixture_run(fx, 61000);
                 } else if (action == 17) {
-                    (void)(rig_wait_written(r) && rig_check_exact(r));
+                    (void)(fixture_wait_written(fx) && fixture_check_exact(fx));
                 } else {
-                    (void)rig_run(r, (int64_t)rng_below(&r->rng, 30));
+                    (void)fixture_run(fx, (int64_t)rng_below(&fx->rng, 30));
                 }
             }
-            rig_restart(r);
+            fixture_restart(fx);
         }
-        rig_free(r);
+        fixture_free(fx);
     }
 }
 
 static bool durable_past_truncation(void *ctx)
 {
-    return log_durable_end(((struct rig *)ctx)->log) > 4;
+    return log_durable_end(((struct log_fixture *)ctx)->log) > 4;
 }
 
 /* An fsync that started before a truncation must not mark batches written after it as durable. */
@@ -134,22 +134,22 @@ static void test_sync_across_truncation(void **state)
     static const struct sim_latency slow = {.min_us = 50000, .max_us = 50000};
     static const struct sim_latency fast = {.min_us = 100, .max_us = 100};
     for (uint64_t seed = 1; seed <= 20; seed++) {
-        struct rig *r = rig_new(seed);
+        struct log_fixture *fx = fixture_new(seed);
         same_size = true;
-        assert_true(rig_open(r));
-        assert_true(append_some(r, 4) && rig_wait_durable(r));
-        assert_int_equal(log_end(r->log), 4);
-        sim_disk_latency(r->node, SIM_SYNC, slow);
-        assert_true(append_some(r, 6) && rig_wait_written(r));
-        assert_true(rig_run(r, 5)); /* The fsync is now in progress. */
-        sim_disk_latency(r->node, SIM_SYNC, fast);
-        rig_truncate(r, 4);
-        assert_true(rig_run(r, 5));
-        assert_true(append_some(r, 8));
-        assert_true(sim_run_until(r->sim, durable_past_truncation, r, 1000, 0));
-        rig_crash(r, SIM_POWER);
-        resume(r);
-        rig_free(r);
+        assert_true(fixture_open(fx));
+        assert_true(append_some(fx, 4) && fixture_wait_durable(fx));
+        assert_int_equal(log_end(fx->log), 4);
+        sim_disk_latency(fx->node, SIM_SYNC, slow);
+        assert_true(append_some(fx, 6) && fixture_wait_written(fx));
+        assert_true(fixture_run(fx, 5)); /* The fsync is now in progress. */
+        sim_disk_latency(fx->node, SIM_SYNC, fast);
+        fixture_truncate(fx, 4);
+        assert_true(fixture_run(fx, 5));
+        assert_true(append_some(fx, 8));
+        assert_true(sim_run_until(fx->sim, durable_past_truncation, fx, 1000, 0));
+        fixture_crash(fx, SIM_POWER);
+        resume(fx);
+        fixture_free(fx);
     }
 }
 
@@ -165,17 +165,17 @@ static void note_base(void *ctx, const char *path, const uint8_t *data, size_t s
 }
 
 /* Appends until a new segment file exists, and returns its base offset. */
-static int64_t fill_segment(struct rig *r, int producer)
+static int64_t fill_segment(struct log_fixture *fx, int producer)
 {
     int64_t before = 0;
     int64_t newest = 0;
-    sim_disk_walk(r->node, "/data/logs/topic-3", note_base, &before);
+    sim_disk_walk(fx->node, "/data/logs/topic-3", note_base, &before);
     for (newest = before; newest == before;) {
-        assert_int_equal(rig_append(r, 1, 300, producer), 0);
-        assert_true(rig_wait_durable(r));
-        sim_disk_walk(r->node, "/data/logs/topic-3", note_base, &newest);
+        assert_int_equal(fixture_append(fx, 1, 300, producer), 0);
+        assert_true(fixture_wait_durable(fx));
+        sim_disk_walk(fx->node, "/data/logs/topic-3", note_base, &newest);
     }
-    assert_true(rig_run(r, 1000));
+    assert_true(fixture_run(fx, 1000));
     return newest;
 }
 
@@ -186,32 +186,32 @@ static void test_producer_state_of_deleted_segments(void **state)
     (void)state;
     char line[80];
     char path[80];
-    struct rig *r = rig_new(21);
-    assert_true(rig_open(r));
-    log_begin_epoch(r->log, r->epoch);
-    (void)fill_segment(r, 0);
-    int64_t between = fill_segment(r, 1);
-    int64_t last = fill_segment(r, -1);
-    rig_crash(r, SIM_POWER);
+    struct log_fixture *fx = fixture_new(21);
+    assert_true(fixture_open(fx));
+    log_begin_epoch(fx->log, fx->epoch);
+    (void)fill_segment(fx, 0);
+    int64_t between = fill_segment(fx, 1);
+    int64_t last = fill_segment(fx, -1);
+    fixture_crash(fx, SIM_POWER);
     snprintf(line, sizeof line, "0\n1\ntopic 3 %lld\n", (long long)last);
-    sim_disk_put(r->node, "/data/logs/log-start-offset-checkpoint", line, strlen(line));
+    sim_disk_put(fx->node, "/data/logs/log-start-offset-checkpoint", line, strlen(line));
     for (int i = 0; i < 2; i++) { /* Simulate a crash before these snapshots were written. */
         snprintf(path, sizeof path, "/data/logs/topic-3/%020lld.snapshot",
                  (long long)(i == 0 ? between : last));
-        assert_true(sim_disk_exists(r->node, path));
-        sim_disk_remove(r->node, path);
+        assert_true(sim_disk_exists(fx->node, path));
+        sim_disk_remove(fx->node, path);
     }
-    r->start = last;
+    fx->start = last;
     for (int crashes = 0; crashes < 3; crashes++) {
-        rig_restart(r);
-        assert_true(rig_open(r));
-        assert_int_equal(log_start(r->log), last);
-        assert_true(rig_check(r));
-        r->next_sequence[1] = 1000;
-        assert_int_equal(rig_append(r, 1, 10, 1), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
-        rig_crash(r, SIM_POWER);
+        fixture_restart(fx);
+        assert_true(fixture_open(fx));
+        assert_int_equal(log_start(fx->log), last);
+        assert_true(fixture_check(fx));
+        fx->next_sequence[1] = 1000;
+        assert_int_equal(fixture_append(fx, 1, 10, 1), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+        fixture_crash(fx, SIM_POWER);
     }
-    rig_free(r);
+    fixture_free(fx);
 }
 
 /* After a crash, a file system without a journal may keep any subset of the deleted segments below
@@ -221,28 +221,28 @@ static void test_deletion_out_of_order(void **state)
     (void)state;
     char line[80];
     char path[80];
-    struct rig *r = rig_new(24);
-    assert_true(rig_open(r));
-    log_begin_epoch(r->log, r->epoch);
-    (void)fill_segment(r, 0);
-    int64_t second = fill_segment(r, 0);
-    (void)fill_segment(r, 0);
-    int64_t start = fill_segment(r, 0);
-    log_note_high_watermark(r->log, log_end(r->log));
-    assert_true(rig_run(r, 6000)); /* Wait for the high watermark checkpoint. */
-    rig_crash(r, SIM_POWER);
+    struct log_fixture *fx = fixture_new(24);
+    assert_true(fixture_open(fx));
+    log_begin_epoch(fx->log, fx->epoch);
+    (void)fill_segment(fx, 0);
+    int64_t second = fill_segment(fx, 0);
+    (void)fill_segment(fx, 0);
+    int64_t start = fill_segment(fx, 0);
+    log_note_high_watermark(fx->log, log_end(fx->log));
+    assert_true(fixture_run(fx, 6000)); /* Wait for the high watermark checkpoint. */
+    fixture_crash(fx, SIM_POWER);
     snprintf(line, sizeof line, "0\n1\ntopic 3 %lld\n", (long long)start);
-    sim_disk_put(r->node, "/data/logs/log-start-offset-checkpoint", line, strlen(line));
+    sim_disk_put(fx->node, "/data/logs/log-start-offset-checkpoint", line, strlen(line));
     snprintf(path, sizeof path, "/data/logs/topic-3/%020lld.log", (long long)second);
-    sim_disk_remove(r->node, path);
-    r->start = start;
-    rig_restart(r);
-    if (!rig_open(r)) {
-        fail_msg("%s", r->text.text);
+    sim_disk_remove(fx->node, path);
+    fx->start = start;
+    fixture_restart(fx);
+    if (!fixture_open(fx)) {
+        fail_msg("%s", fx->text.text);
     }
-    assert_int_equal(log_start(r->log), start);
-    assert_true(rig_check(r));
-    rig_free(r);
+    assert_int_equal(log_start(fx->log), start);
+    assert_true(fixture_check(fx));
+    fixture_free(fx);
 }
 
 /* On a full disk the log start offset cannot be checkpointed, so segments must be deleted durably
@@ -254,39 +254,39 @@ static void test_deletion_order_on_full_disk(void **state)
     uint64_t syncs = 0;
     struct bytes first = {0};
     const struct err_text full = {"injected by the test"};
-    struct rig *r = rig_new(24);
-    assert_true(rig_open(r));
-    log_begin_epoch(r->log, r->epoch);
+    struct log_fixture *fx = fixture_new(24);
+    assert_true(fixture_open(fx));
+    log_begin_epoch(fx->log, fx->epoch);
     for (int i = 0; i < 4; i++) {
-        int64_t base = i == 0 ? 0 : r->log->segments[i]->base_offset;
+        int64_t base = i == 0 ? 0 : fx->log->segments[i]->base_offset;
         if (i < 2) {
             snprintf(paths[i], sizeof paths[i], "/data/logs/topic-3/%020lld.log", (long long)base);
         }
-        (void)fill_segment(r, 0);
+        (void)fill_segment(fx, 0);
     }
-    int64_t end = log_end(r->log);
-    assert_true(sim_disk_get(r->node, paths[0], &first));
-    sim_disk_fail(r->node, 1U << SIM_WRITE, "checkpoint", 1, ERR_NO_SPACE, true);
-    dir_full(r->dir, &full);
-    log_advance_start(r->log, r->log->segments[3]->base_offset);
-    while (sim_disk_exists(r->node, paths[1])) {
-        if (sim_disk_exists(r->node, paths[0])) {
-            syncs = sim_disk_ops_of(r->node, SIM_SYNC_DIR);
+    int64_t end = log_end(fx->log);
+    assert_true(sim_disk_get(fx->node, paths[0], &first));
+    sim_disk_fail(fx->node, 1U << SIM_WRITE, "checkpoint", 1, ERR_NO_SPACE, true);
+    dir_full(fx->dir, &full);
+    log_advance_start(fx->log, fx->log->segments[3]->base_offset);
+    while (sim_disk_exists(fx->node, paths[1])) {
+        if (sim_disk_exists(fx->node, paths[0])) {
+            syncs = sim_disk_ops_of(fx->node, SIM_SYNC_DIR);
         }
-        assert_true(sim_step(r->sim));
+        assert_true(sim_step(fx->sim));
     }
-    bool ordered = sim_disk_ops_of(r->node, SIM_SYNC_DIR) > syncs;
-    rig_crash(r, SIM_KILL);
+    bool ordered = sim_disk_ops_of(fx->node, SIM_SYNC_DIR) > syncs;
+    fixture_crash(fx, SIM_KILL);
     if (!ordered) {
-        sim_disk_put(r->node, paths[0], first.data, first.size);
+        sim_disk_put(fx->node, paths[0], first.data, first.size);
     }
     bytes_free(&first);
-    rig_restart(r);
-    if (!rig_open(r)) {
-        fail_msg("%s", r->text.text);
+    fixture_restart(fx);
+    if (!fixture_open(fx)) {
+        fail_msg("%s", fx->text.text);
     }
-    assert_int_equal(log_end(r->log), end);
-    rig_free(r);
+    assert_int_equal(log_end(fx->log), end);
+    fixture_free(fx);
 }
 
 /* Recovery restores a producer that has no snapshot and whose only batch spans the log start
@@ -294,44 +294,44 @@ static void test_deletion_order_on_full_disk(void **state)
 static void test_producer_at_the_start(void **state)
 {
     (void)state;
-    struct rig *r = rig_new(22);
-    assert_true(rig_open(r));
-    log_begin_epoch(r->log, r->epoch);
-    assert_int_equal(rig_append(r, 10, 10, 0), 0);
-    assert_true(rig_wait_durable(r));
-    log_note_high_watermark(r->log, 10);
-    log_advance_start(r->log, 5);
-    assert_true(rig_run(r, 70000)); /* Wait for the checkpoints. */
-    rig_crash(r, SIM_POWER);
-    rig_restart(r);
-    assert_true(rig_open(r));
-    assert_int_equal(log_start(r->log), 5);
-    r->next_sequence[0] = 11;
-    assert_int_equal(rig_append(r, 1, 10, 0), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
-    rig_free(r);
+    struct log_fixture *fx = fixture_new(22);
+    assert_true(fixture_open(fx));
+    log_begin_epoch(fx->log, fx->epoch);
+    assert_int_equal(fixture_append(fx, 10, 10, 0), 0);
+    assert_true(fixture_wait_durable(fx));
+    log_note_high_watermark(fx->log, 10);
+    log_advance_start(fx->log, 5);
+    assert_true(fixture_run(fx, 70000)); /* Wait for the checkpoints. */
+    fixture_crash(fx, SIM_POWER);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    assert_int_equal(log_start(fx->log), 5);
+    fx->next_sequence[0] = 11;
+    assert_int_equal(fixture_append(fx, 1, 10, 0), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    fixture_free(fx);
 }
 
 /* Shutdown cancels log recovery, and the next start still recovers the log. */
 static void test_stop_while_recovering(void **state)
 {
     (void)state;
-    struct rig *r = rig_new(23);
-    assert_true(rig_open(r));
-    log_begin_epoch(r->log, r->epoch);
-    assert_true(append_some(r, 200) && rig_wait_durable(r));
-    rig_crash(r, SIM_POWER);
-    rig_restart(r);
-    assert_true(rig_open_dir(r));
-    uint64_t before = sim_disk_segment_reads(r->node);
-    log_dir_hurry(r->dir);
-    assert_false(rig_open_log(r));
-    assert_int_equal(r->opened.error, ERR_CANCELLED);
-    assert_int_equal(sim_disk_segment_reads(r->node), before);
-    assert_true(rig_close_dir(r));
-    assert_true(rig_open(r));
-    assert_false(r->found.clean_shutdown);
-    assert_true(rig_check(r));
-    rig_free(r);
+    struct log_fixture *fx = fixture_new(23);
+    assert_true(fixture_open(fx));
+    log_begin_epoch(fx->log, fx->epoch);
+    assert_true(append_some(fx, 200) && fixture_wait_durable(fx));
+    fixture_crash(fx, SIM_POWER);
+    fixture_restart(fx);
+    assert_true(fixture_open_dir(fx));
+    uint64_t before = sim_disk_segment_reads(fx->node);
+    log_dir_hurry(fx->dir);
+    assert_false(fixture_open_log(fx));
+    assert_int_equal(fx->opened.error, ERR_CANCELLED);
+    assert_int_equal(sim_disk_segment_reads(fx->node), before);
+    assert_true(fixture_close_dir(fx));
+    assert_true(fixture_open(fx));
+    assert_false(fx->found.clean_shutdown);
+    assert_true(fixture_check(fx));
+    fixture_free(fx);
 }
 
 int main(void)

@@ -11,246 +11,249 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "tests/unit/log/rig.h"
+#include "tests/unit/log/fixture.h"
 
-static bool append_some(struct rig *r, int batches)
+static bool append_some(struct log_fixture *fx, int batches)
 {
     for (int i = 0; i < batches; i++) {
-        int producer = (int)rng_below(&r->rng, RIG_PRODUCERS + 1) - 1;
-        int16_t error =
-            rig_append(r, 1 + (int)rng_below(&r->rng, 3), 20 + rng_below(&r->rng, 300), producer);
-        if (error == KAFKA_KAFKA_STORAGE_ERROR && !log_failed(r->log)) {
+        int producer = (int)rng_below(&fx->rng, FIXTURE_PRODUCERS + 1) - 1;
+        int16_t error = fixture_append(fx, 1 + (int)rng_below(&fx->rng, 3),
+                                       20 + rng_below(&fx->rng, 300), producer);
+        if (error == KAFKA_KAFKA_STORAGE_ERROR && !log_failed(fx->log)) {
             /* Producer state is being reloaded after a truncation; retry. */
-            if (!rig_run(r, 1)) {
+            if (!fixture_run(fx, 1)) {
                 return false;
             }
             i--;
             continue;
         }
         assert_int_equal(error, 0);
-        if (rng_below(&r->rng, 3) == 0 && !rig_run(r, 1)) {
+        if (rng_below(&fx->rng, 3) == 0 && !fixture_run(fx, 1)) {
             return false;
         }
     }
-    return !r->crashed;
+    return !fx->crashed;
 }
 
 /* Waits long enough for checkpoints and delayed file deletions. */
-static bool wait_for_checkpoints(struct rig *r)
+static bool wait_for_checkpoints(struct log_fixture *fx)
 {
-    int64_t start = log_start(r->log);
-    if (!rig_run(r, 130000)) {
+    int64_t start = log_start(fx->log);
+    if (!fixture_run(fx, 130000)) {
         return false;
     }
-    r->start_kept = start;
+    fx->min_start = start;
     return true;
 }
 
-static bool append_and_truncate(struct rig *r)
+static bool append_and_truncate(struct log_fixture *fx)
 {
-    log_begin_epoch(r->log, r->epoch);
-    if (!append_some(r, 25) || !rig_wait_durable(r) || !append_some(r, 5)) {
+    log_begin_epoch(fx->log, fx->epoch);
+    if (!append_some(fx, 25) || !fixture_wait_durable(fx) || !append_some(fx, 5)) {
         return false;
     }
-    log_note_high_watermark(r->log, log_durable_end(r->log));
-    if (!wait_for_checkpoints(r) || !append_some(r, 8)) {
+    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    if (!wait_for_checkpoints(fx) || !append_some(fx, 8)) {
         return false;
     }
-    rig_truncate(r, r->model.items[r->model.count - 3].base);
-    if (!append_some(r, 4) || !rig_wait_durable(r)) {
+    fixture_truncate(fx, fx->model.items[fx->model.count - 3].base);
+    if (!append_some(fx, 4) || !fixture_wait_durable(fx)) {
         return false;
     }
-    rig_truncate(r, r->model.items[r->model.count / 2].base); /* Below the checkpoints. */
-    return rig_wait_written(r) && append_some(r, 20) && rig_wait_durable(r);
+    fixture_truncate(fx, fx->model.items[fx->model.count / 2].base); /* Below the checkpoints. */
+    return fixture_wait_written(fx) && append_some(fx, 20) && fixture_wait_durable(fx);
 }
 
-static bool apply_retention(struct rig *r)
+static bool apply_retention(struct log_fixture *fx)
 {
-    log_advance_start(r->log, r->model.items[8].base);
-    r->start = log_start(r->log);
-    if (!append_some(r, 6) || !wait_for_checkpoints(r) || !rig_check_exact(r)) {
+    log_advance_start(fx->log, fx->model.items[8].base);
+    fx->start = log_start(fx->log);
+    if (!append_some(fx, 6) || !wait_for_checkpoints(fx) || !fixture_check_exact(fx)) {
         return false;
     }
-    r->config.retention_bytes = 6000;
-    log_configure(r->log, &r->config);
-    log_tend(r->log, log_durable_end(r->log));
-    if (!wait_for_checkpoints(r)) {
+    fx->config.retention_bytes = 6000;
+    log_configure(fx->log, &fx->config);
+    log_tend(fx->log, log_durable_end(fx->log));
+    if (!wait_for_checkpoints(fx)) {
         return false;
     }
-    r->config.retention_bytes = -1;
-    r->config.retention_ms = 1;
-    log_configure(r->log, &r->config);
-    if (!append_some(r, 3) || !rig_wait_durable(r)) {
+    fx->config.retention_bytes = -1;
+    fx->config.retention_ms = 1;
+    log_configure(fx->log, &fx->config);
+    if (!append_some(fx, 3) || !fixture_wait_durable(fx)) {
         return false;
     }
-    int64_t before = log_start(r->log);
-    log_tend(r->log, log_durable_end(r->log));
-    bool done = wait_for_checkpoints(r);
-    assert_true(!done || log_start(r->log) > before); /* All segments expired. */
-    r->config.retention_ms = -1;
-    return done && append_some(r, 3) && rig_wait_durable(r) && rig_check_exact(r);
+    int64_t before = log_start(fx->log);
+    log_tend(fx->log, log_durable_end(fx->log));
+    bool done = wait_for_checkpoints(fx);
+    assert_true(!done || log_start(fx->log) > before); /* All segments expired. */
+    fx->config.retention_ms = -1;
+    return done && append_some(fx, 3) && fixture_wait_durable(fx) && fixture_check_exact(fx);
 }
 
 static void on_deleted(void *ctx, enum err error)
 {
-    struct rig *r = ctx;
-    r->error = error;
-    r->answered = true;
-    r->deleted = error == ERR_NONE;
-    r->log = NULL;
+    struct log_fixture *fx = ctx;
+    fx->error = error;
+    fx->completed = true;
+    fx->deleted = error == ERR_NONE;
+    fx->log = NULL;
 }
 
 /* Deletes the log, so that a new topic can reuse its name. */
-static bool delete_log(struct rig *r)
+static bool delete_log(struct log_fixture *fx)
 {
-    r->answered = false;
-    r->deleting = true;
-    r->durable = log_durable_end(r->log);
-    r->start = log_start(r->log);
-    r->ready = false;
-    log_delete(r->log, on_deleted, r);
-    if (!rig_wait_answer(r)) {
+    fx->completed = false;
+    fx->deleting = true;
+    fx->durable = log_durable_end(fx->log);
+    fx->start = log_start(fx->log);
+    fx->ready = false;
+    log_delete(fx->log, on_deleted, fx);
+    if (!fixture_wait(fx)) {
         return false;
     }
-    rig_forget(r);
+    fixture_clear_model(fx);
     return true;
 }
 
 /* Appends, truncates, applies retention, reopens and deletes a log. Returns false on a crash. */
-static bool run_scenario(struct rig *r)
+static bool run_scenario(struct log_fixture *fx)
 {
-    if (!rig_open(r) || !append_and_truncate(r) || !apply_retention(r) || !rig_close(r)) {
+    if (!fixture_open(fx) || !append_and_truncate(fx) || !apply_retention(fx) ||
+        !fixture_close(fx)) {
         return false;
     }
-    rig_check_files(r);
-    if (!rig_open(r)) {
+    fixture_check_files(fx);
+    if (!fixture_open(fx)) {
         return false;
     }
-    assert_true(r->found.clean_shutdown);
-    assert_int_equal(r->opened.recovered_bytes, 0);
-    log_begin_epoch(r->log, ++r->epoch);
-    if (!append_some(r, 6) || !rig_wait_durable(r) || !rig_check_exact(r) || !delete_log(r)) {
+    assert_true(fx->found.clean_shutdown);
+    assert_int_equal(fx->opened.recovered_bytes, 0);
+    log_begin_epoch(fx->log, ++fx->epoch);
+    if (!append_some(fx, 6) || !fixture_wait_durable(fx) || !fixture_check_exact(fx) ||
+        !delete_log(fx)) {
         return false;
     }
-    r->topic_id = uuid_from_number(78);
-    r->deleting = false;
-    r->deleted = false;
-    if (!rig_open_log(r)) {
+    fx->topic_id = uuid_from_number(78);
+    fx->deleting = false;
+    fx->deleted = false;
+    if (!fixture_open_log(fx)) {
         return false;
     }
-    assert_true(r->opened.created);
-    return append_some(r, 6) && rig_wait_durable(r) && rig_check_exact(r) && rig_close(r);
+    assert_true(fx->opened.created);
+    return append_some(fx, 6) && fixture_wait_durable(fx) && fixture_check_exact(fx) &&
+           fixture_close(fx);
 }
 
-static void must(struct rig *r, bool good, const char *what)
+static void must(struct log_fixture *fx, bool good, const char *what)
 {
     if (!good) {
-        print_message("%s: %s\n", what, r->text.text);
+        print_message("%s: %s\n", what, fx->text.text);
     }
     assert_true(good);
 }
 
 /* An interrupted deletion may or may not have taken effect. A completed deletion must have. */
-static void resolve_deletion(struct rig *r)
+static void resolve_deletion(struct log_fixture *fx)
 {
-    bool gone = !sim_disk_exists(r->node, "/data/logs/topic-3");
-    if (r->deleting) {
-        assert_true(gone || !r->deleted);
+    bool gone = !sim_disk_exists(fx->node, "/data/logs/topic-3");
+    if (fx->deleting) {
+        assert_true(gone || !fx->deleted);
         if (gone) {
-            rig_forget(r);
+            fixture_clear_model(fx);
         }
-        r->deleting = false;
+        fx->deleting = false;
     }
 }
 
 /* Restarts after a crash and verifies the log. If `second_crash_op` is not 0, the node crashes
  * again at that file operation of the recovery. */
-static void resume(struct rig *r, uint64_t second_crash_op, enum sim_crash how)
+static void resume(struct log_fixture *fx, uint64_t second_crash_op, enum sim_crash how)
 {
-    resolve_deletion(r);
-    rig_restart(r);
+    resolve_deletion(fx);
+    fixture_restart(fx);
     if (second_crash_op > 0) {
-        rig_crash_at(r, second_crash_op, how);
-        if (!rig_open(r)) {
-            must(r, r->crashed, "open after a crash");
-            rig_restart(r);
+        fixture_crash_at(fx, second_crash_op, how);
+        if (!fixture_open(fx)) {
+            must(fx, fx->crashed, "open after a crash");
+            fixture_restart(fx);
         }
-        rig_crash_at(r, 0, how);
+        fixture_crash_at(fx, 0, how);
     }
-    must(r, r->log != NULL || rig_open(r), "open");
-    assert_true(rig_check(r));
+    must(fx, fx->log != NULL || fixture_open(fx), "open");
+    assert_true(fixture_check(fx));
     if (second_crash_op > 0) {
         /* The changes made by recovery must survive another crash. */
-        rig_crash(r, how);
-        rig_restart(r);
-        must(r, rig_open(r), "open after a second crash");
-        assert_true(rig_check(r));
+        fixture_crash(fx, how);
+        fixture_restart(fx);
+        must(fx, fixture_open(fx), "open after a second crash");
+        assert_true(fixture_check(fx));
     }
-    assert_true(append_some(r, 12) && rig_wait_durable(r));
-    assert_true(rig_check_exact(r) && rig_close(r));
-    rig_check_files(r);
-    must(r, rig_open(r), "open after a clean close");
-    assert_true(r->found.clean_shutdown);
-    assert_int_equal(r->opened.recovered_bytes, 0);
-    assert_int_equal(r->opened.cut_bytes, 0);
-    assert_true(rig_check_exact(r));
+    assert_true(append_some(fx, 12) && fixture_wait_durable(fx));
+    assert_true(fixture_check_exact(fx) && fixture_close(fx));
+    fixture_check_files(fx);
+    must(fx, fixture_open(fx), "open after a clean close");
+    assert_true(fx->found.clean_shutdown);
+    assert_int_equal(fx->opened.recovered_bytes, 0);
+    assert_int_equal(fx->opened.cut_bytes, 0);
+    assert_true(fixture_check_exact(fx));
 }
 
 /* Appends to a log and compacts it three times. Returns false on a crash. */
-static bool run_compaction_scenario(struct rig *r)
+static bool run_compaction_scenario(struct log_fixture *fx)
 {
-    r->config.compacted = true;
-    r->config.cleanup_delete = false;
-    r->config.min_cleanable_dirty_ratio = 0.01;
-    r->config.delete_retention_ms = 30000;
-    r->keyed = true;
-    r->tombstones_may_go = true;
-    if (!rig_open(r)) {
+    fx->config.compacted = true;
+    fx->config.cleanup_delete = false;
+    fx->config.min_cleanable_dirty_ratio = 0.01;
+    fx->config.delete_retention_ms = 30000;
+    fx->keyed = true;
+    fx->tombstones_may_expire = true;
+    if (!fixture_open(fx)) {
         return false;
     }
-    log_begin_epoch(r->log, r->epoch);
+    log_begin_epoch(fx->log, fx->epoch);
     for (int round = 0; round < 3; round++) {
-        if (!append_some(r, 40) || !rig_wait_durable(r)) {
+        if (!append_some(fx, 40) || !fixture_wait_durable(fx)) {
             return false;
         }
-        log_note_high_watermark(r->log, log_durable_end(r->log));
-        int64_t before = log_bytes(r->log);
-        if (!rig_run(r, 80000) || !rig_check_compacted(r)) {
+        log_note_high_watermark(fx->log, log_durable_end(fx->log));
+        int64_t before = log_bytes(fx->log);
+        if (!fixture_run(fx, 80000) || !fixture_check_compacted(fx)) {
             return false;
         }
-        assert_true(log_bytes(r->log) < before);
+        assert_true(log_bytes(fx->log) < before);
     }
-    if (!rig_close(r)) {
+    if (!fixture_close(fx)) {
         return false;
     }
-    rig_check_files(r);
+    fixture_check_files(fx);
     return true;
 }
 
-static void resume_compacted(struct rig *r, uint64_t second_crash_op, enum sim_crash how)
+static void resume_compacted(struct log_fixture *fx, uint64_t second_crash_op, enum sim_crash how)
 {
-    int64_t durable = r->durable;
-    rig_restart(r);
+    int64_t durable = fx->durable;
+    fixture_restart(fx);
     if (second_crash_op > 0) {
-        rig_crash_at(r, second_crash_op, how);
-        if (!rig_open(r)) {
-            must(r, r->crashed, "open after a crash");
-            rig_restart(r);
+        fixture_crash_at(fx, second_crash_op, how);
+        if (!fixture_open(fx)) {
+            must(fx, fx->crashed, "open after a crash");
+            fixture_restart(fx);
         }
-        rig_crash_at(r, 0, how);
+        fixture_crash_at(fx, 0, how);
     }
-    must(r, r->log != NULL || rig_open(r), "open");
-    assert_true(log_end(r->log) >= durable && log_end(r->log) == log_assigned_end(r->log));
-    rig_forget_lost(r);
-    assert_true(rig_check_compacted(r));
-    log_begin_epoch(r->log, ++r->epoch);
-    assert_true(append_some(r, 20) && rig_wait_durable(r));
-    log_note_high_watermark(r->log, log_durable_end(r->log));
-    assert_true(rig_run(r, 80000) && rig_check_compacted(r) && rig_close(r));
-    rig_check_files(r);
-    must(r, rig_open(r), "open after a clean close");
-    assert_int_equal(r->opened.recovered_bytes, 0);
-    assert_true(rig_check_compacted(r));
+    must(fx, fx->log != NULL || fixture_open(fx), "open");
+    assert_true(log_end(fx->log) >= durable && log_end(fx->log) == log_assigned_end(fx->log));
+    fixture_trim_model(fx);
+    assert_true(fixture_check_compacted(fx));
+    log_begin_epoch(fx->log, ++fx->epoch);
+    assert_true(append_some(fx, 20) && fixture_wait_durable(fx));
+    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    assert_true(fixture_run(fx, 80000) && fixture_check_compacted(fx) && fixture_close(fx));
+    fixture_check_files(fx);
+    must(fx, fixture_open(fx), "open after a clean close");
+    assert_int_equal(fx->opened.recovered_bytes, 0);
+    assert_true(fixture_check_compacted(fx));
 }
 
 static void crash_compaction_everywhere(enum sim_crash how, uint64_t seed, bool twice)
@@ -259,14 +262,14 @@ static void crash_compaction_everywhere(enum sim_crash how, uint64_t seed, bool 
     seed += other == NULL ? 0 : strtoull(other, NULL, 10);
     uint64_t k = 1;
     for (;; k++) {
-        struct rig *r = rig_new(seed);
-        rig_crash_at(r, k, how);
-        bool ended = run_compaction_scenario(r);
+        struct log_fixture *fx = fixture_new(seed);
+        fixture_crash_at(fx, k, how);
+        bool ended = run_compaction_scenario(fx);
         if (!ended) {
-            must(r, r->crashed, "life");
-            resume_compacted(r, twice ? 1 + k * 7 % 60 : 0, how);
+            must(fx, fx->crashed, "scenario");
+            resume_compacted(fx, twice ? 1 + k * 7 % 60 : 0, how);
         }
-        rig_free(r);
+        fixture_free(fx);
         if (ended) {
             break;
         }
@@ -294,14 +297,14 @@ static void crash_everywhere(enum sim_crash how, uint64_t seed, bool twice)
     seed += other == NULL ? 0 : strtoull(other, NULL, 10);
     uint64_t k = 1;
     for (;; k += twice ? 3 : 1) {
-        struct rig *r = rig_new(seed);
-        rig_crash_at(r, k, how);
-        bool ended = run_scenario(r);
+        struct log_fixture *fx = fixture_new(seed);
+        fixture_crash_at(fx, k, how);
+        bool ended = run_scenario(fx);
         if (!ended) {
-            must(r, r->crashed, "life");
-            resume(r, twice ? 1 + k * 7 % 60 : 0, how);
+            must(fx, fx->crashed, "scenario");
+            resume(fx, twice ? 1 + k * 7 % 60 : 0, how);
         }
-        rig_free(r);
+        fixture_free(fx);
         if (ended) {
             break;
         }
@@ -313,9 +316,9 @@ static void crash_everywhere(enum sim_crash how, uint64_t seed, bool twice)
 static void test_without_crash(void **state)
 {
     (void)state;
-    struct rig *r = rig_new(5);
-    must(r, run_scenario(r), "life");
-    rig_free(r);
+    struct log_fixture *fx = fixture_new(5);
+    must(fx, run_scenario(fx), "scenario");
+    fixture_free(fx);
 }
 
 static void test_kill_everywhere(void **state)

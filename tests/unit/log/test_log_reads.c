@@ -8,13 +8,13 @@
 
 #include "broker/log/log_internal.h"
 #include "tests/sim/env/sim_internal.h"
-#include "tests/unit/log/rig.h"
+#include "tests/unit/log/fixture.h"
 
 enum { LOG_COUNT = 40, FILES_MAX = 8, CONCURRENT_OPENS_MAX = 16, VALUE_BYTES = 1000 };
 enum { IDLE_MS = 130 * 1000 };
 
 struct log_set {
-    struct rig *r;
+    struct log_fixture *fx;
     struct log *logs[LOG_COUNT];
     struct log_read reads[LOG_COUNT];
     int waiting; /* Number of pending opens, closes and reads. */
@@ -62,20 +62,20 @@ static bool all_durable(void *ctx)
 
 static void wait_for(struct log_set *s, bool (*until)(void *ctx))
 {
-    assert_true(sim_run_until(s->r->sim, until, s, 60000, 0));
+    assert_true(sim_run_until(s->fx->sim, until, s, 60000, 0));
     assert_int_equal(s->errors, 0);
 }
 
-static const struct log_events silence = {NULL, NULL, NULL, NULL};
+static const struct log_events no_events = {NULL, NULL, NULL, NULL};
 
 static void open_logs(struct log_set *s)
 {
-    assert_true(rig_open_dir(s->r));
-    log_dir_limit_open_files(s->r->dir, FILES_MAX);
+    assert_true(fixture_open_dir(s->fx));
+    log_dir_limit_open_files(s->fx->dir, FILES_MAX);
     for (int i = 0; i < LOG_COUNT; i++) {
         s->waiting++;
-        s->logs[i] = log_open(s->r->dir, "shelf", i, &s->r->topic_id, &s->r->config,
-                              ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &silence, on_opened, s);
+        s->logs[i] = log_open(s->fx->dir, "shelf", i, &s->fx->topic_id, &s->fx->config,
+                              ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &no_events, on_opened, s);
     }
     wait_for(s, all_completed);
 }
@@ -90,13 +90,13 @@ static void close_logs(struct log_set *s)
     for (int i = 0; i < LOG_COUNT; i++) {
         log_free(s->logs[i]);
     }
-    assert_true(rig_close_dir(s->r));
+    assert_true(fixture_close_dir(s->fx));
 }
 
 static void append_batch(const struct log_set *s, struct log *log)
 {
     struct log_append_result result;
-    struct buf *buf = rig_build(s->r, 1, VALUE_BYTES, -1, 1000);
+    struct buf *buf = fixture_build(s->fx, 1, VALUE_BYTES, -1, 1000);
     log_append_as_leader(log, buf, 0, buf->size, 0, &result);
     assert_int_equal(result.error, 0);
     buf_unref(buf);
@@ -124,9 +124,9 @@ static void read_from_all(struct log_set *s, uint32_t copy_max_bytes, bool whole
                                         .ctx = s};
         s->waiting += !log_read(s->logs[i], &s->reads[i]);
     }
-    assert_in_range(s->r->dir->files.reads_opening, 0, CONCURRENT_OPENS_MAX);
+    assert_in_range(s->fx->dir->files.reads_opening, 0, CONCURRENT_OPENS_MAX);
     wait_for(s, all_completed);
-    assert_int_equal(s->r->dir->files.reads_opening, 0);
+    assert_int_equal(s->fx->dir->files.reads_opening, 0);
 }
 
 /* Counts the reads that returned a pinned file, a copy, or no data. */
@@ -169,7 +169,7 @@ static void release_reads(struct log_set *s)
 
 static void log_set_init(struct log_set *s, uint64_t seed, bool cold)
 {
-    *s = (struct log_set){.r = rig_new(seed)};
+    *s = (struct log_set){.fx = fixture_new(seed)};
     open_logs(s);
     append_to_all(s);
     if (cold) {
@@ -182,22 +182,22 @@ static void log_set_free(struct log_set *s)
 {
     release_reads(s);
     close_logs(s);
-    rig_free(s->r);
+    fixture_free(s->fx);
 }
 
 enum { LOCK_FILES = 1 }; /* The log directory's lock file is always open. */
 
 static void check_open(const struct log_set *s)
 {
-    assert_true(rig_run(s->r, 2000)); /* Let background jobs close their files. */
-    assert_in_range(sim_disk_open_files(s->r->node), 0, FILES_MAX + LOCK_FILES);
+    assert_true(fixture_run(s->fx, 2000)); /* Let background jobs close their files. */
+    assert_in_range(sim_disk_open_files(s->fx->node), 0, FILES_MAX + LOCK_FILES);
 }
 
 /* Asserts that all segment files are closed after an idle period. */
 static void check_closed(const struct log_set *s)
 {
-    assert_true(rig_run(s->r, IDLE_MS));
-    assert_int_equal(sim_disk_open_files(s->r->node), LOCK_FILES);
+    assert_true(fixture_run(s->fx, IDLE_MS));
+    assert_int_equal(sim_disk_open_files(s->fx->node), LOCK_FILES);
 }
 
 /* Unsent responses can pin at most half of the open file limit. Further reads return no data until
@@ -215,7 +215,7 @@ static void check_pin_limit(uint64_t seed, bool cold)
     assert_int_equal(none, LOG_COUNT - pinned);
     check_open(&s);
     release_reads(&s);
-    assert_true(rig_run(s.r, 5));
+    assert_true(fixture_run(s.fx, 5));
     s.reads[0].offset = 0;
     s.waiting += !log_read(s.logs[0], &s.reads[0]); /* Retry a read that got no data. */
     wait_for(&s, all_completed);
@@ -225,7 +225,7 @@ static void check_pin_limit(uint64_t seed, bool cold)
         check_open(&s);
     }
     release_reads(&s);
-    assert_true(rig_run(s.r, 5));
+    assert_true(fixture_run(s.fx, 5));
     read_from_all(&s, 1, false);
     count(&s, &pinned, &copied, &none);
     assert_int_equal(pinned, FILES_MAX / 2);
@@ -331,13 +331,14 @@ static void test_busy_writers_let_others_in(void **state)
     struct log_set s;
     log_set_init(&s, 9, false);
     struct log *other = s.logs[LOG_COUNT - 1];
-    struct log_config config = s.r->config;
+    struct log_config config = s.fx->config;
     config.segment_bytes = 1 << 30;
     for (int i = 0; i < FILES_MAX; i++) {
         log_configure(s.logs[i], &config);
     }
-    sim_disk_latency(s.r->node, SIM_WRITE, (struct sim_latency){.min_us = 2000, .max_us = 4000});
-    sim_disk_latency(s.r->node, SIM_SYNC_ALL, (struct sim_latency){.min_us = 3000, .max_us = 6000});
+    sim_disk_latency(s.fx->node, SIM_WRITE, (struct sim_latency){.min_us = 2000, .max_us = 4000});
+    sim_disk_latency(s.fx->node, SIM_SYNC_ALL,
+                     (struct sim_latency){.min_us = 3000, .max_us = 6000});
     for (int ms = 0; ms < 1000; ms++) {
         for (int i = 0; i < FILES_MAX; i++) {
             append_batch(&s, s.logs[i]);
@@ -345,7 +346,7 @@ static void test_busy_writers_let_others_in(void **state)
         if (ms == 500) {
             append_batch(&s, other);
         }
-        assert_true(rig_run(s.r, 1));
+        assert_true(fixture_run(s.fx, 1));
     }
     assert_int_equal(log_durable_end(other), log_assigned_end(other));
     log_set_free(&s);
@@ -353,7 +354,7 @@ static void test_busy_writers_let_others_in(void **state)
 
 static void on_held(struct log_read *read)
 {
-    ((struct rig *)read->ctx)->answered = true;
+    ((struct log_fixture *)read->ctx)->completed = true;
 }
 
 /* A write that is blocked by the open file limit resumes as soon as readers release their files. */
@@ -362,34 +363,34 @@ static void test_write_waits_for_readers(void **state)
     (void)state;
     enum { HELD = 4 };
     struct log_read reads[HELD];
-    struct rig *r = rig_new(8);
-    assert_true(rig_open(r));
-    log_dir_limit_open_files(r->dir, HELD);
+    struct log_fixture *fx = fixture_new(8);
+    assert_true(fixture_open(fx));
+    log_dir_limit_open_files(fx->dir, HELD);
     for (int i = 0; i < 60; i++) {
-        assert_int_equal(rig_append(r, 2, 300, -1), 0);
+        assert_int_equal(fixture_append(fx, 2, 300, -1), 0);
     }
-    assert_true(rig_wait_durable(r) && rig_run(r, 1000));
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
     for (int i = 0; i < HELD; i++) {
-        reads[i] = (struct log_read){.offset = r->log->segments[i]->base_offset,
-                                     .limit_offset = log_end(r->log),
+        reads[i] = (struct log_read){.offset = fx->log->segments[i]->base_offset,
+                                     .limit_offset = log_end(fx->log),
                                      .max_bytes = 1000,
                                      .done = on_held,
-                                     .ctx = r};
-        r->answered = log_read(r->log, &reads[i]);
-        assert_true(rig_wait_answer(r));
+                                     .ctx = fx};
+        fx->completed = log_read(fx->log, &reads[i]);
+        assert_true(fixture_wait(fx));
         assert_non_null(reads[i].file);
     }
-    log_truncate_fully(r->log, 1000);
-    assert_true(rig_run(r, 1000));
-    assert_int_equal(rig_append(r, 2, 300, -1), 0);
-    assert_true(rig_run(r, 10000));
-    assert_int_equal(log_end(r->log), 1000);
+    log_truncate_fully(fx->log, 1000);
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(fixture_append(fx, 2, 300, -1), 0);
+    assert_true(fixture_run(fx, 10000));
+    assert_int_equal(log_end(fx->log), 1000);
     for (int i = 0; i < HELD; i++) {
         env_file_unref(reads[i].file);
     }
-    assert_true(rig_run(r, 100));
-    assert_int_equal(log_durable_end(r->log), 1002);
-    rig_free(r);
+    assert_true(fixture_run(fx, 100));
+    assert_int_equal(log_durable_end(fx->log), 1002);
+    fixture_free(fx);
 }
 
 /* Idle files are closed, and reopened on demand. */
@@ -398,7 +399,7 @@ static void test_idle_files_are_closed(void **state)
     (void)state;
     struct log_set s;
     log_set_init(&s, 6, false);
-    assert_true(sim_disk_open_files(s.r->node) > LOCK_FILES);
+    assert_true(sim_disk_open_files(s.fx->node) > LOCK_FILES);
     check_closed(&s);
     append_to_all(&s);
     read_from_all(&s, 1, false);
@@ -416,7 +417,7 @@ static void test_used_file_stays_open(void **state)
     check_closed(&s);
     for (int i = 0; i < 10; i++) {
         append_batch(&s, s.logs[0]);
-        assert_true(rig_run(s.r, IDLE_MS / 4));
+        assert_true(fixture_run(s.fx, IDLE_MS / 4));
         assert_non_null(log_active(s.logs[0])->file);
     }
     log_set_free(&s);
@@ -429,12 +430,12 @@ static void on_time(struct log_lookup *lookup)
     s->waiting--;
 }
 
-static void copy_at(struct rig *r, int64_t base)
+static void replicate_at(struct log_fixture *fx, int64_t base)
 {
     int64_t next = 0;
-    struct buf *buf = rig_build(r, 2, 10, -1, 1000 + base);
+    struct buf *buf = fixture_build(fx, 2, 10, -1, 1000 + base);
     batch_set_base_offset(buf->data, base);
-    assert_int_equal(log_append_as_follower(r->log, buf, 0, buf->size, &next, &r->text), 0);
+    assert_int_equal(log_append_as_follower(fx->log, buf, 0, buf->size, &next, &fx->text), 0);
     buf_unref(buf);
 }
 
@@ -445,8 +446,8 @@ static void test_no_batch_is_skipped(void **state)
     (void)state;
     const struct sim_latency slow = {.min_us = 9000, .max_us = 9000};
     for (int ms = 0; ms < 60; ms++) {
-        struct rig *r = rig_new(1);
-        struct log_set s = {.r = r, .waiting = 2};
+        struct log_fixture *fx = fixture_new(1);
+        struct log_set s = {.fx = fx, .waiting = 2};
         struct log_read read = {.offset = 2,
                                 .limit_offset = INT64_MAX,
                                 .max_bytes = 1000,
@@ -455,24 +456,24 @@ static void test_no_batch_is_skipped(void **state)
                                 .ctx = &s};
         struct log_lookup lookup = {
             .timestamp_ms = 1012, .limit_offset = INT64_MAX, .done = on_time, .ctx = &s};
-        r->config.segment_bytes = 250;
-        assert_true(rig_open(r));
-        copy_at(r, 0);
-        copy_at(r, 20);
-        assert_true(rig_close(r) && rig_open(r));
-        sim_disk_latency(r->node, SIM_WRITE, slow);
-        sim_disk_latency(r->node, SIM_READ, slow);
-        log_truncate(r->log, 10); /* Offset 10 is in a gap; offset 2 stays readable. */
-        copy_at(r, 12);
-        copy_at(r, 30);
-        assert_true(rig_run(r, ms));
-        s.waiting -= log_read(r->log, &read);
-        log_lookup(r->log, &lookup);
+        fx->config.segment_bytes = 250;
+        assert_true(fixture_open(fx));
+        replicate_at(fx, 0);
+        replicate_at(fx, 20);
+        assert_true(fixture_close(fx) && fixture_open(fx));
+        sim_disk_latency(fx->node, SIM_WRITE, slow);
+        sim_disk_latency(fx->node, SIM_READ, slow);
+        log_truncate(fx->log, 10); /* Offset 10 is in a gap; offset 2 stays readable. */
+        replicate_at(fx, 12);
+        replicate_at(fx, 30);
+        assert_true(fixture_run(fx, ms));
+        s.waiting -= log_read(fx->log, &read);
+        log_lookup(fx->log, &lookup);
         wait_for(&s, all_completed);
         assert_true(read.next_offset == 2 || read.next_offset == 14);
         assert_true(lookup.offset == -1 || lookup.offset == 12);
         buf_unref(read.bytes);
-        rig_free(r);
+        fixture_free(fx);
     }
 }
 

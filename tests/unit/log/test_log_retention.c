@@ -7,55 +7,55 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/log/rules.h"
+#include "tests/unit/log/keyed_log_fixture.h"
 
 /* Time-based rolling compares record timestamps (LogSegment.timeWaitedForRoll), less a random
  * jitter (LogConfig.randomSegmentJitter). Old timestamps alone do not cause a roll. */
 static void test_roll_by_time(void **state)
 {
     (void)state;
-    struct rig *r = rules_rig(false);
-    int64_t past = env_wall_ms(r->env) - INT64_C(1000) * HOUR_MS;
-    assert_int_equal(put_at(r, "a", past), 0);
-    assert_int_equal(put_at(r, "b", past + HOUR_MS), 0);
-    assert_true(rig_wait_durable(r));
-    log_tend(r->log, 2);
-    assert_int_equal(put_at(r, "c", past), 0);
-    assert_true(rig_wait_durable(r));
-    assert_int_equal(segment_count(r), 1);
-    assert_int_equal(put_at(r, "d", past + HOUR_MS + 1), 0);
-    assert_true(rig_wait_durable(r));
-    assert_int_equal(segment_count(r), 2);
-    assert_true(rig_run(r, HOUR_MS - 1000));
-    log_tend(r->log, 4);
-    assert_true(rig_run(r, 2000));
-    assert_int_equal(put_at(r, "e", past), 0);
-    assert_true(rig_wait_durable(r));
-    assert_int_equal(segment_count(r), 2);
-    log_tend(r->log, 5);
-    assert_int_equal(put_at(r, "f", past), 0);
-    assert_true(rig_wait_durable(r));
-    assert_int_equal(segment_count(r), 3);
-    r->config.segment_jitter_ms = HOUR_MS / 2;
-    log_configure(r->log, &r->config);
+    struct log_fixture *fx = open_keyed_log(false);
+    int64_t past = env_wall_ms(fx->env) - INT64_C(1000) * HOUR_MS;
+    assert_int_equal(put_at(fx, "a", past), 0);
+    assert_int_equal(put_at(fx, "b", past + HOUR_MS), 0);
+    assert_true(fixture_wait_durable(fx));
+    log_tend(fx->log, 2);
+    assert_int_equal(put_at(fx, "c", past), 0);
+    assert_true(fixture_wait_durable(fx));
+    assert_int_equal(segment_count(fx), 1);
+    assert_int_equal(put_at(fx, "d", past + HOUR_MS + 1), 0);
+    assert_true(fixture_wait_durable(fx));
+    assert_int_equal(segment_count(fx), 2);
+    assert_true(fixture_run(fx, HOUR_MS - 1000));
+    log_tend(fx->log, 4);
+    assert_true(fixture_run(fx, 2000));
+    assert_int_equal(put_at(fx, "e", past), 0);
+    assert_true(fixture_wait_durable(fx));
+    assert_int_equal(segment_count(fx), 2);
+    log_tend(fx->log, 5);
+    assert_int_equal(put_at(fx, "f", past), 0);
+    assert_true(fixture_wait_durable(fx));
+    assert_int_equal(segment_count(fx), 3);
+    fx->config.segment_jitter_ms = HOUR_MS / 2;
+    log_configure(fx->log, &fx->config);
     bool early = false;
     bool late = false;
     for (int i = 4; i < 30; i++) {
         /* A segment never rolls at segment.ms minus the maximum jitter, but sometimes rolls after
          * that. */
-        assert_int_equal(put_at(r, "g", past + (int64_t)i * 10 * HOUR_MS), 0);
-        assert_true(rig_wait_durable(r));
-        size_t before = segment_count(r);
-        assert_int_equal(put_at(r, "h", past + (int64_t)i * 10 * HOUR_MS + HOUR_MS / 2), 0);
-        assert_true(rig_wait_durable(r));
-        assert_int_equal(segment_count(r), before);
-        assert_int_equal(put_at(r, "i", past + (int64_t)i * 10 * HOUR_MS + HOUR_MS * 3 / 4), 0);
-        assert_true(rig_wait_durable(r));
-        early = early || segment_count(r) > before;
-        late = late || segment_count(r) == before;
+        assert_int_equal(put_at(fx, "g", past + (int64_t)i * 10 * HOUR_MS), 0);
+        assert_true(fixture_wait_durable(fx));
+        size_t before = segment_count(fx);
+        assert_int_equal(put_at(fx, "h", past + (int64_t)i * 10 * HOUR_MS + HOUR_MS / 2), 0);
+        assert_true(fixture_wait_durable(fx));
+        assert_int_equal(segment_count(fx), before);
+        assert_int_equal(put_at(fx, "i", past + (int64_t)i * 10 * HOUR_MS + HOUR_MS * 3 / 4), 0);
+        assert_true(fixture_wait_durable(fx));
+        early = early || segment_count(fx) > before;
+        late = late || segment_count(fx) == before;
     }
     assert_true(early && late);
-    rig_free(r);
+    fixture_free(fx);
 }
 
 /* Records without timestamps expire by their write time, even after a restart
@@ -63,25 +63,25 @@ static void test_roll_by_time(void **state)
 static void test_records_without_time(void **state)
 {
     (void)state;
-    struct rig *r = rules_rig(false);
-    r->config.segment_ms = INT64_C(1000) * HOUR_MS;
-    r->config.retention_ms = 10 * (int64_t)HOUR_MS;
-    log_configure(r->log, &r->config);
-    assert_int_equal(put_at(r, "a", -1), 0);
-    assert_true(rig_wait_durable(r) && rig_run(r, 8 * (int64_t)HOUR_MS));
-    assert_int_equal(put_at(r, "b", -1), 0);
-    assert_true(rig_wait_durable(r) && rig_run(r, 8 * (int64_t)HOUR_MS));
-    log_tend(r->log, 2);
-    assert_int_equal(log_start(r->log), 0);
-    assert_true(rig_close(r) && rig_run(r, HOUR_MS) && rig_open(r));
-    log_tend(r->log, 2);
-    assert_true(rig_run(r, 100));
-    assert_int_equal(log_start(r->log), 0);
-    assert_true(rig_run(r, HOUR_MS + 1000));
-    log_tend(r->log, 2);
-    assert_true(rig_run(r, 100));
-    assert_int_equal(log_start(r->log), 2);
-    rig_free(r);
+    struct log_fixture *fx = open_keyed_log(false);
+    fx->config.segment_ms = INT64_C(1000) * HOUR_MS;
+    fx->config.retention_ms = 10 * (int64_t)HOUR_MS;
+    log_configure(fx->log, &fx->config);
+    assert_int_equal(put_at(fx, "a", -1), 0);
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 8 * (int64_t)HOUR_MS));
+    assert_int_equal(put_at(fx, "b", -1), 0);
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 8 * (int64_t)HOUR_MS));
+    log_tend(fx->log, 2);
+    assert_int_equal(log_start(fx->log), 0);
+    assert_true(fixture_close(fx) && fixture_run(fx, HOUR_MS) && fixture_open(fx));
+    log_tend(fx->log, 2);
+    assert_true(fixture_run(fx, 100));
+    assert_int_equal(log_start(fx->log), 0);
+    assert_true(fixture_run(fx, HOUR_MS + 1000));
+    log_tend(fx->log, 2);
+    assert_true(fixture_run(fx, 100));
+    assert_int_equal(log_start(fx->log), 2);
+    fixture_free(fx);
 }
 
 /* An empty segment stops retention only if it is the last one, and a segment extends to the next
@@ -89,36 +89,37 @@ static void test_records_without_time(void **state)
 static void test_retention_of_compacted(void **state)
 {
     (void)state;
-    struct rig *r = rules_rig(true);
-    int64_t old = env_wall_ms(r->env);
+    struct log_fixture *fx = open_keyed_log(true);
+    int64_t old = env_wall_ms(fx->env);
     int64_t late = old + 20 * (int64_t)HOUR_MS;
-    r->config.cleanup_delete = true;
-    r->config.segment_bytes = 300; /* One batch per segment, too large to be merged. */
-    r->config.segment_ms = INT64_C(1000) * HOUR_MS;
-    log_configure(r->log, &r->config);
-    assert_int_equal(put_at(r, "abcdefghijklmnop", old), 0);
-    assert_int_equal(put_at(r, "zbcdefghijklmnop", old), 0);
-    assert_int_equal(put_at(r, "abcdefghijklmnop", late), 0);
-    assert_int_equal(put_at(r, "abcdefghijklmnop", late), 0);
-    settle(r);
-    assert_string_equal(holds(r), "z16 a32 b33 c34 d35 e36 f37 g38 h39 i40 j41 k42 l43 m44 n45 o46 "
-                                  "p47 a48 b49 c50 d51 e52 f53 g54 h55 i56 j57 k58 l59 m60 n61 o62 "
-                                  "p63");
-    assert_int_equal(segment_count(r), 4); /* The first is empty; the second ends in a gap. */
-    assert_true(rig_close(r) && rig_open(r) && rig_run(r, 8 * (int64_t)HOUR_MS));
-    log_tend(r->log, log_durable_end(r->log));
-    assert_int_equal(log_start(r->log), 0);
-    r->config.retention_ms = 5 * (int64_t)HOUR_MS;
-    log_configure(r->log, &r->config);
-    log_tend(r->log, 31);
-    assert_true(rig_run(r, 100));
-    assert_int_equal(log_start(r->log), 16);
-    log_tend(r->log, log_durable_end(r->log));
-    assert_true(rig_run(r, 100));
-    assert_int_equal(log_start(r->log), 32);
-    assert_true(rig_run(r, 100000));
-    assert_int_equal(segment_count(r), 2);
-    rig_free(r);
+    fx->config.cleanup_delete = true;
+    fx->config.segment_bytes = 300; /* One batch per segment, too large to be merged. */
+    fx->config.segment_ms = INT64_C(1000) * HOUR_MS;
+    log_configure(fx->log, &fx->config);
+    assert_int_equal(put_at(fx, "abcdefghijklmnop", old), 0);
+    assert_int_equal(put_at(fx, "zbcdefghijklmnop", old), 0);
+    assert_int_equal(put_at(fx, "abcdefghijklmnop", late), 0);
+    assert_int_equal(put_at(fx, "abcdefghijklmnop", late), 0);
+    roll_and_compact(fx);
+    assert_string_equal(describe_log(fx),
+                        "z16 a32 b33 c34 d35 e36 f37 g38 h39 i40 j41 k42 l43 m44 n45 o46 "
+                        "p47 a48 b49 c50 d51 e52 f53 g54 h55 i56 j57 k58 l59 m60 n61 o62 "
+                        "p63");
+    assert_int_equal(segment_count(fx), 4); /* The first is empty; the second ends in a gap. */
+    assert_true(fixture_close(fx) && fixture_open(fx) && fixture_run(fx, 8 * (int64_t)HOUR_MS));
+    log_tend(fx->log, log_durable_end(fx->log));
+    assert_int_equal(log_start(fx->log), 0);
+    fx->config.retention_ms = 5 * (int64_t)HOUR_MS;
+    log_configure(fx->log, &fx->config);
+    log_tend(fx->log, 31);
+    assert_true(fixture_run(fx, 100));
+    assert_int_equal(log_start(fx->log), 16);
+    log_tend(fx->log, log_durable_end(fx->log));
+    assert_true(fixture_run(fx, 100));
+    assert_int_equal(log_start(fx->log), 32);
+    assert_true(fixture_run(fx, 100000));
+    assert_int_equal(segment_count(fx), 2);
+    fixture_free(fx);
 }
 
 /* Checkpoints follow log.flush.offset.checkpoint.interval.ms and
@@ -126,23 +127,23 @@ static void test_retention_of_compacted(void **state)
 static void test_checkpoint_intervals(void **state)
 {
     (void)state;
-    struct rig *r = rules_rig(false);
+    struct log_fixture *fx = open_keyed_log(false);
     const char *const names[] = {"/data/logs/recovery-point-offset-checkpoint",
                                  "/data/logs/replication-offset-checkpoint"};
     const int64_t usual_ms[] = {60000, 5000};
     for (int i = 0; i < 2; i++) {
         for (int quick = 0; quick < 2; quick++) {
             int64_t every_ms = quick ? 300 : usual_ms[i];
-            log_dir_configure_checkpoints(r->dir, quick ? 300 : 5000, quick ? 300 : 60000);
-            assert_int_equal(put(r, "a"), 0);
-            assert_true(rig_wait_durable(r));
-            log_note_high_watermark(r->log, log_end(r->log));
+            log_dir_configure_checkpoints(fx->dir, quick ? 300 : 5000, quick ? 300 : 60000);
+            assert_int_equal(put(fx, "a"), 0);
+            assert_true(fixture_wait_durable(fx));
+            log_note_high_watermark(fx->log, log_end(fx->log));
             char wanted[64];
-            snprintf(wanted, sizeof wanted, "0\n1\ntopic 3 %d\n", (int)log_end(r->log));
+            snprintf(wanted, sizeof wanted, "0\n1\ntopic 3 %d\n", (int)log_end(fx->log));
             for (int late = 0; late < 2; late++) {
                 struct bytes got = {0};
-                assert_true(rig_run(r, late ? 400 : every_ms - 200));
-                bool written = sim_disk_get(r->node, names[i], &got) &&
+                assert_true(fixture_run(fx, late ? 400 : every_ms - 200));
+                bool written = sim_disk_get(fx->node, names[i], &got) &&
                                got.size == strlen(wanted) &&
                                memcmp(got.data, wanted, got.size) == 0;
                 assert_int_equal(written, late);
@@ -150,7 +151,7 @@ static void test_checkpoint_intervals(void **state)
             }
         }
     }
-    rig_free(r);
+    fixture_free(fx);
 }
 
 /* retention.bytes=0 deletes the active segment too
@@ -158,28 +159,28 @@ static void test_checkpoint_intervals(void **state)
 static void test_zero_retention_bytes(void **state)
 {
     (void)state;
-    struct rig *r = rules_rig(false);
-    assert_int_equal(put(r, "ab"), 0);
-    assert_true(rig_wait_durable(r));
-    r->config.retention_bytes = 1;
-    log_configure(r->log, &r->config);
-    log_tend(r->log, log_durable_end(r->log));
-    assert_int_equal(log_start(r->log), 0);
-    r->config.retention_bytes = 0;
-    log_configure(r->log, &r->config);
-    log_tend(r->log, 1); /* Retention stops at the high watermark. */
-    assert_int_equal(log_start(r->log), 0);
+    struct log_fixture *fx = open_keyed_log(false);
+    assert_int_equal(put(fx, "ab"), 0);
+    assert_true(fixture_wait_durable(fx));
+    fx->config.retention_bytes = 1;
+    log_configure(fx->log, &fx->config);
+    log_tend(fx->log, log_durable_end(fx->log));
+    assert_int_equal(log_start(fx->log), 0);
+    fx->config.retention_bytes = 0;
+    log_configure(fx->log, &fx->config);
+    log_tend(fx->log, 1); /* Retention stops at the high watermark. */
+    assert_int_equal(log_start(fx->log), 0);
     for (int again = 0; again < 3; again++) {
-        log_tend(r->log, 2);
-        assert_int_equal(log_start(r->log), 2);
-        assert_true(rig_run(r, 100000));
-        assert_int_equal(log_bytes(r->log), 0);
-        assert_int_equal(segment_count(r), 1);
+        log_tend(fx->log, 2);
+        assert_int_equal(log_start(fx->log), 2);
+        assert_true(fixture_run(fx, 100000));
+        assert_int_equal(log_bytes(fx->log), 0);
+        assert_int_equal(segment_count(fx), 1);
     }
-    assert_int_equal(put(r, "c"), 0);
-    assert_true(rig_wait_durable(r) && rig_close(r) && rig_open(r));
-    assert_string_equal(holds(r), "c2");
-    rig_free(r);
+    assert_int_equal(put(fx, "c"), 0);
+    assert_true(fixture_wait_durable(fx) && fixture_close(fx) && fixture_open(fx));
+    assert_string_equal(describe_log(fx), "c2");
+    fixture_free(fx);
 }
 
 /* An active segment that is entirely below the log start offset is deleted once it rolls, under any
@@ -188,15 +189,15 @@ static void test_deleted_before_it_was_rolled(void **state)
 {
     (void)state;
     for (int compacted = 0; compacted < 2; compacted++) {
-        struct rig *r = rules_rig(compacted != 0);
-        assert_int_equal(put(r, "ab"), 0);
-        assert_true(rig_wait_durable(r));
-        log_note_high_watermark(r->log, 2);
-        log_advance_start(r->log, 2);
-        settle(r);
-        assert_int_equal(log_bytes(r->log), 0);
-        assert_int_equal(segment_count(r), 1);
-        rig_free(r);
+        struct log_fixture *fx = open_keyed_log(compacted != 0);
+        assert_int_equal(put(fx, "ab"), 0);
+        assert_true(fixture_wait_durable(fx));
+        log_note_high_watermark(fx->log, 2);
+        log_advance_start(fx->log, 2);
+        roll_and_compact(fx);
+        assert_int_equal(log_bytes(fx->log), 0);
+        assert_int_equal(segment_count(fx), 1);
+        fixture_free(fx);
     }
 }
 
@@ -205,23 +206,23 @@ static void test_deleted_before_it_was_rolled(void **state)
 static void test_deletion_removes_epochs(void **state)
 {
     (void)state;
-    struct rig *r = rules_rig(false);
+    struct log_fixture *fx = open_keyed_log(false);
     int32_t epoch = -1;
     int64_t end = -1;
-    for (r->epoch = 1; r->epoch <= 3; r->epoch++) {
-        assert_int_equal(rig_append(r, 2, 10, -1), 0);
+    for (fx->epoch = 1; fx->epoch <= 3; fx->epoch++) {
+        assert_int_equal(fixture_append(fx, 2, 10, -1), 0);
     }
-    assert_true(rig_wait_durable(r) && rig_run(r, 1000));
-    log_advance_start(r->log, 5);
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
+    log_advance_start(fx->log, 5);
     for (int run = 0; run < 2; run++) {
-        log_end_of_epoch(r->log, 1, &epoch, &end);
+        log_end_of_epoch(fx->log, 1, &epoch, &end);
         assert_int_equal(epoch, 1);
         assert_int_equal(end, 5);
-        assert_int_equal(log_epoch_at(r->log, 4), -1);
-        assert_int_equal(log_epoch_at(r->log, 5), 3);
-        assert_true(rig_close(r) && rig_open(r));
+        assert_int_equal(log_epoch_at(fx->log, 4), -1);
+        assert_int_equal(log_epoch_at(fx->log, 5), 3);
+        assert_true(fixture_close(fx) && fixture_open(fx));
     }
-    rig_free(r);
+    fixture_free(fx);
 }
 
 int main(void)

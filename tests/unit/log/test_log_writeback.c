@@ -7,12 +7,12 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
-#include "tests/unit/log/rig.h"
+#include "tests/unit/log/fixture.h"
 
 enum { LOGS = 3 * TOGETHER_MIN, SYNC_US = 100000 };
 
-struct fixture {
-    struct rig *r;
+struct log_set {
+    struct log_fixture *fx;
     struct log *logs[LOGS];
 };
 
@@ -30,77 +30,77 @@ static void on_closed(void *ctx, enum err error, const struct err_text *text)
     assert_int_equal(error, ERR_NONE);
 }
 
-static void open_logs(struct fixture *f, enum env_worker commit_worker)
+static void open_logs(struct log_set *f, enum env_worker commit_worker)
 {
     static const struct log_events no_events = {0};
-    assert_true(rig_open_dir(f->r));
+    assert_true(fixture_open_dir(f->fx));
     for (int i = 0; i < LOGS; i++) {
-        f->logs[i] = log_open(f->r->dir, "t", i, &f->r->topic_id, &f->r->config, ENV_WORKER_APPEND,
-                              commit_worker, &no_events, on_opened, f);
+        f->logs[i] = log_open(f->fx->dir, "t", i, &f->fx->topic_id, &f->fx->config,
+                              ENV_WORKER_APPEND, commit_worker, &no_events, on_opened, f);
     }
-    assert_true(rig_run(f->r, 1000));
+    assert_true(fixture_run(f->fx, 1000));
 }
 
 /* Appends one record to each log in [first, end), then lets `wait_ms` pass. */
-static void append(struct fixture *f, int first, int end, int64_t wait_ms)
+static void append(struct log_set *f, int first, int end, int64_t wait_ms)
 {
     for (int i = first; i < end; i++) {
         struct log_append_result result;
-        struct buf *buf = rig_build(f->r, 1, 100, -1, 1000);
+        struct buf *buf = fixture_build(f->fx, 1, 100, -1, 1000);
         log_append_as_leader(f->logs[i], buf, 0, buf->size, 0, &result);
         assert_int_equal(result.error, 0);
         buf_unref(buf);
     }
-    assert_true(rig_run(f->r, wait_ms));
+    assert_true(fixture_run(f->fx, wait_ms));
 }
 
-static void set_flush_messages(struct fixture *f, int64_t messages)
+static void set_flush_messages(struct log_set *f, int64_t messages)
 {
-    f->r->config.flush_messages = messages;
+    f->fx->config.flush_messages = messages;
     for (int i = 0; i < LOGS; i++) {
-        log_configure(f->logs[i], &f->r->config);
+        log_configure(f->logs[i], &f->fx->config);
     }
 }
 
-static void cut_power(struct fixture *f)
+static void cut_power(struct log_set *f)
 {
-    rig_crash(f->r, SIM_POWER);
+    fixture_crash(f->fx, SIM_POWER);
     for (int i = 0; i < LOGS; i++) {
         log_free(f->logs[i]);
     }
 }
 
 /* Gives `count` logs one durable and one unsynced record, and loses the latter in log 0. */
-static struct fixture lose_a_write(int count, enum env_worker commit_worker)
+static struct log_set lose_a_write(int count, enum env_worker commit_worker)
 {
-    struct fixture f = {.r = rig_new(1)};
+    struct log_set f = {.fx = fixture_new(1)};
     open_logs(&f, commit_worker);
     append(&f, 0, count, 1000);
     set_flush_messages(&f, 100);
     append(&f, 0, count, 20);
-    sim_disk_fail_writeback(f.r->node, "/data/logs/t-0/00000000000000000000.log");
-    sim_disk_latency(f.r->node, SIM_SYNC, (struct sim_latency){SYNC_US, SYNC_US, 0, 0});
-    sim_disk_latency(f.r->node, SIM_SYNC_ALL, (struct sim_latency){SYNC_US, SYNC_US, 0, 0});
+    sim_disk_fail_writeback(f.fx->node, "/data/logs/t-0/00000000000000000000.log");
+    sim_disk_latency(f.fx->node, SIM_SYNC, (struct sim_latency){SYNC_US, SYNC_US, 0, 0});
+    sim_disk_latency(f.fx->node, SIM_SYNC_ALL, (struct sim_latency){SYNC_US, SYNC_US, 0, 0});
     return f;
 }
 
 /* Starts a commit round while another job's `op` is in progress. */
-static void check_commit_fails(struct fixture *f, enum sim_op op)
+static void check_commit_fails(struct log_set *f, enum sim_op op)
 {
-    uint64_t before = sim_disk_ops_of(f->r->node, op);
+    uint64_t before = sim_disk_ops_of(f->fx->node, op);
     set_flush_messages(f, 1);
-    assert_true(rig_run(f->r, 1000));
+    assert_true(fixture_run(f->fx, 1000));
     assert_int_equal(log_durable_end(f->logs[0]), 1);
     assert_true(log_failed(f->logs[0]));
-    assert_int_equal(sim_disk_ops_of(f->r->node, op), before + 2);
+    assert_int_equal(sim_disk_ops_of(f->fx->node, op), before + 2);
     cut_power(f);
-    rig_free(f->r);
+    fixture_free(f->fx);
 }
 
 static void test_partition_creation_consumes_syncfs_error(void **state)
 {
     (void)state;
-    struct fixture f = lose_a_write(TOGETHER_MIN, ENV_WORKER_COMMIT);
+    struct log_set f = lose_a_write(TOGETHER_MIN, ENV_WORKER_COMMIT);
     append(&f, TOGETHER_MIN, LOGS, 30);
     check_commit_fails(&f, SIM_SYNC_ALL);
 }
@@ -110,10 +110,10 @@ static void test_segment_roll_consumes_fdatasync_error(void **state)
     (void)state;
     static const enum env_worker workers[] = {ENV_WORKER_COMMIT, ENV_WORKER_META};
     for (size_t i = 0; i < sizeof workers / sizeof *workers; i++) {
-        struct fixture f = lose_a_write(1, workers[i]);
+        struct log_set f = lose_a_write(1, workers[i]);
         queue_roll(f.logs[0], 2);
         queue_flush_soon(f.logs[0]);
-        assert_true(rig_run(f.r, 30));
+        assert_true(fixture_run(f.fx, 30));
         check_commit_fails(&f, SIM_SYNC);
     }
 }
@@ -123,23 +123,23 @@ static void test_durable_without_syncfs(void **state)
 {
     (void)state;
     for (int clean_stop = 0; clean_stop <= 1; clean_stop++) {
-        struct fixture f = {.r = rig_new(1)};
-        f.r->env->can_sync_all = false;
+        struct log_set f = {.fx = fixture_new(1)};
+        f.fx->env->can_sync_all = false;
         open_logs(&f, ENV_WORKER_COMMIT);
         append(&f, 0, LOGS, 1000);
         for (int i = 0; clean_stop && i < LOGS; i++) {
             log_close(f.logs[i], on_closed, NULL);
         }
-        assert_true(!clean_stop || (rig_run(f.r, 1000) && rig_close_dir(f.r)));
-        assert_int_equal(sim_disk_ops_of(f.r->node, SIM_SYNC_ALL), 0);
+        assert_true(!clean_stop || (fixture_run(f.fx, 1000) && fixture_close_dir(f.fx)));
+        assert_int_equal(sim_disk_ops_of(f.fx->node, SIM_SYNC_ALL), 0);
         cut_power(&f);
-        rig_restart(f.r);
+        fixture_restart(f.fx);
         open_logs(&f, ENV_WORKER_COMMIT);
         for (int i = 0; i < LOGS; i++) {
             assert_int_equal(log_end(f.logs[i]), 1);
         }
         cut_power(&f);
-        rig_free(f.r);
+        fixture_free(f.fx);
     }
 }
 

@@ -6,14 +6,15 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/log/rules.h"
+#include "tests/unit/log/keyed_log_fixture.h"
 
-static struct buf *unset_batch(struct rig *r, int64_t timestamp)
+static struct buf *unset_batch(struct log_fixture *fx, int64_t timestamp)
 {
-    struct buf *buf = build(r, &(struct shape){.key = "n", .producer = -1, .timestamp = timestamp});
+    struct buf *buf =
+        build_batch(fx, &(struct batch_spec){.key = "n", .producer = -1, .timestamp = timestamp});
     struct batch header;
     assert_int_equal(batch_parse(buf->data, buf->size, &header, NULL), ERR_NONE);
-    header.base_offset = log_assigned_end(r->log);
+    header.base_offset = log_assigned_end(fx->log);
     header.partition_leader_epoch = 1;
     header.max_timestamp = -1;
     batch_write_header(buf->data, &header);
@@ -21,37 +22,37 @@ static struct buf *unset_batch(struct rig *r, int64_t timestamp)
 }
 
 /* Skips validation, and so indexes the batch as earlier versions did. */
-static void append_unset(struct rig *r, int64_t timestamp)
+static void append_unset(struct log_fixture *fx, int64_t timestamp)
 {
-    struct buf *buf = unset_batch(r, timestamp);
+    struct buf *buf = unset_batch(fx, timestamp);
     struct log_append_result result;
-    log_append_as_leader(r->log, buf, 0, buf->size, 1, &result);
+    log_append_as_leader(fx->log, buf, 0, buf->size, 1, &result);
     assert_int_equal(result.error, 0);
     buf_unref(buf);
 }
 
-static int64_t log_start_after(struct rig *r, int64_t delay_ms)
+static int64_t log_start_after(struct log_fixture *fx, int64_t delay_ms)
 {
-    r->config.retention_ms = HOUR_MS;
-    log_configure(r->log, &r->config);
-    assert_true(rig_wait_durable(r) && rig_run(r, delay_ms));
-    log_tend(r->log, log_end(r->log));
-    assert_true(rig_run(r, 1000));
-    return log_start(r->log);
+    fx->config.retention_ms = HOUR_MS;
+    log_configure(fx->log, &fx->config);
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, delay_ms));
+    log_tend(fx->log, log_end(fx->log));
+    assert_true(fixture_run(fx, 1000));
+    return log_start(fx->log);
 }
 
 static void on_lookup(struct log_lookup *lookup)
 {
-    ((struct rig *)lookup->ctx)->answered = true;
+    ((struct log_fixture *)lookup->ctx)->completed = true;
 }
 
-static int64_t offset_for_time(struct rig *r, int64_t timestamp)
+static int64_t offset_for_time(struct log_fixture *fx, int64_t timestamp)
 {
     struct log_lookup lookup = {
-        .timestamp_ms = timestamp, .limit_offset = INT64_MAX, .done = on_lookup, .ctx = r};
-    r->answered = false;
-    log_lookup(r->log, &lookup);
-    assert_true(rig_wait_answer(r));
+        .timestamp_ms = timestamp, .limit_offset = INT64_MAX, .done = on_lookup, .ctx = fx};
+    fx->completed = false;
+    log_lookup(fx->log, &lookup);
+    assert_true(fixture_wait(fx));
     return lookup.offset;
 }
 
@@ -60,54 +61,54 @@ static void test_stored_batch_does_not_expire_early(void **state)
 {
     (void)state;
     for (int with_unset = 0; with_unset <= 1; with_unset++) {
-        struct rig *r = rules_rig(false);
-        int64_t now = env_wall_ms(r->env);
+        struct log_fixture *fx = open_keyed_log(false);
+        int64_t now = env_wall_ms(fx->env);
         for (int i = 0; i < 200; i++) {
-            assert_int_equal(put_at(r, "o", now - 2 * HOUR_MS + i), 0);
+            assert_int_equal(put_at(fx, "o", now - 2 * HOUR_MS + i), 0);
             if (i == 0 && with_unset) {
-                append_unset(r, now);
+                append_unset(fx, now);
             }
         }
-        assert_true(rig_close(r) && rig_open(r));
-        assert_int_equal(log_start_after(r, HOUR_MS / 2), with_unset ? 0 : 200);
-        assert_int_equal(log_start_after(r, HOUR_MS / 2), 200 + with_unset);
-        rig_free(r);
+        assert_true(fixture_close(fx) && fixture_open(fx));
+        assert_int_equal(log_start_after(fx, HOUR_MS / 2), with_unset ? 0 : 200);
+        assert_int_equal(log_start_after(fx, HOUR_MS / 2), 200 + with_unset);
+        fixture_free(fx);
     }
 }
 
 static void test_stored_batch_is_indexed_on_load(void **state)
 {
     (void)state;
-    struct rig *r = rules_rig(false);
-    int64_t now = env_wall_ms(r->env);
+    struct log_fixture *fx = open_keyed_log(false);
+    int64_t now = env_wall_ms(fx->env);
     for (int i = 0; i < 200; i++) {
-        append_unset(r, now + i);
+        append_unset(fx, now + i);
     }
     for (int i = 0; i < 200; i++) {
-        assert_int_equal(put_at(r, "o", now - 1000 + i), 0);
+        assert_int_equal(put_at(fx, "o", now - 1000 + i), 0);
     }
-    assert_true(rig_close(r));
+    assert_true(fixture_close(fx));
     static const char old_manifest[] = "segments at the stop of broker epoch 1\n";
-    sim_disk_put(r->node, "/data/logs/.barnabas-segments", old_manifest, sizeof old_manifest - 1);
-    assert_true(rig_open(r));
-    assert_int_equal(offset_for_time(r, now + 150), 150);
-    assert_int_equal(offset_for_time(r, LOG_MAX_TIMESTAMP), 199);
-    rig_free(r);
+    sim_disk_put(fx->node, "/data/logs/.barnabas-segments", old_manifest, sizeof old_manifest - 1);
+    assert_true(fixture_open(fx));
+    assert_int_equal(offset_for_time(fx, now + 150), 150);
+    assert_int_equal(offset_for_time(fx, LOG_MAX_TIMESTAMP), 199);
+    fixture_free(fx);
 }
 
 static void test_follower_indexes_replicated_batch(void **state)
 {
     (void)state;
-    struct rig *r = rules_rig(false);
-    int64_t now = env_wall_ms(r->env);
+    struct log_fixture *fx = open_keyed_log(false);
+    int64_t now = env_wall_ms(fx->env);
     int64_t end = 0;
-    assert_int_equal(put_at(r, "o", now - HOUR_MS + 1), 0);
-    struct buf *buf = unset_batch(r, now);
-    assert_int_equal(log_append_as_follower(r->log, buf, 0, buf->size, &end, NULL), ERR_NONE);
+    assert_int_equal(put_at(fx, "o", now - HOUR_MS + 1), 0);
+    struct buf *buf = unset_batch(fx, now);
+    assert_int_equal(log_append_as_follower(fx->log, buf, 0, buf->size, &end, NULL), ERR_NONE);
     buf_unref(buf);
-    assert_int_equal(log_start_after(r, HOUR_MS / 2), 0);
-    assert_int_equal(offset_for_time(r, now), 1);
-    rig_free(r);
+    assert_int_equal(log_start_after(fx, HOUR_MS / 2), 0);
+    assert_int_equal(offset_for_time(fx, now), 1);
+    fixture_free(fx);
 }
 
 int main(void)

@@ -1,0 +1,76 @@
+/* State and helpers shared by the source files of test_log_multi_log. */
+#ifndef TESTS_UNIT_LOG_MULTI_LOG_H
+#define TESTS_UNIT_LOG_MULTI_LOG_H
+
+#include "broker/log/log_internal.h"
+#include "tests/unit/log/reference_model.h"
+#include "tests/unit/log/fixture.h"
+
+enum { LOGS = 5, COMPACTED = 1, TIMEOUT_MS = 600000 };
+
+struct partition {
+    struct scenario *scenario;
+    int number;
+    struct log *log;
+    bool open;
+    bool closing; /* A close or deletion is in progress. */
+    struct uuid id;
+    uint64_t deletions;
+    struct log_config config;
+    int32_t epoch;
+    struct reference_model model;
+    bool model_stale;       /* The model may not match the log; see model_reconcile(). */
+    bool has_old_producers; /* Producer state may predate a full truncation. */
+    bool deleting;          /* After a crash, the log may or may not exist. */
+    int64_t durable;        /* The durable end offset of the previous run. */
+    int64_t start;
+    int64_t epochs_from;    /* A crash may lose the leader epochs below this offset. */
+    int64_t high_watermark; /* The compacted log is never truncated below this offset. */
+    bool close_failed;      /* A failed close left the log's contents unknown. */
+};
+
+struct reader {
+    struct log_read read;
+    struct log_lookup lookup;
+    struct partition *partition;
+    struct env_file *held;
+    int64_t start; /* The log start offset when the read began. */
+    int64_t end;
+    uint32_t generation;
+    bool truncation_pending; /* The read may see batches that are being truncated. */
+    bool done;
+    int64_t until_ms;
+    struct list node;
+};
+
+struct scenario {
+    struct log_fixture *fx;
+    struct partition logs[LOGS];
+    struct list readers;
+    bool low_traffic; /* Append less and idle more, so that gaps stay at the log end. */
+    bool full;        /* The disk is full, or was a few seconds ago. */
+    bool broken;      /* An I/O error has been injected or scheduled. */
+    bool broken_permanently;
+};
+
+uint64_t random_below(struct scenario *s, uint64_t below);
+/* Compares the whole log with the model. After a crash, updates the model to the recovered log. */
+void check_log(struct partition *p);
+/* Asserts that the reported size of an idle log equals the size of its segment files. */
+void check_size(const struct partition *p);
+/* Asserts that `data`, the whole compacted log, holds the latest durable record of each key. */
+void check_latest(struct partition *p, const uint8_t *data, size_t size);
+/* Starts a random read or timestamp lookup, whose result is verified on completion. */
+void start_reader(struct partition *p);
+/* Asserts that a closed or deleted log has no pending reads. */
+void check_no_pending_reads(const struct partition *p);
+/* Releases the completed reads whose hold time has passed, or all reads. Asserts that none is
+ * stuck. */
+void release_readers(struct scenario *s, bool all);
+/* Returns true if no log has a pending operation. `ctx` is a struct scenario. */
+bool all_idle(void *ctx);
+/* Lets the logs idle, then asserts that flushes, segment deletions and checkpoints have
+ * finished. */
+void check_idle_state(struct scenario *s);
+
+#endif

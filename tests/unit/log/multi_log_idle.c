@@ -1,0 +1,51 @@
+/* Checks that the logs in test_log_multi_log finish their background work when idle. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/log/multi_log.h"
+
+bool all_idle(void *ctx)
+{
+    struct scenario *s = ctx;
+    release_readers(s, false);
+    for (int i = 0; i < LOGS; i++) {
+        const struct partition *p = &s->logs[i];
+        if (p->closing || (p->log != NULL && (!p->open || log_is_truncating(p->log) ||
+                                              log_end(p->log) != log_assigned_end(p->log)))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void check_idle_state(struct scenario *s)
+{
+    assert_true(sim_run_until(s->fx->sim, all_idle, s, TIMEOUT_MS, 0));
+    assert_true(fixture_run(s->fx, 10000));
+    for (int i = 0; i < LOGS; i++) {
+        struct partition *p = &s->logs[i];
+        if (p->log != NULL && p->log->state == LOG_OPEN && !p->log->failed &&
+            !log_is_truncating(p->log)) {
+            int64_t durable = log_durable_end(p->log);
+            log_note_high_watermark(p->log, durable);
+            p->high_watermark = p->high_watermark > durable ? p->high_watermark : durable;
+            log_tend(p->log, durable);
+        }
+    }
+    assert_true(fixture_run(s->fx, 150000));
+    for (int i = 0; i < LOGS; i++) {
+        const struct log *log = s->logs[i].log;
+        if (log == NULL || log->state != LOG_OPEN || log->failed) {
+            continue;
+        }
+        for (size_t k = 0; k + 1 < log->segment_count; k++) {
+            assert_true(log->segments[k]->settled && !log->segments[k]->working);
+        }
+        bool due = log->segment_count > 1 && log->segments[1]->base_offset <= log->start;
+        assert_false(due && log->cleaning.compaction == NULL); /* No deletion is overdue. */
+        assert_true(!log->creation.done || log->entry->kept_recovery_point == log_shown_end(log));
+    }
+}

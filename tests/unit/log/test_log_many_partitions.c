@@ -1,0 +1,523 @@
+/* Tests many logs in one log directory: lazy partition creation, shared syncs, the open file limit
+ * and clean shutdown. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/log/log_internal.h"
+#include "tests/unit/log/fixture.h"
+
+static void fill(struct log_fixture *fx, int batches)
+{
+    for (int i = 0; i < batches; i++) {
+        assert_int_equal(fixture_append(fx, 2, 100, i % FIXTURE_PRODUCERS), 0);
+    }
+    assert_true(fixture_wait_durable(fx));
+}
+
+static struct log_fixture *open_new_log(uint64_t seed)
+{
+    struct log_fixture *fx = fixture_new(seed);
+    assert_true(fixture_open(fx));
+    assert_true(fx->opened.created);
+    log_begin_epoch(fx->log, 0);
+    return fx;
+}
+
+static void on_deleted(void *ctx, enum err error)
+{
+    struct log_fixture *fx = ctx;
+    assert_int_equal(error, ERR_NONE);
+    fx->completed = true;
+    fx->log = NULL;
+}
+
+/* The partition directory is created with the first record, and both survive a power loss. */
+static void test_created_with_first_record(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_new_log(21);
+    assert_true(fx->opened.created);
+    log_begin_epoch(fx->log, 3);
+    assert_true(fixture_run(fx, 70000));
+    assert_false(sim_disk_exists(fx->node, "/data/logs/topic-3"));
+    assert_true(fixture_close(fx));
+    assert_false(sim_disk_exists(fx->node, "/data/logs/topic-3"));
+    assert_true(fixture_open(fx));
+    assert_true(fx->found.clean_shutdown && fx->opened.created);
+    fill(fx, 1);
+    fixture_crash(fx, SIM_POWER);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    assert_false(fx->opened.created);
+    assert_int_equal(log_end(fx->log), log_durable_end(fx->log));
+    assert_true(log_end(fx->log) > 0);
+    assert_true(fixture_check(fx));
+    assert_true(fixture_close(fx));
+    fixture_free(fx);
+}
+
+static void test_deleted_before_creation(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_new_log(22);
+    fx->completed = false;
+    log_delete(fx->log, on_deleted, fx);
+    assert_true(fixture_run(fx, 1000));
+    assert_true(fx->completed);
+    fx->topic_id = uuid_from_number(78);
+    assert_true(fixture_open_log(fx));
+    fill(fx, 1);
+    assert_true(fixture_close(fx));
+    fixture_free(fx);
+}
+
+/* The broker does not write into a partition directory that another process created after
+ * startup. */
+static void test_foreign_directory(void **state)
+{
+    (void)state;
+    static const char path[] = "/data/logs/topic-3/00000000000000000000.log";
+    struct log_fixture *fx = open_new_log(23);
+    sim_disk_mkdir(fx->node, "/data/logs/topic-3");
+    sim_disk_put(fx->node, path, "theirs", 6);
+    assert_int_equal(fixture_append(fx, 1, 100, -1), 0);
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(fx->failed_events, 1);
+    assert_true(log_failed(fx->log));
+    assert_false(log_dir_failed(fx->dir));
+    struct bytes content = {0};
+    assert_true(sim_disk_get(fx->node, path, &content));
+    assert_int_equal(content.size, 6);
+    assert_false(sim_disk_exists(fx->node, "/data/logs/topic-3/partition.metadata"));
+    bytes_free(&content);
+    fixture_free(fx);
+}
+
+/* The broker is killed while it creates a partition directory. The next process finds the unsynced
+ * directory in the page cache, appends to it, and then loses power. */
+static void test_kill_during_creation_then_power_loss(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 40; seed < 60; seed++) {
+        for (uint64_t k = 1; k <= 6; k++) {
+            struct log_fixture *fx = open_new_log(seed);
+            fixture_crash_at(fx, k, SIM_KILL);
+            (void)fixture_append(fx, 1, 100, -1);
+            if (fixture_wait_durable(fx)) {
+                fixture_crash(fx, SIM_KILL);
+            }
+            fixture_restart(fx);
+            assert_true(fixture_open(fx) && fixture_check(fx));
+            assert_int_equal(fixture_append(fx, 1, 100, -1), 0);
+            assert_true(fixture_wait_durable(fx));
+            fixture_crash(fx, SIM_POWER);
+            fixture_restart(fx);
+            if (!fixture_open(fx)) {
+                fail_msg("seed %d, killed at %d: %s", (int)seed, (int)k, fx->text.text);
+            }
+            assert_true(fixture_check(fx) && fixture_close(fx));
+            fixture_free(fx);
+        }
+    }
+}
+
+/* A segment that ends exactly at the recovery point may have rolled after the checkpoint, so a
+ * crash can still tear its indexes. */
+static void test_torn_index_at_the_recovery_point(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_new_log(24);
+    char path[80];
+    int64_t end = 0;
+    do {
+        end = log_durable_end(fx->log);
+        assert_true(fixture_run(fx, 70000));
+        assert_int_equal(fixture_append(fx, 2, 100, 0), 0);
+        assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
+        snprintf(path, sizeof path, "/data/logs/topic-3/%020lld.log", (long long)end);
+    } while (end == 0 || !sim_disk_exists(fx->node, path));
+    fixture_crash(fx, SIM_KILL);
+    struct bytes times = {0};
+    assert_true(
+        sim_disk_get(fx->node, "/data/logs/topic-3/00000000000000000000.timeindex", &times));
+    assert_true(times.size > 12);
+    sim_disk_put(fx->node, "/data/logs/topic-3/00000000000000000000.timeindex", times.data, 12);
+    bytes_free(&times);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx) && fixture_check(fx) && fixture_close(fx));
+    fixture_check_files(fx);
+    fixture_free(fx);
+}
+
+#define FEW_FILES 5
+
+enum { LOG_COUNT = 20 };
+
+struct log_set;
+
+struct member {
+    struct log_set *set;
+    struct log *log;
+    int64_t durable; /* The durable end offset at the last crash or close. */
+};
+
+struct log_set {
+    struct log_fixture *fx;
+    struct member members[LOG_COUNT];
+    int waiting; /* Number of pending opens and closes. */
+    int failed;
+    bool durable_wanted;
+    bool few_files;
+};
+
+static void log_set_opened(void *ctx, struct log *log, const struct log_opened *opened)
+{
+    struct member *m = ctx;
+    if (opened->error != ERR_NONE) {
+        fprintf(stderr, "%s\n", opened->text.text);
+        m->set->failed++;
+        log_free(log);
+        m->log = NULL;
+    }
+    m->set->waiting--;
+}
+
+static void log_set_closed(void *ctx, enum err error, const struct err_text *text)
+{
+    struct member *m = ctx;
+    (void)text;
+    m->set->failed += error != ERR_NONE;
+    m->set->waiting--;
+}
+
+static const struct log_events no_events = {NULL, NULL, NULL, NULL};
+
+static bool all_completed(void *ctx)
+{
+    struct log_set *c = ctx;
+    int behind = 0;
+    for (int i = 0; c->durable_wanted && i < LOG_COUNT; i++) {
+        struct log *log = c->members[i].log;
+        behind += !log_failed(log) && log_durable_end(log) < log_assigned_end(log);
+    }
+    return c->fx->crashed || (c->waiting == 0 && behind == 0);
+}
+
+static bool log_set_wait(struct log_set *c)
+{
+    if (!c->fx->crashed) {
+        assert_true(sim_run_until(c->fx->sim, all_completed, c, 600000, 0));
+    }
+    c->durable_wanted = false;
+    return !c->fx->crashed;
+}
+
+static bool log_set_open(struct log_set *c)
+{
+    if (!fixture_open_dir(c->fx)) {
+        return false;
+    }
+    if (c->few_files) {
+        log_dir_limit_open_files(c->fx->dir, FEW_FILES);
+    }
+    for (int i = 0; i < LOG_COUNT; i++) {
+        struct member *m = &c->members[i];
+        m->set = c;
+        c->waiting++;
+        m->log = log_open(c->fx->dir, "many", i, &c->fx->topic_id, &c->fx->config,
+                          ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &no_events, log_set_opened, m);
+    }
+    return log_set_wait(c);
+}
+
+static void member_append(struct log_set *c, int i, int32_t epoch)
+{
+    struct log_append_result result;
+    struct buf *buf = fixture_build(c->fx, 1, 50, -1, 1000);
+    log_begin_epoch(c->members[i].log, epoch);
+    log_append_as_leader(c->members[i].log, buf, 0, buf->size, epoch, &result);
+    assert_int_equal(result.error, 0);
+    buf_unref(buf);
+}
+
+static void log_set_append(struct log_set *c, int32_t epoch)
+{
+    for (int i = 0; i < LOG_COUNT; i++) {
+        member_append(c, i, epoch);
+    }
+    c->durable_wanted = true;
+}
+
+static bool log_set_close(struct log_set *c)
+{
+    for (int i = 0; i < LOG_COUNT; i++) {
+        c->waiting++;
+        log_close(c->members[i].log, log_set_closed, &c->members[i]);
+    }
+    if (!log_set_wait(c)) {
+        return false;
+    }
+    for (int i = 0; i < LOG_COUNT; i++) {
+        c->members[i].durable = log_durable_end(c->members[i].log);
+        log_free(c->members[i].log);
+        c->members[i].log = NULL;
+    }
+    return fixture_close_dir(c->fx);
+}
+
+/* Records each log's durable end offset after a crash, and frees the log. */
+static void log_set_drop(struct log_set *c)
+{
+    for (int i = 0; i < LOG_COUNT; i++) {
+        struct member *m = &c->members[i];
+        if (m->log != NULL) {
+            int64_t durable = log_durable_end(m->log);
+            m->durable = durable > m->durable ? durable : m->durable;
+            log_free(m->log);
+            m->log = NULL;
+        }
+    }
+    c->waiting = 0;
+    c->durable_wanted = false;
+}
+
+static void log_set_check(struct log_set *c)
+{
+    assert_int_equal(c->failed, 0);
+    for (int i = 0; i < LOG_COUNT; i++) {
+        const struct member *m = &c->members[i];
+        assert_true(log_end(m->log) >= m->durable);
+        if (m->durable > 0) {
+            assert_int_equal(log_epoch_at(m->log, m->durable - 1), m->durable);
+        }
+    }
+}
+
+/* Opens, appends to and closes every log, twice. Returns false if the node crashed. */
+static bool log_set_run(struct log_set *c)
+{
+    for (int32_t epoch = 1; epoch <= 2; epoch++) {
+        if (!log_set_open(c)) {
+            return false;
+        }
+        log_set_check(c);
+        log_set_append(c, epoch);
+        if (!log_set_wait(c) || !fixture_run(c->fx, 500) || !log_set_close(c)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static uint64_t run_with_crash_at(uint64_t seed, uint64_t crash_at, enum sim_crash how)
+{
+    struct log_set c = {.fx = fixture_new(seed), .few_files = seed % 2 == 0};
+    if (crash_at > 0) {
+        fixture_crash_at(c.fx, crash_at, how);
+    }
+    if (!log_set_run(&c)) {
+        log_set_drop(&c);
+        fixture_restart(c.fx);
+        assert_true(log_set_open(&c));
+        log_set_check(&c);
+        fixture_crash(c.fx, SIM_KILL);
+        log_set_drop(&c);
+    }
+    uint64_t ops = sim_disk_ops(c.fx->node);
+    fixture_free(c.fx);
+    return ops;
+}
+
+/* Many logs share the syncs for directory creation, epoch checkpoints and shutdown. After a crash
+ * at any point, every log must open with its durable data. */
+static void test_crash_points_of_many(void **state)
+{
+    (void)state;
+    uint64_t ops = run_with_crash_at(1, 0, SIM_KILL);
+    assert_true(ops > 10 * LOG_COUNT);
+    for (uint64_t k = 1; k <= ops; k += 7) {
+        run_with_crash_at(k, k, k % 4 == 0 ? SIM_KILL : SIM_POWER);
+    }
+}
+
+static void expect_no_temporary_epoch_file(void *ctx, const char *path, const uint8_t *data,
+                                           size_t size)
+{
+    (void)ctx;
+    (void)data;
+    (void)size;
+    assert_null(strstr(path, "leader-epoch-checkpoint.tmp"));
+}
+
+/* If one of a group of epoch checkpoints hits ENOSPC, all their temporary files are removed. */
+static void test_epoch_checkpoints_enospc(void **state)
+{
+    (void)state;
+    struct log_set c = {.fx = fixture_new(12)};
+    assert_true(log_set_open(&c));
+    log_set_append(&c, 0);
+    assert_true(log_set_wait(&c) && fixture_run(c.fx, 1000));
+    sim_disk_fail(c.fx->node, 1U << SIM_WRITE, "leader-epoch", LOG_COUNT / 2, ERR_NO_SPACE, true);
+    log_set_append(&c, 1);
+    assert_true(fixture_run(c.fx, 500) && log_dir_full(c.fx->dir));
+    sim_disk_walk(c.fx->node, "/data/logs", expect_no_temporary_epoch_file, NULL);
+    sim_disk_heal(c.fx->node);
+    assert_true(log_set_wait(&c) && log_set_close(&c));
+    log_set_drop(&c);
+    fixture_free(c.fx);
+}
+
+/* A clean shutdown makes all data durable, whatever flush.messages is. A second shutdown without
+ * any writes preserves that state. */
+static void test_power_after_a_clean_stop(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 40; seed < 60; seed++) {
+        struct log_set c = {.fx = fixture_new(seed)};
+        c.fx->config.flush_messages = seed % 2 == 0 ? 1 : INT64_MAX;
+        assert_true(log_set_open(&c));
+        log_set_append(&c, 1);
+        c.durable_wanted = false;
+        assert_true(log_set_close(&c));
+        for (int again = 0; again < 2; again++) {
+            fixture_crash(c.fx, SIM_POWER);
+            fixture_restart(c.fx);
+            assert_true(log_set_open(&c));
+            assert_true(c.fx->found.clean_shutdown);
+            log_set_check(&c);
+            assert_int_equal(log_end(c.members[0].log), 1);
+            assert_true(log_set_close(&c));
+        }
+        fixture_free(c.fx);
+        struct log_fixture *fx = open_new_log(seed);
+        fx->config.flush_messages = INT64_MAX;
+        log_configure(fx->log, &fx->config);
+        assert_int_equal(fixture_append(fx, 2, 1000, -1), 0);
+        assert_true(fixture_close(fx));
+        int64_t durable = fx->durable;
+        fixture_crash(fx, SIM_POWER);
+        fx->durable = durable;
+        fixture_restart(fx);
+        assert_true(fixture_open(fx));
+        assert_true(log_end(fx->log) == durable && fixture_check(fx));
+        fixture_free(fx);
+    }
+}
+
+static int files_open(const struct log_set *c)
+{
+    int open = 0;
+    for (int i = 0; i < LOG_COUNT; i++) {
+        const struct log *log = c->members[i].log;
+        for (size_t k = 0; k < log->segment_count; k++) {
+            open += log->segments[k]->file != NULL;
+        }
+    }
+    return open;
+}
+
+/* With more logs than the open file limit, every log is still written, with or without fsync. */
+static void write_with_few_files(int64_t flush_messages)
+{
+    struct log_set c = {.fx = fixture_new(31), .few_files = true};
+    c.fx->config.flush_messages = flush_messages;
+    assert_true(log_set_open(&c));
+    for (int round = 0; round < 30; round++) {
+        log_set_append(&c, 1);
+        c.durable_wanted = false;
+        if (round % 5 == 0) {
+            assert_true(fixture_run(c.fx, 3000));
+        } else {
+            assert_true(fixture_run(c.fx, 1));
+        }
+        assert_true(files_open(&c) <= FEW_FILES);
+    }
+    assert_true(fixture_run(c.fx, 60000));
+    for (int i = 0; i < LOG_COUNT; i++) {
+        assert_int_equal(log_end(c.members[i].log), 30);
+        assert_true(flush_messages > 1 || log_durable_end(c.members[i].log) == 30);
+    }
+    assert_true(log_set_close(&c));
+    assert_int_equal(c.failed, 0);
+    fixture_free(c.fx);
+}
+
+static void test_few_files(void **state)
+{
+    (void)state;
+    write_with_few_files(1);
+    write_with_few_files(INT64_MAX);
+}
+
+/* Logs that are idle but unsynced, or always busy, use up the open file limit. One more log must
+ * still be able to write. */
+static void test_one_file_too_many(void **state)
+{
+    (void)state;
+    for (int busy = 0; busy < 2; busy++) {
+        struct log_set c = {.fx = fixture_new(32), .few_files = true};
+        c.fx->config.flush_messages = busy ? 1 : INT64_MAX;
+        assert_true(log_set_open(&c));
+        for (int round = 0; round < 300; round++) {
+            for (int i = 0; i < FEW_FILES && (busy || round == 0); i++) {
+                member_append(&c, i, 1);
+            }
+            if (round == 200) {
+                member_append(&c, FEW_FILES, 1);
+            }
+            assert_true(fixture_run(c.fx, 1));
+        }
+        assert_int_equal(log_end(c.members[FEW_FILES].log), 1);
+        assert_true(fixture_run(c.fx, 60000) && log_set_close(&c));
+        fixture_free(c.fx);
+    }
+}
+
+/* A log that uses up the open file limit has queued writes when it is truncated or closed. It must
+ * sync and close its own files to finish those writes. */
+static void test_last_writes_find_a_file(void **state)
+{
+    (void)state;
+    for (int how = 1; how < 4; how++) {
+        struct log_fixture *fx = fixture_new(33);
+        fx->config.segment_bytes = 1000;
+        assert_true(fixture_open(fx));
+        log_dir_limit_open_files(fx->dir, FEW_FILES);
+        assert_int_equal(fixture_append(fx, 1, 300, -1), 0);
+        assert_true(fixture_wait_durable(fx));
+        sim_disk_latency(fx->node, SIM_WRITE,
+                         (struct sim_latency){.min_us = 20000, .max_us = 20000});
+        for (int i = 0; i < 3 * FEW_FILES; i++) {
+            assert_int_equal(fixture_append(fx, 1, 800, -1), 0);
+            assert_true(i != 2 * FEW_FILES || fixture_run(fx, 1));
+        }
+        if (how & 1) {
+            fixture_truncate(fx, log_assigned_end(fx->log) - 1);
+        }
+        assert_true((how & 2) != 0 || fixture_wait_durable(fx));
+        assert_true(fixture_close(fx) && fixture_open(fx) && fixture_check_exact(fx));
+        fixture_free(fx);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_created_with_first_record),
+        cmocka_unit_test(test_deleted_before_creation),
+        cmocka_unit_test(test_foreign_directory),
+        cmocka_unit_test(test_kill_during_creation_then_power_loss),
+        cmocka_unit_test(test_torn_index_at_the_recovery_point),
+        cmocka_unit_test(test_power_after_a_clean_stop),
+        cmocka_unit_test(test_epoch_checkpoints_enospc),
+        cmocka_unit_test(test_few_files),
+        cmocka_unit_test(test_one_file_too_many),
+        cmocka_unit_test(test_last_writes_find_a_file),
+        cmocka_unit_test(test_crash_points_of_many),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,218 @@
+/* Counts the file operations that appends cause: one write per partition and event-loop callback,
+ * and one sync for many partitions. Appends must not wait for segment rolls. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/log/log_internal.h"
+#include "tests/unit/log/fixture.h"
+
+enum { LOGS_MAX = 64, BATCHES = 5, BLOCKERS = 4 };
+
+struct log_set {
+    struct log_fixture *fx;
+    struct log *logs[LOGS_MAX];
+    int count;
+    int waiting;
+};
+
+static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
+{
+    struct log_set *s = ctx;
+    (void)log;
+    assert_int_equal(opened->error, ERR_NONE);
+    s->waiting--;
+}
+
+static bool all_durable(void *ctx)
+{
+    const struct log_set *s = ctx;
+    int behind = s->waiting;
+    for (int i = 0; i < s->count; i++) {
+        behind += log_durable_end(s->logs[i]) < log_assigned_end(s->logs[i]);
+    }
+    return behind == 0;
+}
+
+static void wait_durable(struct log_set *s)
+{
+    assert_true(sim_run_until(s->fx->sim, all_durable, s, 600000, 0));
+}
+
+static void append_to(struct log_set *s, int i)
+{
+    struct log_append_result result;
+    struct buf *buf = fixture_build(s->fx, 2, 100, -1, 1000);
+    log_append_as_leader(s->logs[i], buf, 0, buf->size, 0, &result);
+    assert_int_equal(result.error, 0);
+    buf_unref(buf);
+}
+
+/* Opens `count` logs, appends one batch to each and waits for background work to finish. */
+static void log_set_open(struct log_set *s, uint64_t seed, int count)
+{
+    static const struct log_events no_events = {NULL, NULL, NULL, NULL};
+    *s = (struct log_set){.fx = fixture_new(seed)};
+    s->fx->config.segment_bytes = 1 << 20;
+    assert_true(fixture_open_dir(s->fx));
+    for (int i = 0; i < count; i++) {
+        s->waiting++;
+        s->logs[i] = log_open(s->fx->dir, "many", i, &s->fx->topic_id, &s->fx->config,
+                              ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &no_events, on_opened, s);
+    }
+    wait_durable(s);
+    s->count = count;
+    for (int i = 0; i < count; i++) {
+        log_begin_epoch(s->logs[i], 0);
+        append_to(s, i);
+    }
+    wait_durable(s);
+    assert_true(fixture_run(s->fx, 3000));
+}
+
+static void log_set_free(struct log_set *s)
+{
+    sim_node_crash(s->fx->node, SIM_KILL);
+    for (int i = 0; i < s->count; i++) {
+        log_free(s->logs[i]);
+    }
+    fixture_free(s->fx);
+}
+
+struct op_counts {
+    uint64_t of[SIM_OPS];
+    uint64_t all;
+};
+
+static struct op_counts count(const struct log_set *s)
+{
+    struct op_counts c = {.all = sim_disk_ops(s->fx->node)};
+    for (int op = 0; op < SIM_OPS; op++) {
+        c.of[op] = sim_disk_ops_of(s->fx->node, (enum sim_op)op);
+    }
+    return c;
+}
+
+/* Appends several batches to each of `logs` partitions at once, and counts the file operations. */
+static struct op_counts measure_appends(int logs)
+{
+    struct log_set s;
+    log_set_open(&s, 1, logs);
+    struct op_counts before = count(&s);
+    for (int k = 0; k < BATCHES; k++) {
+        for (int i = 0; i < logs; i++) {
+            append_to(&s, i);
+        }
+    }
+    wait_durable(&s);
+    struct op_counts after = count(&s);
+    for (int op = 0; op < SIM_OPS; op++) {
+        after.of[op] -= before.of[op];
+    }
+    after.all -= before.all;
+    log_set_free(&s);
+    return after;
+}
+
+/* With few partitions, each file is synced separately. */
+static void test_few_partitions(void **state)
+{
+    (void)state;
+    for (int logs = 1; logs < TOGETHER_MIN; logs++) {
+        struct op_counts c = measure_appends(logs);
+        assert_int_equal(c.of[SIM_WRITE], logs);
+        assert_int_equal(c.of[SIM_SYNC], logs);
+        assert_int_equal(c.all, 2 * logs);
+    }
+}
+
+/* With many partitions, one syncfs covers them all. The first completed write starts a group
+ * commit, and the other writes join the next one. */
+static void test_many_partitions(void **state)
+{
+    (void)state;
+    static const int counts[] = {16, LOGS_MAX};
+    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
+        struct op_counts c = measure_appends(counts[i]);
+        print_message("%d partitions: %d writes, %d fdatasync calls, %d syncfs calls\n", counts[i],
+                      (int)c.of[SIM_WRITE], (int)c.of[SIM_SYNC], (int)c.of[SIM_SYNC_ALL]);
+        assert_int_equal(c.of[SIM_WRITE], counts[i]);
+        assert_true(c.of[SIM_SYNC_ALL] >= 1);
+        assert_true(c.of[SIM_SYNC] + c.of[SIM_SYNC_ALL] < 2 * TOGETHER_MIN);
+        assert_int_equal(c.all, c.of[SIM_WRITE] + c.of[SIM_SYNC] + c.of[SIM_SYNC_ALL]);
+    }
+}
+
+struct blocker {
+    struct env_job job;
+    struct env_lane *lane;
+    bool *until;
+};
+
+static void block_worker(struct env_job *job, struct env_fs *fs)
+{
+    struct blocker *h = CONTAINER_OF(job, struct blocker, job);
+    int64_t free_bytes = 0;
+    int64_t total_bytes = 0;
+    while (!*h->until &&
+           env_fs_space(fs, "/data/logs", &free_bytes, &total_bytes, NULL) == ERR_NONE) {
+    }
+}
+
+static void on_unblocked(struct env_job *job)
+{
+    struct blocker *h = CONTAINER_OF(job, struct blocker, job);
+    h->lane = NULL;
+}
+
+static bool has_index(const struct log_fixture *fx)
+{
+    return sim_disk_exists(fx->node, "/data/logs/topic-3/00000000000000000000.index");
+}
+
+/* Appends become durable across segment rolls even while the background threads that write indexes
+ * and producer snapshots are blocked. */
+static void test_rolls_do_not_block_appends(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(2);
+    struct blocker blockers[BLOCKERS] = {0};
+    bool released = false;
+    sim_disk_latency(fx->node, SIM_SPACE, (struct sim_latency){100000, 100000, 0, 0});
+    assert_true(fixture_open(fx));
+    log_begin_epoch(fx->log, 0);
+    for (int i = 0; i < BLOCKERS; i++) {
+        blockers[i].until = &released;
+        blockers[i].lane = env_lane_open(fx->env, ENV_WORKER_BULK);
+        blockers[i].job.run = block_worker;
+        blockers[i].job.done = on_unblocked;
+        env_job_submit(fx->env, blockers[i].lane, &blockers[i].job);
+        env_lane_close(fx->env, blockers[i].lane);
+    }
+    assert_true(fixture_run(fx, 10));
+    for (int i = 0; i < 60; i++) {
+        assert_int_equal(fixture_append(fx, 2, 300, i % FIXTURE_PRODUCERS), 0);
+        assert_true(fixture_wait_durable(fx));
+    }
+    assert_true(fx->log->segment_count > 4);
+    assert_int_equal(log_first_unsettled(fx->log), 0);
+    assert_false(has_index(fx));
+    released = true;
+    assert_true(fixture_run(fx, 2000));
+    assert_true(has_index(fx));
+    assert_int_equal(log_first_unsettled(fx->log), fx->log->segment_count - 1);
+    assert_true(fixture_check_exact(fx) && fixture_close(fx));
+    fixture_free(fx);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_few_partitions),
+        cmocka_unit_test(test_many_partitions),
+        cmocka_unit_test(test_rolls_do_not_block_appends),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
