@@ -9,8 +9,8 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 option(BARNABAS_BROKER "Build barnabasd, the broker" ON)
 option(BARNABAS_TESTS "Build the tests (needs the broker, cmocka and librdkafka)" OFF)
 option(BARNABAS_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
-option(BARNABAS_WERROR "Treat warnings as errors (CI does)" OFF)
-set(BARNABAS_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them")
+option(BARNABAS_WERROR "Treat warnings as errors" OFF)
+set(BARNABAS_SANITIZE "" CACHE STRING "Comma-separated sanitizers to pass to -fsanitize=")
 
 include(common/modules.cmake)
 

@@ -1,4 +1,4 @@
-# From the bottom up; an arrow goes down only.
+# Each module depends only on those listed before it.
 foreach(dir env config metadata log quorum controller replica coordinator api server os)
   add_subdirectory(${dir})
 endforeach()

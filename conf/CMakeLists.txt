@@ -1,7 +1,7 @@
-# What is installed beside the two programs: the unit, the user it runs as, an example of its settings, the manual pages.
+# Installs the systemd unit, its system user, an example configuration and the manual pages.
 include(GNUInstallDirs)
 if(BARNABAS_BROKER)
-  # The unit names the place of the program, which only the installation knows (--prefix).
+  # The unit contains the path of barnabasd, which depends on the --prefix given at install time.
   install(CODE "
     set(BINDIR \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}\")
     configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/systemd/barnabasd@.service\"
@@ -11,7 +11,7 @@ if(BARNABAS_BROKER)
   install(FILES broker.ini DESTINATION ${CMAKE_INSTALL_DOCDIR})
 endif()
 
-# The programs write their own pages, from the tables that also make --help.
+# Each program generates its manual page from the same tables as its --help.
 foreach(page barnabas.1 barnabasd.8)
   string(REGEX REPLACE "\\.[18]$" "" program ${page})
   string(REGEX MATCH "[18]$" section ${page})

@@ -1,12 +1,16 @@
 #!/usr/bin/env bash
-# Builds Barnabas, starts a cluster of three brokers with traffic on it and opens the console.
+# Builds Barnabas, starts three brokers with traffic, and opens the console.
+# Quitting the console stops the cluster and deletes its data.
 #
-#   conf/demo.sh              build, start, stream, show; everything is gone again when it ends
-#   conf/demo.sh kill N       from a second terminal: kill -9 to broker N (1, 2 or 3) of the demo that runs
-#   conf/demo.sh stop N       the same with SIGTERM: it hands its partitions over and ends
-#   conf/demo.sh start N      broker N again, with the data it had
+#   conf/demo.sh           run the demo
 #
-# Without a terminal on stdin and stdout it prints snapshots of overview, partitions and groups, and ends.
+# From a second terminal, where N is 1, 2 or 3:
+#   conf/demo.sh kill N    crash broker N (SIGKILL)
+#   conf/demo.sh stop N    shut broker N down cleanly (SIGTERM)
+#   conf/demo.sh start N   restart broker N with its existing data
+#
+# Without a terminal, the demo prints the overview, partitions and groups views
+# and exits.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . conf/packages.sh
@@ -14,25 +18,24 @@ cd "$(dirname "$0")/.." || exit 1
 BROKERS='1 2 3'
 PROGRAM=build/release/broker/barnabasd
 WORK=
-say() { printf '%s\n' "$*"; }
+print_line() { printf '%s\n' "$*"; }
 die() {
-    say "$*" >&2
+    print_line "$*" >&2
     exit 1
 }
-
-# ---- one broker ----
 
 client_port() { printf '%s' $((PORT + $1 - 1)); }
 controller_port() { printf '%s' $((PORT + $1 + 2)); }
 
-# What the console and the clients connect to: every broker, since any of them may be killed.
+# Prints the bootstrap servers. The list has every broker, because the user may kill any of them.
 addresses() {
     local n list=
     for n in $BROKERS; do list="$list,127.0.0.1:$(client_port "$n")"; done
     printf '%s' "${list#,}"
 }
 
-# The pid of broker N, known by its directory, whichever terminal started it; nothing when it does not run.
+# Prints the pid of broker N, or nothing if it is not running. Another terminal may have restarted the broker, so
+# the process is identified by its data directory.
 broker_pid() {
     local file name
     for file in $(grep -lsF -- "$WORK/data-$1" /proc/[0-9]*/cmdline); do
@@ -47,7 +50,7 @@ broker_pid() {
     done
 }
 
-# In a session of its own: what is typed in the terminal, Ctrl-C too, does not reach it.
+# Starts broker N in a new session, so that Ctrl-C in the terminal does not signal it.
 launch_broker() {
     local n voters=
     for n in $BROKERS; do voters="$voters,$n@127.0.0.1:$(controller_port "$n")"; done
@@ -57,7 +60,7 @@ launch_broker() {
         --set "controller.quorum.voters=${voters#,}" </dev/null >"$WORK/broker-$1.out" 2>>"$WORK/broker-$1.log" &
 }
 
-# await_broker N SECONDS: until broker N serves. 1 when it runs, but does not serve yet.
+# await_broker N SECONDS: waits until broker N is ready. Returns 1 on timeout, and exits if the broker has died.
 await_broker() {
     local tries=0
     until grep -q '^address' "$WORK/broker-$1.out" 2>/dev/null; do
@@ -71,9 +74,7 @@ await_broker() {
     done
 }
 
-# ---- from a second terminal ----
-
-# The directory and the ports of the demo that runs; only the caller's own are looked at.
+# Sets WORK and PORT to the directory and first port of the current user's running demo.
 find_demo() {
     local dir pid found=()
     for dir in "${TMPDIR:-/tmp}"/barnabas-demo.*; do
@@ -84,56 +85,54 @@ find_demo() {
     case ${#found[@]} in
     0) die 'No demo is running. Start one with: conf/demo.sh' ;;
     1) WORK=${found[0]} ;;
-    *) die "More than one demo is running: ${found[*]}. End all but one." ;;
+    *) die "More than one demo is running: ${found[*]}. Quit all but one." ;;
     esac
     read -r pid PORT <"$WORK/running"
 }
 
-end_broker() {
+signal_broker() {
     local pid tries=0
     pid=$(broker_pid "$2")
     [ -n "$pid" ] || die "Broker $2 is not running. Start it with: conf/demo.sh start $2"
     kill "-$1" "$pid" || exit 1
     until [ -z "$(broker_pid "$2")" ]; do
         tries=$((tries + 1))
-        [ "$tries" -lt 600 ] || die "Broker $2 (pid $pid) has not ended within half a minute."
+        [ "$tries" -lt 600 ] || die "Broker $2 (pid $pid) did not exit within 30 seconds."
         sleep 0.05
     done
-    say "Broker $2 (pid $pid) has ended by SIG$1. Bring it back with: conf/demo.sh start $2"
+    print_line "Broker $2 (pid $pid) exited after SIG$1. Restart it with: conf/demo.sh start $2"
 }
 
-start_again() {
+restart_broker() {
     local pid
     pid=$(broker_pid "$1")
-    [ -z "$pid" ] || die "Broker $1 is running already (pid $pid)."
+    [ -z "$pid" ] || die "Broker $1 is already running (pid $pid)."
     launch_broker "$1"
-    # The demo may have ended meanwhile, and then it did not see this one.
-    [ -f "$WORK/running" ] || { kill "$!"; die 'The demo has ended.'; }
+    # If the demo has just exited, its cleanup may have missed the new broker.
+    [ -f "$WORK/running" ] || { kill "$!"; die 'The demo is no longer running.'; }
     await_broker "$1" 15 ||
-        die "Broker $1 (pid $(broker_pid "$1")) runs and waits for the others: two of the three must run."
-    say "Broker $1 (pid $(broker_pid "$1")) serves again at 127.0.0.1:$(client_port "$1")."
+        die "Broker $1 (pid $(broker_pid "$1")) is waiting for a quorum. At least two brokers must be running."
+    print_line "Broker $1 (pid $(broker_pid "$1")) is ready at 127.0.0.1:$(client_port "$1")."
 }
 
-# act kill|stop|start N
-act() {
+# Usage: control_broker kill|stop|start N
+control_broker() {
     case $#:${2:-} in
     2:[123]) ;;
     *)
-        say "Say which broker: conf/demo.sh $1 1, 2 or 3" >&2
+        print_line "Usage: conf/demo.sh $1 N, where N is the broker id (1, 2 or 3)" >&2
         exit 2
         ;;
     esac
     find_demo
     case $1 in
-    kill) end_broker KILL "$2" ;;
-    stop) end_broker TERM "$2" ;;
-    start) start_again "$2" ;;
+    kill) signal_broker KILL "$2" ;;
+    stop) signal_broker TERM "$2" ;;
+    start) restart_broker "$2" ;;
     esac
 }
 
-# ---- the demo ----
-
-# Traffic first, that it need not wait for brokers which are gone; then the brokers, wherever they were started.
+# Stops the clients before the brokers, so that no client hangs waiting for a stopped broker.
 cleanup() {
     local n pid tries=0 signal=TERM
     trap - EXIT
@@ -160,7 +159,7 @@ cleanup() {
 }
 
 build() {
-    say "Building the release preset (the first time takes a minute or two)"
+    print_line "Building the release preset (the first time takes a minute or two)"
     if ! cmake --preset release >"$WORK/configure.log" 2>&1; then
         cat "$WORK/configure.log" >&2
         exit 1
@@ -168,8 +167,8 @@ build() {
     cmake --build --preset release --target barnabasd barnabas || exit 1
 }
 
-# The process that listens on a port of ours, as "name (pid N)"; empty when nobody does.
-holder_of() {
+# Prints the process that listens on a port as "name (pid N)", or nothing if the port is free.
+port_owner() {
     local line
     line=$(ss -Hltnp "sport = :$1" 2>/dev/null | head -n 1)
     [ -n "$line" ] || return 0
@@ -179,40 +178,40 @@ holder_of() {
     esac
 }
 
-# The first block of ports from 9092 on in which all are free: three for clients, three for controllers.
+# Sets PORT to the first of six free ports: three client listeners and three controller listeners.
 choose_ports() {
     local holder port
     PORT=9092
     while [ "$PORT" -lt 10092 ]; do
         holder=
         for port in $(seq "$PORT" $((PORT + 5))); do
-            holder=$(holder_of "$port")
+            holder=$(port_owner "$port")
             [ -z "$holder" ] || break
         done
         [ -n "$holder" ] || return 0
-        say "Port $port is in use by $holder; trying the next block"
+        print_line "Port $port is in use by $holder; trying the next port range"
         PORT=$((PORT + 10))
     done
-    die "No free block of six ports between 9092 and 10092"
+    die "Cannot find six consecutive free ports between 9092 and 10092"
 }
 
 start_brokers() {
     local n
     for n in $BROKERS; do launch_broker "$n"; done
     for n in $BROKERS; do
-        await_broker "$n" 30 || die "Broker $n does not serve: $(tail -n 5 "$WORK/broker-$n.log")"
+        await_broker "$n" 30 || die "Broker $n was not ready after 30 seconds: $(tail -n 5 "$WORK/broker-$n.log")"
     done
-    # The shell would speak of a broker that is killed in the middle of the console's screen.
+    # Without disown, the shell would print "Killed" over the console's screen when a broker is killed.
     disown -a
-    say "data     $WORK"
+    print_line "data     $WORK"
     grep '^cluster' "$WORK/broker-1.out"
-    say "brokers  $(addresses)"
-    say "From a second terminal: conf/demo.sh kill 2, and conf/demo.sh start 2;"
-    say "or another console: build/release/console/barnabas -b 127.0.0.1:$PORT"
+    print_line "brokers  $(addresses)"
+    print_line "To see a failover, run in a second terminal: conf/demo.sh kill 2, then conf/demo.sh start 2"
+    print_line "To open another console: build/release/console/barnabas -b 127.0.0.1:$PORT"
 }
 
-# Lines of this project's own text, for ever, some hundred a second.
-stream() {
+# Prints the project's documents in an endless loop, at about 200 lines per second.
+generate_text() {
     while :; do
         for file in README.md LICENSE broker/ARCHITECTURE.md; do
             grep -v '^[[:space:]]*$' "$file"
@@ -224,19 +223,20 @@ stream() {
     done
 }
 
-# The clients go on for as long as the demo, whatever happens to the brokers.
+# Starts one producer and a group of two consumers. The -E option keeps kcat running through broker failures.
 start_traffic() {
-    # A process substitution's pid cannot be waited for by name in every shell: a named pipe can.
+    # A named pipe makes both ends ordinary background jobs, which cleanup can kill and wait for.
     mkfifo "$WORK/text"
-    stream >"$WORK/text" 2>/dev/null &
+    generate_text >"$WORK/text" 2>/dev/null &
     kcat -P -E -b "$(addresses)" -t letters -X enable.idempotence=true -X linger.ms=50 -X message.timeout.ms=0 \
         -X sticky.partitioning.linger.ms=0 <"$WORK/text" >"$WORK/producer.log" 2>&1 &
-    # The first line makes the topic. A kcat in a group ends when it hears that there is none: every broker knows it first.
+    # The first record auto-creates the topic. A kcat consumer exits on an unknown topic, so wait until every
+    # broker has the topic in its metadata.
     local n member tries=0
     for n in $BROKERS; do
         until kcat -L -b "127.0.0.1:$(client_port "$n")" -t letters 2>/dev/null | grep -q 'with 6 partitions'; do
             tries=$((tries + 1))
-            [ "$tries" -lt 200 ] || die "The topic was not made: $(cat "$WORK/producer.log")"
+            [ "$tries" -lt 200 ] || die "Topic 'letters' was not created: $(cat "$WORK/producer.log")"
             sleep 0.1
         done
     done
@@ -248,9 +248,8 @@ start_traffic() {
 
 console() { build/release/console/barnabas -b "$(addresses)" "$@"; }
 
-# Until every partition has three replicas in sync and the group both members, each with partitions, and has
-# committed.
-settled() {
+# Succeeds if every partition has a full ISR and a committed offset, and both consumers have an assignment.
+is_steady() {
     console --once partitions --format json 2>/dev/null | python3 -c '
 import json, sys
 rows = [p for p in json.load(sys.stdin) if p["topic"] == "letters"]
@@ -265,13 +264,13 @@ ok = ok and len([o for o in groups[0]["offsets"] if o["committed"] is not None])
 sys.exit(0 if ok else 1)'
 }
 
-await_settled() {
+await_steady() {
     local tries=0
-    until settled 2>/dev/null; do
+    until is_steady 2>/dev/null; do
         tries=$((tries + 1))
         if [ "$tries" -gt 120 ]; then
             tail -n 5 "$WORK"/reader-*.log "$WORK/producer.log" "$WORK"/broker-*.log >&2
-            die "Partitions and group did not settle within a minute; above is what clients and brokers said."
+            die "The partitions and the consumer group were not healthy after a minute. See the logs above."
         fi
         sleep 0.5
     done
@@ -290,23 +289,23 @@ demo() {
     start_brokers
     start_traffic
     if [ -t 0 ] && [ -t 1 ]; then
-        # Not in the foreground: the shell would hear no signal until it ended.
+        # The console runs as a background job because bash defers traps while a foreground command runs.
         console <&0 &
         wait "$!"
         return
     fi
-    await_settled
-    say; console --once overview || exit 1
-    say; console --once partitions || exit 1
-    say; console --once groups || exit 1
+    await_steady
+    print_line; console --once overview || exit 1
+    print_line; console --once partitions || exit 1
+    print_line; console --once groups || exit 1
 }
 
 case ${1:-} in
-kill | stop | start) act "$@" ;;
+kill | stop | start) control_broker "$@" ;;
 '') demo ;;
 -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' conf/demo.sh ;;
 *)
-    say "conf/demo.sh: '$1' is none of kill, stop, start" >&2
+    print_line "conf/demo.sh: unknown command '$1'; expected kill, stop or start" >&2
     exit 2
     ;;
 esac

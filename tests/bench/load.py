@@ -1,4 +1,4 @@
-"""What benches that load one broker share: the broker, what it has used, and batches to send it."""
+"""Helpers for single-broker benchmarks: start a broker, measure its resource use and build record batches."""
 import contextlib
 import os
 import shutil
@@ -21,13 +21,15 @@ def free_port():
 
 @contextlib.contextmanager
 def broker(binary, *settings):
-    """(process, address, data): a new one, its data in this directory's file system; gone at the end."""
+    """Runs a temporary broker with its data under the current directory. Yields (process, address, data
+    directory).
+    """
     data = tempfile.mkdtemp(prefix='barnabas-bench.', dir='.')
     address = '127.0.0.1:%d' % free_port()
-    words = [binary, '--data-dir', data]
+    command = [binary, '--data-dir', data]
     for setting in ('listeners=PLAINTEXT://' + address,) + settings:
-        words += ['--set', setting]
-    process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        command += ['--set', setting]
+    process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         end = time.monotonic() + 30
         while True:
@@ -46,13 +48,13 @@ def broker(binary, *settings):
 
 
 class Usage:
-    """Of the broker's loop and of all its threads: CPU seconds and bytes read from the disk."""
+    """Reads the CPU seconds and disk bytes read of the whole broker and of its event-loop thread."""
 
     def __init__(self, pid):
         self.pid = pid
 
     def cpu(self, path):
-        """To the nanosecond, where stat counts in hundredths."""
+        """Returns a thread's CPU seconds. schedstat counts nanoseconds, whereas stat counts 10 ms ticks."""
         with open(path) as schedstat:
             return int(schedstat.read().split()[0]) / 1e9
 

@@ -1,4 +1,4 @@
-"""Checks of Python files: they parse, and what they take from each other is there."""
+"""Checks that Python files parse, and that the names they import from each other exist."""
 
 import ast
 import os
@@ -6,8 +6,8 @@ import os
 from tree import Finding
 
 
-def names_made(body):
-    """What a module offers: every name that its own level binds, inside if, with, for and try too."""
+def defined_names(body):
+    """Yields every name bound at module level, including inside if, with, for and try statements."""
     todo = list(body)
     while todo:
         node = todo.pop()
@@ -23,43 +23,43 @@ def names_made(body):
             todo.extend(ast.iter_child_nodes(node))
 
 
-def names_taken(module, known):
-    """(module, name, line) of each use of a known module: "from m import x", "m.x"."""
-    called = {}
+def imported_names(module, known):
+    """Yields (module, name, line) for each "from m import x" or "m.x" where m is a module in `known`."""
+    aliases = {}
     for node in ast.walk(module):
         if isinstance(node, ast.ImportFrom) and node.module in known:
             for alias in node.names:
                 yield node.module, alias.name, node.lineno
         elif isinstance(node, ast.Import):
-            called.update((alias.asname or alias.name, alias.name)
+            aliases.update((alias.asname or alias.name, alias.name)
                           for alias in node.names if alias.name in known)
-    bound_again = {node.id for node in ast.walk(module)
+    shadowed = {node.id for node in ast.walk(module)
                    if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
-    bound_again |= {node.arg for node in ast.walk(module) if isinstance(node, ast.arg)}
+    shadowed |= {node.arg for node in ast.walk(module) if isinstance(node, ast.arg)}
     for node in ast.walk(module):
         if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Name) \
-                and node.value.id in called and node.value.id not in bound_again:
-            yield called[node.value.id], node.attr, node.lineno
+                and node.value.id in aliases and node.value.id not in shadowed:
+            yield aliases[node.value.id], node.attr, node.lineno
 
 
 def check_python(tree):
-    """A test that cannot be imported fails only where it runs, and some run for long or seldom."""
+    """Finds broken imports statically, because some test scripts are rarely run."""
     modules = {}
-    offers = {}
+    exports = {}
     for path in tree.python_files():
         try:
             modules[path] = ast.parse(tree.text(path))
         except SyntaxError as error:
-            yield Finding("python", path, error.lineno, "Python cannot read it", error.msg)
+            yield Finding("python", path, error.lineno, "Python syntax error", error.msg)
             continue
         if path.endswith(".py"):
             name = os.path.basename(path)[:-len(".py")]
-            offers.setdefault(name, set()).update(names_made(modules[path].body))
+            exports.setdefault(name, set()).update(defined_names(modules[path].body))
     for path, module in modules.items():
-        for name, wanted, line in names_taken(module, offers):
-            if wanted not in offers[name] and not wanted.startswith("__"):
-                yield Finding("python", path, line, f"{name} has no {wanted}",
-                              "name what is there")
+        for name, wanted, line in imported_names(module, exports):
+            if wanted not in exports[name] and not wanted.startswith("__"):
+                yield Finding("python", path, line, f"module {name} does not define {wanted}",
+                              "correct the name or the import")
 
 
 CHECKS = [check_python]

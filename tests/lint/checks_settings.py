@@ -8,14 +8,14 @@ MODULE = "broker/config/"
 SYNONYMS = MODULE + "topic_config.c"
 NOT_READERS = (MODULE + "table_", MODULE + "validate.c")
 ROW = re.compile(r"^    (?:TEXT|CHOICE|NUMBER|REAL)\(\"([a-zA-Z0-9._]+)\"")
-WORDS = re.compile(r'"(?:[^"\\]|\\.)*"')
+STRING_LITERAL = re.compile(r'"(?:[^"\\]|\\.)*"')
 KEY = re.compile(r'"([a-zA-Z0-9._]+)"')
-GIVEN = re.compile(r'\{"[a-zA-Z0-9._]+", "')  # a key and what it is to be: not a reader
+ASSIGNMENT = re.compile(r'\{"[a-zA-Z0-9._]+", "')  # A {"key", "value"} pair sets a setting and does not read it.
 PAIR = re.compile(r'\{"([a-zA-Z0-9._]+)",\s*\{((?:\s*\{"[^"]+",[^}]*\},?)+)\}')
 
 
 def rows(tree):
-    """(path, line, key, its mark)"""
+    """Yields (path, line, key, support status) for each entry in the settings tables."""
     for path in tree.c_files():
         if not path.startswith(MODULE + "table_"):
             continue
@@ -24,7 +24,7 @@ def rows(tree):
             match = ROW.match(line)
             if match:
                 at = (path, number, match.group(1))
-            mark = re.search(r"\b(IMPLEMENTED|IGNORED|UNSUPPORTED)\b", WORDS.sub("", line))
+            mark = re.search(r"\b(IMPLEMENTED|IGNORED|UNSUPPORTED)\b", STRING_LITERAL.sub("", line))
             if at and mark:
                 yield *at, mark.group(1)
                 at = None
@@ -35,12 +35,12 @@ def text_of(tree, path):
 
 
 def keys_read(tree):
-    """Those that the code names; a broker's setting that stands for a topic's is read where that is."""
+    """Returns the setting names that the code mentions. Reading a topic setting also reads its broker synonyms."""
     read = set()
     pairs = []
     for path in tree.c_files():
         if path.startswith(("broker/", "common/")) and not path.startswith(NOT_READERS):
-            text = GIVEN.sub("", text_of(tree, path))
+            text = ASSIGNMENT.sub("", text_of(tree, path))
             if path == SYNONYMS:
                 pairs = PAIR.findall(text)
                 text = PAIR.sub("", text)

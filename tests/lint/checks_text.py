@@ -1,4 +1,4 @@
-"""Checks of single files: their size, their words, what they call."""
+"""Per-file checks: whitespace, line and function length, banned calls and shell syntax."""
 
 import re
 import subprocess
@@ -13,17 +13,17 @@ TOP_LEVEL = {"CMakeLists.txt", "CMakePresets.json", "README.md", "LICENSE",
              "broker", "common", "conf", "console", "findings", "tests"}
 IGNORED_TOP_LEVEL = {"build", "barnabas-data"}
 
-# Where the world may be touched: everyone else asks broker/env.
-WORLD = ("broker/os/", "common/net/", "console/", "tests/")
+# Only these folders may call the operating system directly. Other code must go through broker/env.
+OS_ACCESS_ALLOWED = ("broker/os/", "common/net/", "console/", "tests/")
 BANNED = [
     (r"clock_gettime|gettimeofday|localtime(?:_r)?|gmtime(?:_r)?|time", "env_now_ms or env_wall_ms"),
-    (r"uv_\w+", "what broker/env/env.h offers"),
+    (r"uv_\w+", "the functions in broker/env/env.h"),
     (r"rand|srand|random|srandom|drand48|arc4random|getrandom", "env_random, or base/rng.h"),
     (r"getenv|secure_getenv", "a setting"),
     (r"pthread_\w+|thrd_\w+|mtx_\w+|fork|system|popen", "a job: env_job_submit"),
     (r"open|openat|creat|fopen|freopen|fdopen|mmap|pread|pwrite|preadv|pwritev|fsync|fdatasync",
      "a job with env_fs_*"),
-    (r"socket|getaddrinfo|epoll_\w+|poll|select", "env_listen, env_dial"),
+    (r"socket|getaddrinfo|epoll_\w+|poll|select", "env_listen, env_connect"),
     (r"sleep|usleep|nanosleep", "env_timer_set"),
 ]
 MARKER = re.compile(r"\b(TO" r"DO|FIX" r"ME|XX" r"X)\b")
@@ -32,19 +32,19 @@ MARKER = re.compile(r"\b(TO" r"DO|FIX" r"ME|XX" r"X)\b")
 def check_top_level(tree):
     for name in sorted(os.listdir(tree.root)):
         if name not in TOP_LEVEL | IGNORED_TOP_LEVEL and not name.startswith("."):
-            yield Finding("top-level", name, 1, "does not belong to the top level",
+            yield Finding("top-level", name, 1, "unexpected top-level entry",
                           "move it into a module, conf or tests")
 
 
-def check_words(tree):
+def check_lines(tree):
     for path in tree.text_files():
         is_c = path.endswith((".c", ".h"))
         for number, line in tree.lines(path):
             if line != line.rstrip() and not path.endswith(".md"):
-                yield Finding("blank", path, number, "blanks at the end of the line", "remove them")
+                yield Finding("blank", path, number, "trailing whitespace", "remove it")
             if MARKER.search(line):
                 yield Finding("marker", path, number, f"'{MARKER.search(line).group(1)}'",
-                              "do it, or open an issue")
+                              "finish the work, or open an issue")
             if is_c and "\t" in line:
                 yield Finding("tab", path, number, "a tab", "indent with 4 spaces")
             if is_c and len(line) > COLUMNS:
@@ -62,7 +62,7 @@ def check_file_length(tree):
 
 
 def functions(tree, path):
-    """(name, first line, number of lines); a body's braces stand alone in the first column."""
+    """Yields (name, first line, line count) for each C function. A function's braces must be in the first column."""
     head = []
     body_from = None
     for number, line in tree.code_lines(path):
@@ -106,12 +106,12 @@ def check_extern(tree):
 def check_calls(tree):
     banned = [(re.compile(rf"(?<![\w.>])({names})\s*\("), instead) for names, instead in BANNED]
     for path in tree.c_files():
-        if path.startswith(WORLD):
+        if path.startswith(OS_ACCESS_ALLOWED):
             continue
         for number, line in tree.code_lines(path):
             for pattern, instead in banned:
                 for match in pattern.finditer(line):
-                    yield Finding("call", path, number, f"{match.group(1)} is not for this module",
+                    yield Finding("call", path, number, f"{match.group(1)} must not be called in this module",
                                   f"use {instead}", match.group(1))
 
 
@@ -123,8 +123,8 @@ def check_shell(tree):
             first = done.stderr.strip().split("\n")[0]
             number = re.search(r"line (\d+)", first)
             yield Finding("shell", path, int(number.group(1)) if number else 1,
-                          "bash cannot read it", first)
+                          "bash syntax error", first)
 
 
-CHECKS = [check_top_level, check_words, check_file_length, check_function_length, check_extern,
+CHECKS = [check_top_level, check_lines, check_file_length, check_function_length, check_extern,
           check_calls, check_shell]

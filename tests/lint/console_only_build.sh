@@ -1,23 +1,23 @@
 #!/usr/bin/env bash
-# The console without the broker, for systems that are no Linux: it builds, asks the system for nothing that only Linux
-# has, and shows what it shows elsewhere.
+# Checks that the console is portable: it builds without the broker, imports no Linux-only functions and still
+# passes the screen tests.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-LOG=$(mktemp "${TMPDIR:-/tmp}/barnabas-alone.XXXXXX") || exit 1
+LOG=$(mktemp "${TMPDIR:-/tmp}/barnabas-console-only.XXXXXX") || exit 1
 trap 'rm -f "$LOG"' EXIT
 
 fail() {
-    printf 'alone: %s\n' "$*"
+    printf 'console-only: %s\n' "$*"
     tail -n 20 "$LOG"
     exit 1
 }
 
-cmake --preset release -B build/alone -DBARNABAS_BROKER=OFF -DBARNABAS_WERROR=ON >"$LOG" 2>&1 &&
-    cmake --build build/alone >>"$LOG" 2>&1 || fail 'it does not build'
-[ ! -e build/alone/broker ] || fail 'there is a broker'
-# memfd_create is taken where a header has it.
-nm -D --undefined-only build/alone/console/barnabas | sed 's/.* U //; s/@.*//' >"$LOG"
+cmake --preset release -B build/console-only -DBARNABAS_BROKER=OFF -DBARNABAS_WERROR=ON >"$LOG" 2>&1 &&
+    cmake --build build/console-only >>"$LOG" 2>&1 || fail 'the build failed'
+[ ! -e build/console-only/broker ] || fail 'the broker was built despite BARNABAS_BROKER=OFF'
+# memfd_create is allowed, because the console uses it only if the system headers declare it.
+nm -D --undefined-only build/console-only/console/barnabas | sed 's/.* U //; s/@.*//' >"$LOG"
 calls=$(grep -xE 'accept4|sendfile|splice|epoll_.*|eventfd|signalfd|timerfd_.*|inotify_.*|getrandom|fallocate|syncfs|prctl|gettid|dup3|mremap' "$LOG")
-[ -z "$calls" ] || fail "only Linux has: $calls"
-BARNABAS=$PWD/build/alone/console/barnabas python3 -B tests/console/test_screens.py >"$LOG" 2>&1 || fail 'its screens differ'
-echo 'alone: the console builds and shows its screens'
+[ -z "$calls" ] || fail "the console imports Linux-only functions: $calls"
+BARNABAS=$PWD/build/console-only/console/barnabas python3 -B tests/console/test_screens.py >"$LOG" 2>&1 || fail 'the screen tests failed'
+echo 'console-only: the console builds and passes the screen tests'

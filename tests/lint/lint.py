@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
-"""Holds the tree to the ways of the house.
+"""Checks the source tree against the project's coding rules.
 
     lint.py ROOT [BUILD]
 
-BUILD is a build directory: with it the walls between modules are checked too. Every finding is a line
-"file:line: what: what to do"; the exit code is 1 when there is one. exceptions.txt names what may
-stay as it is:
-
-    RULE PATH [NAME]: the reason, in a sentence
+With a build directory BUILD, module dependencies are checked too. Each finding is printed as "file:line:
+problem: remedy". The exit status is 1 if any finding is not advisory. To suppress a finding, list it in
+tests/lint/exceptions.txt.
 """
 
 import os
@@ -22,7 +20,7 @@ from tree import Finding, Tree
 
 EXCEPTIONS = "tests/lint/exceptions.txt"
 ADVISORY = {"file-length"}
-MAY_BE_EXCEPTED = {"file-length", "function-length", "call", "columns"}
+SUPPRESSIBLE = {"file-length", "function-length", "call", "columns"}
 
 
 class Exceptions:
@@ -35,14 +33,14 @@ class Exceptions:
             if not line.strip() or line.startswith("#"):
                 continue
             match = re.match(r"(\S+) ([^\s:]+)(?: ([^\s:]+))?: (\S+ \S+ .*\.)$", line)
-            if not match or match.group(1) not in MAY_BE_EXCEPTED:
+            if not match or match.group(1) not in SUPPRESSIBLE:
                 self.findings.append(Finding(
-                    "exception", EXCEPTIONS, number, "is not RULE PATH [NAME]: a reason.",
-                    "rules are " + ", ".join(sorted(MAY_BE_EXCEPTED))))
+                    "exception", EXCEPTIONS, number, "expected 'RULE PATH [NAME]: A reason.'",
+                    "rules are " + ", ".join(sorted(SUPPRESSIBLE))))
                 continue
             self.rows[match.group(1, 2, 3)] = [number, False]
 
-    def holds(self, finding):
+    def suppresses(self, finding):
         for name in (finding.name or None, None):
             row = self.rows.get((finding.rule, finding.path, name))
             if row is not None:
@@ -67,7 +65,7 @@ def run(root, build=None):
     exceptions = Exceptions(tree)
     findings = list(exceptions.findings)
     for check in checks:
-        findings.extend(f for f in check(tree) if not exceptions.holds(f))
+        findings.extend(f for f in check(tree) if not exceptions.suppresses(f))
     findings.extend(exceptions.unused())
     return findings
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plants each violation in a small tree and sees lint.py find it, once and in the right place."""
+"""Tests lint.py: each case adds a violation to a small source tree and checks the reported rule and location."""
 
 import os
 import subprocess
@@ -8,7 +8,7 @@ import unittest
 
 import lint
 
-SOUND_C = '#include "common/low/low.h"\n\nint low_answer(void)\n{\n    return 42;\n}\n'
+LOW_C = '#include "common/low/low.h"\n\nint low_answer(void)\n{\n    return 42;\n}\n'
 HIGH_C = ('#include "broker/high/high.h"\n\n#include "common/low/low.h"\n\n'
           'int high_answer(void)\n{\n    return low_answer();\n}\n')
 
@@ -17,7 +17,7 @@ def header(name):
     return f"int {name}_answer(void);\n"
 
 
-class Planted(unittest.TestCase):
+class LintTest(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.TemporaryDirectory()
         self.root = os.path.join(self.folder.name, "tree")
@@ -26,7 +26,7 @@ class Planted(unittest.TestCase):
         self.modules = {"low": ("common/low", ""), "high": ("broker/high", "low"),
                       "side": ("broker/side", "low")}
         self.write("common/low/low.h", header("low"))
-        self.write("common/low/low.c", SOUND_C)
+        self.write("common/low/low.c", LOW_C)
         self.write("broker/high/high.h", header("high"))
         self.write("broker/high/high.c", HIGH_C)
         self.write("broker/side/side.h", header("side"))
@@ -50,9 +50,9 @@ class Planted(unittest.TestCase):
     def compile(self):
         for name, (folder, _) in self.modules.items():
             source = os.path.join(self.root, folder, name + ".c")
-            made = os.path.join(self.build, name + ".c.o")
-            subprocess.run(["cc", "-I", self.root, "-c", source, "-o", made], check=True)
-            subprocess.run(["ar", "rc", os.path.join(self.build, f"lib{name}.a"), made],
+            obj = os.path.join(self.build, name + ".c.o")
+            subprocess.run(["cc", "-I", self.root, "-c", source, "-o", obj], check=True)
+            subprocess.run(["ar", "rc", os.path.join(self.build, f"lib{name}.a"), obj],
                            check=True)
 
     def found(self):
@@ -65,7 +65,7 @@ class Planted(unittest.TestCase):
     def expect(self, *findings):
         self.assertEqual(sorted(self.found()), sorted(findings))
 
-    def test_sound_tree(self):
+    def test_clean_tree(self):
         self.expect()
 
     def test_parent_include(self):
@@ -105,7 +105,7 @@ class Planted(unittest.TestCase):
         row = "function-length common/low/low.c longer: it is one table of cases.\n"
         self.write("tests/lint/exceptions.txt", row)
         self.expect()
-        self.write("common/low/low.c", SOUND_C)
+        self.write("common/low/low.c", LOW_C)
         self.expect(("exception", "tests/lint/exceptions.txt", 1))
         self.write("tests/lint/exceptions.txt", "extern common/low/low.c: because we want it.\n")
         self.expect(("exception", "tests/lint/exceptions.txt", 1))
@@ -119,13 +119,13 @@ class Planted(unittest.TestCase):
         self.add("broker/high/high.c", text)
         self.expect(*[("call", "broker/high/high.c", 10 + 3 * i) for i in range(len(calls))])
 
-    def test_calls_that_are_none(self):
+    def test_allowed_calls(self):
         self.add("broker/high/high.c", "#if 0\nops->open(1); x.time(2); env_open(3); /* time(4) */"
                                        '\n"getenv(5)"; reopen(6);\n#endif\n')
         self.write("broker/os/os.c", "#if 0\ntime(0);\n#endif\n")
         self.expect()
 
-    def test_words(self):
+    def test_line_rules(self):
         self.add("common/low/low.h", "/* TO" "DO: later */\n\tint tabbed;\nint blank; \n"
                  + "/* " + "w" * 95 + " */\n" + "/* " + "w" * 94 + " */\n")
         where = "common/low/low.h"
@@ -153,7 +153,7 @@ class Planted(unittest.TestCase):
         self.write("notes.txt", "x\n")
         self.expect(("top-level", "notes.txt", 1))
 
-    def test_include_beside_uses(self):
+    def test_include_of_undeclared_dependency(self):
         self.add("broker/high/high.c", '#include "broker/side/side.h"\n')
         self.expect(("include", "broker/high/high.c", 9))
 
@@ -162,20 +162,20 @@ class Planted(unittest.TestCase):
         self.write("broker/high/twin.c", '#include "broker/side/side.h"\n')
         self.expect()
 
-    def test_include_of_nowhere(self):
+    def test_include_outside_any_module(self):
         self.add("broker/high/high.c", '#if 0\n#include "high.h"\n#endif\n')
         self.expect(("include", "broker/high/high.c", 10))
 
-    def test_console_reaches_into_broker(self):
+    def test_console_includes_broker(self):
         self.write("console/main.c", '#include "broker/high/high.h"\n')
         self.expect(("include", "console/main.c", 1))
 
-    def test_symbol_over_the_wall(self):
+    def test_symbol_of_undeclared_dependency(self):
         self.add("broker/high/high.c", "int side_answer(void);\nint high_reach(void);\n"
                                        "int high_reach(void)\n{\n    return side_answer();\n}\n")
         self.expect(("symbol", "broker/high/high.c", 1))
 
-    def test_arrows(self):
+    def test_dependency_cycle(self):
         self.modules["low"] = ("common/low", "high")
         self.expect(("cycle", "common/low/CMakeLists.txt", 1),
                     ("cycle", "broker/high/CMakeLists.txt", 1),

@@ -1,4 +1,4 @@
-"""The tree under check: its files, their text with comments and strings blanked, and its modules."""
+"""Gives the lint checks access to the source tree's files and modules."""
 
 import os
 import re
@@ -8,20 +8,20 @@ TEXT_ENDINGS = (".c", ".h", ".py", ".sh", ".cmake", ".txt", ".md", ".msg", ".ini
 
 
 class Finding:
-    def __init__(self, rule, path, line, what, todo, name=""):
+    def __init__(self, rule, path, line, problem, remedy, name=""):
         self.rule = rule
         self.path = path
         self.line = line
-        self.what = what
-        self.todo = todo
+        self.problem = problem
+        self.remedy = remedy
         self.name = name
 
     def __str__(self):
-        return f"{self.path}:{self.line}: {self.what}: {self.todo}"
+        return f"{self.path}:{self.line}: {self.problem}: {self.remedy}"
 
 
 def blank_comments_and_strings(text):
-    """Same length and lines; what is inside comments, strings and characters becomes blanks."""
+    """Replaces C comments and literals with spaces, preserving line and column numbers."""
     pattern = re.compile(
         r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.DOTALL)
 
@@ -94,13 +94,13 @@ class Tree:
                 yield path
 
     def modules_of(self, path):
-        """The modules whose folder holds the path, of the deepest such folder; they may share one."""
+        """Returns the modules of the deepest folder that contains `path`. Several modules may share a folder."""
         holding = [r for r in self.modules.values() if path.startswith(r.folder + "/")]
         deepest = max((len(r.folder) for r in holding), default=0)
         return [r for r in holding if len(r.folder) == deepest]
 
     def closure(self, name):
-        """A module's name and all it uses, directly or not."""
+        """Returns the names of a module and of its transitive dependencies."""
         seen = set()
         todo = [name]
         while todo:

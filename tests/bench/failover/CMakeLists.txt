@@ -1,2 +1,2 @@
-# Built with the tests, run by hand: failover.py BUILD_DIR.
+# The producer that failover.py runs. It is built with the tests, but ctest does not run it.
 program(bench_producer SOURCES producer.c USES console_cluster client wire base LINKS PkgConfig::LIBUV)

@@ -1,27 +1,20 @@
 #!/usr/bin/env python3
-"""How long clients wait when brokers die or leave: three nodes on loopback, each broker and controller in one.
+"""Measures failover times on three combined broker/controller nodes on loopback.
 
-    tests/bench/failover/failover.py BUILD_DIR [RUNS] [PART...]        default 20 runs of every part
+    tests/bench/failover/failover.py BUILD_DIR [RUNS] [PART...]        default: 20 runs of every part
 
-leader      kill -9 of a leader on another node than the active controller, to the first acknowledgement of a record
-            that was sent after it
-controller  the same of a leader that is the active controller as well
-topics      kill -9 of the active controller, to the answer to the next CreateTopics (sent at once to a broker that
-            lives, again after 100 ms when it fails)
-restart     SIGTERM to each broker in turn, started again when it has ended: errors a producer saw, and how much longer
-            than in quiet times the slowest record took
-elect       kill -9 of a broker that leads 1,000 partitions, to the first Metadata answer in which all have a leader
-return      a broker is away while RETURN_MB (1024) are written to another topic, then comes back; the next time its disk is
-            empty: how long until it is in sync everywhere, and how long records took meanwhile and before (p50, p99, longest)
-cost        CPU time of the three processes for one change beside 100, 1,000 and 10,000 topics: a CreateTopics; another
-            leader of one partition (a reassignment that changes the order of replicas, and a preferred election); a
-            replica that joins its in-sync set, or is given up (a reassignment, AlterPartition, a log made or deleted)
+leader      Time from SIGKILL of a partition leader until a record sent afterwards is acknowledged.
+controller  The same, for a leader that is also the active controller.
+topics      Time from SIGKILL of the active controller until CreateTopics succeeds.
+restart     Producer errors and added latency during a rolling restart.
+elect       Time from SIGKILL of the leader of 1,000 partitions until Metadata shows new leaders for all of them.
+return      Time to rejoin the ISR after missing RETURN_MB megabytes (default 1024), and after losing the disk.
+cost        CPU time per topic creation, leader change and ISR change, with 100, 1,000 and 10,000 topics.
 
-Brokers have default settings but for min.insync.replicas=2; the topic three partitions, three replicas; a producer of
-500 records a second with its defaults (which are acks=all and a linger of 5 ms): `ours` is producer.c on common/client
-with KIP-951, `no-951` the same without, `librdkafka` tests/integration/history_producer.c, whose release 2.0 does not know KIP-951
-and waits up to ten seconds before it dials a broker again. "elected" is when a Metadata answer of another broker has the
-new leader. Between the runs the dead come back, preferred replicas lead and the producer is level.
+The brokers use default settings and min.insync.replicas=2. A producer sends 500 records per second with acks=all to
+three partitions with three replicas each. The clients are `builtin` (producer.c), `no-951` (the same without KIP-951
+leader hints) and `librdkafka`, whose version 2.0 lacks KIP-951 and backs off for up to ten seconds before reconnecting.
+"elected" is the time until another broker's Metadata response shows the new leader.
 """
 import os
 import shutil
@@ -41,7 +34,7 @@ from admin import Conn  # noqa: E402
 from cluster import Cluster, read  # noqa: E402
 from test_reassign import reassign  # noqa: E402
 
-CLIENTS = {'ours': (os.path.join(BUILD, 'tests/bench/failover/bench_producer'), ()),
+CLIENTS = {'builtin': (os.path.join(BUILD, 'tests/bench/failover/bench_producer'), ()),
            'no-951': (os.path.join(BUILD, 'tests/bench/failover/bench_producer'), ('no-951',)),
            'librdkafka': (os.path.join(BUILD, 'tests/integration/history_producer'), ())}
 RUNS = int(sys.argv[2]) if len(sys.argv) > 2 else 20
@@ -51,23 +44,23 @@ PARTITIONS = 3
 VERBOSE = 'VERBOSE' in os.environ
 
 
-class Writer:
-    """The producer, and what it has said so far."""
+class Producer:
+    """Runs a producer process and parses its log of sends, acknowledgements and errors."""
 
     def __init__(self, servers, client):
         program, settings = CLIENTS[client]
         self.path = os.path.join(servers.root, 'history')
-        with open(self.path, 'w') as out, open(self.path + '.said', 'w') as said:
+        with open(self.path, 'w') as out, open(self.path + '.stderr', 'w') as stderr:
             self.process = subprocess.Popen([program, servers.bootstrap, TOPIC, str(PARTITIONS), str(PER_SECOND), 'w'] +
-                                            list(settings), stdout=out, stderr=said)
+                                            list(settings), stdout=out, stderr=stderr)
         self.file = open(self.path)
-        self.left = ''
-        self.sent = {}    # number: seconds
-        self.acked = []   # (partition, sent, acknowledged)
+        self.partial_line = ''
+        self.sent = {}    # Maps a record number to its send time in seconds.
+        self.acked = []   # Tuples of (partition, send time, acknowledgement time).
         self.errors = []
 
     def update(self):
-        *lines, self.left = (self.left + self.file.read()).split('\n')
+        *lines, self.partial_line = (self.partial_line + self.file.read()).split('\n')
         for line in lines:
             kind, number, partition, rest = line.split(' ', 3)
             if kind == 'send':
@@ -78,7 +71,7 @@ class Writer:
                 self.errors.append(line)
 
     def first_after(self, dead, partitions, seconds=60):
-        """When the last of these partitions has acknowledged a record that was sent after `dead`."""
+        """Returns the time by which each partition had acknowledged a record sent after the time `dead`."""
         end = time.monotonic() + seconds
         at = len(self.acked)
         missing = dict.fromkeys(partitions)
@@ -93,7 +86,7 @@ class Writer:
             at = len(self.acked)
         return max(missing.values())
 
-    def level(self):
+    def is_caught_up(self):
         self.update()
         return len(self.sent) - len(self.acked) < PER_SECOND // 5
 
@@ -106,7 +99,7 @@ class Writer:
         self.update()
 
 
-def say(name, values, unit='s', digits=2):
+def report(name, values, unit='s', digits=2):
     print('%-22s %3d runs   median %.*f %s   maximum %.*f %s' %
           (name, len(values), digits, statistics.median(values), unit, digits, max(values), unit), flush=True)
 
@@ -122,15 +115,15 @@ def with_topic(servers, name=TOPIC, partitions=PARTITIONS):
     servers.wait_in_sync(name, partitions)
 
 
-def settle(servers, writer=None):
-    """All in sync, preferred replicas leading everywhere, and some quiet."""
+def wait_until_steady(servers, writer=None):
+    """Waits until all replicas are in sync, the preferred replicas lead and the producer has no backlog."""
     servers.wait_in_sync(TOPIC, PARTITIONS)
     with Conn(servers.active_controller().address) as conn:
         conn.elect_preferred()
     servers.until('each broker leads', lambda: len(set(leaders(servers).values())) == 3)
-    servers.until('the producer is level', lambda: writer is None or writer.level())
+    servers.until('the producer has no backlog', lambda: writer is None or writer.is_caught_up())
     time.sleep(1)
-    servers.until('the producer is level', lambda: writer is None or writer.level())
+    servers.until('the producer has no backlog', lambda: writer is None or writer.is_caught_up())
 
 
 def leaders(servers, of=None):
@@ -146,23 +139,23 @@ def led_by(servers, broker):
 def kill_leaders(name, client, choose):
     servers = start()
     with_topic(servers)
-    writer = Writer(servers, client)
+    writer = Producer(servers, client)
     waits, elected = [], []
     try:
         time.sleep(3)
         for run in range(RUNS):
-            settle(servers, writer)
+            wait_until_steady(servers, writer)
             victim = choose(servers, run)
             partitions = led_by(servers, victim)
             other = next(broker for broker in servers.brokers if broker is not victim)
             with Conn(other.address) as conn:
-                moment = time.monotonic()
+                started = time.monotonic()
                 victim.kill9()
                 dead = time.monotonic()
                 while victim.node_id in conn.leaders(TOPIC).values() or -1 in conn.leaders(TOPIC).values():
                     time.sleep(0.005)
-            elected.append(time.monotonic() - moment)
-            waits.append(writer.first_after(dead, partitions) - moment)
+            elected.append(time.monotonic() - started)
+            waits.append(writer.first_after(dead, partitions) - started)
             if VERBOSE:
                 print('  broker %d: elected %.3f s, acknowledged %.3f s' % (victim.node_id, elected[-1], waits[-1]), flush=True)
             victim.start()
@@ -170,8 +163,8 @@ def kill_leaders(name, client, choose):
         writer.close()
         servers.close()
     assert not writer.errors, writer.errors[:5]
-    say(name + ' ' + client, waits)
-    say('  elected', elected)
+    report(name + ' ' + client, waits)
+    report('  elected', elected)
 
 
 def not_the_controller(servers, run):
@@ -180,17 +173,17 @@ def not_the_controller(servers, run):
 
 
 def part_leader():
-    for client in ('ours', 'librdkafka'):
+    for client in ('builtin', 'librdkafka'):
         kill_leaders('leader', client, not_the_controller)
 
 
 def part_controller():
-    for client in ('ours', 'librdkafka'):
+    for client in ('builtin', 'librdkafka'):
         kill_leaders('controller', client, lambda servers, _: servers.active_controller())
 
 
 def create(address, name):
-    """Until a broker has made it."""
+    """Creates a topic, retrying every 100 ms until the request succeeds."""
     while True:
         try:
             with Conn(address) as conn:
@@ -207,16 +200,16 @@ def part_topics():
     waits = []
     with_topic(servers)
     for run in range(RUNS):
-        settle(servers)
+        wait_until_steady(servers)
         victim = servers.active_controller()
         other = next(broker for broker in servers.brokers if broker is not victim)
-        moment = time.monotonic()
+        started = time.monotonic()
         victim.kill9()
-        create(other.address, 'made-%d' % run)
-        waits.append(time.monotonic() - moment)
+        create(other.address, 'created-%d' % run)
+        waits.append(time.monotonic() - started)
         victim.start()
     servers.close()
-    say('topics', waits)
+    report('topics', waits)
 
 
 def part_restart():
@@ -227,30 +220,30 @@ def part_restart():
 def restart(client):
     servers = start()
     with_topic(servers)
-    writer = Writer(servers, client)
+    writer = Producer(servers, client)
     time.sleep(5)
     writer.update()
     began = time.monotonic()
-    quiet = statistics.median(acked - sent for _, sent, acked in writer.acked if sent > began - 3)
+    baseline = statistics.median(acked - sent for _, sent, acked in writer.acked if sent > began - 3)
     added, stops = [], []
     for run in range(RUNS):
         broker = servers.brokers[run % 3]
-        settle(servers, writer)
-        moment = time.monotonic()
+        wait_until_steady(servers, writer)
+        started = time.monotonic()
         assert broker.stop() == 0
-        stops.append(time.monotonic() - moment)
+        stops.append(time.monotonic() - started)
         broker.start()
         time.sleep(1)
-        servers.until('the producer is level', writer.level)
-        added.append((writer.slowest(moment, time.monotonic() - 0.5) - quiet) * 1000)
+        servers.until('the producer has no backlog', writer.is_caught_up)
+        added.append((writer.slowest(started, time.monotonic() - 0.5) - baseline) * 1000)
         if VERBOSE:
-            print('  broker %d: stop %.2f s, slowest record %.0f ms more' % (broker.node_id, stops[-1], added[-1]), flush=True)
+            print('  broker %d: stop %.2f s, slowest record %.0f ms above baseline' % (broker.node_id, stops[-1], added[-1]), flush=True)
     writer.close()
     servers.close()
-    say('restart ' + client, added, 'ms', 0)
-    say('  SIGTERM', stops)
-    print('  %d records, %d errors at the producer, in quiet times %.1f ms a record' %
-          (len(writer.acked), len(writer.errors), quiet * 1000), flush=True)
+    report('restart ' + client, added, 'ms', 0)
+    report('  SIGTERM', stops)
+    print('  %d records, %d errors at the producer, baseline latency %.1f ms' %
+          (len(writer.acked), len(writer.errors), baseline * 1000), flush=True)
 
 
 def part_elect():
@@ -266,15 +259,15 @@ def part_elect():
         with Conn(other.address) as conn:
             found = conn.leaders(*names)
             led = sum(leader == victim.node_id for leader in found.values())
-            moment = time.monotonic()
+            started = time.monotonic()
             victim.process.kill()
             while any(leader in (victim.node_id, -1) for leader in conn.leaders(*names).values()):
                 pass
-            waits.append(time.monotonic() - moment)
+            waits.append(time.monotonic() - started)
         assert led == 1000, led
         victim.process.wait()
         servers.close()
-    say('elect', waits)
+    report('elect', waits)
 
 
 def part_return():
@@ -282,26 +275,26 @@ def part_return():
     servers = start()
     with_topic(servers)
     with_topic(servers, 'bulk')
-    writer = Writer(servers, 'ours')
+    writer = Producer(servers, 'builtin')
 
-    def watch(words, until):
-        """How long records took that were sent until `until` says so."""
+    def watch(label, until):
+        """Prints the latency of the records that are sent while `until` runs."""
         time.sleep(1)
         began = time.monotonic()
         until()
         took = time.monotonic() - began
-        servers.until('the producer is level', writer.level)
+        servers.until('the producer has no backlog', writer.is_caught_up)
         delays = sorted(acked - sent for _, sent, acked in writer.acked if began <= sent < began + took)
-        print('%-40s %5.1f s   records took %.1f ms, 1%% of them %.1f ms or more, one %.1f ms' %
-              (words, took, *(delays[int(len(delays) * part)] * 1000 for part in (0.5, 0.99)), delays[-1] * 1000), flush=True)
+        print('%-40s %5.1f s   produce latency p50 %.1f ms, p99 %.1f ms, max %.1f ms' %
+              (label, took, *(delays[int(len(delays) * part)] * 1000 for part in (0.5, 0.99)), delays[-1] * 1000), flush=True)
 
-    def come_back(victim):
+    def rejoin(victim):
         victim.start()
         servers.wait_in_sync(TOPIC, PARTITIONS, seconds=600)
         servers.wait_in_sync('bulk', PARTITIONS, seconds=600)
 
     for wiped in (False, True):
-        settle(servers, writer)
+        wait_until_steady(servers, writer)
         victim = not_the_controller(servers, 0)
         victim.kill9()
         if wiped:
@@ -311,9 +304,9 @@ def part_return():
             subprocess.run(['kcat', '-P', '-b', servers.brokers[victim.node_id % 3].address, '-t', 'bulk', '-X', 'acks=all',
                             '-X', 'queue.buffering.max.kbytes=65536'], stdin=bulk.stdout, check=True)
             bulk.wait()
-        servers.until('the producer is level', writer.level)
-        watch('return  away', lambda: time.sleep(10))
-        watch('return  %s, %d MB behind' % ('its disk is empty' if wiped else 'it is back', megabytes), lambda: come_back(victim))
+        servers.until('the producer has no backlog', writer.is_caught_up)
+        watch('return  broker offline', lambda: time.sleep(10))
+        watch('return  %s, %d MB behind' % ('empty disk' if wiped else 'restarted', megabytes), lambda: rejoin(victim))
     writer.close()
     servers.close()
     print('  %d errors at the producer' % len(writer.errors))
@@ -329,21 +322,21 @@ def cpu_us(servers):
 
 def part_cost():
     servers = start()
-    made = 0
+    created = 0
 
     def create():
-        nonlocal made
-        made += 1
-        assert conn.create_topic('t-%d' % made, 1, 1) == 0
+        nonlocal created
+        created += 1
+        assert conn.create_topic('t-%d' % created, 1, 1) == 0
 
-    def lead(turn):
-        reassign(servers, 'led', {0: [2, 1, 3] if turn % 2 == 0 else [1, 2, 3]})
+    def lead(iteration):
+        reassign(servers, 'led', {0: [2, 1, 3] if iteration % 2 == 0 else [1, 2, 3]})
         conn.elect_preferred()
-        assert set(conn.leaders('led').values()) == {2 - turn % 2}
+        assert set(conn.leaders('led').values()) == {2 - iteration % 2}
 
-    def grow(turn):
-        reassign(servers, 'grown', {0: [1, 2, 3] if turn % 2 == 0 else [1, 2]})
-        while len(conn.in_sync('grown')) != 3 - turn % 2:
+    def grow(iteration):
+        reassign(servers, 'grown', {0: [1, 2, 3] if iteration % 2 == 0 else [1, 2]})
+        while len(conn.in_sync('grown')) != 3 - iteration % 2:
             time.sleep(0.01)
 
     def measure(what, changes, change):
@@ -352,22 +345,22 @@ def part_cost():
         time.sleep(3)
         idle = (cpu_us(servers) - idle_from) / (time.monotonic() - idle_at)
         before, at = cpu_us(servers), time.monotonic()
-        for turn in range(changes):
-            change(turn)
+        for iteration in range(changes):
+            change(iteration)
         time.sleep(0.5)
         took = time.monotonic() - at
         spent = cpu_us(servers) - before - idle * took
-        print('cost %5d topics   %-14s %5.0f us of CPU and %.2f ms a change, idle %.2f%% of a CPU' %
+        print('cost %5d topics   %-14s %5.0f us of CPU and %.2f ms per change, idle %.2f%% of a CPU' %
               (goal, what, spent / changes, (took - 0.5) * 1000 / changes, idle / 1e4), flush=True)
 
     with Conn(servers.active_controller().address) as conn:
         assert conn.create_topic('led', 1, 3) == 0 and conn.create_topic('grown', 1, 3) == 0
         reassign(servers, 'grown', {0: [1, 2]})
         for goal in (100, 1000, 10000):
-            while made < goal:
-                names = ['t-%d' % (made + 1 + i) for i in range(min(100, goal - made))]
+            while created < goal:
+                names = ['t-%d' % (created + 1 + i) for i in range(min(100, goal - created))]
                 assert set(conn.create_topics(names, 1, 1).values()) == {0}
-                made += len(names)
+                created += len(names)
             measure('CreateTopics', 200, lambda _: create())
             measure('leader', 200, lead)
             measure('AlterPartition', 50, grow)

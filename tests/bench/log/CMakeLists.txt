@@ -1,3 +1,3 @@
-# Built with the tests, run by hand: bench_log DIR, bench_ways DIR.
-program(bench_log SOURCES bench_log.c limits.c USES log os env wire base)
-program(bench_ways SOURCES bench_ways.c limits.c USES base)
+# These benchmarks are built with the tests, but ctest does not run them. See tests/bench/README.md.
+program(bench_log SOURCES bench_log.c baseline.c USES log os env wire base)
+program(bench_sync_methods SOURCES bench_sync_methods.c baseline.c USES base)

@@ -1,5 +1,6 @@
-/* bench_log DIR [MIB]: what a log costs, each figure beside the machine's limit measured in the
- * same run. DIR is made, must not exist, and is removed. */
+/* bench_log DIR [MIB] benchmarks log append, recovery, read, group commit and compaction. Each
+ * result is compared with a baseline of plain system calls from the same run. DIR must not exist;
+ * the program creates and removes it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,7 @@
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/wire/batch.h"
-#include "tests/bench/log/limits.h"
+#include "tests/bench/log/baseline.h"
 
 enum { LOGS_MAX = 256, LATENCIES_MAX = 2000000 };
 
@@ -20,7 +21,7 @@ struct bench;
 struct part {
     struct bench *bench;
     struct log *log;
-    double begun_s;
+    double started_s;
     int64_t in_flight_end;
 };
 
@@ -39,16 +40,17 @@ struct bench {
     int64_t latency_count;
 };
 
-/* What we post from outside a turn does not wake a loop that sleeps. */
-static void turn(struct bench *b)
+/* Runs one event-loop iteration. A callback deferred from outside the loop does not wake it, so the
+ * loop must not block while one is pending. */
+static void run_loop_once(struct bench *b)
 {
     uv_run(&b->os->loop, env_wait_ms(b->env) == 0 ? UV_RUN_NOWAIT : UV_RUN_ONCE);
 }
 
-static void wait(struct bench *b)
+static void wait_for_pending(struct bench *b)
 {
     while (b->waiting > 0) {
-        turn(b);
+        run_loop_once(b);
     }
 }
 
@@ -90,7 +92,7 @@ static void on_log(void *ctx, struct log *log, const struct log_opened *opened)
     part->bench->waiting--;
 }
 
-static void on_trace(void *ctx, enum trace_level level, const char *line)
+static void on_log_line(void *ctx, enum trace_level level, const char *line)
 {
     struct bench *b = ctx;
     b->compacted = b->compacted || strncmp(line, "compacted ", 10) == 0;
@@ -146,9 +148,9 @@ static void on_durable(void *ctx, struct log *log)
     }
     double now_s = cost_now().wall_s;
     if (b->latency_count < LATENCIES_MAX) {
-        b->latencies[b->latency_count++] = (now_s - part->begun_s) * 1000;
+        b->latencies[b->latency_count++] = (now_s - part->started_s) * 1000;
     }
-    part->begun_s = now_s;
+    part->started_s = now_s;
     append(part, b->batch);
 }
 
@@ -156,10 +158,10 @@ static void open_dir(struct bench *b)
 {
     b->waiting++;
     b->dir = log_dir_open(b->env, b->data, on_dir, b);
-    wait(b);
+    wait_for_pending(b);
 }
 
-/* Without waiting. */
+/* Starts opening log `i` and returns without waiting for completion. */
 static void begin_open(struct bench *b, int i, const char *topic, const struct log_config *config)
 {
     static const struct log_events events = {.durable = on_durable};
@@ -175,14 +177,14 @@ static void begin_open(struct bench *b, int i, const char *topic, const struct l
 static void open_log(struct bench *b, int i, const char *topic, const struct log_config *config)
 {
     begin_open(b, i, topic, config);
-    wait(b);
+    wait_for_pending(b);
 }
 
 static void close_log(struct bench *b, int i)
 {
     b->waiting++;
     log_close(b->parts[i].log, on_done, b);
-    wait(b);
+    wait_for_pending(b);
     log_free(b->parts[i].log);
 }
 
@@ -190,7 +192,7 @@ static void close_dir(struct bench *b)
 {
     b->waiting++;
     log_dir_close(b->dir, 1, on_done, b);
-    wait(b);
+    wait_for_pending(b);
     log_dir_free(b->dir);
 }
 
@@ -198,9 +200,6 @@ static double gib(int64_t bytes)
 {
     return (double)bytes / (1 << 30);
 }
-
-/* ---- the figures ----
- */
 
 static void bench_append(struct bench *b, int64_t bytes)
 {
@@ -212,27 +211,28 @@ static void bench_append(struct bench *b, int64_t bytes)
     struct buf *batch = make_batch(&rng, 62, 1024, 1000);
     open_log(b, 0, "append", &config);
     struct part *part = &b->parts[0];
-    /* A machine's first touch of its memory is the dearest: neither is to pay for it. */
-    (void)limit_crc_and_write(b->dir_path, bytes, 65536);
+    /* Warm up, so that neither measurement pays for the first use of the memory pages. */
+    (void)baseline_crc_and_write(b->dir_path, bytes, 65536);
     struct cost before = cost_now();
     for (int64_t done = 0; done < bytes; done += (int64_t)batch->size) {
         append(part, batch);
         while (log_assigned_end(part->log) - log_end(part->log) > 62 * 64) {
-            turn(b);
+            run_loop_once(b);
         }
         if (done / (int64_t)batch->size % 16 == 15) {
             uv_run(&b->os->loop, UV_RUN_NOWAIT);
         }
     }
     while (log_end(part->log) < log_assigned_end(part->log)) {
-        turn(b);
+        run_loop_once(b);
     }
-    struct cost ours = cost_since(before);
-    struct cost limit = limit_crc_and_write(b->dir_path, bytes, 65536);
-    printf("append, batches of %zu bytes      %6.2f GiB/CPU-s %6.2f GiB/s   limit (CRC + pwrite) "
-           "%.2f GiB/CPU-s: %.0f %%\n",
-           batch->size, gib(bytes) / ours.cpu_s, gib(bytes) / ours.wall_s, gib(bytes) / limit.cpu_s,
-           100 * limit.cpu_s / ours.cpu_s);
+    struct cost measured = cost_since(before);
+    struct cost baseline = baseline_crc_and_write(b->dir_path, bytes, 65536);
+    printf(
+        "append, batches of %zu bytes      %6.2f GiB/CPU-s %6.2f GiB/s   baseline (CRC + pwrite) "
+        "%.2f GiB/CPU-s: %.0f %%\n",
+        batch->size, gib(bytes) / measured.cpu_s, gib(bytes) / measured.wall_s,
+        gib(bytes) / baseline.cpu_s, 100 * baseline.cpu_s / measured.cpu_s);
     buf_unref(batch);
 }
 
@@ -241,23 +241,24 @@ static void crash_and_recover(struct bench *b, const char *how)
     struct log_config config = log_config_default();
     char path[4200];
     int64_t bytes = log_bytes(b->parts[0].log);
-    log_free(b->parts[0].log); /* as a killed process: no file is touched */
+    log_free(b->parts[0].log); /* Freeing the log without closing it simulates a crash. */
     log_dir_free(b->dir);
     open_dir(b);
     struct cost before = cost_now();
     open_log(b, 0, "append", &config);
-    struct cost ours = cost_since(before);
+    struct cost measured = cost_since(before);
     snprintf(path, sizeof path, "%s/append-0/%020d.log", b->data, 0);
     struct stat st;
     int64_t first = stat(path, &st) == 0 ? st.st_size : 0;
-    struct cost limit = limit_read_and_crc(path, first, 1 << 20);
-    double ours_gibs = gib(recovered) / ours.wall_s;
-    double limit_gibs = gib(first) / limit.wall_s;
-    printf("recovery of %.1f GiB, %s  %6.2f GiB/s %6.2f GiB/CPU-s  limit (pread + CRC) %.2f GiB/s, "
-           "%.2f GiB/CPU-s: %.0f %%, by CPU %.0f %%\n",
-           gib(bytes), how, ours_gibs, gib(recovered) / ours.cpu_s, limit_gibs,
-           gib(first) / limit.cpu_s, 100 * ours_gibs / limit_gibs,
-           100 * (gib(recovered) / ours.cpu_s) / (gib(first) / limit.cpu_s));
+    struct cost baseline = baseline_read_and_crc(path, first, 1 << 20);
+    double measured_gibs = gib(recovered) / measured.wall_s;
+    double baseline_gibs = gib(first) / baseline.wall_s;
+    printf(
+        "recovery of %.1f GiB, %s  %6.2f GiB/s %6.2f GiB/CPU-s  baseline (pread + CRC) %.2f GiB/s, "
+        "%.2f GiB/CPU-s: %.0f %%, by CPU %.0f %%\n",
+        gib(bytes), how, measured_gibs, gib(recovered) / measured.cpu_s, baseline_gibs,
+        gib(first) / baseline.cpu_s, 100 * measured_gibs / baseline_gibs,
+        100 * (gib(recovered) / measured.cpu_s) / (gib(first) / baseline.cpu_s));
 }
 
 static void on_read(struct log_read *read)
@@ -284,7 +285,7 @@ static void bench_read(struct bench *b)
         if (log_read(log, &read)) {
             b->waiting--;
         }
-        wait(b);
+        wait_for_pending(b);
         check(read.error, &read.text);
         if (read.file != NULL) {
             size_t got = 0;
@@ -295,16 +296,16 @@ static void bench_read(struct bench *b)
         bytes += read.size;
         at = read.next_offset;
     }
-    struct cost ours = cost_since(before);
+    struct cost measured = cost_since(before);
     snprintf(path, sizeof path, "%s/append-0/%020d.log", b->data, 0);
-    struct cost limit = limit_read(path, bytes, 1 << 20);
+    struct cost baseline = baseline_read(path, bytes, 1 << 20);
     struct stat st;
-    double limit_gibs = gib(stat(path, &st) == 0 ? st.st_size : 0) / limit.wall_s;
-    printf(
-        "sequential read in 1 MiB ranges    %6.2f GiB/s %6.2f GiB/CPU-s  limit (pread) %.2f GiB/s: "
-        "%.0f %% (each byte is read twice, once for its CRC)\n",
-        gib(bytes) / ours.wall_s, gib(bytes) / ours.cpu_s, limit_gibs,
-        100 * gib(bytes) / ours.wall_s / limit_gibs);
+    double baseline_gibs = gib(stat(path, &st) == 0 ? st.st_size : 0) / baseline.wall_s;
+    printf("sequential read in 1 MiB ranges    %6.2f GiB/s %6.2f GiB/CPU-s  baseline (pread) %.2f "
+           "GiB/s: "
+           "%.0f %% (each byte is read twice, once for its CRC)\n",
+           gib(bytes) / measured.wall_s, gib(bytes) / measured.cpu_s, baseline_gibs,
+           100 * gib(bytes) / measured.wall_s / baseline_gibs);
     mem_free(to);
 }
 
@@ -312,8 +313,8 @@ static void bench_commits(struct bench *b, int partitions)
 {
     struct log_config config = log_config_default();
     struct rng rng;
-    double limit_per_s = 0;
-    double limit_ms = 0;
+    double baseline_per_s = 0;
+    double baseline_ms = 0;
     char topic[32];
     rng_seed(&rng, 2);
     b->batch = make_batch(&rng, 4, 1000, 1000);
@@ -321,31 +322,32 @@ static void bench_commits(struct bench *b, int partitions)
     for (int i = 0; i < partitions; i++) {
         begin_open(b, i, topic, &config);
     }
-    wait(b);
-    limit_sync(b->dir_path, (int64_t)b->batch->size, partitions, &limit_per_s, &limit_ms);
+    wait_for_pending(b);
+    baseline_sync(b->dir_path, (int64_t)b->batch->size, partitions, &baseline_per_s, &baseline_ms);
     b->latency_count = 0;
     b->committing = true;
     struct cost before = cost_now();
     for (int i = 0; i < partitions; i++) {
-        b->parts[i].begun_s = cost_now().wall_s;
+        b->parts[i].started_s = cost_now().wall_s;
         append(&b->parts[i], b->batch);
     }
     while (cost_since(before).wall_s < 4) {
-        turn(b);
+        run_loop_once(b);
     }
     b->committing = false;
     double per_s = (double)b->latency_count / cost_since(before).wall_s;
     double p99 = percentile(b->latencies, b->latency_count, 0.99);
     double p50 = percentile(b->latencies, b->latency_count, 0.5);
-    printf("durable commits, %3d partitions     %7.0f /s   p50 %.2f ms  p99 %.2f ms   limit (write "
-           "each, %s) %.0f /s, %.2f ms: %.0f %%\n",
-           partitions, per_s, p50, p99, partitions == 1 ? "fdatasync" : "one syncfs", limit_per_s,
-           limit_ms, 100 * per_s / limit_per_s);
+    printf(
+        "durable commits, %3d partitions     %7.0f /s   p50 %.2f ms  p99 %.2f ms   baseline (write "
+        "each, %s) %.0f /s, %.2f ms: %.0f %%\n",
+        partitions, per_s, p50, p99, partitions == 1 ? "fdatasync" : "one syncfs", baseline_per_s,
+        baseline_ms, 100 * per_s / baseline_per_s);
     for (int i = 0; i < partitions; i++) {
         b->waiting++;
         log_close(b->parts[i].log, on_done, b);
     }
-    wait(b);
+    wait_for_pending(b);
     for (int i = 0; i < partitions; i++) {
         log_free(b->parts[i].log);
     }
@@ -371,14 +373,14 @@ static void bench_compaction(struct bench *b, int64_t bytes)
         done += (int64_t)batch->size;
         buf_unref(batch);
         while (log_assigned_end(b->parts[0].log) - log_end(b->parts[0].log) > 6000) {
-            turn(b);
+            run_loop_once(b);
         }
     }
     while (log_end(b->parts[0].log) < log_assigned_end(b->parts[0].log)) {
-        turn(b);
+        run_loop_once(b);
     }
     log_note_high_watermark(b->parts[0].log, log_end(b->parts[0].log));
-    close_log(b, 0); /* so that the recovery point is on disk */
+    close_log(b, 0); /* A clean close checkpoints the recovery point. */
     close_dir(b);
     open_dir(b);
     open_log(b, 0, "compact", &config);
@@ -386,22 +388,22 @@ static void bench_compaction(struct bench *b, int64_t bytes)
     int64_t size = log_bytes(b->parts[0].log);
     char path[4200];
     snprintf(path, sizeof path, "%s/compact-0/%020d.log", b->data, 0);
-    struct cost limit = limit_copy(b->dir_path, path, 64 << 20, 1 << 20);
+    struct cost baseline = baseline_copy(b->dir_path, path, 64 << 20, 1 << 20);
     cleaner = log_cleaner_default();
     cleaner.backoff_ms = 1;
     log_dir_configure_cleaner(b->dir, &cleaner);
     struct cost before = cost_now();
     while (!b->compacted) {
-        turn(b);
+        run_loop_once(b);
     }
-    struct cost ours = cost_since(before);
-    double limit_mibs = 64 / limit.wall_s;
-    double ours_mibs = (double)size / (1 << 20) / ours.wall_s;
-    printf(
-        "compaction of %4.0f MiB to %4.0f MiB  %7.0f MiB/s %6.2f GiB/CPU-s  limit (pread + pwrite) "
-        "%.0f MiB/s: %.0f %% (all of it is read twice)\n",
-        (double)size / (1 << 20), (double)log_bytes(b->parts[0].log) / (1 << 20), ours_mibs,
-        gib(size) / ours.cpu_s, limit_mibs, 100 * ours_mibs / limit_mibs);
+    struct cost measured = cost_since(before);
+    double baseline_mibs = 64 / baseline.wall_s;
+    double measured_mibs = (double)size / (1 << 20) / measured.wall_s;
+    printf("compaction of %4.0f MiB to %4.0f MiB  %7.0f MiB/s %6.2f GiB/CPU-s  baseline (pread + "
+           "pwrite) "
+           "%.0f MiB/s: %.0f %% (all of it is read twice)\n",
+           (double)size / (1 << 20), (double)log_bytes(b->parts[0].log) / (1 << 20), measured_mibs,
+           gib(size) / measured.cpu_s, baseline_mibs, 100 * measured_mibs / baseline_mibs);
     close_log(b, 0);
 }
 
@@ -413,7 +415,7 @@ int main(int argc, char **argv)
     }
     int64_t bytes = (argc == 3 ? atoll(argv[2]) : 2048) << 20;
     struct bench *b = mem_zalloc(sizeof *b);
-    struct trace trace = {.level = TRACE_INFO, .sink = on_trace, .ctx = b};
+    struct trace trace = {.level = TRACE_INFO, .sink = on_log_line, .ctx = b};
     struct err_text text;
     b->dir_path = argv[1];
     snprintf(b->data, sizeof b->data, "%s/data", argv[1]);

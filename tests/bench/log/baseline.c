@@ -1,4 +1,4 @@
-#include "tests/bench/log/limits.h"
+#include "tests/bench/log/baseline.h"
 
 #include <fcntl.h>
 #include <stdbool.h>
@@ -46,7 +46,7 @@ double percentile(double *values, int64_t count, double p)
 
 static int probe_open(const char *dir, char *path, size_t size)
 {
-    snprintf(path, size, "%s/limit.probe", dir);
+    snprintf(path, size, "%s/baseline.probe", dir);
     int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     ASSERT(fd >= 0);
     return fd;
@@ -54,18 +54,18 @@ static int probe_open(const char *dir, char *path, size_t size)
 
 static volatile uint32_t crc_sink;
 
-struct cost limit_crc_and_write(const char *dir, int64_t bytes, int64_t piece)
+struct cost baseline_crc_and_write(const char *dir, int64_t bytes, int64_t chunk)
 {
     char path[4096];
     int fd = probe_open(dir, path, sizeof path);
-    uint8_t *data = mem_alloc((size_t)piece);
-    memset(data, 7, (size_t)piece);
+    uint8_t *data = mem_alloc((size_t)chunk);
+    memset(data, 7, (size_t)chunk);
     struct cost before = cost_now();
-    for (int64_t at = 0; at + piece <= bytes; at += piece) {
+    for (int64_t at = 0; at + chunk <= bytes; at += chunk) {
         data[0]++;
-        crc_sink = crc32c(data, (size_t)piece);
-        ssize_t n = pwrite(fd, data, (size_t)piece, at);
-        ASSERT(n == piece);
+        crc_sink = crc32c(data, (size_t)chunk);
+        ssize_t n = pwrite(fd, data, (size_t)chunk, at);
+        ASSERT(n == chunk);
     }
     struct cost cost = cost_since(before);
     close(fd);
@@ -74,14 +74,14 @@ struct cost limit_crc_and_write(const char *dir, int64_t bytes, int64_t piece)
     return cost;
 }
 
-static struct cost read_file(const char *path, int64_t bytes, int64_t piece, bool crc, int to)
+static struct cost read_file(const char *path, int64_t bytes, int64_t chunk, bool crc, int to)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     ASSERT(fd >= 0);
-    uint8_t *data = mem_alloc((size_t)piece);
+    uint8_t *data = mem_alloc((size_t)chunk);
     struct cost before = cost_now();
     for (int64_t at = 0; at < bytes;) {
-        ssize_t n = pread(fd, data, (size_t)piece, at);
+        ssize_t n = pread(fd, data, (size_t)chunk, at);
         if (n <= 0) {
             break;
         }
@@ -100,29 +100,29 @@ static struct cost read_file(const char *path, int64_t bytes, int64_t piece, boo
     return cost;
 }
 
-struct cost limit_read(const char *path, int64_t bytes, int64_t piece)
+struct cost baseline_read(const char *path, int64_t bytes, int64_t chunk)
 {
-    return read_file(path, bytes, piece, false, -1);
+    return read_file(path, bytes, chunk, false, -1);
 }
 
-struct cost limit_read_and_crc(const char *path, int64_t bytes, int64_t piece)
+struct cost baseline_read_and_crc(const char *path, int64_t bytes, int64_t chunk)
 {
-    return read_file(path, bytes, piece, true, -1);
+    return read_file(path, bytes, chunk, true, -1);
 }
 
-struct cost limit_copy(const char *dir, const char *path, int64_t bytes, int64_t piece)
+struct cost baseline_copy(const char *dir, const char *path, int64_t bytes, int64_t chunk)
 {
     char probe[4096];
     int fd = probe_open(dir, probe, sizeof probe);
-    struct cost cost = read_file(path, bytes, piece, false, fd);
+    struct cost cost = read_file(path, bytes, chunk, false, fd);
     close(fd);
     unlink(probe);
     return cost;
 }
 
-void limit_sync(const char *dir, int64_t piece, int files, double *per_second, double *p50_ms)
+void baseline_sync(const char *dir, int64_t chunk, int files, double *per_second, double *p50_ms)
 {
-    enum { MOST = 100000, FILES_MAX = 256 };
+    enum { MAX_ROUNDS = 100000, FILES_MAX = 256 };
     char path[4096];
     int fds[FILES_MAX];
     ASSERT(files > 0 && files <= FILES_MAX);
@@ -130,21 +130,21 @@ void limit_sync(const char *dir, int64_t piece, int files, double *per_second, d
         fds[i] = probe_open(dir, path, sizeof path);
         unlink(path);
     }
-    uint8_t *data = mem_zalloc((size_t)piece);
-    double *times = mem_array(MOST, sizeof *times);
+    uint8_t *data = mem_zalloc((size_t)chunk);
+    double *times = mem_array(MAX_ROUNDS, sizeof *times);
     int64_t count = 0;
-    struct cost begun = cost_now();
-    while (count < MOST && cost_since(begun).wall_s < 1) {
+    struct cost started = cost_now();
+    while (count < MAX_ROUNDS && cost_since(started).wall_s < 1) {
         struct cost before = cost_now();
         for (int i = 0; i < files; i++) {
-            ssize_t n = pwrite(fds[i], data, (size_t)piece, count * piece);
-            ASSERT(n == piece);
+            ssize_t n = pwrite(fds[i], data, (size_t)chunk, count * chunk);
+            ASSERT(n == chunk);
         }
         int rc = files == 1 ? fdatasync(fds[0]) : syncfs(fds[0]);
         ASSERT(rc == 0);
         times[count++] = cost_since(before).wall_s * 1000;
     }
-    *per_second = (double)(count * files) / cost_since(begun).wall_s;
+    *per_second = (double)(count * files) / cost_since(started).wall_s;
     *p50_ms = percentile(times, count, 0.5);
     for (int i = 0; i < files; i++) {
         close(fds[i]);
