@@ -1,4 +1,4 @@
-/* JSON output for snapshots, records, health checks and actions. console/JSON.md documents the
+/* JSON output for snapshots, records, health checks and actions. console/docs/json.md documents the
  * format. */
 #ifndef CONSOLE_APP_JSON_OUTPUT_H
 #define CONSOLE_APP_JSON_OUTPUT_H

@@ -134,7 +134,7 @@ static const struct option_row {
      .parse = parse_confirm},
     {"format", 0, "table|json|csv",
      "output format (default: table); csv is for --once and uses raw bytes, milliseconds and "
-     "records per second; for json see console/JSON.md",
+     "records per second; for json see console/docs/json.md",
      .parse = parse_format},
     {"timeout", 0, "SECONDS", "how long to wait for the cluster (default: 5)",
      .parse = parse_timeout},

@@ -14,6 +14,7 @@ import sys
 
 import checks_python
 import checks_layering
+import checks_markdown
 import checks_settings
 import checks_text
 from tree import Finding, Tree
@@ -59,7 +60,7 @@ class Exceptions:
 def run(root, build=None):
     tree = Tree(root, os.path.join(build, "modules.txt") if build else None)
     checks = (checks_text.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
-              + checks_settings.CHECKS)
+              + checks_settings.CHECKS + checks_markdown.CHECKS)
     if build:
         checks = checks + checks_layering.MODULE_CHECKS
     exceptions = Exceptions(tree)

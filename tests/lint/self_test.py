@@ -149,6 +149,16 @@ class LintTest(unittest.TestCase):
         self.expect(("python", "tests/high.py", 5), ("python", "tests/high.py", 6),
                     ("python", "tests/run", 4), ("python", "tests/bad.py", 2))
 
+    def test_markdown_links(self):
+        self.write("README.md", "# Two words\n[a](#two-words) [b](common/low) [c](https://example.org/x)\n")
+        self.write(".github/a.md", "[a](../README.md#two-words)\n[b](README.md)\n[c](../README.md#missing)\n")
+        self.expect(("link", ".github/a.md", 2), ("link", ".github/a.md", 3))
+
+    def test_markdown_paths(self):
+        self.write("README.md", "`common/low/*.c`, `build/broker/x` and a broker/controller node\n"
+                                "`broker/missing.c`\n```sh\nconf/missing.sh --help\n```\n")
+        self.expect(("path", "README.md", 2), ("path", "README.md", 4))
+
     def test_top_level(self):
         self.write("notes.txt", "x\n")
         self.expect(("top-level", "notes.txt", 1))

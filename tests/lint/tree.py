@@ -52,7 +52,7 @@ class Tree:
         for folder, dirs, names in os.walk(self.root):
             inside = os.path.relpath(folder, self.root)
             dirs[:] = [d for d in dirs if d not in SKIPPED_DIRS
-                       and (not d.startswith(".") or (inside == "." and d == ".ci"))]
+                       and (not d.startswith(".") or (inside == "." and d in (".ci", ".github")))]
             for name in names:
                 yield os.path.normpath(os.path.join(inside, name))
 
@@ -77,6 +77,9 @@ class Tree:
 
     def c_files(self):
         return [p for p in self.files if p.endswith((".c", ".h"))]
+
+    def markdown_files(self):
+        return [p for p in self.files if p.endswith(".md")]
 
     def text_files(self):
         return [p for p in self.files

@@ -1,0 +1,43 @@
+"""Checks that the relative links and repository paths in Markdown files exist."""
+
+import glob
+import os
+import re
+
+from tree import Finding
+
+LINK = re.compile(r"\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]+))?\)")
+CODE_SPAN = re.compile(r"`([^`]+)`")
+REPOSITORY_PATH = re.compile(r"(?<![\w./-])(?:broker|common|conf|console|findings|tests)/[\w./*@-]*")
+
+
+def anchors(tree, path):
+    """Returns the anchors that GitHub generates for a file's headings."""
+    headings = re.findall(r"(?m)^#+ (.*)", tree.text(path))
+    return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
+
+
+def check_links(tree):
+    for path in tree.markdown_files():
+        for number, line in tree.lines(path):
+            for link, anchor in LINK.findall(CODE_SPAN.sub("", line)):
+                target = os.path.normpath(os.path.join(os.path.dirname(path), link)) if link else path
+                if not os.path.exists(os.path.join(tree.root, target)):
+                    yield Finding("link", path, number, f"{target} does not exist", "correct the link")
+                elif anchor and target.endswith(".md") and anchor not in anchors(tree, target):
+                    yield Finding("link", path, number, f"{target} has no heading #{anchor}", "correct the link")
+
+
+def check_paths(tree):
+    """Checks paths in code spans and code blocks that start with a top-level folder. A path may contain *."""
+    for path in tree.markdown_files():
+        fenced = False
+        for number, line in tree.lines(path):
+            fenced ^= line.startswith("```")
+            code = line if fenced or line.startswith("    ") else " ".join(CODE_SPAN.findall(line))
+            for target in REPOSITORY_PATH.findall(code):
+                if not glob.glob(os.path.join(glob.escape(tree.root), target.rstrip("."))):
+                    yield Finding("path", path, number, f"{target} does not exist", "correct the path")
+
+
+CHECKS = [check_links, check_paths]
