@@ -12,7 +12,7 @@
 struct program {
     struct os *os;
     struct broker *broker;
-    const struct trace *trace;
+    const struct logger *logger;
     bool stopping;
     bool format;
 };
@@ -27,7 +27,7 @@ static void on_signal(void *ctx, int signum)
 {
     struct program *program = ctx;
     if (signum == SIGHUP) {
-        trace_info(program->trace, "SIGHUP: nothing to reload");
+        logger_info(program->logger, "SIGHUP: nothing to reload");
         return;
     }
     if (!program->stopping) {
@@ -69,14 +69,15 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
     os_stop(program->os, (int)code);
 }
 
-static void log_ignored_settings(const struct broker_settings *settings, const struct trace *trace)
+static void log_ignored_settings(const struct broker_settings *settings,
+                                 const struct logger *logger)
 {
     struct bytes names = {0};
     size_t count = broker_settings_list_ignored(settings, &names);
     if (count > 0) {
-        trace_info(trace,
-                   "settings: %zu ignored, without effect in Barnabas (see --help=settings): %s",
-                   count, (const char *)names.data);
+        logger_info(logger,
+                    "settings: %zu ignored, without effect in Barnabas (see --help=settings): %s",
+                    count, (const char *)names.data);
     }
     bytes_free(&names);
 }
@@ -96,7 +97,7 @@ static enum err load(struct broker_settings *settings, struct os *os, const stru
     enum err error = ERR_NONE;
     if (options->config != NULL) {
         struct bytes file = {0};
-        error = env_fs_slurp(os_fs(os), options->config, CONFIG_MAX_BYTES, &file, text);
+        error = env_fs_read_file(os_fs(os), options->config, CONFIG_MAX_BYTES, &file, text);
         if (error == ERR_NONE) {
             error = settings_load(settings->values, options->config, (const char *)file.data,
                                   file.size, text);
@@ -115,13 +116,13 @@ static enum err load(struct broker_settings *settings, struct os *os, const stru
     return error == ERR_NONE ? broker_settings_check(settings, text) : error;
 }
 
-static int run(struct os *os, const struct trace *trace, struct broker_settings *settings,
+static int run(struct os *os, const struct logger *logger, struct broker_settings *settings,
                const struct options *options)
 {
-    struct program program = {.os = os, .trace = trace, .format = options->format};
+    struct program program = {.os = os, .logger = logger, .format = options->format};
     struct broker_format_options format = {.voters = options->format_voters,
                                            .initial_controllers = options->initial_controllers};
-    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
+    struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
     program.broker = options->format ? broker_format(os_env(os), settings, &format, &callbacks)
                                      : broker_start(os_env(os), settings, &callbacks);
     os_on_signal(os, on_signal, &program);
@@ -155,7 +156,7 @@ static void print_settings(const struct broker_settings *settings)
     printf("\n");
 }
 
-static int with_settings(struct os *os, const struct trace *trace, const struct options *options)
+static int with_settings(struct os *os, const struct logger *logger, const struct options *options)
 {
     struct broker_settings *settings = broker_settings_new();
     struct err_text text = {""};
@@ -167,11 +168,11 @@ static int with_settings(struct os *os, const struct trace *trace, const struct 
     } else if (load(settings, os, options, &text) != ERR_NONE) {
         code = report_error(BROKER_EXIT_USAGE, text.text);
     } else {
-        log_ignored_settings(settings, trace);
+        log_ignored_settings(settings, logger);
         if (options->check_config) {
             print_settings(settings);
         } else {
-            code = run(os, trace, settings, options);
+            code = run(os, logger, settings, options);
         }
     }
     broker_settings_free(settings);
@@ -193,12 +194,12 @@ int main(int argc, char **argv)
         options_help();
         return BROKER_EXIT_OK;
     }
-    struct trace trace = os_trace(options.verbose ? TRACE_DEBUG : TRACE_INFO);
-    struct os *os = os_open(&trace, &text);
+    struct logger logger = os_logger(options.verbose ? LOGGER_DEBUG : LOGGER_INFO);
+    struct os *os = os_open(&logger, &text);
     if (os == NULL) {
         return report_error(BROKER_EXIT_FAILED, text.text);
     }
-    int code = with_settings(os, &trace, &options);
+    int code = with_settings(os, &logger, &options);
     os_free(os);
     return code;
 }

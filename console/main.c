@@ -72,7 +72,7 @@ static const char *find_option_conflict(const struct options *o)
 static int dispatch(struct options *o, char next[APP_NEXT_BYTES])
 {
     if (o->command != COMMAND_NONE) {
-        return perform_run(o);
+        return run_action(o);
     }
     if (o->check) {
         return health_check_run(o);
@@ -95,7 +95,7 @@ static int run(struct options *o, char next[APP_NEXT_BYTES])
     int status = 0;
     enum err e = context_apply(&o->target, &context, &text);
     if (e == ERR_NONE && needs_cluster(o)) {
-        e = way_new(context.settings, &o->target.way, &text);
+        e = connection_options_new(context.settings, &o->target.connection, &text);
     }
     if (e != ERR_NONE) {
         status = report_usage_error(text.text, o->check);
@@ -106,7 +106,7 @@ static int run(struct options *o, char next[APP_NEXT_BYTES])
         const char *conflict = find_option_conflict(o);
         status = conflict == NULL ? dispatch(o, next) : report_usage_error(conflict, o->check);
     }
-    way_free(o->target.way);
+    connection_options_free(o->target.connection);
     context_free(&context);
     return status;
 }

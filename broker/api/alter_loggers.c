@@ -10,13 +10,13 @@ typedef struct incremental_alter_configs_response_response resource_result;
 enum { SET = 0 };
 
 /* Maps Kafka's six log levels to the four that Barnabas has. */
-static bool level_of(struct wire_str name, enum trace_level *level)
+static bool level_of(struct wire_str name, enum logger_level *level)
 {
     static const struct {
         const char *name;
-        enum trace_level level;
-    } levels[] = {{"FATAL", TRACE_ERROR}, {"ERROR", TRACE_ERROR}, {"WARN", TRACE_WARN},
-                  {"INFO", TRACE_INFO},   {"DEBUG", TRACE_DEBUG}, {"TRACE", TRACE_DEBUG}};
+        enum logger_level level;
+    } levels[] = {{"FATAL", LOGGER_ERROR}, {"ERROR", LOGGER_ERROR}, {"WARN", LOGGER_WARN},
+                  {"INFO", LOGGER_INFO},   {"DEBUG", LOGGER_DEBUG}, {"TRACE", LOGGER_DEBUG}};
     for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++) {
         if (wire_str_is(name, levels[i].name)) {
             *level = levels[i].level;
@@ -32,7 +32,7 @@ static const char *alter_logger(struct request *request, const request_resource 
                                 int16_t *error)
 {
     const struct incremental_alter_configs_request *body = request->body;
-    enum trace_level level = TRACE_INFO;
+    enum logger_level level = LOGGER_INFO;
     *error = KAFKA_INVALID_REQUEST;
     if (!api_is_this_node(request, resource->resource_name)) {
         return "the resource name must be the id of the node that receives the request";
@@ -52,9 +52,9 @@ static const char *alter_logger(struct request *request, const request_resource 
     }
     *error = KAFKA_NONE;
     if (resource->configs.count > 0 && !body->validate_only) {
-        env_set_trace_level(request->api->env, level);
-        trace_warn(env_trace(request->api->env), "log level changed to %s by an admin request",
-                   trace_level_name(level));
+        env_set_log_level(request->api->env, level);
+        logger_warn(env_logger(request->api->env), "log level changed to %s by an admin request",
+                    logger_level_name(level));
     }
     return NULL;
 }

@@ -35,17 +35,18 @@ static int16_t assign_dir(struct request *request, struct log_dir *dir, struct w
     }
     const struct replica *replica = replicas_find(api->replicas, &topic->id, partition);
     if (replica == NULL) {
-        replicas_wish(api->replicas, &topic->id, partition, dir);
+        replicas_set_preferred_dir(api->replicas, &topic->id, partition, dir);
         return KAFKA_REPLICA_NOT_AVAILABLE;
     }
     if (replica_check(replica, -1, false) == KAFKA_KAFKA_STORAGE_ERROR) {
         return KAFKA_KAFKA_STORAGE_ERROR;
     }
     if (replica_dir(replica) != dir) {
-        trace_warn(env_trace(api->env),
-                   "partition %s-%d stays in %s: moving a replica between the log directories of a "
-                   "broker is not supported; move it to another broker and back",
-                   topic->name, partition, log_dir_path(replica_dir(replica)));
+        logger_warn(
+            env_logger(api->env),
+            "partition %s-%d stays in %s: moving a replica between the log directories of a "
+            "broker is not supported; move it to another broker and back",
+            topic->name, partition, log_dir_path(replica_dir(replica)));
         return MOVE_UNSUPPORTED;
     }
     return KAFKA_NONE;

@@ -69,7 +69,7 @@ struct api_context {
     /* The committed metadata. Pointers into it are valid only during one event-loop callback. */
     const struct image *image;
     struct quorum *quorum; /* NULL until the log directories are formatted. */
-    struct replicas *replicas;
+    struct replica_manager *replicas;
     struct groups *groups;
     struct log_dir **dirs;
     int dir_count;
@@ -120,9 +120,9 @@ struct request {
     /* Set by a handler that delays the request. */
     void (*cancel)(struct request *request);
     int64_t arrived_ms;
-    void *conn;               /* The connection; private to the server. */
-    struct list node;         /* Entry in the connection's request queue. */
-    struct env_piece *pieces; /* The encoded response. */
+    void *conn;                   /* The connection; private to the server. */
+    struct list node;             /* Entry in the connection's request queue. */
+    struct env_send_part *pieces; /* The encoded response. */
     int piece_count;
     /* The response version. It differs from the request version only for ApiVersions. */
     int16_t encode_version;

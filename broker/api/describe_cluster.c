@@ -85,7 +85,7 @@ void api_describe_cluster(struct request *request)
     }
     response->cluster_id = wire_str(request->api->cluster_id);
     response->cluster_authorized_operations =
-        kafka_operations(body->include_cluster_authorized_operations, KAFKA_OF_CLUSTER);
+        kafka_operations(body->include_cluster_authorized_operations, KAFKA_CLUSTER_OPERATIONS);
     if (request->api->cluster_id[0] == '\0') {
         describe_unformatted(&fill);
     } else if (listener_type == ENDPOINT_BROKERS) {

@@ -134,10 +134,10 @@ static void describe_logger(struct request *request, struct api_seen **seen,
 {
     static const struct setting_def LOGGER = {
         .doc = "Minimum severity of the messages that are logged."};
-    const struct trace *trace = env_trace(request->api->env);
+    const struct logger *logger = env_logger(request->api->env);
     struct config_view view = {
         .name = API_ROOT_LOGGER,
-        .value = trace_level_name(trace != NULL ? trace->level : TRACE_ERROR),
+        .value = logger_level_name(logger != NULL ? logger->level : LOGGER_ERROR),
         .source = (enum config_source)SOURCE_LOGGER,
         .def = &LOGGER,
     };
@@ -195,7 +195,7 @@ void api_describe_configs(struct request *request)
             result->error_code = KAFKA_INVALID_REQUEST;
             result->error_message = wire_str(arena_printf(
                 &request->arena, "this version of Barnabas does not support configs for %s",
-                image_resource_words(result->resource_type)));
+                image_resource_type_name(result->resource_type)));
         }
         if (collector.count > 0) {
             result->configs.count = (int32_t)collector.count;

@@ -59,7 +59,7 @@ static response_topic *add_topic_entry(struct pages *pages, struct wire_str name
     wire_struct_defaults(&wire_struct_describe_topic_partitions_response_topic, out);
     out->name = name;
     /* This API always reports the authorized operations. */
-    out->topic_authorized_operations = KAFKA_OF_TOPIC;
+    out->topic_authorized_operations = KAFKA_TOPIC_OPERATIONS;
     return out;
 }
 

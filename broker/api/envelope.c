@@ -45,7 +45,7 @@ static void respond(struct envelope *envelope)
 static void on_done(struct api_call *call)
 {
     struct envelope *envelope = call->ctx;
-    if (call->refused == KAFKA_NOT_CONTROLLER) {
+    if (call->error_code == KAFKA_NOT_CONTROLLER) {
         respond_error(envelope->request, KAFKA_NOT_CONTROLLER);
     } else {
         respond(envelope);
@@ -132,7 +132,7 @@ void api_envelope(struct request *request)
     call->arena = &request->arena;
     call->done = on_done;
     call->ctx = envelope;
-    call->here_only = true;
+    call->local_only = true;
     request->state = envelope;
     request->cancel = on_cancel;
     request->api->controller_submit(request->api->ctx, call);

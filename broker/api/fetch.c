@@ -178,7 +178,7 @@ static struct fetch_response_partition put_part(struct request *request, struct 
 {
     fetch_part_mark_sent(part);
     if (part->range.size > 0 && part->follower.throttled) {
-        replicas_note_sent(request->api->replicas, part->range.size);
+        replicas_charge_leader_quota(request->api->replicas, part->range.size);
     }
     if (part->range.size > 0) {
         struct api_range *range = arena_alloc(&request->arena, sizeof *range);
@@ -329,9 +329,10 @@ static void list_aborted_transactions(struct fetch_part *part, const struct fetc
     int64_t to = fetch->read.next_offset;
     if (fetch_reads_committed(request)) {
         API_ARRAY(request, part->out.aborted_transactions,
-                  log_aborted(fetch->log, from, to, NULL, NULL));
+                  log_each_aborted_txn(fetch->log, from, to, NULL, NULL));
         part->out.aborted_transactions.count = 0;
-        (void)log_aborted(fetch->log, from, to, add_aborted, &part->out.aborted_transactions);
+        (void)log_each_aborted_txn(fetch->log, from, to, add_aborted,
+                                   &part->out.aborted_transactions);
     }
 }
 
@@ -357,9 +358,9 @@ static void apply_read_result(struct fetch *fetch)
         /* The log was deleted or truncated during the read, so make the client retry. */
         fetch_error(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
     } else {
-        trace_warn(env_trace(fetch->request->api->env),
-                   "cannot read records for a Fetch request: %s (%s)", read->text.text,
-                   err_name(read->error));
+        logger_warn(env_logger(fetch->request->api->env),
+                    "cannot read records for a Fetch request: %s (%s)", read->text.text,
+                    err_name(read->error));
         fetch_error(part, KAFKA_KAFKA_STORAGE_ERROR);
     }
 }
@@ -399,7 +400,7 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
         part->requested.partition_max_bytes < left ? part->requested.partition_max_bytes : left;
     read->max_bytes = wanted > 0 ? (uint32_t)wanted : 0;
     /* The first batch may exceed the size limits (KIP-74). */
-    read->whole_first = fetch->bytes == 0;
+    read->min_one_batch = fetch->bytes == 0;
     int64_t copies = COPIED_MAX_BYTES - fetch->copied;
     read->copy_max_bytes = copies > COPY_MAX_BYTES ? COPY_MAX_BYTES
                            : copies > 0            ? (uint32_t)copies

@@ -51,7 +51,7 @@ struct fetch_set {
     bool by_id;
     struct fetch *fetch;           /* The request in progress, or NULL. */
     struct fetch_session *session; /* NULL for a sessionless request. */
-    struct replica_pulse *pulse;   /* Tracks the fetch times of a follower's session. */
+    struct session_clock *pulse;   /* Tracks the fetch times of a follower's session. */
 };
 
 void fetch_set_init(struct fetch_set *set, bool by_id);
@@ -62,7 +62,7 @@ int32_t fetch_set_count(const struct fetch_set *set);
 void fetch_set_update(struct fetch_set *set, const struct fetch_request *body);
 /* Removes the partitions in the request's forgotten topics list. */
 void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
-                      struct replicas *replicas);
+                      struct replica_manager *replicas);
 bool fetch_part_same_topic(const struct fetch_part *a, const struct fetch_part *b);
 /* Returns the topic name, which points into `part`. The name is empty if the set uses topic ids. */
 struct wire_str fetch_part_topic_name(const struct fetch_part *part);

@@ -17,7 +17,7 @@ static bool in_rack(const struct request *request, int32_t broker_id)
            api_endpoint(request, broker_id) != NULL;
 }
 
-static bool is_better_replica(const struct replica_reader *a, const struct replica_reader *b)
+static bool is_better_replica(const struct read_replica *a, const struct read_replica *b)
 {
     if (a->end != b->end) {
         return a->end > b->end;
@@ -35,10 +35,10 @@ static int32_t preferred_replica(const struct fetch_part *part, const struct rep
         in_rack(request, request->api->broker_id)) {
         return -1;
     }
-    const struct replica_reader *best = NULL;
-    struct replica_reader *readers =
+    const struct read_replica *best = NULL;
+    struct read_replica *readers =
         arena_array(&request->arena, (size_t)replica_count(replica), sizeof *readers);
-    int32_t count = replica_readers(replica, part->requested.fetch_offset, readers);
+    int32_t count = replica_list_read_replicas(replica, part->requested.fetch_offset, readers);
     for (int32_t i = 0; i < count; i++) {
         if (in_rack(request, readers[i].broker_id) &&
             (best == NULL || is_better_replica(&readers[i], best))) {

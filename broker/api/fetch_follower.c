@@ -37,7 +37,7 @@ static void fill_replica_fetch(struct fetch_part *part)
     /* INT64_MAX if the follower has neither reported a value (KIP-1166) nor been sent one. */
     fetch->known_high_watermark = part->known_high_watermark;
     fetch->known_log_start = part->sent_log_start >= 0 ? part->sent_log_start : INT64_MAX;
-    fetch->pulse = part->set->pulse;
+    fetch->clock = part->set->pulse;
 }
 
 bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
@@ -57,12 +57,12 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     }
     out->high_watermark = fetch->high_watermark;
     out->last_stable_offset = fetch->high_watermark;
-    out->log_start_offset = fetch->log_start_offset_here;
+    out->log_start_offset = fetch->leader_log_start_offset;
     out->diverging_epoch.epoch = fetch->diverging_epoch;
     out->diverging_epoch.end_offset = fetch->diverging_end_offset;
     part->limit_offset = fetch->limit_offset;
-    part->needs_recheck = fetch->restless || fetch->diverging_epoch >= 0;
-    if (fetch->diverging_epoch >= 0 || fetch->news) {
+    part->needs_recheck = fetch->needs_recheck || fetch->diverging_epoch >= 0;
+    if (fetch->diverging_epoch >= 0 || fetch->offsets_changed) {
         fetch_respond_now(part);
     }
     return more;

@@ -78,7 +78,7 @@ void fetch_set_free(struct fetch_set *set)
     {
         part_free(part);
     }
-    replica_pulse_unref(set->pulse);
+    session_clock_unref(set->pulse);
     set->pulse = NULL;
 }
 
@@ -128,18 +128,18 @@ void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
     bytes_free(&buffer);
 }
 
-static void forget(struct fetch_part *part, struct replicas *replicas)
+static void forget(struct fetch_part *part, struct replica_manager *replicas)
 {
     struct uuid id = part->set->by_id ? fetch_part_topic_id(part) : part->topic_id;
     struct replica *replica = replicas_find(replicas, &id, part->requested.partition);
     if (replica != NULL && part->set->pulse != NULL) {
-        replica_pulse_leave(replica, part->set->pulse);
+        replica_detach_session(replica, part->set->pulse);
     }
     part_free(part);
 }
 
 void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
-                      struct replicas *replicas)
+                      struct replica_manager *replicas)
 {
     struct bytes buffer = {0};
     ASSERT(set->fetch == NULL);

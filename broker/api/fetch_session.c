@@ -88,7 +88,7 @@ int fetch_sessions_count(const struct fetch_sessions *cache)
     return (int)HASH_COUNT(cache->by_id);
 }
 
-uint64_t fetch_sessions_looks(const struct fetch_sessions *cache)
+uint64_t fetch_sessions_check_count(const struct fetch_sessions *cache)
 {
     return cache->check_count;
 }
@@ -212,7 +212,7 @@ static struct fetch_set *create_session(struct fetch_sessions *cache, const stru
     session->created_ms = env_now_ms(cache->env);
     fetch_set_init(&session->set, request->header.api_version >= 13);
     session->set.session = session;
-    session->set.pulse = candidate.privileged ? replica_pulse_new() : NULL;
+    session->set.pulse = candidate.privileged ? session_clock_new() : NULL;
     list_init(&session->used);
     HASH_ADD_INT(cache->by_id, id, session);
     fetch_set_update(&session->set, body);

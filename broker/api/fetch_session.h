@@ -15,6 +15,6 @@ void fetch_sessions_free(struct fetch_sessions *cache);
 int fetch_sessions_count(const struct fetch_sessions *cache);
 /* Returns the total number of partition checks made for Fetch requests, as a measure of their
  * cost. */
-uint64_t fetch_sessions_looks(const struct fetch_sessions *cache);
+uint64_t fetch_sessions_check_count(const struct fetch_sessions *cache);
 
 #endif

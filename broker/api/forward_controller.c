@@ -56,7 +56,7 @@ void api_controller_call_then(struct request *request,
     call->principal = request->peer.host;
     /* Never forward a request that arrived on a controller listener. Its sender retries at the new
      * controller, so a delayed copy could be applied a second time. */
-    call->here_only = request->listener == API_CONTROLLER;
+    call->local_only = request->listener == API_CONTROLLER;
     request->api->controller_submit(request->api->ctx, call);
 }
 

@@ -35,8 +35,8 @@ static void fill_partition(struct request *request, struct metadata_response_par
     out->partition_index = partition->partition;
     out->leader_id = partition->leader;
     out->leader_epoch = partition->leader_epoch;
-    bool redirect =
-        is_leader && replicas_send_away(request->api->replicas, topic_id, partition->partition);
+    bool redirect = is_leader && replicas_should_redirect(request->api->replicas, topic_id,
+                                                          partition->partition);
     /* Disconnect the client, or it might keep requesting metadata from this broker only. */
     request->close_after_response = request->close_after_response || redirect;
     if (partition->leader < 0 || redirect) {
@@ -60,7 +60,7 @@ static void fill_partition(struct request *request, struct metadata_response_par
 static int32_t topic_operations(const struct request *request)
 {
     const struct metadata_request *body = request->body;
-    return kafka_operations(body->include_topic_authorized_operations, KAFKA_OF_TOPIC);
+    return kafka_operations(body->include_topic_authorized_operations, KAFKA_TOPIC_OPERATIONS);
 }
 
 static void fill_topic(struct request *request, struct metadata_response_topic *out,
@@ -191,7 +191,7 @@ void api_metadata(struct request *request)
     image_each_broker(image, add_broker, &fill);
     response->cluster_id = wire_str(request->api->cluster_id);
     response->cluster_authorized_operations =
-        kafka_operations(body->include_cluster_authorized_operations, KAFKA_OF_CLUSTER);
+        kafka_operations(body->include_cluster_authorized_operations, KAFKA_CLUSTER_OPERATIONS);
     response->controller_id = -1;
     if (response->brokers.count > 0) {
         uint64_t pick = env_random(request->api->env) % (uint64_t)response->brokers.count;

@@ -78,11 +78,11 @@ static void add_leader_hints(struct produce *produce)
  * connection is then closed, since this broker's stale metadata would send the client back here. */
 static bool failed_on_isolated_leader(const struct produce *produce)
 {
-    struct replicas *replicas = produce->request->api->replicas;
+    struct replica_manager *replicas = produce->request->api->replicas;
     for (int32_t i = 0; i < produce->part_count; i++) {
         const struct produce_part *part = &produce->parts[i];
         if (part->out->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER &&
-            replicas_doubt(replicas, &part->topic_id, part->out->index)) {
+            replicas_leader_is_isolated(replicas, &part->topic_id, part->out->index)) {
             return true;
         }
     }
@@ -172,7 +172,7 @@ static bool all_written_locally(const struct produce *produce)
 {
     for (int32_t i = 0; i < produce->part_count; i++) {
         const struct produce_part *part = &produce->parts[i];
-        if (part->waiting && !replica_append_is_here(&part->append)) {
+        if (part->waiting && !replica_append_is_local_done(&part->append)) {
             return false;
         }
     }
@@ -318,7 +318,7 @@ static void complete_next_part(struct produce *produce, const struct validation_
     if (replica != NULL) {
         if (result->error == KAFKA_NONE && idempotent &&
             sequence_guard_blocks(&api->sequence_guard, &key, sequence, now_ms) &&
-            !log_knows_producer(replica_log(replica), key.producer_id)) {
+            !log_has_producer(replica_log(replica), key.producer_id)) {
             append->error = KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
             append->message =
                 "an earlier batch of this producer was rejected; retry that one first";

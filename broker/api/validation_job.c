@@ -96,9 +96,9 @@ void validation_job_submit(struct validation_job *job)
 {
     ASSERT(job->batch_count > 0);
     struct env *env = job->api->env;
-    struct env_lane *queue = env_lane_open(env, ENV_WORKER_CPU);
+    struct env_queue *queue = env_queue_open(env, ENV_WORKER_CPU);
     env_job_submit(env, queue, &job->job);
-    env_lane_close(env, queue);
+    env_queue_close(env, queue);
 }
 
 void validation_job_cancel(struct validation_job *job)

@@ -41,7 +41,7 @@ static struct setting_info info_of(const struct broker_settings *bs, const char 
     if (alias != NULL && info.source == SETTING_FROM_DEFAULT &&
         settings_info_of(bs->values, alias, &other) && settings_int(bs->values, alias) >= 0) {
         info.source = other.source;
-        info.text = info.holds = other.text;
+        info.text = info.effective_text = other.text;
     }
     return info;
 }
@@ -107,7 +107,7 @@ static struct config_view view_broker(const struct broker_settings *bs, const ch
     struct config_view view = {
         .def = info.def,
         .name = info.name,
-        .value = sensitive ? NULL : info.holds,
+        .value = sensitive ? NULL : info.effective_text,
         .read_only = is_scoped(&info) || !(info.def->flags & SETTING_DYNAMIC_BROKER),
         .sensitive = sensitive,
         .type = kafka_type(info.def->type),

@@ -85,8 +85,8 @@ static char *synonym_text(const struct broker_settings *bs, const struct topic_s
     }
     struct setting_info info;
     bool found = settings_info_of(bs->values, synonym->name, &info);
-    ASSERT(found && info.holds != NULL);
-    return mem_strdup(info.holds);
+    ASSERT(found && info.effective_text != NULL);
+    return mem_strdup(info.effective_text);
 }
 
 void broker_settings_refresh(struct broker_settings *bs)

@@ -86,13 +86,13 @@ static int16_t check_isr(struct isr_update *isr_update, const struct image_parti
     }
     for (int32_t i = 0; i < isr.count; i++) {
         struct image_ids before = {isr.ids, i};
-        if (!ids_hold(current->replicas, isr.ids[i]) || ids_hold(before, isr.ids[i])) {
+        if (!ids_contain(current->replicas, isr.ids[i]) || ids_contain(before, isr.ids[i])) {
             return reject_partition(
                 isr_update, KAFKA_INVALID_REQUEST,
                 "the proposed ISR contains a duplicate or a broker that is not a replica");
         }
     }
-    if (!ids_hold(isr, current->leader) && recovery == IMAGE_RECOVERING) {
+    if (!ids_contain(isr, current->leader) && recovery == IMAGE_RECOVERING) {
         return reject_partition(isr_update, KAFKA_INVALID_REQUEST,
                                 "a recovering leader must be in the ISR");
     }
@@ -138,7 +138,7 @@ static int16_t check_member(struct isr_update *isr_update, const struct image_pa
         return reject_partition(isr_update, KAFKA_INELIGIBLE_REPLICA,
                                 "a proposed ISR member has a stale broker epoch");
     }
-    if (!ids_hold(current->isr, id) && directory_is_offline(current, broker)) {
+    if (!ids_contain(current->isr, id) && directory_is_offline(current, broker)) {
         return reject_partition(isr_update, KAFKA_INELIGIBLE_REPLICA,
                                 "the log directory of a proposed ISR member is offline or missing");
     }
@@ -149,7 +149,7 @@ static int16_t check_member(struct isr_update *isr_update, const struct image_pa
 static bool can_take_over(const struct isr_update *isr_update,
                           const struct image_partition *current, int32_t id)
 {
-    return ids_hold(current->isr, id) &&
+    return ids_contain(current->isr, id) &&
            !directory_is_offline(current, image_broker(isr_update->controller->image, id));
 }
 
@@ -181,7 +181,7 @@ static int16_t check_proposal(struct isr_update *isr_update, const struct image_
         int64_t epoch = epochs ? requested->new_isr_with_epochs.items[i].broker_epoch : -1;
         error = check_member(isr_update, current, isr.ids[i], epoch);
     }
-    if (error == 0 && !ids_hold(isr, current->leader) &&
+    if (error == 0 && !ids_contain(isr, current->leader) &&
         !can_take_over(isr_update, current, isr.ids[0])) {
         return reject_partition(
             isr_update, KAFKA_INELIGIBLE_REPLICA,
@@ -217,7 +217,7 @@ static int16_t alter_isr(struct isr_update *isr_update,
     struct partition_change change =
         partition_change_of(isr_update->controller, topic, current, isr_update->call->arena);
     change.isr = isr;
-    change.successor = ids_hold(isr, current->leader) ? NO_BROKER : isr.ids[0];
+    change.successor = ids_contain(isr, current->leader) ? NO_BROKER : isr.ids[0];
     change.recovery = (enum image_recovery)requested->leader_recovery_state;
     struct image_partition after;
     if (partition_change_add(&change, isr_update->records, &after) && isr_update->changed++ == 0) {
@@ -230,7 +230,7 @@ static int16_t alter_isr(struct isr_update *isr_update,
             "a new leader was elected because of a reassignment, or an offline or full log "
             "directory");
     }
-    ASSERT(after.leader_epoch >= current->leader_epoch && ids_hold(after.isr, after.leader));
+    ASSERT(after.leader_epoch >= current->leader_epoch && ids_contain(after.isr, after.leader));
     out->leader_id = after.leader;
     out->leader_epoch = after.leader_epoch;
     out->partition_epoch = after.partition_epoch;
@@ -268,10 +268,10 @@ void alter_partition_handle(struct controller *controller, struct api_call *call
     const struct image_broker *broker = image_broker(controller->image, request->broker_id);
     if (broker == NULL || broker->epoch != request->broker_epoch) {
         response->error_code = KAFKA_STALE_BROKER_EPOCH;
-        trace_warn(controller_trace(controller),
-                   "controller: broker %" PRId32
-                   " sent AlterPartition with a stale or unknown broker epoch %" PRId64,
-                   request->broker_id, request->broker_epoch);
+        logger_warn(controller_logger(controller),
+                    "controller: broker %" PRId32
+                    " sent AlterPartition with a stale or unknown broker epoch %" PRId64,
+                    request->broker_id, request->broker_epoch);
         return;
     }
     struct isr_update isr_update = {.controller = controller, .call = call, .records = records};
@@ -284,12 +284,12 @@ void alter_partition_handle(struct controller *controller, struct api_call *call
     }
     response->topics.count = request->topics.count;
     ASSERT((size_t)isr_update.changed == records->count);
-    trace_info(controller_trace(controller),
-               "controller: broker %" PRId32 " changed the ISR of %" PRId32
-               " partition(s)%s%s; %" PRId32 " rejected%s%s",
-               request->broker_id, isr_update.changed, isr_update.first.text,
-               isr_update.changed > 1 ? " and others" : "", isr_update.rejected,
-               isr_update.rejected > 0 ? ": " : "",
-               isr_update.rejected > 0 ? isr_update.reason : "");
+    logger_info(controller_logger(controller),
+                "controller: broker %" PRId32 " changed the ISR of %" PRId32
+                " partition(s)%s%s; %" PRId32 " rejected%s%s",
+                request->broker_id, isr_update.changed, isr_update.first.text,
+                isr_update.changed > 1 ? " and others" : "", isr_update.rejected,
+                isr_update.rejected > 0 ? ": " : "",
+                isr_update.rejected > 0 ? isr_update.reason : "");
     name_set_free(&isr_update.seen);
 }

@@ -69,8 +69,8 @@ static bool would_lead_with_empty_log(const struct assignment *assignment,
     const struct uuid *directory = &partition->directories[index];
     struct uuid lost_id = uuid_from_number(DIRECTORY_LOST);
     int32_t id = assignment->broker->id;
-    bool is_candidate = ids_hold(partition->isr, id) || ids_hold(partition->elr, id) ||
-                        ids_hold(partition->last_known_elr, id);
+    bool is_candidate = ids_contain(partition->isr, id) || ids_contain(partition->elr, id) ||
+                        ids_contain(partition->last_known_elr, id);
     return partition->leader == NO_BROKER && partition->replicas.count > 1 && is_candidate &&
            !uuid_equal(directory, &lost_id) && !image_has_directory(assignment->broker, directory);
 }
@@ -155,12 +155,12 @@ static int16_t assign(struct assignment *assignment, const struct image_topic *t
         put_directory(assignment, topic, partition, index);
         assignment->assigned++;
     }
-    if (!assignment->online && (ids_hold(partition->isr, assignment->broker->id) ||
-                                ids_hold(partition->elr, assignment->broker->id))) {
+    if (!assignment->online && (ids_contain(partition->isr, assignment->broker->id) ||
+                                ids_contain(partition->elr, assignment->broker->id))) {
         remove_from_isr(assignment, topic, partition, index);
     } else if (assignment->online && partition->leader == NO_BROKER) {
         retry_election(assignment, topic, partition, index);
-    } else if (assignment->online && ids_hold(partition->elr, assignment->broker->id) &&
+    } else if (assignment->online && ids_contain(partition->elr, assignment->broker->id) &&
                !image_has_directory(assignment->broker, &partition->directories[index])) {
         remove_from_elr(assignment, topic, partition);
     }
@@ -208,10 +208,10 @@ void assign_replicas_to_dirs_handle(struct controller *controller, struct api_ca
     const struct image_broker *broker = image_broker(controller->image, request->broker_id);
     if (broker == NULL || broker->epoch != request->broker_epoch) {
         response->error_code = KAFKA_STALE_BROKER_EPOCH;
-        trace_warn(controller_trace(controller),
-                   "controller: broker %" PRId32
-                   " sent AssignReplicasToDirs with a stale or unknown broker epoch %" PRId64,
-                   request->broker_id, request->broker_epoch);
+        logger_warn(controller_logger(controller),
+                    "controller: broker %" PRId32
+                    " sent AssignReplicasToDirs with a stale or unknown broker epoch %" PRId64,
+                    request->broker_id, request->broker_epoch);
         return;
     }
     if (image_partition_record_version(controller->image) < PARTITION_VERSION_DIRECTORIES) {
@@ -227,9 +227,9 @@ void assign_replicas_to_dirs_handle(struct controller *controller, struct api_ca
         assign_directory(&assignment, &request->directories.items[i],
                          &response->directories.items[i]);
     }
-    trace_info(controller_trace(controller),
-               "controller: broker %" PRId32 " assigned log directories to %" PRId32
-               " replica(s); %" PRId32 " rejected",
-               request->broker_id, assignment.assigned, assignment.rejected);
+    logger_info(controller_logger(controller),
+                "controller: broker %" PRId32 " assigned log directories to %" PRId32
+                " replica(s); %" PRId32 " rejected",
+                request->broker_id, assignment.assigned, assignment.rejected);
     name_set_free(&assignment.seen);
 }

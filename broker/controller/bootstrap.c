@@ -10,8 +10,8 @@ static void abort_open_transaction(const struct controller *controller, struct r
     wire_defaults(&wire_abort_transaction_record, &abort);
     abort.reason = wire_str("the controller changed");
     record_list_add(records, RECORD_ABORT_TRANSACTION, 0, &abort);
-    trace_warn(controller_trace(controller),
-               "controller: aborting a metadata transaction left open by the previous controller");
+    logger_warn(controller_logger(controller),
+                "controller: aborting a metadata transaction left open by the previous controller");
 }
 
 void bootstrap_records(struct controller *controller, struct record_list *records)
@@ -40,9 +40,9 @@ void bootstrap_records(struct controller *controller, struct record_list *record
         if (strcmp(feature->name, "eligible.leader.replicas.version") == 0) {
             elr_add_required_configs(controller, records);
         }
-        trace_info(controller_trace(controller),
-                   "controller: finalized %s at level %d for the new cluster", feature->name,
-                   feature->bootstrap_level);
+        logger_info(controller_logger(controller),
+                    "controller: finalized %s at level %d for the new cluster", feature->name,
+                    feature->bootstrap_level);
     }
     struct end_transaction_record end;
     wire_defaults(&wire_end_transaction_record, &end);

@@ -102,17 +102,18 @@ size_t failover_restore_broker(struct controller *controller, int32_t broker_id,
     failover.returning = broker_id;
     image_each_leaderless(controller->image, update_partition, &failover);
     if (failover.empty > 0) {
-        trace_warn(controller_trace(controller),
-                   "controller: %zu partition(s) restart with an empty log: broker %" PRId32
-                   " returned without the log directory that held them",
-                   failover.empty, broker_id);
+        logger_warn(controller_logger(controller),
+                    "controller: %zu partition(s) restart with an empty log: broker %" PRId32
+                    " returned without the log directory that held them",
+                    failover.empty, broker_id);
     }
     if (failover.blocked > 0) {
-        trace_warn(controller_trace(controller),
-                   "controller: %zu partition(s) remain offline because their last in-sync replica "
-                   "lost its log directory; restore the directory, or run an unclean leader "
-                   "election and accept data loss",
-                   failover.blocked);
+        logger_warn(
+            controller_logger(controller),
+            "controller: %zu partition(s) remain offline because their last in-sync replica "
+            "lost its log directory; restore the directory, or run an unclean leader "
+            "election and accept data loss",
+            failover.blocked);
     }
     return failover.changed;
 }
@@ -125,8 +126,8 @@ bool failover_elect_leaderless(struct controller *controller)
     image_each_leaderless(controller->image, update_partition, &failover);
     bool ok = true;
     if (failover.changed > 0) {
-        trace_info(controller_trace(controller),
-                   "controller: elected leaders for %zu offline partition(s)", failover.changed);
+        logger_info(controller_logger(controller),
+                    "controller: elected leaders for %zu offline partition(s)", failover.changed);
         ok = controller_append(controller, &records, false) == ERR_NONE;
     }
     record_list_free(&records);

@@ -28,7 +28,7 @@ void add_config_record(struct record_list *records, enum image_resource type, st
 int16_t config_check(const struct controller *controller, enum image_resource type,
                      const char *name, const char *key, const char *value, struct err_text *text)
 {
-    const struct controller_settings_hooks *hooks = &controller->config.settings;
+    const struct controller_config_hooks *hooks = &controller->config.config_hooks;
     size_t value_bytes = wire_str_encoded_size(wire_str(value));
     if (value_bytes > VALUE_BYTES_MAX) {
         err_set(text, "%s: the value exceeds the limit of %d bytes (got %zu)", key, VALUE_BYTES_MAX,
@@ -45,7 +45,7 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
 int16_t configs_check_topic(const struct controller *controller, const char *topic,
                             const struct record_list *records, size_t from, struct err_text *text)
 {
-    const struct controller_settings_hooks *hooks = &controller->config.settings;
+    const struct controller_config_hooks *hooks = &controller->config.config_hooks;
     if (hooks->check_topic == NULL || records->count == from) {
         return 0;
     }
@@ -121,7 +121,7 @@ static int16_t check_resource(struct change *change, const struct name_set *repe
         return change->name[0] == '\0' ? 0 : check_broker(change);
     }
     err_set(&change->text, "this version of Barnabas does not support configs for %s",
-            image_resource_words((int)change->type));
+            image_resource_type_name((int)change->type));
     return KAFKA_INVALID_REQUEST;
 }
 
@@ -129,7 +129,7 @@ static const char *current_value(const struct change *change, const char *key)
 {
     const char *value =
         image_config_value(change->controller->image, change->type, change->name, key);
-    const struct controller_settings_hooks *hooks = &change->controller->config.settings;
+    const struct controller_config_hooks *hooks = &change->controller->config.config_hooks;
     if (value == NULL && hooks->default_value != NULL) {
         value = hooks->default_value(hooks->ctx, change->type, key);
     }
@@ -184,7 +184,7 @@ static const char *edit_list(struct arena *arena, const char *value, const char 
 
 static bool is_list(const struct change *change, const char *key)
 {
-    const struct controller_settings_hooks *hooks = &change->controller->config.settings;
+    const struct controller_config_hooks *hooks = &change->controller->config.config_hooks;
     return hooks->is_list != NULL && hooks->is_list(hooks->ctx, change->type, key);
 }
 
@@ -306,14 +306,14 @@ static void log_result(const struct change *change, int16_t error, size_t change
                        : change->type == IMAGE_RESOURCE_BROKER ? "broker"
                                                                : "resource";
     if (error != 0) {
-        trace_info(controller_trace(change->controller),
-                   "controller: rejected a config change for %s \"%s\": %s", kind, change->name,
-                   change->text.text);
+        logger_info(controller_logger(change->controller),
+                    "controller: rejected a config change for %s \"%s\": %s", kind, change->name,
+                    change->text.text);
     } else if (!validate_only) {
-        trace_info(controller_trace(change->controller),
-                   "controller: changed %zu config(s) of %s \"%s\" (requested by %s)", changed,
-                   kind, change->name,
-                   change->call->principal == NULL ? "a client" : change->call->principal);
+        logger_info(controller_logger(change->controller),
+                    "controller: changed %zu config(s) of %s \"%s\" (requested by %s)", changed,
+                    kind, change->name,
+                    change->call->principal == NULL ? "a client" : change->call->principal);
     }
 }
 
@@ -345,7 +345,7 @@ static struct wire_str finish_resource(struct change *change, int16_t error, boo
 {
     log_result(change, error, change->records->count - change->first_record, validate_only);
     if (error != 0 || validate_only) {
-        record_list_cut(change->records, change->first_record);
+        record_list_truncate(change->records, change->first_record);
     }
     name_set_free(&change->keys);
     return wire_str(error == 0 ? NULL : arena_strdup(change->call->arena, change->text.text));

@@ -32,15 +32,15 @@ struct controller_config controller_config_default(void)
         .session_timeout_ms = 9000,
         .max_partitions_per_request = 10000,
         .delete_topic_enable = true,
-        .balance_interval_ms = 300000,
+        .leader_rebalance_interval_ms = 300000,
     };
     config.features = controller_default_features(&config.feature_count);
     return config;
 }
 
-const struct trace *controller_trace(const struct controller *controller)
+const struct logger *controller_logger(const struct controller *controller)
 {
-    return env_trace(controller->env);
+    return env_logger(controller->env);
 }
 
 static void run_completions(struct env_post *post)
@@ -157,11 +157,11 @@ void controller_activate(struct controller *controller, int32_t epoch)
     controller->resigned = false;
     controller->appended_offset = -1;
     controller->image = image_clone(controller->committed);
-    trace_info(controller_trace(controller),
-               "controller: node %" PRId32 " is now the active controller (epoch %" PRId32
-               "): %zu topic(s), %zu broker(s) at offset %" PRId64,
-               controller->config.node_id, epoch, image_topic_count(controller->image),
-               image_broker_count(controller->image), image_offset(controller->image));
+    logger_info(controller_logger(controller),
+                "controller: node %" PRId32 " is now the active controller (epoch %" PRId32
+                "): %zu topic(s), %zu broker(s) at offset %" PRId64,
+                controller->config.node_id, epoch, image_topic_count(controller->image),
+                image_broker_count(controller->image), image_offset(controller->image));
     struct record_list records = {0};
     bootstrap_records(controller, &records);
     bool ok = records.count == 0 || controller_append(controller, &records, true) == ERR_NONE;
@@ -179,10 +179,10 @@ void controller_deactivate(struct controller *controller)
     if (controller->epoch == -1) {
         return;
     }
-    trace_warn(controller_trace(controller),
-               "controller: node %" PRId32 " is no longer the active controller (epoch %" PRId32
-               "); reverting to committed offset %" PRId64,
-               controller->config.node_id, controller->epoch, image_offset(controller->committed));
+    logger_warn(controller_logger(controller),
+                "controller: node %" PRId32 " is no longer the active controller (epoch %" PRId32
+                "); reverting to committed offset %" PRId64,
+                controller->config.node_id, controller->epoch, image_offset(controller->committed));
     ASSERT(controller->image != NULL);
     controller->epoch = -1;
     sessions_end(controller);

@@ -32,7 +32,7 @@ struct controller_feature {
     int16_t min;
     int16_t max;
     int16_t bootstrap_level;
-    int16_t needs_metadata_version; /* the minimum metadata.version for a level above 0 */
+    int16_t min_metadata_version; /* the minimum metadata.version for a level above 0 */
 };
 
 struct controller_record {
@@ -70,7 +70,7 @@ struct controller_topic_default {
 
 /* Callbacks that describe and validate configs, whose definitions are in another module. Any
  * callback may be NULL; a missing validator accepts everything. */
-struct controller_settings_hooks {
+struct controller_config_hooks {
     /* Validates one config; a NULL `value` deletes it. Returns 0, or a Kafka error code with a
      * message in `text`. */
     int16_t (*check)(void *ctx, enum image_resource type, const char *name, const char *key,
@@ -101,11 +101,11 @@ struct controller_config {
     bool delete_topic_enable;           /* delete.topic.enable */
     /* leader.imbalance.check.interval.seconds in milliseconds; 0 disables automatic leader
      * rebalancing. */
-    int64_t balance_interval_ms;
+    int64_t leader_rebalance_interval_ms;
     /* An array with static lifetime. NULL selects controller_default_features. */
     const struct controller_feature *features;
     size_t feature_count;
-    struct controller_settings_hooks settings;
+    struct controller_config_hooks config_hooks;
 };
 
 struct controller_config controller_config_default(void); /* Returns Kafka 4.3.1's defaults. */
@@ -132,14 +132,11 @@ void controller_activate(struct controller *controller, int32_t epoch);
  * commit fail with NOT_CONTROLLER. */
 void controller_deactivate(struct controller *controller);
 
-/* Transitional alias; the struct is defined in common/wire/api_call.h. */
-#define controller_call api_call
-
 /* Returns true if the controller handles this API. The table of APIs is in dispatch.c. */
 bool controller_handles(int16_t api_key);
 /* Fills in an error response for the whole request, without submitting the call or running
  * `done`. */
-void controller_refuse(struct api_call *call, int16_t error, const char *message);
+void controller_reject(struct api_call *call, int16_t error, const char *message);
 /* Handles a request, whose API must satisfy controller_handles. `done` runs once the resulting
  * records are committed. An inactive controller responds with NOT_CONTROLLER. */
 void controller_submit(struct controller *controller, struct api_call *call);
@@ -148,12 +145,13 @@ void controller_submit(struct controller *controller, struct api_call *call);
 void controller_cancel(struct controller *controller, struct api_call *call);
 
 /* Reports that the connection that carried this broker epoch's heartbeats has closed. */
-void controller_broker_unheard(struct controller *controller, int32_t broker_id,
-                               int64_t broker_epoch);
+void controller_broker_disconnected(struct controller *controller, int32_t broker_id,
+                                    int64_t broker_epoch);
 /* Notifies a newly active controller that a broker's node, which is also a voter, has been
  * unresponsive since `since_ms` (monotonic clock). The broker's session is backdated to that time,
  * by at most half the session timeout. */
-void controller_broker_silent(struct controller *controller, int32_t broker_id, int64_t since_ms);
+void controller_broker_unresponsive(struct controller *controller, int32_t broker_id,
+                                    int64_t since_ms);
 /* Fences a broker without waiting for its session to expire, because a probe started at `since_ms`
  * (monotonic clock) showed that its process has exited. `reason` is logged. Returns false and does
  * nothing if the broker epoch is stale, the broker is already fenced, or it has sent a heartbeat

@@ -109,7 +109,7 @@ enum err controller_append(struct controller *controller, const struct record_li
  * records must be valid. The caller frees the clone. */
 struct image *controller_image_with(const struct controller *controller,
                                     const struct record_list *records, size_t from);
-const struct trace *controller_trace(const struct controller *controller);
+const struct logger *controller_logger(const struct controller *controller);
 
 /* Adds the records needed on activation: an abort of any open metadata transaction, and the feature
  * levels of a new cluster. */

@@ -252,14 +252,14 @@ void create_partitions_handle(struct controller *controller, struct api_call *ca
             error = add_partitions(&growth, requested);
         }
         if (error != 0 || request->validate_only) {
-            record_list_cut(records, before);
+            record_list_truncate(records, before);
         }
-        trace_info(controller_trace(controller),
-                   "controller: request to grow topic %.*s to %" PRId32 " partitions: %s",
-                   (int)requested->name.size, requested->name.data, requested->count,
-                   error != 0               ? growth.text.text
-                   : request->validate_only ? "validated only"
-                                            : "accepted");
+        logger_info(controller_logger(controller),
+                    "controller: request to grow topic %.*s to %" PRId32 " partitions: %s",
+                    (int)requested->name.size, requested->name.data, requested->count,
+                    error != 0               ? growth.text.text
+                    : request->validate_only ? "validated only"
+                                             : "accepted");
         add_result(call->response, requested->name, error,
                    arena_strdup(call->arena, growth.text.text));
     }

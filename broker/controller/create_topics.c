@@ -156,7 +156,7 @@ static int16_t add_configs(struct creation *creation)
 static response_configs default_configs(const struct controller *controller,
                                         const struct api_call *call)
 {
-    const struct controller_settings_hooks *hooks = &controller->config.settings;
+    const struct controller_config_hooks *hooks = &controller->config.config_hooks;
     struct controller_topic_default entry;
     size_t count = 0;
     response_configs configs = {0};
@@ -266,18 +266,18 @@ static void log_result(const struct creation *creation, int16_t error)
 {
     const struct api_call *call = creation->call;
     const struct create_topics_request *request = call->request;
-    const struct trace *trace = controller_trace(creation->controller);
+    const struct logger *logger = controller_logger(creation->controller);
     if (error != 0) {
-        trace_info(trace, "controller: cannot create topic %.*s: %s",
-                   (int)creation->requested->name.size, creation->requested->name.data,
-                   creation->text.text);
+        logger_info(logger, "controller: cannot create topic %.*s: %s",
+                    (int)creation->requested->name.size, creation->requested->name.data,
+                    creation->text.text);
     } else if (!request->validate_only) {
-        trace_info(trace,
-                   "controller: created topic %s with %" PRId32
-                   " partition(s) and replication factor %d (requested by %s)",
-                   creation->name, creation->result->num_partitions,
-                   creation->result->replication_factor,
-                   call->principal == NULL ? "a client" : call->principal);
+        logger_info(logger,
+                    "controller: created topic %s with %" PRId32
+                    " partition(s) and replication factor %d (requested by %s)",
+                    creation->name, creation->result->num_partitions,
+                    creation->result->replication_factor,
+                    call->principal == NULL ? "a client" : call->principal);
     }
 }
 
@@ -293,7 +293,7 @@ static void create_one(struct creation *creation, const struct name_set *repeate
         error = create(creation);
     }
     if (error != 0 || request->validate_only) {
-        record_list_cut(creation->records, creation->first_record);
+        record_list_truncate(creation->records, creation->first_record);
     }
     log_result(creation, error);
     struct create_topics_response_topic *result = creation->result;

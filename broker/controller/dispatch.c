@@ -56,22 +56,22 @@ static void complete_call(struct controller *controller, struct api_call *call)
     env_post(controller->env, &controller->completion);
 }
 
-void controller_refuse(struct api_call *call, int16_t error, const char *message)
+void controller_reject(struct api_call *call, int16_t error, const char *message)
 {
     const struct wire_api *wire = wire_api_of(call->api_key);
     const struct controller_api *api = api_of(call->api_key);
     ASSERT(wire != NULL && api != NULL && error != 0);
     wire_defaults(wire->response, call->response);
     api->reject(call, error, message);
-    call->refused = error;
+    call->error_code = error;
 }
 
 static void reject_call(struct controller *controller, struct api_call *call, int16_t error,
                         const char *message)
 {
-    controller_refuse(call, error, message);
-    trace_debug(controller_trace(controller), "controller: rejected %s with error code %d: %s",
-                wire_api_of(call->api_key)->name, error, message);
+    controller_reject(call, error, message);
+    logger_debug(controller_logger(controller), "controller: rejected %s with error code %d: %s",
+                 wire_api_of(call->api_key)->name, error, message);
     complete_call(controller, call);
 }
 
@@ -98,7 +98,7 @@ void controller_submit(struct controller *controller, struct api_call *call)
     list_init(&call->node);
     call->submitted = true;
     call->wait_offset = -1;
-    call->refused = 0;
+    call->error_code = 0;
     if (controller->epoch == -1 || controller->resigned) {
         reject_call(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
         return;
@@ -171,13 +171,13 @@ static void resign(struct controller *controller, enum err error, const char *re
     /* A controller that stalled and was replaced may try to append before it learns of the new
      * epoch. */
     if (error == ERR_STALE) {
-        trace_warn(controller_trace(controller),
-                   "controller: epoch %" PRId32 " has ended, so this controller cannot append: %s",
-                   controller->epoch, reason);
-    } else {
-        trace_error(controller_trace(controller),
-                    "controller: resigning after a failed append in epoch %" PRId32 ": %s",
+        logger_warn(controller_logger(controller),
+                    "controller: epoch %" PRId32 " has ended, so this controller cannot append: %s",
                     controller->epoch, reason);
+    } else {
+        logger_error(controller_logger(controller),
+                     "controller: resigning after a failed append in epoch %" PRId32 ": %s",
+                     controller->epoch, reason);
     }
     ASSERT(controller->epoch != -1);
     controller->resigned = true;
@@ -244,9 +244,9 @@ static enum err append_batch(struct controller *controller, const struct record_
     struct image *next_image = image_with(controller, framed, count, first, &text);
     enum err error = ERR_INVALID;
     if (next_image == NULL) {
-        trace_error(controller_trace(controller),
-                    "controller: internal error: generated an invalid metadata record: %s",
-                    text.text);
+        logger_error(controller_logger(controller),
+                     "controller: internal error: generated an invalid metadata record: %s",
+                     text.text);
     } else {
         int64_t last = -1;
         error = controller->writer.append(controller->writer.ctx, controller->epoch, framed, count,
@@ -269,16 +269,17 @@ static void log_partition_failures(const struct controller *controller)
 {
     const struct partition_failures *failures = &controller->failures;
     if (failures->offline_count > 0) {
-        trace_warn(controller_trace(controller),
-                   "controller: %zu partition(s) went offline because no in-sync replica is "
-                   "available (first: %s)",
-                   failures->offline_count, failures->first_offline.text);
+        logger_warn(controller_logger(controller),
+                    "controller: %zu partition(s) went offline because no in-sync replica is "
+                    "available (first: %s)",
+                    failures->offline_count, failures->first_offline.text);
     }
     if (failures->unclean_count > 0) {
-        trace_warn(controller_trace(controller),
-                   "controller: unclean leader election for %zu partition(s); acknowledged records "
-                   "may be lost (first: %s)",
-                   failures->unclean_count, failures->first_unclean.text);
+        logger_warn(
+            controller_logger(controller),
+            "controller: unclean leader election for %zu partition(s); acknowledged records "
+            "may be lost (first: %s)",
+            failures->unclean_count, failures->first_unclean.text);
     }
 }
 

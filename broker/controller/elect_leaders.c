@@ -208,11 +208,11 @@ void elect_leaders_handle(struct controller *controller, struct api_call *call,
     }
     /* A partition can get a record without getting a new leader. */
     ASSERT((size_t)election.elected <= records->count);
-    trace_info(controller_trace(controller),
-               "controller: %s leader election for %s partitions: %" PRId32 " elected, %" PRId32
-               " unchanged (requested by %s)",
-               election.unclean ? "unclean" : "preferred", all ? "all" : "selected",
-               election.elected, election.failed,
-               call->principal != NULL ? call->principal : "a client");
+    logger_info(controller_logger(controller),
+                "controller: %s leader election for %s partitions: %" PRId32 " elected, %" PRId32
+                " unchanged (requested by %s)",
+                election.unclean ? "unclean" : "preferred", all ? "all" : "selected",
+                election.elected, election.failed,
+                call->principal != NULL ? call->principal : "a client");
     name_set_free(&election.moved);
 }

@@ -79,8 +79,8 @@ void elr_before_election(struct partition_change *change, struct image_partition
         int32_t end = high_watermark_can_advance(change, after) ? 0 : after->replicas.count;
         for (int32_t i = 0; i < end; i++) {
             int32_t id = after->replicas.ids[i];
-            bool has_all = ids_hold(before->isr, id) || ids_hold(before->elr, id);
-            if (has_all && id != change->unclean && !ids_hold(after->isr, id)) {
+            bool has_all = ids_contain(before->isr, id) || ids_contain(before->elr, id);
+            if (has_all && id != change->unclean && !ids_contain(after->isr, id)) {
                 ids[count++] = id;
             }
         }
@@ -180,10 +180,10 @@ void elr_clear_unsafe(struct controller *controller, struct record_list *records
     image_each_with_elr(controller->image, clear_where_unsafe, &clearing);
     image_free(next_image);
     if (clearing.cleared > 0) {
-        trace_info(controller_trace(controller),
-                   "controller: cleared the eligible leader replicas of %" PRId32
-                   " partition(s) whose ISR satisfies the new min.insync.replicas",
-                   clearing.cleared);
+        logger_info(controller_logger(controller),
+                    "controller: cleared the eligible leader replicas of %" PRId32
+                    " partition(s) whose ISR satisfies the new min.insync.replicas",
+                    clearing.cleared);
     }
 }
 
@@ -200,10 +200,10 @@ static bool remove_broker_override(void *ctx, const struct image_configs *config
                                             configs->name, min_isr_key) != NULL) {
         add_config_record(removal->records, configs->type, wire_str(configs->name),
                           wire_str(min_isr_key), WIRE_STR_NULL);
-        trace_warn(controller_trace(removal->controller),
-                   "controller: removed the %s override of broker %s; eligible leader replicas "
-                   "require a cluster-wide value",
-                   min_isr_key, configs->name);
+        logger_warn(controller_logger(removal->controller),
+                    "controller: removed the %s override of broker %s; eligible leader replicas "
+                    "require a cluster-wide value",
+                    min_isr_key, configs->name);
     }
     return true;
 }
@@ -216,10 +216,10 @@ void elr_add_required_configs(struct controller *controller, struct record_list 
         snprintf(value, sizeof value, "%" PRId32, controller->config.min_insync_replicas);
         add_config_record(records, IMAGE_RESOURCE_BROKER, wire_str(""), wire_str(min_isr_key),
                           wire_str(value));
-        trace_info(controller_trace(controller),
-                   "controller: set cluster-wide %s=%s (required by eligible leader replicas); it "
-                   "overrides local settings",
-                   min_isr_key, value);
+        logger_info(controller_logger(controller),
+                    "controller: set cluster-wide %s=%s (required by eligible leader replicas); it "
+                    "overrides local settings",
+                    min_isr_key, value);
     }
     struct override_removal removal = {controller, records};
     image_each_configs(image, remove_broker_override, &removal);

@@ -157,10 +157,10 @@ static int16_t metadata_version_after(const struct update *update)
 
 static void check_dependencies(struct update *update, const struct controller_feature *feature)
 {
-    if (update->level > 0 && metadata_version_after(update) < feature->needs_metadata_version) {
+    if (update->level > 0 && metadata_version_after(update) < feature->min_metadata_version) {
         char reason[64];
         snprintf(reason, sizeof reason, "this level requires metadata.version %d or later",
-                 feature->needs_metadata_version);
+                 feature->min_metadata_version);
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
     }
 }
@@ -282,8 +282,8 @@ static struct update update_of(struct controller *controller, struct api_call *c
 
 static void reject_request(const struct update *update)
 {
-    trace_info(controller_trace(update->controller), "controller: rejected UpdateFeatures: %s",
-               update->text.text);
+    logger_info(controller_logger(update->controller), "controller: rejected UpdateFeatures: %s",
+                update->text.text);
     update_features_reject(update->call, update->error,
                            arena_strdup(update->call->arena, update->text.text));
 }
@@ -329,10 +329,10 @@ void update_features_handle(struct controller *controller, struct api_call *call
         if (update.level == current) {
             continue;
         }
-        trace_info(controller_trace(controller),
-                   "controller: %s %s from level %d to %d (requested by %s)",
-                   request->validate_only ? "validated an update of" : "updating", update.name,
-                   current, update.level, call->principal != NULL ? call->principal : "a client");
+        logger_info(controller_logger(controller),
+                    "controller: %s %s from level %d to %d (requested by %s)",
+                    request->validate_only ? "validated an update of" : "updating", update.name,
+                    current, update.level, call->principal != NULL ? call->principal : "a client");
         if (is_kraft_version(&update) && !request->validate_only) {
             upgrade_quorum(&update, false);
             error = update.error;
@@ -345,7 +345,7 @@ void update_features_handle(struct controller *controller, struct api_call *call
         fill_response(call);
     }
     if (error != 0 || request->validate_only) {
-        record_list_cut(records, 0);
+        record_list_truncate(records, 0);
     } else {
         elr_clear_unsafe(controller, records);
     }

@@ -2,8 +2,8 @@
  *
  * A broker is fenced after session_timeout_ms without a heartbeat. A newly active controller gives
  * each broker a full timeout, unless the quorum has already found that node unresponsive
- * (controller_broker_silent). This speeds up failover when the previous controller's node hangs
- * while it also leads partitions. */
+ * (controller_broker_unresponsive). This speeds up failover when the previous controller's node
+ * hangs while it also leads partitions. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -32,8 +32,8 @@ bool session_is_connected(struct controller *controller, const struct image_brok
     return session != NULL && session->broker_epoch == broker->epoch && session->connected;
 }
 
-void controller_broker_unheard(struct controller *controller, int32_t broker_id,
-                               int64_t broker_epoch)
+void controller_broker_disconnected(struct controller *controller, int32_t broker_id,
+                                    int64_t broker_epoch)
 {
     struct session *session = session_of(controller, broker_id);
     ASSERT(session == NULL || controller->epoch != -1);
@@ -102,9 +102,9 @@ static bool fence(struct controller *controller, const struct image_broker *brok
     struct record_list records = {0};
     size_t changed = failover_remove_broker(controller, broker->id, &records);
     add_fencing(&records, broker, FENCE);
-    trace_warn(controller_trace(controller),
-               "controller: fenced broker %" PRId32 " (%zu partition(s) updated): %s", broker->id,
-               changed, reason);
+    logger_warn(controller_logger(controller),
+                "controller: fenced broker %" PRId32 " (%zu partition(s) updated): %s", broker->id,
+                changed, reason);
     bool ok = controller_append(controller, &records, false) == ERR_NONE;
     record_list_free(&records);
     return ok;
@@ -148,7 +148,8 @@ bool controller_broker_died(struct controller *controller, int32_t broker_id, in
     return session->last_heartbeat_ms <= since_ms && fence(controller, broker, reason);
 }
 
-void controller_broker_silent(struct controller *controller, int32_t broker_id, int64_t since_ms)
+void controller_broker_unresponsive(struct controller *controller, int32_t broker_id,
+                                    int64_t since_ms)
 {
     struct session *session = session_of(controller, broker_id);
     if (session == NULL || session->connected || since_ms >= session->last_heartbeat_ms) {
@@ -279,9 +280,9 @@ static void enter_state(struct controller *controller, const struct image_broker
         changed = failover_remove_broker(controller, broker->id, records);
         add_fencing(records, broker, FENCE);
     }
-    trace_info(controller_trace(controller),
-               "controller: broker %" PRId32 " %s; %zu partition(s) updated", broker->id, event,
-               changed);
+    logger_info(controller_logger(controller),
+                "controller: broker %" PRId32 " %s; %zu partition(s) updated", broker->id, event,
+                changed);
 }
 
 static bool same_dirs(const struct uuid *a, int32_t a_count, const struct uuid *b, int32_t b_count)
@@ -330,10 +331,10 @@ static void remove_offline_directories(struct controller *controller,
     record.log_dirs.items = &directories[offline];
     record.log_dirs.count = broker->log_dir_count - offline;
     record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 2, &record);
-    trace_warn(controller_trace(controller),
-               "controller: broker %" PRId32 " reported a log directory failure; %" PRId32
-               " of %" PRId32 " log directories remain online; %zu partition(s) updated",
-               broker->id, record.log_dirs.count, broker->log_dir_count, changed);
+    logger_warn(controller_logger(controller),
+                "controller: broker %" PRId32 " reported a log directory failure; %" PRId32
+                " of %" PRId32 " log directories remain online; %zu partition(s) updated",
+                broker->id, record.log_dirs.count, broker->log_dir_count, changed);
 }
 
 /* Adds a record if the broker's list of cordoned directories has changed. */
@@ -349,10 +350,10 @@ static void update_cordoned(struct controller *controller, const struct image_br
         record.cordoned_log_dirs.items = request->cordoned_log_dirs.items;
         record.cordoned_log_dirs.count = request->cordoned_log_dirs.count;
         record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 3, &record);
-        trace_info(controller_trace(controller),
-                   "controller: broker %" PRId32 " has cordoned %" PRId32 " of %" PRId32
-                   " log directories; cordoned directories receive no new partitions",
-                   broker->id, record.cordoned_log_dirs.count, broker->log_dir_count);
+        logger_info(controller_logger(controller),
+                    "controller: broker %" PRId32 " has cordoned %" PRId32 " of %" PRId32
+                    " log directories; cordoned directories receive no new partitions",
+                    broker->id, record.cordoned_log_dirs.count, broker->log_dir_count);
     }
 }
 

@@ -23,7 +23,7 @@ static bool elect_preferred(void *ctx, const struct image_topic *topic,
     struct balance *balance = ctx;
     int32_t preferred = partition->replicas.ids[0];
     if (!broker_active(balance->controller->image, preferred) ||
-        !ids_hold(partition->isr, preferred)) {
+        !ids_contain(partition->isr, preferred)) {
         balance->waiting++;
         return true;
     }
@@ -45,11 +45,11 @@ static int32_t rebalance_leaders(struct controller *controller)
     struct balance balance = {controller, &arena, &records, 0, 0};
     image_each_imbalanced(controller->image, elect_preferred, &balance);
     if (balance.moved > 0) {
-        trace_info(controller_trace(controller),
-                   "controller: automatic leader rebalance moved %" PRId32
-                   " partition(s) to their preferred leader; skipped %" PRId32
-                   " whose preferred replica is unavailable",
-                   balance.moved, balance.waiting);
+        logger_info(controller_logger(controller),
+                    "controller: automatic leader rebalance moved %" PRId32
+                    " partition(s) to their preferred leader; skipped %" PRId32
+                    " whose preferred replica is unavailable",
+                    balance.moved, balance.waiting);
         if (controller_append(controller, &records, false) != ERR_NONE) {
             balance.moved = -1;
         }
@@ -65,7 +65,7 @@ static void on_rebalance_timer(struct env_timer *timer)
     ASSERT(controller->epoch != -1);
     int32_t moved = rebalance_leaders(controller);
     int64_t wait_ms =
-        moved == MOVES_MAX ? NEXT_BATCH_DELAY_MS : controller->config.balance_interval_ms;
+        moved == MOVES_MAX ? NEXT_BATCH_DELAY_MS : controller->config.leader_rebalance_interval_ms;
     if (moved >= 0) {
         env_timer_after(controller->env, timer, wait_ms);
     }
@@ -74,9 +74,9 @@ static void on_rebalance_timer(struct env_timer *timer)
 void leader_rebalance_start(struct controller *controller)
 {
     controller->balance_timer.fire = on_rebalance_timer;
-    if (controller->config.balance_interval_ms > 0) {
+    if (controller->config.leader_rebalance_interval_ms > 0) {
         env_timer_after(controller->env, &controller->balance_timer,
-                        controller->config.balance_interval_ms);
+                        controller->config.leader_rebalance_interval_ms);
     }
 }
 

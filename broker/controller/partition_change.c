@@ -51,7 +51,7 @@ struct ids_text ids_text(struct image_ids ids)
 bool ids_contain_all(struct image_ids ids, struct image_ids of)
 {
     for (int32_t i = 0; i < of.count; i++) {
-        if (!ids_hold(ids, of.ids[i])) {
+        if (!ids_contain(ids, of.ids[i])) {
             return false;
         }
     }
@@ -63,7 +63,7 @@ struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct i
     int32_t *left = arena_array(arena, (size_t)ids.count + 1, sizeof *left);
     int32_t count = 0;
     for (int32_t i = 0; i < ids.count; i++) {
-        if (!ids_hold(excluded, ids.ids[i])) {
+        if (!ids_contain(excluded, ids.ids[i])) {
             left[count++] = ids.ids[i];
         }
     }
@@ -74,7 +74,7 @@ struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct i
 bool unclean_allowed(const struct controller *controller, const struct image_topic *topic)
 {
     static const char key[] = "unclean.leader.election.enable";
-    const struct controller_settings_hooks *hooks = &controller->config.settings;
+    const struct controller_config_hooks *hooks = &controller->config.config_hooks;
     const struct image *image = controller->image;
     ASSERT(image != NULL && topic != NULL);
     const char *value = image_config_value(image, IMAGE_RESOURCE_TOPIC, topic->name, key);
@@ -178,7 +178,7 @@ static bool may_lead_clean(const struct partition_change *change, int32_t id)
 {
     bool eligible = change->isr.count == 0 &&
                     (change->partition->isr.count == 0 || elr_enabled(change->controller->image));
-    return ids_hold(eligible ? change->elr : change->isr, id) &&
+    return ids_contain(eligible ? change->elr : change->isr, id) &&
            may_lead_with_directory(change, id);
 }
 
@@ -186,7 +186,7 @@ static bool may_lead_clean(const struct partition_change *change, int32_t id)
  * data. */
 static bool may_lead_unless_adding(const struct partition_change *change, int32_t id)
 {
-    return may_lead_with_directory(change, id) && !ids_hold(change->adding, id);
+    return may_lead_with_directory(change, id) && !ids_contain(change->adding, id);
 }
 
 static bool may_lead_as_last_known(const struct partition_change *change, int32_t id)
@@ -220,8 +220,8 @@ bool partition_change_blocked_by_directory(const struct partition_change *change
     bool blocked = false;
     for (int32_t i = 0; i < after->replicas.count && after->leader == NO_BROKER; i++) {
         int32_t id = after->replicas.ids[i];
-        bool is_candidate = ids_hold(after->isr, id) || ids_hold(after->elr, id) ||
-                            ids_hold(after->last_known_elr, id);
+        bool is_candidate = ids_contain(after->isr, id) || ids_contain(after->elr, id) ||
+                            ids_contain(after->last_known_elr, id);
         blocked = blocked || (is_candidate && may_lead(change, id) && !has_directory(change, id));
     }
     return blocked;
@@ -267,7 +267,7 @@ static void elect(struct partition_change *change, struct image_partition *after
         }
     }
     ASSERT(after->leader == NO_BROKER || may_lead(change, after->leader));
-    ASSERT(after->leader == NO_BROKER || ids_hold(after->isr, after->leader));
+    ASSERT(after->leader == NO_BROKER || ids_contain(after->isr, after->leader));
 }
 
 /* An election can put the last adding replica into the ISR. The reassignment must complete here,
@@ -286,7 +286,7 @@ static void complete_when_elected(struct partition_change *change, struct image_
         after->adding.count = 0;
         after->removing.count = 0;
     }
-    ASSERT(ids_hold(after->isr, after->leader));
+    ASSERT(ids_contain(after->isr, after->leader));
 }
 
 /* Fills `to` with the directory of each replica in `after`. Returns true if the record must include
@@ -363,10 +363,11 @@ static void put_record(const struct partition_change *change, const struct image
 static void log_change(const struct partition_change *change, const struct image_partition *after)
 {
     const struct image_partition *before = change->partition;
-    const struct trace *trace = controller_trace(change->controller);
+    const struct logger *logger = controller_logger(change->controller);
     struct partition_failures *failures = &change->controller->failures;
     bool elected = after->leader != NO_BROKER && after->leader != before->leader;
-    bool in_sync = ids_hold(before->isr, after->leader) || ids_hold(before->elr, after->leader);
+    bool in_sync =
+        ids_contain(before->isr, after->leader) || ids_contain(before->elr, after->leader);
     if (after->leader == NO_BROKER && before->leader != NO_BROKER &&
         failures->offline_count++ == 0) {
         err_set(&failures->first_offline, "%s-%" PRId32, change->topic->name, before->partition);
@@ -377,23 +378,23 @@ static void log_change(const struct partition_change *change, const struct image
     }
     if (is_reassigning(before) && !is_reassigning(after)) {
         bool adds = ids_contain_all(after->replicas, before->adding);
-        trace_info(trace,
-                   "controller: %s-%" PRId32 ": reassignment ended with %" PRId32
-                   " replica(s), %" PRId32 " removed: %s",
-                   change->topic->name, before->partition, after->replicas.count,
-                   before->replicas.count - after->replicas.count,
-                   adds ? "all added replicas are in the ISR"
-                        : "the added replicas were removed again");
+        logger_info(logger,
+                    "controller: %s-%" PRId32 ": reassignment ended with %" PRId32
+                    " replica(s), %" PRId32 " removed: %s",
+                    change->topic->name, before->partition, after->replicas.count,
+                    before->replicas.count - after->replicas.count,
+                    adds ? "all added replicas are in the ISR"
+                         : "the added replicas were removed again");
     }
-    trace_debug(trace,
-                "controller: %s-%" PRId32 ": leader %" PRId32 " -> %" PRId32
-                ", ISR %s -> %s, ELR %s -> %s%s",
-                change->topic->name, before->partition, before->leader, after->leader,
-                ids_text(before->isr).text, ids_text(after->isr).text, ids_text(before->elr).text,
-                ids_text(after->elr).text,
-                after->recovery == IMAGE_RECOVERING && before->recovery != IMAGE_RECOVERING
-                    ? ", unclean"
-                    : "");
+    logger_debug(logger,
+                 "controller: %s-%" PRId32 ": leader %" PRId32 " -> %" PRId32
+                 ", ISR %s -> %s, ELR %s -> %s%s",
+                 change->topic->name, before->partition, before->leader, after->leader,
+                 ids_text(before->isr).text, ids_text(after->isr).text, ids_text(before->elr).text,
+                 ids_text(after->elr).text,
+                 after->recovery == IMAGE_RECOVERING && before->recovery != IMAGE_RECOVERING
+                     ? ", unclean"
+                     : "");
 }
 
 static bool same_state(const struct image_partition *a, const struct image_partition *b)

@@ -26,8 +26,8 @@ void allocate_producer_ids_handle(struct controller *controller, struct api_call
     }
     int64_t first = image_next_producer_id(controller->image);
     if (first > INT64_MAX - PRODUCER_ID_BLOCK) {
-        trace_error(controller_trace(controller),
-                    "controller: cannot allocate producer ids: the id space is exhausted");
+        logger_error(controller_logger(controller),
+                     "controller: cannot allocate producer ids: the id space is exhausted");
         response->error_code = KAFKA_UNKNOWN_SERVER_ERROR;
         return;
     }
@@ -39,7 +39,7 @@ void allocate_producer_ids_handle(struct controller *controller, struct api_call
     record_list_add(records, RECORD_PRODUCER_IDS, 0, &record);
     response->producer_id_start = first;
     response->producer_id_len = PRODUCER_ID_BLOCK;
-    trace_info(controller_trace(controller),
-               "controller: allocated producer ids %" PRId64 " to %" PRId64 " to broker %" PRId32,
-               first, first + PRODUCER_ID_BLOCK - 1, request->broker_id);
+    logger_info(controller_logger(controller),
+                "controller: allocated producer ids %" PRId64 " to %" PRId64 " to broker %" PRId32,
+                first, first + PRODUCER_ID_BLOCK - 1, request->broker_id);
 }

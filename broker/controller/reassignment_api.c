@@ -199,8 +199,8 @@ void alter_partition_reassignments_handle(struct controller *controller, struct 
 {
     struct reassign_context context = {.controller = controller, .call = call, .records = records};
     fill_response(call, handle_partition, &context);
-    trace_info(
-        controller_trace(controller),
+    logger_info(
+        controller_logger(controller),
         "controller: reassignments: %" PRId32 " started, %" PRId32
         " completed immediately, %" PRId32 " cancelled, %" PRId32 " rejected%s%s (requested by %s)",
         context.started, context.completed, context.cancelled, context.rejected,

@@ -25,7 +25,7 @@ int32_t reassign_target_count(const struct image_partition *partition)
 {
     int32_t count = 0;
     for (int32_t i = 0; i < partition->replicas.count; i++) {
-        count += !ids_hold(partition->removing, partition->replicas.ids[i]);
+        count += !ids_contain(partition->removing, partition->replicas.ids[i]);
     }
     return count;
 }
@@ -58,8 +58,8 @@ static bool can_remove_now(const struct image_partition *current, struct image_i
     bool needed = false;
     for (int32_t i = 0; i < excluded.count; i++) {
         int32_t id = excluded.ids[i];
-        needed = needed || ids_hold(current->isr, id) || ids_hold(current->elr, id) ||
-                 ids_hold(current->last_known_elr, id);
+        needed = needed || ids_contain(current->isr, id) || ids_contain(current->elr, id) ||
+                 ids_contain(current->last_known_elr, id);
     }
     return !needed || ids_contain_all(current->isr, others);
 }

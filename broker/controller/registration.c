@@ -233,9 +233,9 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     check_registration(&check, existing);
     if (check.error != 0) {
         response->error_code = check.error;
-        trace_warn(controller_trace(controller),
-                   "controller: rejected the registration of broker %" PRId32 ": %s",
-                   request->broker_id, check.text.text);
+        logger_warn(controller_logger(controller),
+                    "controller: rejected the registration of broker %" PRId32 ": %s",
+                    request->broker_id, check.text.text);
         return;
     }
     ASSERT(request->broker_id >= 0 && request->log_dirs.count > 0);
@@ -261,14 +261,15 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     }
     record_list_add(records, RECORD_REGISTER_BROKER, version, &record);
     response->broker_epoch = record.broker_epoch;
-    trace_line(controller_trace(controller), unclean && existing != NULL ? TRACE_WARN : TRACE_INFO,
-               "controller: broker %" PRId32 " %s (epoch %" PRId64 "); %zu partition(s) updated",
-               request->broker_id,
-               same_incarnation   ? "updated its registration"
-               : existing == NULL ? "registered for the first time"
-               : unclean ? "registered after an unclean shutdown or the loss of a log directory"
-                         : "registered after a restart",
-               record.broker_epoch, changed);
+    logger_line(controller_logger(controller),
+                unclean && existing != NULL ? LOGGER_WARN : LOGGER_INFO,
+                "controller: broker %" PRId32 " %s (epoch %" PRId64 "); %zu partition(s) updated",
+                request->broker_id,
+                same_incarnation   ? "updated its registration"
+                : existing == NULL ? "registered for the first time"
+                : unclean ? "registered after an unclean shutdown or the loss of a log directory"
+                          : "registered after a restart",
+                record.broker_epoch, changed);
 }
 
 void unregister_broker_reject(struct api_call *call, int16_t error, const char *message)
@@ -301,10 +302,10 @@ void unregister_broker_handle(struct controller *controller, struct api_call *ca
     record.broker_id = broker->id;
     record.broker_epoch = broker->epoch;
     record_list_add(records, RECORD_UNREGISTER_BROKER, 0, &record);
-    trace_info(controller_trace(controller),
-               "controller: broker %" PRId32
-               " was unregistered; %zu partition(s) updated (requested by %s)",
-               broker->id, changed, call->principal != NULL ? call->principal : "a client");
+    logger_info(controller_logger(controller),
+                "controller: broker %" PRId32
+                " was unregistered; %zu partition(s) updated (requested by %s)",
+                broker->id, changed, call->principal != NULL ? call->principal : "a client");
 }
 
 void controller_registration_reject(struct api_call *call, int16_t error, const char *message)
@@ -345,6 +346,6 @@ void controller_registration_handle(struct controller *controller, struct api_ca
             request->features.items[i].max_supported_version;
     }
     record_list_add(records, RECORD_REGISTER_CONTROLLER, 0, &record);
-    trace_info(controller_trace(controller), "controller: registered controller %" PRId32,
-               request->controller_id);
+    logger_info(controller_logger(controller), "controller: registered controller %" PRId32,
+                request->controller_id);
 }

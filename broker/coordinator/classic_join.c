@@ -140,8 +140,8 @@ void group_rebalance(struct group *group, const char *reason)
         }
         group_respond_sync(member, KAFKA_REBALANCE_IN_PROGRESS);
     }
-    trace_info(env_trace(service->env), "group %s: preparing to rebalance generation %d: %s",
-               group->id, group->generation, reason);
+    logger_info(env_logger(service->env), "group %s: preparing to rebalance generation %d: %s",
+                group->id, group->generation, reason);
     group_set_state(group, GROUP_PREPARING_REBALANCE);
     if (was_empty && service->config.initial_rebalance_delay_ms > 0) {
         group->delaying_first_join = true;
@@ -195,8 +195,8 @@ static void remove_absent_members(struct group *group)
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
         if (!member->joining && member->instance_id == NULL) {
-            trace_info(
-                env_trace(group->shard->service->env),
+            logger_info(
+                env_logger(group->shard->service->env),
                 "group %s: removing member %s, which did not rejoin within the rebalance timeout",
                 group->id, member->id);
             group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
@@ -208,9 +208,9 @@ static void remove_absent_members(struct group *group)
 static void on_metadata_stored(struct group_write *write, int16_t error)
 {
     if (error != KAFKA_NONE) {
-        trace_warn(env_trace(write->shard->service->env),
-                   "group %s: cannot write the group metadata to __consumer_offsets: %s",
-                   write->group_id, kafka_error_name(error));
+        logger_warn(env_logger(write->shard->service->env),
+                    "group %s: cannot write the group metadata to __consumer_offsets: %s",
+                    write->group_id, kafka_error_name(error));
     }
 }
 
@@ -239,9 +239,9 @@ static void complete_join(struct group *group)
     set_text(&group->leader_id, leader->id);
     set_text(&group->protocol_name, group_choose_protocol(group));
     group_set_state(group, GROUP_COMPLETING_REBALANCE);
-    trace_info(env_trace(service->env),
-               "group %s: formed generation %d (members: %d, protocol: %s)", group->id,
-               group->generation, group->member_count, group->protocol_name);
+    logger_info(env_logger(service->env),
+                "group %s: formed generation %d (members: %d, protocol: %s)", group->id,
+                group->generation, group->member_count, group->protocol_name);
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
         member->joining = false;

@@ -59,8 +59,8 @@ static int16_t leave_one(struct group *group, struct wire_str member_id,
     if (member == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
-    trace_info(env_trace(group->shard->service->env), "group %s: member %s left the group",
-               group->id, member->id);
+    logger_info(env_logger(group->shard->service->env), "group %s: member %s left the group",
+                group->id, member->id);
     drop_member(group, member);
     return KAFKA_NONE;
 }

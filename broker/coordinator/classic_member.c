@@ -51,8 +51,8 @@ static void on_session_expired(struct env_timer *timer)
         member_renew_session(member); /* A member cannot heartbeat while its request is delayed. */
         return;
     }
-    trace_info(
-        env_trace(group->shard->service->env),
+    logger_info(
+        env_logger(group->shard->service->env),
         "group %s: removing member %s, which sent no heartbeat within its session timeout of %d ms",
         group->id, member->id, member->session_timeout_ms);
     group_remove_member(group, member, "a member's session expired");

@@ -63,9 +63,9 @@ static void on_assignment_stored(struct group_write *write, int16_t error)
         }
         return;
     }
-    trace_warn(env_trace(shard->service->env),
-               "group %s: cannot write the assignment to __consumer_offsets: %s", group->id,
-               kafka_error_name(error));
+    logger_warn(env_logger(shard->service->env),
+                "group %s: cannot write the assignment to __consumer_offsets: %s", group->id,
+                kafka_error_name(error));
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
         group_respond_sync(member, group_store_error(error));

@@ -160,7 +160,7 @@ void group_describe(struct groups *service, struct group_call *call)
         describe_one(service, call, serial, i);
         if (response->groups.items[i].error_code == KAFKA_NONE) {
             response->groups.items[i].authorized_operations =
-                kafka_operations(request->include_authorized_operations, KAFKA_OF_GROUP);
+                kafka_operations(request->include_authorized_operations, KAFKA_GROUP_OPERATIONS);
         }
     }
     group_call_done(call);

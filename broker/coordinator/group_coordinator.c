@@ -275,8 +275,8 @@ void groups_resign(struct groups *groups, int32_t partition)
     struct group_shard *shard = NULL;
     HASH_FIND(hh, groups->shards, &partition, sizeof partition, shard);
     if (shard != NULL) {
-        trace_debug(env_trace(groups->env),
-                    "resigning as the group coordinator for __consumer_offsets-%d", partition);
+        logger_debug(env_logger(groups->env),
+                     "resigning as the group coordinator for __consumer_offsets-%d", partition);
         shard_free(shard, KAFKA_NOT_COORDINATOR);
     }
 }

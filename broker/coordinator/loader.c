@@ -34,10 +34,10 @@ static void finish_load(struct group_load *load)
     struct group_shard *shard = load->shard;
     struct env *env = shard->service->env;
     shard->state = SHARD_ACTIVE;
-    enum trace_level level = load->records > 0 ? TRACE_INFO : TRACE_DEBUG;
-    trace_line(env_trace(env), level,
-               "loaded __consumer_offsets-%d as group coordinator (groups: %u, records: %lld)",
-               shard->partition, HASH_COUNT(shard->groups), (long long)load->records);
+    enum logger_level level = load->records > 0 ? LOGGER_INFO : LOGGER_DEBUG;
+    logger_line(env_logger(env), level,
+                "loaded __consumer_offsets-%d as group coordinator (groups: %u, records: %lld)",
+                shard->partition, HASH_COUNT(shard->groups), (long long)load->records);
     for (struct group *group = shard->groups; group != NULL; group = group->hh.next) {
         LIST_FOREACH(node, &group->members) {
             /* Each member gets a full session timeout to find the new coordinator. */
@@ -68,31 +68,32 @@ static bool apply_record(struct group_shard *shard, const struct batch *batch,
 static void apply_batch(struct group_load *load, const uint8_t *data, size_t size)
 {
     struct group_shard *shard = load->shard;
-    const struct trace *trace = env_trace(shard->service->env);
+    const struct logger *logger = env_logger(shard->service->env);
     struct err_text text = {""};
-    struct record_walk iterator;
-    if (record_walk_init(&iterator, data, size, LOAD_BATCH_MAX_BYTES, &text) != ERR_NONE) {
-        trace_error(trace, "__consumer_offsets-%d: skipping an unreadable batch: %s",
-                    shard->partition, text.text);
+    struct record_iterator iterator;
+    if (record_iterator_init(&iterator, data, size, LOAD_BATCH_MAX_BYTES, &text) != ERR_NONE) {
+        logger_error(logger, "__consumer_offsets-%d: skipping an unreadable batch: %s",
+                     shard->partition, text.text);
         return;
     }
     struct record record;
-    while (record_walk_next(&iterator, &record)) {
+    while (record_iterator_next(&iterator, &record)) {
         if (record.offset < load->next) {
             continue; /* A batch may begin below the requested offset. */
         }
         load->records++;
         if (!apply_record(shard, &iterator.batch, &record)) {
-            trace_error(trace, "__consumer_offsets-%d: skipping a malformed record at offset %lld",
-                        shard->partition, (long long)record.offset);
+            logger_error(logger,
+                         "__consumer_offsets-%d: skipping a malformed record at offset %lld",
+                         shard->partition, (long long)record.offset);
         }
     }
     if (iterator.in.error != ERR_NONE) {
-        trace_error(trace,
-                    "__consumer_offsets-%d: skipping the rest of a malformed batch at offset %lld",
-                    shard->partition, (long long)iterator.batch.base_offset);
+        logger_error(logger,
+                     "__consumer_offsets-%d: skipping the rest of a malformed batch at offset %lld",
+                     shard->partition, (long long)iterator.batch.base_offset);
     }
-    record_walk_free(&iterator);
+    record_iterator_free(&iterator);
 }
 
 static void apply_chunk(struct group_load *load, const struct buf *chunk)
@@ -105,10 +106,10 @@ static void apply_chunk(struct group_load *load, const struct buf *chunk)
         position += batch.size;
     }
     if (position < chunk->size) {
-        trace_error(env_trace(load->shard->service->env),
-                    "__consumer_offsets-%d: skipping %zu bytes after offset %lld that are not a "
-                    "valid batch",
-                    load->shard->partition, chunk->size - position, (long long)load->next);
+        logger_error(env_logger(load->shard->service->env),
+                     "__consumer_offsets-%d: skipping %zu bytes after offset %lld that are not a "
+                     "valid batch",
+                     load->shard->partition, chunk->size - position, (long long)load->next);
     }
 }
 
@@ -121,10 +122,10 @@ static void on_read(struct log_read *read)
     struct env *env = load->shard->service->env;
     if (read->error != ERR_NONE) {
         bool report = load->failed_reads++ % (LOAD_ERROR_INTERVAL_MS / LOAD_RETRY_MS) == 0;
-        trace_line(env_trace(env), report ? TRACE_ERROR : TRACE_DEBUG,
-                   "cannot load __consumer_offsets-%d at offset %lld: %s (%s); retrying",
-                   load->shard->partition, (long long)load->next, read->text.text,
-                   err_name(read->error));
+        logger_line(env_logger(env), report ? LOGGER_ERROR : LOGGER_DEBUG,
+                    "cannot load __consumer_offsets-%d at offset %lld: %s (%s); retrying",
+                    load->shard->partition, (long long)load->next, read->text.text,
+                    err_name(read->error));
         env_timer_after(env, &load->retry, LOAD_RETRY_MS);
         return;
     }
@@ -162,7 +163,7 @@ static void read_next_chunk(struct group_load *load)
         (struct log_read){.offset = load->next,
                           .limit_offset = readable,
                           .max_bytes = (uint32_t)load->shard->service->config.load_buffer_bytes,
-                          .whole_first = true,
+                          .min_one_batch = true,
                           .want_bytes = true,
                           .done = on_read};
     load->reading = true;

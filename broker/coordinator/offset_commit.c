@@ -404,9 +404,9 @@ void group_remove(struct group *group, struct group_removals *removals, int16_t 
     }
     group_record_tombstone(group->id, add_record(&removal));
     ASSERT(removal.count == HASH_COUNT(group->offsets) + 1);
-    trace_info(env_trace(group->shard->service->env),
-               "group %s: deleting the group for a DeleteGroups request (committed offsets: %zu)",
-               group->id, removal.offset_count);
+    logger_info(env_logger(group->shard->service->env),
+                "group %s: deleting the group for a DeleteGroups request (committed offsets: %zu)",
+                group->id, removal.offset_count);
     if (apply_removal(&removal, group, false, removals, error)) {
         group_free(group);
     }
@@ -508,9 +508,9 @@ static void expire_group(struct group *group)
         group_record_tombstone(group->id, add_record(&removal));
     }
     if (removal.count > 0) {
-        trace_info(env_trace(service->env),
-                   "group %s: deleting expired offsets or group metadata (records: %zu)", group->id,
-                   removal.count);
+        logger_info(env_logger(service->env),
+                    "group %s: deleting expired offsets or group metadata (records: %zu)",
+                    group->id, removal.count);
     }
     if (apply_removal(&removal, group, false, NULL, NULL) && delete_group) {
         group_free(group);

@@ -95,8 +95,8 @@ void txn_offsets_warn_open(const struct group_shard *shard)
     for (const struct open_txn *txn = shard->open_txns; txn != NULL; txn = txn->hh.next) {
         const struct txn_commit *first =
             CONTAINER_OF(txn->commits.next, struct txn_commit, txn_node);
-        trace_warn(
-            env_trace(shard->service->env),
+        logger_warn(
+            env_logger(shard->service->env),
             "__consumer_offsets-%d: producer %lld has an open transaction with offsets for "
             "group %.300s, starting with %s-%d; consumers receive UNSTABLE_OFFSET_COMMIT and "
             "compaction stops at the transaction. Let Apache Kafka complete it, or reset "

@@ -143,9 +143,9 @@ static void on_removed(struct group_write *write, int16_t error)
 {
     const struct removal_batch *batch = write->extra;
     if (error != KAFKA_NONE) {
-        trace_warn(env_trace(write->shard->service->env),
-                   "group %s: cannot commit tombstones to __consumer_offsets: %s", write->group_id,
-                   kafka_error_name(error));
+        logger_warn(env_logger(write->shard->service->env),
+                    "group %s: cannot commit tombstones to __consumer_offsets: %s", write->group_id,
+                    kafka_error_name(error));
     }
     if (batch->removals == NULL) {
         return;

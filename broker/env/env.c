@@ -42,15 +42,15 @@ bool env_can_sync_all(const struct env *env)
     return env->can_sync_all;
 }
 
-const struct trace *env_trace(const struct env *env)
+const struct logger *env_logger(const struct env *env)
 {
-    return env->trace;
+    return env->logger;
 }
 
-void env_set_trace_level(struct env *env, enum trace_level level)
+void env_set_log_level(struct env *env, enum logger_level level)
 {
-    if (env->trace != NULL) {
-        env->trace->level = level;
+    if (env->logger != NULL) {
+        env->logger->level = level;
     }
 }
 
@@ -63,7 +63,7 @@ void env_timer_set(struct env *env, struct env_timer *timer, int64_t due_ms)
 
 void env_timer_after(struct env *env, struct env_timer *timer, int64_t delay_ms)
 {
-    env_timer_set(env, timer, env_later_ms(env_now_ms(env), delay_ms));
+    env_timer_set(env, timer, env_deadline_ms(env_now_ms(env), delay_ms));
 }
 
 void env_timer_cancel(struct env *env, struct env_timer *timer)
@@ -98,9 +98,9 @@ void env_post_cancel(struct env *env, struct env_post *post)
     list_remove(&post->node);
 }
 
-void env_init(struct env *env, const struct env_ops *ops, struct trace *trace)
+void env_init(struct env *env, const struct env_ops *ops, struct logger *logger)
 {
-    *env = (struct env){.ops = ops, .trace = trace};
+    *env = (struct env){.ops = ops, .logger = logger};
     list_init(&env->posts);
 }
 
@@ -149,23 +149,23 @@ void env_fini(struct env *env)
     }
 }
 
-struct env_lane *env_lane_open(struct env *env, enum env_worker worker)
+struct env_queue *env_queue_open(struct env *env, enum env_worker worker)
 {
     ASSERT(worker < ENV_WORKERS);
-    return env->ops->lane_open(env, worker);
+    return env->ops->queue_open(env, worker);
 }
 
-void env_lane_close(struct env *env, struct env_lane *lane)
+void env_queue_close(struct env *env, struct env_queue *queue)
 {
-    env->ops->lane_close(env, lane);
+    env->ops->queue_close(env, queue);
 }
 
-void env_job_submit(struct env *env, struct env_lane *lane, struct env_job *job)
+void env_job_submit(struct env *env, struct env_queue *queue, struct env_job *job)
 {
-    ASSERT(lane != NULL && job->run != NULL && job->done != NULL);
-    job->lane = lane;
+    ASSERT(queue != NULL && job->run != NULL && job->done != NULL);
+    job->queue = queue;
     job->env = env;
-    env->ops->job_submit(env, lane, job);
+    env->ops->job_submit(env, queue, job);
 }
 
 enum err env_listen(struct env *env, struct env_listener *listener, const char *host, uint16_t port,
@@ -181,14 +181,14 @@ void env_unlisten(struct env *env, struct env_listener *listener)
     env->ops->unlisten(env, listener);
 }
 
-env_conn env_dial(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
-                  const struct env_conn_events *events, void *ctx)
+env_conn env_connect(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
+                     const struct env_conn_events *events, void *ctx)
 {
     ASSERT(events != NULL && max_frame_bytes > 0);
-    return env->ops->dial(env, host, port, max_frame_bytes, events, ctx);
+    return env->ops->connect(env, host, port, max_frame_bytes, events, ctx);
 }
 
-void env_send(struct env *env, env_conn conn, const struct env_piece *pieces, int count)
+void env_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count)
 {
     ASSERT(count >= 0);
     env->ops->send(env, conn, pieces, count);

@@ -36,8 +36,8 @@ int64_t env_wall_ms(const struct env *env);
 uint64_t env_random(struct env *env);
 /* Returns a random UUID whose base64 form does not begin with '-'. */
 struct uuid env_random_uuid(struct env *env);
-const struct trace *env_trace(const struct env *env);
-void env_set_trace_level(struct env *env, enum trace_level level);
+const struct logger *env_logger(const struct env *env);
+void env_set_log_level(struct env *env, enum logger_level level);
 /* Returns the process's file descriptor limit, or 0 if it is unknown. */
 int env_open_files_max(const struct env *env);
 /* Whether env_fs_sync_all may be called. False before Linux 5.8, where it would hide errors. */
@@ -52,7 +52,7 @@ struct env_timer {
 /* Arms or re-arms the timer for the monotonic time due_ms. timer->fire must be set. */
 void env_timer_set(struct env *env, struct env_timer *timer, int64_t due_ms);
 /* Adds a delay to a time, saturating at INT64_MAX, which settings use to mean "never". */
-static inline int64_t env_later_ms(int64_t at_ms, int64_t delay_ms)
+static inline int64_t env_deadline_ms(int64_t at_ms, int64_t delay_ms)
 {
     return delay_ms < INT64_MAX - at_ms ? at_ms + delay_ms : INT64_MAX;
 }
@@ -86,7 +86,7 @@ enum env_worker {
 
 /* A serial queue, which runs its jobs one at a time in submission order. Queues of the same
  * env_worker share its thread pool. */
-struct env_lane;
+struct env_queue;
 
 struct env_job {
     struct list node; /* private to the env implementation */
@@ -94,16 +94,16 @@ struct env_job {
     void (*run)(struct env_job *job, struct env_fs *fs);
     /* Runs on the event loop after `run`. It may free or resubmit the job. */
     void (*done)(struct env_job *job);
-    struct env_lane *lane; /* private to the env implementation */
-    struct env *env;       /* private to the env implementation */
+    struct env_queue *queue; /* private to the env implementation */
+    struct env *env;         /* private to the env implementation */
 };
 
-struct env_lane *env_lane_open(struct env *env, enum env_worker worker);
+struct env_queue *env_queue_open(struct env *env, enum env_worker worker);
 /* Frees the queue after its last job has completed. */
-void env_lane_close(struct env *env, struct env_lane *lane);
+void env_queue_close(struct env *env, struct env_queue *queue);
 /* Queues a job. Its `run` and `done` must be set, and it must stay at the same address until `done`
  * runs. */
-void env_job_submit(struct env *env, struct env_lane *lane, struct env_job *job);
+void env_job_submit(struct env *env, struct env_queue *queue, struct env_job *job);
 
 enum env_open_flags {
     ENV_OPEN_READ = 0,
@@ -179,8 +179,8 @@ void env_file_unref(struct env_file *file); /* NULL is allowed */
 bool env_file_shared(const struct env_file *file);
 
 /* Appends the whole file to `out`. Returns ERR_TOO_LARGE if the file exceeds `limit` bytes. */
-enum err env_fs_slurp(struct env_fs *fs, const char *path, size_t limit, struct bytes *out,
-                      struct err_text *text);
+enum err env_fs_read_file(struct env_fs *fs, const char *path, size_t limit, struct bytes *out,
+                          struct err_text *text);
 /* Replaces a file atomically: writes and fsyncs path.tmp, renames it, and fsyncs the directory. */
 enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, size_t size,
                         struct err_text *text);
@@ -239,11 +239,11 @@ void env_unlisten(struct env *env, struct env_listener *listener);
 /* Starts an outbound connection; `connected` or `closed` is called later. ERR_REFUSED means that
  * nothing listens at this address. That proves a process dead only if the address is known to have
  * reached it. */
-env_conn env_dial(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
-                  const struct env_conn_events *events, void *ctx);
+env_conn env_connect(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
+                     const struct env_conn_events *events, void *ctx);
 
 /* One part of an outgoing message: bytes in memory, or a file range for zero-copy transfer. */
-struct env_piece {
+struct env_send_part {
     struct slice bytes;    /* used when file is NULL */
     struct env_file *file; /* if set, `size` bytes are sent from file position `at` */
     int64_t at;
@@ -253,7 +253,7 @@ struct env_piece {
 /* Queues the parts in order and takes over one reference to each, even if the connection is closed.
  * The caller supplies the frame's size prefix. A file that is shorter than its range closes the
  * connection. */
-void env_send(struct env *env, env_conn conn, const struct env_piece *pieces, int count);
+void env_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count);
 size_t env_conn_queued(const struct env *env,
                        /* Returns the number of queued bytes that have not been written to the
                         * socket. */
@@ -268,15 +268,15 @@ void env_close(struct env *env, env_conn conn, bool flush_first);
 
 struct env_ops {
     uint64_t (*random)(struct env *env);
-    struct env_lane *(*lane_open)(struct env *env, enum env_worker worker);
-    void (*lane_close)(struct env *env, struct env_lane *lane);
-    void (*job_submit)(struct env *env, struct env_lane *lane, struct env_job *job);
+    struct env_queue *(*queue_open)(struct env *env, enum env_worker worker);
+    void (*queue_close)(struct env *env, struct env_queue *queue);
+    void (*job_submit)(struct env *env, struct env_queue *queue, struct env_job *job);
     enum err (*listen)(struct env *env, struct env_listener *listener, const char *host,
                        uint16_t port, struct err_text *text);
     void (*unlisten)(struct env *env, struct env_listener *listener);
-    env_conn (*dial)(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
-                     const struct env_conn_events *events, void *ctx);
-    void (*send)(struct env *env, env_conn conn, const struct env_piece *pieces, int count);
+    env_conn (*connect)(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
+                        const struct env_conn_events *events, void *ctx);
+    void (*send)(struct env *env, env_conn conn, const struct env_send_part *pieces, int count);
     size_t (*conn_queued)(const struct env *env, env_conn conn);
     void (*conn_pause)(struct env *env, env_conn conn, bool paused);
     void (*close)(struct env *env, env_conn conn, bool flush_first);
@@ -285,7 +285,7 @@ struct env_ops {
 /* An implementation embeds this as its first member and keeps now_ms and wall_ms current. */
 struct env {
     const struct env_ops *ops;
-    struct trace *trace;
+    struct logger *logger;
     int64_t now_ms;
     int64_t wall_ms;
     struct heap timers;
@@ -294,7 +294,7 @@ struct env {
     bool can_sync_all;
 };
 
-void env_init(struct env *env, const struct env_ops *ops, struct trace *trace);
+void env_init(struct env *env, const struct env_ops *ops, struct logger *logger);
 /* Returns the milliseconds until the next timer or deferred callback is due, or -1 if there is
  * none. */
 int64_t env_wait_ms(const struct env *env);

@@ -99,8 +99,8 @@ enum err env_fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,
     return fs->ops->space(fs, path, free_bytes, total_bytes, text);
 }
 
-enum err env_fs_slurp(struct env_fs *fs, const char *path, size_t limit, struct bytes *out,
-                      struct err_text *text)
+enum err env_fs_read_file(struct env_fs *fs, const char *path, size_t limit, struct bytes *out,
+                          struct err_text *text)
 {
     struct env_file *file = NULL;
     enum err e = env_fs_open(fs, path, ENV_OPEN_READ, &file, text);

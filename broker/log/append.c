@@ -27,7 +27,7 @@ static void reject(struct log_append_result *result, int16_t error, const char *
 static struct rejection check_producer(const struct log *log, const struct batch *batch,
                                        const struct producer_batch **duplicate)
 {
-    if (!log->producers_known) {
+    if (!log->producers_loaded) {
         return (struct rejection){
             KAFKA_KAFKA_STORAGE_ERROR,
             "the partition's producer state is being rebuilt; retry the request"};
@@ -37,9 +37,9 @@ static struct rejection check_producer(const struct log *log, const struct batch
     return (struct rejection){error, NULL};
 }
 
-bool log_knows_producer(const struct log *log, int64_t producer_id)
+bool log_has_producer(const struct log *log, int64_t producer_id)
 {
-    return !log->producers_known || producers_know(&log->producers, producer_id);
+    return !log->producers_loaded || producers_contain(&log->producers, producer_id);
 }
 
 /* Checks all batches before any is appended. Consecutive batches of one producer are checked

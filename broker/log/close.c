@@ -79,7 +79,7 @@ static void flush_finished(struct task *task)
     log->entry->clean = true;
     log->closing.state = CLOSING_FLUSHED;
     for (size_t i = 0; i < log->segment_count; i++) {
-        log->segments[i]->settled = true; /* This lets the recovery point advance. */
+        log->segments[i]->flushed = true; /* This lets the recovery point advance. */
     }
 }
 
@@ -91,7 +91,7 @@ static void submit_final_flush(struct log *log)
     group_commit_cancel(log);
     struct flush_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->end_offset = log->assigned;
-    for (size_t i = log_first_unsettled(log); i < log->segment_count; i++) {
+    for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (!segment->exists) {
             continue;
@@ -109,7 +109,7 @@ static void submit_final_flush(struct log *log)
     }
     producers_snapshot(&log->producers, &task->snapshot);
     /* Only missing epochs require a write. Opening drops entries outside the log's offset range. */
-    if (epochs_wait(log, log->assigned)) {
+    if (log_has_unsaved_epoch(log, log->assigned)) {
         epochs_format(&log->epochs, &task->epochs);
     }
     task->sync = !dir_prefers_sync_all(log->dir, HASH_COUNT(log->dir->entries));
@@ -128,12 +128,12 @@ static void finish_close(struct log *log)
     struct dir_entry *entry = log->entry;
     dir_entry_refresh(entry);
     if (log->closing.state == CLOSING_FLUSHED) {
-        entry->recovery_point = log_shown_end(log);
+        entry->recovery_point = log_recoverable_end(log);
         manifest_record_log(entry, log);
     } else if (log_is_truncating(log) &&
                log->dir->checkpoints.completed < log->truncation.checkpoint) {
         /* The truncation never started, so the checkpoints on disk still describe the files. */
-        entry->recovery_point = entry->kept_recovery_point;
+        entry->recovery_point = entry->checkpointed_recovery_point;
         entry->high_watermark = entry->checkpointed_high_watermark;
     }
     log->state = LOG_CLOSED;
@@ -167,7 +167,7 @@ void log_close_step(struct log *log)
         if (log->failed || log->closing.state == CLOSING_FLUSHED) {
             finish_close(log);
         } else if (!list_empty(&log->writer.batches) || log_is_truncating(log)) {
-            queue_flush_soon(log);
+            write_queue_schedule(log);
         } else if (!log->creation.done || log->entry->clean) {
             /* Nothing has been written since the last clean shutdown. */
             log->closing.state = CLOSING_FLUSHED;
@@ -243,7 +243,7 @@ static void delete_finished(struct task *task)
         log->state = LOG_DELETING;
         log->closing.state = CLOSING_AWAITS_SPACE;
         log->closing.renamed = t->renamed;
-        dir_full(dir, &task->text);
+        disk_space_mark_full(dir, &task->text);
         return;
     }
     if (task->error != ERR_NONE) {

@@ -20,7 +20,7 @@ void log_fail_alone(struct log *log, enum err error, const struct err_text *text
     position_cache_truncate(&log->positions, log->written);
     (void)epochs_truncate_end(&log->epochs, log->written + 1);
     if (!producers_truncate(&log->producers, log->written)) {
-        log->producers_known = false;
+        log->producers_loaded = false;
     }
     group_commit_cancel(log);
     log->owner.failed_pending = true;
@@ -37,10 +37,10 @@ void log_fail(struct log *log, enum err error, const struct err_text *text)
         dir_fail(log->dir, error, text);
         return;
     }
-    trace_error(env_trace(log->env),
-                "%s is corrupt and now returns KAFKA_STORAGE_ERROR; its files are unchanged. "
-                "Restore the file and restart, or move leadership and delete this replica: %s",
-                log->name, text->text);
+    logger_error(env_logger(log->env),
+                 "%s is corrupt and now returns KAFKA_STORAGE_ERROR; its files are unchanged. "
+                 "Restore the file and restart, or move leadership and delete this replica: %s",
+                 log->name, text->text);
 }
 
 void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)
@@ -52,10 +52,11 @@ void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)
     dir->failed = true;
     dir->error = error;
     dir->text = *text;
-    trace_error(env_trace(dir->env),
-                "log directory %s is offline; its partitions return KAFKA_STORAGE_ERROR. Check the "
-                "disk and restart the broker: %s",
-                dir->path, text->text);
+    logger_error(
+        env_logger(dir->env),
+        "log directory %s is offline; its partitions return KAFKA_STORAGE_ERROR. Check the "
+        "disk and restart the broker: %s",
+        dir->path, text->text);
     dir_stop_checkpoints(dir);
     disk_space_stop_polling(dir);
     cleaner_stop(dir);

@@ -16,7 +16,7 @@ static void task_release(void *self)
 static void mark_write_failure(struct env_fs *fs, const char *dir_path)
 {
     struct env_file *file = NULL;
-    char *path = path_join(dir_path, DIR_DOUBT_FILE);
+    char *path = path_join(dir_path, DIR_WRITE_FAILED_FILE);
     (void)env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, NULL);
     env_file_unref(file);
     mem_free(path);
@@ -64,11 +64,11 @@ void *task_new(size_t size, struct log_dir *dir, struct log *log, const struct t
     return task;
 }
 
-void task_submit(struct task *task, struct env_lane *lane)
+void task_submit(struct task *task, struct env_queue *queue)
 {
     ASSERT(task->ops->run != NULL && task->ops->finished != NULL);
-    ASSERT(lane != NULL);
-    env_job_submit(task->dir->env, lane, &task->base.job);
+    ASSERT(queue != NULL);
+    env_job_submit(task->dir->env, queue, &task->base.job);
 }
 
 void task_cancel(struct task *task)

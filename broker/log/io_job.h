@@ -25,7 +25,7 @@ struct task_ops {
 /* Allocates `size` zeroed bytes that begin with a struct task. The task belongs to `log`, or to
  * `dir` if `log` is NULL. It is freed after `finished`, or with its owner. */
 void *task_new(size_t size, struct log_dir *dir, struct log *log, const struct task_ops *ops);
-void task_submit(struct task *task, struct env_lane *lane);
+void task_submit(struct task *task, struct env_queue *queue);
 /* Completes a task that was never submitted, with ERR_CANCELLED. */
 void task_cancel(struct task *task);
 

@@ -117,7 +117,7 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
     struct bytes content = {0};
     struct uuid found = uuid_zero();
     char *path = path_join(load->task.path, "partition.metadata");
-    enum err e = env_fs_slurp(fs, path, 4096, &content, &load->task.text);
+    enum err e = env_fs_read_file(fs, path, 4096, &content, &load->task.text);
     if (e == ERR_NONE) {
         e = partition_metadata_parse(content.data, content.size, &found, &load->task.text);
         if (!used && (e != ERR_NONE || uuid_equal(&found, &load->topic_id))) {

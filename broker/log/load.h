@@ -19,10 +19,10 @@ struct load {
     int64_t recovery_point; /* -1 if unknown */
     int64_t high_watermark;
     int64_t start_offset;
-    struct known_segment *manifest;
+    struct manifest_entry *manifest;
     size_t manifest_count;
     /* Results. */
-    struct log_opened opened;
+    struct log_open_result opened;
     struct segment_summary *segments;
     size_t segment_count;
     size_t segment_capacity;

@@ -40,15 +40,15 @@ void log_detach(struct log *log)
     log->entry = NULL;
 }
 
-struct segment *log_active(const struct log *log)
+struct segment *log_active_segment(const struct log *log)
 {
     return log->segment_count == 0 ? NULL : log->segments[log->segment_count - 1];
 }
 
-size_t log_first_unsettled(const struct log *log)
+size_t log_first_unflushed(const struct log *log)
 {
     size_t i = log->segment_count;
-    while (i > 0 && !log->segments[i - 1]->settled) {
+    while (i > 0 && !log->segments[i - 1]->flushed) {
         i--;
     }
     return i;
@@ -88,7 +88,7 @@ void log_add_segment(struct log *log, struct segment *segment)
         uint64_t upper_bound = (uint64_t)(jitter_ms < segment_ms ? jitter_ms : segment_ms);
         segment->jitter_ms = (int64_t)(env_random(log->env) % upper_bound);
     }
-    ASSERT(log->segment_count == 0 || log_active(log)->end_offset <= segment->base_offset);
+    ASSERT(log->segment_count == 0 || log_active_segment(log)->end_offset <= segment->base_offset);
     *MEM_PUSH(log->segments, log->segment_count, log->segment_capacity) = segment;
 }
 
@@ -138,10 +138,10 @@ int64_t log_recovered_high_watermark(const struct log *log)
     return log->opening.high_watermark;
 }
 
-void log_note_high_watermark(struct log *log, int64_t high_watermark)
+void log_set_high_watermark(struct log *log, int64_t high_watermark)
 {
     log->high_watermark = high_watermark;
-    producers_pass(&log->producers, high_watermark);
+    producers_on_high_watermark(&log->producers, high_watermark);
 }
 
 void log_begin_epoch(struct log *log, int32_t leader_epoch)
@@ -193,17 +193,18 @@ size_t log_producers(const struct log *log, struct log_producer *out)
 int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark)
 {
     int64_t stable =
-        log->producers_known ? producers_stable_offset(&log->producers, high_watermark) : 0;
+        log->producers_loaded ? producers_stable_offset(&log->producers, high_watermark) : 0;
     return stable > log->start ? stable : log->start;
 }
 
 bool log_last_stable_known(const struct log *log)
 {
-    return log->producers_known;
+    return log->producers_loaded;
 }
 
-size_t log_aborted(const struct log *log, int64_t from, int64_t to,
-                   void (*each)(void *ctx, int64_t producer_id, int64_t first_offset), void *ctx)
+size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
+                            void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
+                            void *ctx)
 {
     const struct txns *aborted = &log->producers.aborted;
     size_t count = 0;
@@ -219,13 +220,13 @@ size_t log_aborted(const struct log *log, int64_t from, int64_t to,
     return count;
 }
 
-void queue_flush_soon(struct log *log)
+void write_queue_schedule(struct log *log)
 {
 
     env_post(log->env, &log->writer.post);
 }
 
-bool epochs_wait(const struct log *log, int64_t offset)
+bool log_has_unsaved_epoch(const struct log *log, int64_t offset)
 {
     size_t i = log->epochs.count;
     while (i > 0 && log->epochs.entries[i - 1].start_offset >= offset) {

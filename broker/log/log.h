@@ -33,7 +33,7 @@
 struct log_dir;
 struct log;
 
-struct log_dir_found {
+struct log_dir_open_result {
     /* ERR_IN_USE if another process holds .lock; ERR_CORRUPT if meta.properties or a checkpoint
      * file cannot be parsed. */
     enum err error;
@@ -44,7 +44,7 @@ struct log_dir_found {
     int64_t clean_shutdown_broker_epoch; /* -1 if there was no clean shutdown */
     /* The previous broker epoch, if that run lost no acknowledged records: it shut down cleanly or
      * synced before every acknowledgement (log_dir_mark_synced). -1 if records may be missing. */
-    int64_t whole_broker_epoch;
+    int64_t intact_broker_epoch;
 };
 
 /* Creates the directory and its parents if necessary, locks it, reads meta.properties and the
@@ -52,19 +52,19 @@ struct log_dir_found {
  * offline and can only be queried, closed or freed. The caller frees it with log_dir_free. */
 struct log_dir *log_dir_open(struct env *env, const char *path,
                              void (*opened)(void *ctx, struct log_dir *dir,
-                                            const struct log_dir_found *found),
+                                            const struct log_dir_open_result *found),
                              void *ctx);
 /* The log cleaner's config. Each directory compacts one log at a time, the dirtiest first, and only
- * below the high watermark (log_note_high_watermark). */
-struct log_cleaner {
+ * below the high watermark (log_set_high_watermark). */
+struct log_cleaner_config {
     bool enabled;                   /* log.cleaner.enable */
     int64_t dedupe_buffer_bytes;    /* log.cleaner.dedupe.buffer.size */
     double io_max_bytes_per_second; /* log.cleaner.io.max.bytes.per.second */
     int64_t backoff_ms;             /* log.cleaner.backoff.ms */
 };
 
-struct log_cleaner log_cleaner_default(void); /* Returns Kafka's defaults. */
-void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner *cleaner);
+struct log_cleaner_config log_cleaner_config_default(void); /* Returns Kafka's defaults. */
+void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner_config *cleaner);
 /* Sets the checkpoint intervals, which must be positive. Log start offsets are written together
  * with the recovery points. */
 void log_dir_configure_checkpoints(struct log_dir *dir, int64_t high_watermark_ms,
@@ -82,32 +82,32 @@ const struct uuid *log_dir_id(const struct log_dir *dir);
 void log_dir_space(const struct log_dir *dir, int64_t *free_bytes, int64_t *total_bytes);
 /* Returns the bytes that are reserved for the metadata log and checkpoints on a volume of this
  * size. Appends to other logs cannot use them. */
-int64_t log_room_kept(int64_t total_bytes);
+int64_t log_reserved_bytes(int64_t total_bytes);
 /* Returns true if the directory is offline because it could not be opened or had an I/O error. */
 bool log_dir_failed(const struct log_dir *dir);
 /* Returns true from a write that ran out of disk space until space is available again. */
 bool log_dir_full(const struct log_dir *dir);
 /* Returns true if the partition exists in this directory with this topic ID, open or not. */
-bool log_dir_holds(const struct log_dir *dir, const char *topic, int32_t partition,
-                   const struct uuid *topic_id);
+bool log_dir_has_partition(const struct log_dir *dir, const char *topic, int32_t partition,
+                           const struct uuid *topic_id);
 /* Returns true if a log with this name is opening, open, closing or being deleted, whatever its
  * topic ID. No other log with the name can be opened meanwhile. */
-bool log_dir_busy(const struct log_dir *dir, const char *topic, int32_t partition);
+bool log_dir_name_in_use(const struct log_dir *dir, const char *topic, int32_t partition);
 /* Calls `each` for every partition on disk that is not open, so that the broker can find stray
  * replicas. The topic ID is zero if partition.metadata is missing. */
-void log_dir_unopened(const struct log_dir *dir,
-                      void (*each)(void *ctx, const char *topic, int32_t partition,
-                                   const struct uuid *topic_id),
-                      void *ctx);
+void log_dir_each_unopened(const struct log_dir *dir,
+                           void (*each)(void *ctx, const char *topic, int32_t partition,
+                                        const struct uuid *topic_id),
+                           void *ctx);
 /* Returns the number of partitions, including those whose directory is not created yet. */
-int log_dir_partitions(const struct log_dir *dir);
+int log_dir_partition_count(const struct log_dir *dir);
 /* Renames the directory of a partition that is not open to TOPIC-PARTITION.UNIQUE-stray, which the
  * broker never reads or removes, and logs `reason`. `done` may be NULL. ERR_NO_SPACE leaves
  * everything unchanged; any other error takes the log directory offline. */
-void log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
-                       const char *reason,
-                       void (*done)(void *ctx, enum err error, const struct err_text *text),
-                       void *ctx);
+void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
+                          const char *reason,
+                          void (*done)(void *ctx, enum err error, const struct err_text *text),
+                          void *ctx);
 /* Writes a marker stating that, from this broker epoch on, records are synced before they are
  * acknowledged. The caller must wait for log_dir_unmark_synced to succeed before it acknowledges an
  * unsynced record. */
@@ -115,7 +115,7 @@ void log_dir_mark_synced(struct log_dir *dir, int64_t broker_epoch);
 void log_dir_unmark_synced(struct log_dir *dir, void (*done)(void *ctx, enum err error), void *ctx);
 /* Tells the directory that the broker is shutting down, so that nothing waits for disk space or a
  * long recovery. An interrupted log_open reports ERR_CANCELLED, and log_delete ERR_NO_SPACE. */
-void log_dir_hurry(struct log_dir *dir);
+void log_dir_begin_shutdown(struct log_dir *dir);
 /* Syncs the logs, writes the checkpoints and unlocks the directory. All logs must be closed; if
  * they all closed cleanly, .kafka_cleanshutdown is written with `broker_epoch`. After `done`, only
  * log_dir_free is allowed. */
@@ -172,31 +172,31 @@ struct log_events {
 };
 
 /* The result of log_open. */
-struct log_opened {
+struct log_open_result {
     enum err error;
     struct err_text text;
     bool created;
     int64_t recovered_bytes; /* bytes whose CRC was checked during recovery */
-    int64_t cut_bytes;       /* bytes of incomplete writes that recovery removed */
+    int64_t truncated_bytes; /* bytes of incomplete writes that recovery removed */
     int64_t start_offset;
     int64_t end_offset; /* all records below it are durable */
 };
 
 /* Opens the log in the directory TOPIC-PARTITION and recovers it if necessary. A missing directory
  * is created before the first write, or immediately for the metadata log (ENV_WORKER_META). The
- * name must not be in use (log_dir_busy).
+ * name must not be in use (log_dir_name_in_use).
  *
  * `append` and `commit` select the worker threads for writes and syncs. `config` and `events` are
  * copied. `opened` is called once; after an error the caller must call log_free.
  *
  * Errors: ERR_STALE if the directory has another topic ID, ERR_CORRUPT, ERR_NO_SPACE, ERR_CANCELLED
  * during shutdown, or an I/O error that takes the log directory offline. */
-struct log *log_open(struct log_dir *dir, const char *topic, int32_t partition,
-                     const struct uuid *topic_id, const struct log_config *config,
-                     enum env_worker append, enum env_worker commit,
-                     const struct log_events *events,
-                     void (*opened)(void *ctx, struct log *log, const struct log_opened *opened),
-                     void *ctx);
+struct log *
+log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct uuid *topic_id,
+         const struct log_config *config, enum env_worker append, enum env_worker commit,
+         const struct log_events *events,
+         void (*opened)(void *ctx, struct log *log, const struct log_open_result *opened),
+         void *ctx);
 /* Writes and syncs the queued batches, then writes the indexes, the leader epochs and a producer
  * snapshot. The caller frees the log after `done`. */
 void log_close(struct log *log,
@@ -209,7 +209,7 @@ void log_free(struct log *log);
 void log_configure(struct log *log, const struct log_config *config);
 /* Moves the log's syncs to a separate group commit, so that they do not delay other logs. The
  * default is false. */
-void log_sync_apart(struct log *log, bool separate);
+void log_set_separate_commit(struct log *log, bool separate);
 const struct log_config *log_configuration(const struct log *log);
 
 int64_t log_start(const struct log *log);
@@ -221,7 +221,7 @@ bool log_failed(const struct log *log);
 /* Returns the checkpointed high watermark found on open, clamped to the log's offset range. */
 int64_t log_recovered_high_watermark(const struct log *log);
 /* Sets the high watermark, which is checkpointed periodically and limits compaction. */
-void log_note_high_watermark(struct log *log, int64_t high_watermark);
+void log_set_high_watermark(struct log *log, int64_t high_watermark);
 
 struct log_append_result {
     int16_t error;       /* Kafka error code; NONE also for a duplicate */
@@ -252,7 +252,7 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
                                 int64_t *next_offset, struct err_text *text);
 
 /* Returns true if the log has state for the producer, or is rebuilding its producer state. */
-bool log_knows_producer(const struct log *log, int64_t producer_id);
+bool log_has_producer(const struct log *log, int64_t producer_id);
 
 /* A read request. The caller owns it and must not move it until it completes or is cancelled. */
 struct log_read {
@@ -260,8 +260,8 @@ struct log_read {
     int64_t offset;
     int64_t limit_offset; /* exclusive; the log lowers it to the log end offset */
     uint32_t max_bytes;
-    bool whole_first; /* return the first batch even if it exceeds max_bytes */
-    bool want_bytes;  /* return a copy in `bytes` instead of a file range */
+    bool min_one_batch; /* return the first batch even if it exceeds max_bytes */
+    bool want_bytes;    /* return a copy in `bytes` instead of a file range */
     /* If positive, the log may return a copy instead of a file range. It does so for uncached
      * ranges up to this size. If too many files are pinned, it also shortens the result to this
      * size and copies it. 0 always returns a file range, unless want_bytes is set. */
@@ -330,8 +330,9 @@ int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark);
 bool log_last_stable_known(const struct log *log);
 /* Returns the number of aborted transactions that overlap the offsets [from, to), and calls `each`
  * for every one unless it is NULL. */
-size_t log_aborted(const struct log *log, int64_t from, int64_t to,
-                   void (*each)(void *ctx, int64_t producer_id, int64_t first_offset), void *ctx);
+size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
+                            void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
+                            void *ctx);
 
 /* Starts a leader epoch at the assigned end offset. A new leader calls this before it serves
  * requests (KIP-101). */
@@ -355,6 +356,6 @@ void log_truncate_fully(struct log *log, int64_t offset);
 void log_advance_start(struct log *log, int64_t offset);
 /* Applies retention.ms and retention.bytes below `high_watermark`, rolls the active segment after
  * segment.ms and expires idle producers. The owner calls this periodically. */
-void log_tend(struct log *log, int64_t high_watermark);
+void log_apply_retention(struct log *log, int64_t high_watermark);
 
 #endif

@@ -39,7 +39,7 @@ struct log_owner {
 };
 
 struct log_opening {
-    void (*done)(void *ctx, struct log *log, const struct log_opened *opened);
+    void (*done)(void *ctx, struct log *log, const struct log_open_result *opened);
     struct load *load;      /* the load job, until it can be submitted */
     int64_t high_watermark; /* recovered from the checkpoint file */
 };
@@ -47,7 +47,7 @@ struct log_opening {
 /* The write queue, which runs one write or truncation job at a time. */
 struct log_writer {
     enum env_worker worker;
-    struct env_lane *queue;
+    struct env_queue *queue;
     struct list batches; /* pending batches that have a file position */
     bool busy;           /* a write or truncation job is in flight */
     struct env_post post;
@@ -58,9 +58,9 @@ struct log_writer {
 
 /* Jobs that run concurrently with the write queue. */
 struct log_jobs {
-    struct env_lane *bulk_queue; /* for rolls, deletions and recovery */
-    struct env_lane *read_queue; /* opened by the first read from disk */
-    int segment_changes;         /* rolls, deletions and swaps in flight */
+    struct env_queue *bulk_queue; /* for rolls, deletions and recovery */
+    struct env_queue *read_queue; /* opened by the first read from disk */
+    int segment_changes;          /* rolls, deletions and swaps in flight */
 };
 
 enum truncation_state {
@@ -166,7 +166,7 @@ struct log {
     struct position_cache positions;
     struct epochs epochs;
     struct producers producers;
-    bool producers_known; /* false while a truncation rebuilds producer state */
+    bool producers_loaded; /* false while a truncation rebuilds producer state */
 
     struct log_owner owner;
     struct log_opening opening;
@@ -201,12 +201,12 @@ bool log_is_truncating(const struct log *log);
 bool log_is_swapping(const struct log *log);
 /* Returns the message of the error that failed the log, or an empty text. */
 const struct err_text *log_error_text(const struct log *log);
-struct segment *log_active(const struct log *log); /* NULL if the log has no segments */
+struct segment *log_active_segment(const struct log *log); /* NULL if the log has no segments */
 /* Returns the index of the first segment that ends above `offset`, or segment_count if none
  * does. */
 size_t log_segment_index(const struct log *log, int64_t offset);
 /* Returns the index of the first segment that is not flushed. Segments are flushed in order. */
-size_t log_first_unsettled(const struct log *log);
+size_t log_first_unflushed(const struct log *log);
 void log_add_segment(struct log *log, struct segment *segment);
 /* Returns true if a read job that began at `generation` and `layout` must be repeated: it was
  * cancelled, the files have changed, or it failed during a truncation. */
@@ -221,13 +221,13 @@ void log_destroy(struct log *log);
 void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch);
 /* Schedules write_queue_run, which starts the writes, truncation, rolls and deletions that are due.
  */
-void queue_flush_soon(struct log *log);
+void write_queue_schedule(struct log *log);
 void write_queue_run(struct env_post *post);
 /* Drops the queued batches that contain `offset` or later offsets. */
 void write_queue_drop(struct log *log, int64_t offset);
 /* Seals the active segment and starts a new one at `base_offset`. Does nothing if the active
  * segment is empty. */
-void queue_roll(struct log *log, int64_t base_offset);
+void write_queue_roll(struct log *log, int64_t base_offset);
 /* Assigns file positions to the batches that were appended during a truncation. */
 void write_queue_add_deferred(struct log *log);
 
@@ -237,7 +237,7 @@ void roll_submit(struct log *log, struct segment *segment);
 /* Schedules a write of leader-epoch-checkpoint if a change affects written records. */
 void epoch_checkpoint_schedule(struct log *log);
 /* Returns true if an epoch that starts below `offset` is missing from leader-epoch-checkpoint. */
-bool epochs_wait(const struct log *log, int64_t offset);
+bool log_has_unsaved_epoch(const struct log *log, int64_t offset);
 /* Removes the epochs that start at or above `offset`. The checkpoint file is then stale, because
  * batches of an older epoch may be appended at those offsets. */
 void epoch_checkpoint_truncate(struct log *log, int64_t offset);
@@ -246,7 +246,7 @@ void epoch_checkpoint_truncate(struct log *log, int64_t offset);
 bool truncation_step(struct log *log);
 /* Returns an end offset that recovery is certain to reach. This is the durable end offset, or less
  * during and shortly after a truncation. */
-int64_t log_shown_end(const struct log *log);
+int64_t log_recoverable_end(const struct log *log);
 
 /* Confirms the segment's age in the background, then applies retention again. */
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark);

@@ -50,10 +50,10 @@ static void match_whole_batch(struct lookup_task *t, const struct batch *batch)
 static void search_batch(struct lookup_task *t, const struct scanned_batch *found,
                          int64_t timestamp_ms)
 {
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
-    record_walk_stream(&walk, found->bytes, &found->batch, (struct record_stream_options){0});
-    while (record_walk_next(&walk, &record)) {
+    record_iterator_stream(&walk, found->bytes, &found->batch, (struct record_stream_options){0});
+    while (record_iterator_next(&walk, &record)) {
         if (record.timestamp >= timestamp_ms && record.offset >= t->start_offset &&
             record.offset < t->limit_offset) {
             t->offset = record.offset;
@@ -65,7 +65,7 @@ static void search_batch(struct lookup_task *t, const struct scanned_batch *foun
     if (walk.in.error != ERR_NONE) {
         match_whole_batch(t, &found->batch);
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
 }
 
 /* Reads the header of the next batch that overlaps the offset range, or returns ERR_NOT_FOUND.
@@ -115,18 +115,18 @@ static enum err search_by_timestamp(struct lookup_task *t, struct env_fs *fs)
 /* Returns the largest timestamp among the batch's records that lie in the offset range. */
 static int64_t largest_in_range(const struct lookup_task *t, const struct scanned_batch *found)
 {
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
     int64_t largest = -1;
-    record_walk_stream(&walk, found->bytes, &found->batch, (struct record_stream_options){0});
-    while (record_walk_next(&walk, &record)) {
+    record_iterator_stream(&walk, found->bytes, &found->batch, (struct record_stream_options){0});
+    while (record_iterator_next(&walk, &record)) {
         if (record.offset >= t->start_offset && record.offset < t->limit_offset &&
             record.timestamp > largest) {
             largest = record.timestamp;
         }
     }
     largest = walk.in.error == ERR_NONE ? largest : found->batch.max_timestamp;
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
     return largest;
 }
 
@@ -193,7 +193,7 @@ static int64_t time_floor_on_disk(const struct lookup_task *t, struct env_fs *fs
     struct bytes times = {0};
     struct segment_index index = {0};
     char *path = segment_path(t->task.path, t->base_offset, ".timeindex");
-    enum err e = env_fs_slurp(fs, path, 256 << 20, &times, NULL);
+    enum err e = env_fs_read_file(fs, path, 256 << 20, &times, NULL);
     if (e == ERR_NONE) {
         e = index_decode(&index, &none, &times, t->base_offset, t->file_size, NULL);
     }
@@ -369,7 +369,7 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
         task->file = segment->file == NULL ? NULL : env_file_ref(segment->file);
         task->from = -1;
         task->from_offset = largest_floor(segment, log->start, limit);
-        if (!segment->settled) {
+        if (!segment->flushed) {
             int64_t floor = task->largest ? task->from_offset
                                           : index_time_floor(&segment->index, segment->base_offset,
                                                              lookup->timestamp_ms);
@@ -378,7 +378,7 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
         }
     }
     if (log->jobs.read_queue == NULL) {
-        log->jobs.read_queue = env_lane_open(log->env, ENV_WORKER_READ);
+        log->jobs.read_queue = env_queue_open(log->env, ENV_WORKER_READ);
     }
     if (lookup->awaits_truncation) {
         log_wait_for_truncation(log, &task->task);

@@ -28,19 +28,19 @@ static void apply_load(struct log *log, struct load *load)
     log->epoch_file.dirty = true;
     log->epoch_file.end_offset = load->epoch_file_current ? log->assigned : 0;
     producers_swap(&log->producers, &load->producers);
-    log->producers_known = true;
+    log->producers_loaded = true;
     int64_t high_watermark = load->high_watermark;
     if (high_watermark < log->start) {
         high_watermark = log->start;
     }
     log->opening.high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
     log->high_watermark = log->opening.high_watermark;
-    producers_pass(&log->producers, log->high_watermark);
+    producers_on_high_watermark(&log->producers, log->high_watermark);
     log->creation.done = !load->fresh;
     log->entry->on_disk = log->creation.done;
     log->entry->topic_id = log->topic_id;
-    if (log_first_unsettled(log) + 1 < log->segment_count) {
-        queue_flush_soon(log); /* Recovery had no disk space to write an index. */
+    if (log_first_unflushed(log) + 1 < log->segment_count) {
+        write_queue_schedule(log); /* Recovery had no disk space to write an index. */
     }
 }
 
@@ -77,17 +77,18 @@ static void load_finished(struct task *task)
     }
     apply_load(log, load);
     log->state = LOG_OPEN;
-    if (epochs_wait(log, log->written)) {
+    if (log_has_unsaved_epoch(log, log->written)) {
         epoch_checkpoint_schedule(log); /* Persist the epochs that recovery found in the batches. */
     }
     log->entry->clean =
-        load->clean && load->opened.cut_bytes == 0 && load->opened.recovered_bytes == 0;
-    if (load->opened.cut_bytes > 0) {
-        trace_warn(env_trace(log->env),
-                   "recovered %s: truncated %" PRId64
-                   " bytes of incomplete writes; the log ends at offset %" PRId64 " (%" PRId64
-                   " bytes were checked)",
-                   log->name, load->opened.cut_bytes, log->assigned, load->opened.recovered_bytes);
+        load->clean && load->opened.truncated_bytes == 0 && load->opened.recovered_bytes == 0;
+    if (load->opened.truncated_bytes > 0) {
+        logger_warn(env_logger(log->env),
+                    "recovered %s: truncated %" PRId64
+                    " bytes of incomplete writes; the log ends at offset %" PRId64 " (%" PRId64
+                    " bytes were checked)",
+                    log->name, load->opened.truncated_bytes, log->assigned,
+                    load->opened.recovered_bytes);
     }
     log->opening.done(log->owner.ctx, log, &load->opened);
 }
@@ -142,7 +143,7 @@ static void copy_entry(struct load *load, const struct log *log)
     entry->manifest = NULL;
     dir_entry_clear_manifest(entry);
     /* A log that was ever compacted may have offset gaps. */
-    load->compacted = log->config.compacted || entry->cleaned >= 0;
+    load->compacted = log->config.compacted || entry->first_dirty_offset >= 0;
     load->recovery_point = entry->recovery_point;
     load->high_watermark = entry->high_watermark < 0 ? 0 : entry->high_watermark;
     load->start_offset = entry->start < 0 ? 0 : entry->start;
@@ -158,12 +159,12 @@ static struct load *load_new(struct log *log)
     return load;
 }
 
-struct log *log_open(struct log_dir *dir, const char *topic, int32_t partition,
-                     const struct uuid *topic_id, const struct log_config *config,
-                     enum env_worker append, enum env_worker commit,
-                     const struct log_events *events,
-                     void (*opened)(void *ctx, struct log *log, const struct log_opened *opened),
-                     void *ctx)
+struct log *
+log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct uuid *topic_id,
+         const struct log_config *config, enum env_worker append, enum env_worker commit,
+         const struct log_events *events,
+         void (*opened)(void *ctx, struct log *log, const struct log_open_result *opened),
+         void *ctx)
 {
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
     ASSERT(opened != NULL && partition >= 0);
@@ -194,8 +195,8 @@ struct log *log_open(struct log_dir *dir, const char *topic, int32_t partition,
     list_init(&log->writer.file_wait_node);
     env_post_init(&log->owner.post, deliver_events);
     env_post_init(&log->closing.post, on_close_post);
-    log->writer.queue = env_lane_open(dir->env, append);
-    log->jobs.bulk_queue = env_lane_open(dir->env, ENV_WORKER_BULK);
+    log->writer.queue = env_queue_open(dir->env, append);
+    log->jobs.bulk_queue = env_queue_open(dir->env, ENV_WORKER_BULK);
     log->opening.load = load_new(log);
     log_open_step(log);
     return log;
@@ -244,10 +245,10 @@ void log_destroy(struct log *log)
     position_cache_free(&log->positions);
     epochs_free(&log->epochs);
     producers_free(&log->producers);
-    env_lane_close(log->env, log->writer.queue);
-    env_lane_close(log->env, log->jobs.bulk_queue);
+    env_queue_close(log->env, log->writer.queue);
+    env_queue_close(log->env, log->jobs.bulk_queue);
     if (log->jobs.read_queue != NULL) {
-        env_lane_close(log->env, log->jobs.read_queue);
+        env_queue_close(log->env, log->jobs.read_queue);
     }
     mem_free(log->error_text);
     mem_free(log->name);

@@ -267,17 +267,17 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
     task->generation = log->generation;
     task->layout = log->layout;
     task->file_size = segment->written;
-    task->index_on_disk = segment->settled;
-    if (!segment->settled) {
+    task->index_on_disk = segment->flushed;
+    if (!segment->flushed) {
         task->from = index_floor(&segment->index, segment->base_offset, read->offset);
     }
     task->offset = read->offset;
     task->end_offset = segment->end_offset;
     task->max_bytes = read->max_bytes;
-    task->whole_first = read->whole_first;
+    task->whole_first = read->min_one_batch;
     task->copy_max_bytes = read->copy_max_bytes;
     if (log->jobs.read_queue == NULL) {
-        log->jobs.read_queue = env_lane_open(log->env, ENV_WORKER_READ);
+        log->jobs.read_queue = env_queue_open(log->env, ENV_WORKER_READ);
     }
     return task;
 }
@@ -316,7 +316,7 @@ static bool locate_in_cache(const struct log *log, struct log_read *read, int64_
     for (; slot < log->positions.count; slot++) {
         const struct batch_position *batch = position_cache_at(&log->positions, slot);
         bool fits = size + (uint64_t)batch->size <= read->max_bytes ||
-                    (batch->base_offset == first->base_offset && read->whole_first);
+                    (batch->base_offset == first->base_offset && read->min_one_batch);
         if (batch->segment_base != first->segment_base || batch->last_offset >= limit || !fits) {
             break;
         }

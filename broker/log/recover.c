@@ -74,7 +74,7 @@ static enum err read_index_file(struct load *load, struct env_fs *fs, int64_t ba
 {
     enum { INDEX_LIMIT_BYTES = 256 << 20 };
     char *path = segment_path(load->task.path, base, suffix);
-    enum err e = env_fs_slurp(fs, path, INDEX_LIMIT_BYTES, out, &load->task.text);
+    enum err e = env_fs_read_file(fs, path, INDEX_LIMIT_BYTES, out, &load->task.text);
     mem_free(path);
     return e;
 }
@@ -237,7 +237,7 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
             if (strcmp(segment_suffixes[k], ".log") == 0 &&
                 env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL) == ERR_NONE &&
                 env_fs_size(fs, file, &size, NULL) == ERR_NONE) {
-                load->opened.cut_bytes += size;
+                load->opened.truncated_bytes += size;
             }
             env_file_unref(file);
             e = file_remove(fs, path, &load->task.text);
@@ -332,7 +332,7 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
         e = env_fs_modified(fs, file, &summary->modified_ms, &load->task.text);
     }
     if (e == ERR_NONE && !*intact) {
-        load->opened.cut_bytes += size - summary->size;
+        load->opened.truncated_bytes += size - summary->size;
         e = env_fs_truncate(fs, file, summary->size, &load->task.text);
     }
     if (e == ERR_NONE && check && load->had_write_failure) {
@@ -364,7 +364,7 @@ static enum err load_epochs(struct load *load, struct env_fs *fs)
 {
     struct bytes content = {0};
     char *path = path_join(load->task.path, "leader-epoch-checkpoint");
-    enum err e = env_fs_slurp(fs, path, CHECKPOINT_LIMIT_BYTES, &content, &load->task.text);
+    enum err e = env_fs_read_file(fs, path, CHECKPOINT_LIMIT_BYTES, &content, &load->task.text);
     if (e == ERR_NONE) {
         e = epochs_parse(content.data, content.size, &load->epochs, &load->task.text);
         if (e != ERR_NONE) {
@@ -436,7 +436,7 @@ static enum err restart_at_log_start(struct load *load, struct env_fs *fs)
 {
     /* All segments lie below the log start offset. As in Kafka, the log restarts there. */
     enum err e = remove_after(load, fs, 0);
-    load->opened.cut_bytes = 0;
+    load->opened.truncated_bytes = 0;
     for (size_t i = 0; i < load->segment_count; i++) {
         index_free(&load->segments[i].index);
     }
@@ -541,7 +541,7 @@ static bool files_match_manifest(const struct load *load, struct env_fs *fs)
     bool same = load->manifest_count == load->base_count && load->index_count == load->base_count &&
                 load->time_index_count == load->base_count;
     for (size_t i = 0; same && i < load->manifest_count; i++) {
-        const struct known_segment *k = &load->manifest[i];
+        const struct manifest_entry *k = &load->manifest[i];
         struct env_file *file = NULL;
         int64_t size = -1;
         char *path = segment_path(load->task.path, load->bases[i], ".log");
@@ -556,7 +556,8 @@ static bool files_match_manifest(const struct load *load, struct env_fs *fs)
 }
 
 /* Returns true if the indexes are consistent with the manifest entry. */
-static bool index_matches_manifest(const struct segment_index *index, const struct known_segment *k)
+static bool index_matches_manifest(const struct segment_index *index,
+                                   const struct manifest_entry *k)
 {
     if (index->time_count > 0 &&
         index->times[index->time_count - 1].timestamp != k->max_timestamp) {
@@ -576,7 +577,7 @@ static bool load_from_manifest(struct load *load, struct env_fs *fs)
         return false;
     }
     struct segment_index index = {0};
-    const struct known_segment *last = &load->manifest[count - 1];
+    const struct manifest_entry *last = &load->manifest[count - 1];
     if (last->unindexed_bytes == last->size && (last->size == 0 || last->max_timestamp >= 0)) {
         /* The segment is too small to have index entries other than the final timestamp, so its
          * index files need not be read. */
@@ -588,7 +589,7 @@ static bool load_from_manifest(struct load *load, struct env_fs *fs)
     }
     ASSERT(load->segment_count == 0);
     for (size_t i = 0; i < count; i++) {
-        const struct known_segment *k = &load->manifest[i];
+        const struct manifest_entry *k = &load->manifest[i];
         *MEM_PUSH(load->segments, load->segment_count, load->segment_capacity) =
             (struct segment_summary){.base_offset = k->base_offset,
                                      .end_offset = k->end_offset,

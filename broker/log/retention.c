@@ -78,10 +78,10 @@ static void drop_finished(struct task *task)
     log->jobs.segment_changes--;
     if (task->error == ERR_NO_SPACE) {
         for (size_t i = 0; i < t->base_count; i++) {
-            log->segments[i]->working = false;
+            log->segments[i]->busy = false;
         }
         log->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
-        dir_full(log->dir, &task->text);
+        disk_space_mark_full(log->dir, &task->text);
         return;
     }
     if (task->error != ERR_NONE) {
@@ -91,7 +91,7 @@ static void drop_finished(struct task *task)
     }
     for (size_t i = 0; i < t->base_count; i++) {
         struct segment *first = log->segments[0];
-        ASSERT(first->base_offset == t->bases[i] && first->working);
+        ASSERT(first->base_offset == t->bases[i] && first->busy);
         char *path = segment_path(t->task.path, first->base_offset, "");
         dir_remove_segment_later(log->dir, path,
                                  log->dir->space.full ? 0 : log->config.file_delete_delay_ms);
@@ -106,7 +106,7 @@ static void drop_finished(struct task *task)
     if (log->segments[0]->base_offset == t->active_base) {
         log->segments[0]->exists = true;
     }
-    queue_flush_soon(log);
+    write_queue_schedule(log);
 }
 
 static bool below_start(const struct log *log, size_t i)
@@ -118,8 +118,8 @@ static bool below_start(const struct log *log, size_t i)
  * disk is the exception, because flushing needs the space that the deletion would free. */
 static bool is_deletable(const struct log *log, const struct segment *segment)
 {
-    return !segment->working &&
-           (segment->settled || (log->dir->space.full && segment->end_offset <= log->written));
+    return !segment->busy &&
+           (segment->flushed || (log->dir->space.full && segment->end_offset <= log->written));
 }
 
 void retention_step(struct log *log)
@@ -148,7 +148,7 @@ void retention_step(struct log *log)
     task->active_base = -1;
     task->checkpointed = checkpointed;
     for (size_t i = 0; i < count; i++) {
-        log->segments[i]->working = true;
+        log->segments[i]->busy = true;
         *MEM_PUSH(task->bases, task->base_count, task->base_capacity) =
             log->segments[i]->base_offset;
     }
@@ -165,7 +165,7 @@ static void delete_below_start(struct log *log)
 {
     if (below_start(log, 0)) {
         log->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
-        queue_flush_soon(log); /* On a full disk the checkpoint may never complete. */
+        write_queue_schedule(log); /* On a full disk the checkpoint may never complete. */
     }
 }
 
@@ -190,7 +190,7 @@ void log_advance_start(struct log *log, int64_t offset)
  * future. */
 static void roll_by_age(struct log *log)
 {
-    const struct segment *active = log_active(log);
+    const struct segment *active = log_active_segment(log);
     if (active == NULL || active->size == 0) {
         return;
     }
@@ -200,12 +200,12 @@ static void roll_by_age(struct log *log)
         since = active->created_ms;
     }
     if (now - since > policy_roll_after_ms(&log->config, active)) {
-        queue_roll(log, active->end_offset);
-        queue_flush_soon(log);
+        write_queue_roll(log, active->end_offset);
+        write_queue_schedule(log);
     }
 }
 
-void log_tend(struct log *log, int64_t high_watermark)
+void log_apply_retention(struct log *log, int64_t high_watermark)
 {
     ASSERT(log->state == LOG_OPEN);
     if (log->failed || log_is_truncating(log)) {
@@ -231,13 +231,13 @@ void log_tend(struct log *log, int64_t high_watermark)
     if (start <= log->start) {
         return;
     }
-    const struct segment *active = log_active(log);
+    const struct segment *active = log_active_segment(log);
     if (active->size > 0 && start == active->end_offset) {
-        queue_roll(log, active->end_offset);
+        write_queue_roll(log, active->end_offset);
     }
-    trace_info(env_trace(log->env),
-               "retention advances the log start offset of %s from %lld to %lld", log->name,
-               (long long)log->start, (long long)start);
+    logger_info(env_logger(log->env),
+                "retention advances the log start offset of %s from %lld to %lld", log->name,
+                (long long)log->start, (long long)start);
     log_advance_start(log, start);
-    queue_flush_soon(log);
+    write_queue_schedule(log);
 }

@@ -57,25 +57,25 @@ static void roll_finished(struct task *task)
     size_t at = log_segment_index(log, t->base_offset);
     ASSERT(at < log->segment_count);
     struct segment *segment = log->segments[at];
-    ASSERT(segment->base_offset == t->base_offset && segment->working);
-    segment->working = false;
+    ASSERT(segment->base_offset == t->base_offset && segment->busy);
+    segment->busy = false;
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "close segment %lld of %s", (long long)t->base_offset, log->name);
         if (task->error == ERR_NO_SPACE) {
             segment->snapshot = t->snapshot;
             t->snapshot = (struct bytes){0};
-            dir_full(log->dir, &task->text);
+            disk_space_mark_full(log->dir, &task->text);
             return;
         }
         log_fail(log, task->error, &task->text);
         return;
     }
-    if (at > 0 && !log->segments[at - 1]->settled) {
+    if (at > 0 && !log->segments[at - 1]->flushed) {
         /* The previous segment ran out of disk space. Segments are flushed in order, so this one
          * will be flushed again. */
         return;
     }
-    segment->settled = true;
+    segment->flushed = true;
     segment->dirty = false;
     segment->name_dirty = false;
     index_free(&segment->index);
@@ -83,20 +83,20 @@ static void roll_finished(struct task *task)
     if (file != NULL) {
         file_cache_put(log, segment, file); /* The cache may now close the file. */
     }
-    if (!log->failed && at < log_first_unsettled(log) && segment->end_offset > log->durable &&
+    if (!log->failed && at < log_first_unflushed(log) && segment->end_offset > log->durable &&
         segment->end_offset <= log->written) {
         log->durable = segment->end_offset;
         log->owner.durable_pending = true;
         log_notify_owner(log);
         group_commit_schedule(log);
     }
-    queue_flush_soon(log);
+    write_queue_schedule(log);
 }
 
 void roll_submit(struct log *log, struct segment *segment)
 {
     static const struct task_ops task_ops = {roll_run, roll_finished, roll_release};
-    ASSERT(segment->sealed && !segment->settled && !segment->working);
+    ASSERT(segment->sealed && !segment->flushed && !segment->busy);
     ASSERT(segment->end_offset <= log->written);
     struct roll_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->file = segment->file == NULL ? NULL : env_file_ref(segment->file);
@@ -106,7 +106,7 @@ void roll_submit(struct log *log, struct segment *segment)
     task->snapshot = segment->snapshot;
     txns_encode(&log->producers.aborted, segment->base_offset, segment->end_offset, &task->txns);
     segment->snapshot = (struct bytes){0};
-    segment->working = true;
+    segment->busy = true;
     log->jobs.segment_changes++;
     log->entry->clean = false;
     task_submit(&task->task, log->jobs.bulk_queue);

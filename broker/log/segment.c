@@ -32,7 +32,7 @@ struct segment *segment_from_summary(struct segment_summary *summary, int64_t no
     segment->max_timestamp_offset = summary->max_timestamp_offset;
     segment->first_timestamp = summary->first_timestamp;
     segment->unindexed_bytes = summary->unindexed_bytes;
-    segment->settled = summary->flushed;
+    segment->flushed = summary->flushed;
     segment->sealed = summary->flushed;
     segment->index = summary->index;
     segment->exists = true;

@@ -22,8 +22,8 @@ struct segment {
     bool dirty;                  /* written since the last sync began */
     bool name_dirty;             /* the new file's directory entry needs a sync */
     bool sealed;                 /* the segment was rolled and accepts no more batches */
-    bool settled;                /* sealed and synced, with indexes only on disk */
-    bool working;                /* a roll, deletion or compaction job is using it */
+    bool flushed;                /* sealed and synced, with indexes only on disk */
+    bool busy;                   /* a roll, deletion or compaction job is using it */
     bool idle;                   /* the file was unused since the last idle check */
     struct segment_index index;
     struct bytes snapshot; /* producer snapshot for the roll job; may be empty */

@@ -57,15 +57,15 @@ static void check_finished(struct task *task)
             continue;
         }
         /* A file that is missing, and is not being replaced, has no records to protect. */
-        if (task->error != ERR_NONE && (task->error != ERR_NOT_FOUND || segment->working)) {
-            trace_warn(env_trace(log->env),
-                       "retention cannot determine the age of a segment of %s and will retry: %s",
-                       log->name, task->text.text);
+        if (task->error != ERR_NONE && (task->error != ERR_NOT_FOUND || segment->busy)) {
+            logger_warn(env_logger(log->env),
+                        "retention cannot determine the age of a segment of %s and will retry: %s",
+                        log->name, task->text.text);
             return;
         }
         segment->age_unconfirmed = false;
         segment->confirmed_timestamp = t->max_timestamp;
-        log_tend(log, t->high_watermark);
+        log_apply_retention(log, t->high_watermark);
         return;
     }
 }

@@ -207,7 +207,7 @@ static void drop_segments_from(struct log *log, int64_t base_offset)
     while (log->segment_count > 0 &&
            log->segments[log->segment_count - 1]->base_offset >= base_offset) {
         struct segment *segment = log->segments[--log->segment_count];
-        ASSERT(!segment->working);
+        ASSERT(!segment->busy);
         log->bytes -= segment->size;
         segment_free(segment);
     }
@@ -226,7 +226,8 @@ static void truncate_finished(struct task *task)
             return;
         }
         if (task->error == ERR_NO_SPACE) {
-            dir_full(log->dir, &task->text); /* The truncation stays pending and is retried. */
+            disk_space_mark_full(log->dir,
+                                 &task->text); /* The truncation stays pending and is retried. */
             disk_space_notify_blocked(log);
             return;
         }
@@ -236,7 +237,7 @@ static void truncate_finished(struct task *task)
     drop_segments_from(log, t->fully ? 0 : t->summary.base_offset);
     struct segment *segment = segment_from_summary(&t->summary, env_wall_ms(log->env));
     segment->exists = t->exists;
-    segment->settled = false;
+    segment->flushed = false;
     segment->sealed = false;
     log_add_segment(log, segment);
     if (t->file != NULL) {
@@ -245,12 +246,12 @@ static void truncate_finished(struct task *task)
     }
     log->bytes += segment->size;
     if (log->failed || t->generation != log->generation) {
-        queue_flush_soon(log); /* Another truncation may have been requested meanwhile. */
+        write_queue_schedule(log); /* Another truncation may have been requested meanwhile. */
         return;
     }
     log->truncation.state = TRUNCATION_NONE;
-    if (t->fully && log->entry->cleaned == 0) {
-        log->entry->cleaned = -1; /* No compacted segments remain. */
+    if (t->fully && log->entry->first_dirty_offset == 0) {
+        log->entry->first_dirty_offset = -1; /* No compacted segments remain. */
         dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     log->truncation.file_end_offset = segment->end_offset;
@@ -272,13 +273,13 @@ static void truncate_finished(struct task *task)
     }
     if (t->rebuild_producers) {
         producers_swap(&log->producers, &t->producers);
-        log->producers_known = true;
+        log->producers_loaded = true;
         replay_deferred(log);
     }
     write_queue_add_deferred(log);
     epoch_checkpoint_schedule(log);
     group_commit_schedule(log);
-    queue_flush_soon(log);
+    write_queue_schedule(log);
 }
 
 static void truncate_submit(struct log *log)
@@ -290,7 +291,7 @@ static void truncate_submit(struct log *log)
     task->generation = log->generation;
     task->index_interval_bytes = log->config.index_interval_bytes;
     task->start_offset = log->start;
-    task->rebuild_producers = !log->producers_known;
+    task->rebuild_producers = !log->producers_loaded;
     int64_t keep = -1;
     for (size_t i = 0; i < log->segment_count; i++) {
         int64_t base = log->segments[i]->base_offset;
@@ -375,14 +376,14 @@ static bool ends_at_truncation(const struct log *log)
     return log_is_truncating(log) || log->durable <= log->truncation.offset;
 }
 
-int64_t log_shown_end(const struct log *log)
+int64_t log_recoverable_end(const struct log *log)
 {
     if (!ends_at_truncation(log)) {
         return log->durable;
     }
     /* A truncation syncs only the last segment. Earlier ones may still be waiting to be flushed. */
     int64_t end = min_i64(log->durable, log->truncation.file_end_offset);
-    size_t i = log_first_unsettled(log);
+    size_t i = log_first_unflushed(log);
     return log->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
                ? end
                : min_i64(end, log->segments[i]->base_offset);
@@ -396,9 +397,9 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     log->generation++;
     log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
     cleaner_cancel(log);
-    if (log->entry->cleaned > offset || (fully && log->entry->cleaned >= 0)) {
+    if (log->entry->first_dirty_offset > offset || (fully && log->entry->first_dirty_offset >= 0)) {
         /* 0 rather than -1, because compaction gaps remain until the files are removed. */
-        log->entry->cleaned = fully ? 0 : offset;
+        log->entry->first_dirty_offset = fully ? 0 : offset;
         dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     write_queue_drop(log, fully ? -1 : offset);
@@ -414,16 +415,16 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     }
     const struct dir_entry *entry = log->entry;
     /* The latest checkpoint may still be in flight, so check both its values and those on disk. */
-    if (fully || entry->saved_recovery_point > log->truncation.file_end_offset ||
+    if (fully || entry->submitted_recovery_point > log->truncation.file_end_offset ||
         entry->submitted_high_watermark > log->truncation.file_end_offset ||
-        entry->kept_recovery_point > log->truncation.file_end_offset ||
+        entry->checkpointed_recovery_point > log->truncation.file_end_offset ||
         entry->checkpointed_high_watermark > log->truncation.file_end_offset) {
         log->truncation.checkpoint =
             dir_request_checkpoint(log->dir, CHECKPOINT_HIGH_WATERMARK | CHECKPOINT_RECOVERY_POINT |
                                                  (fully ? CHECKPOINT_START : 0));
     }
     group_commit_cancel(log);
-    queue_flush_soon(log);
+    write_queue_schedule(log);
 }
 
 void log_truncate(struct log *log, int64_t offset)
@@ -444,8 +445,8 @@ void log_truncate(struct log *log, int64_t offset)
         log_truncate_fully(log, offset);
         return;
     }
-    trace_info(env_trace(log->env), "truncating %s from offset %lld to %lld", log->name,
-               (long long)log->assigned, (long long)offset);
+    logger_info(env_logger(log->env), "truncating %s from offset %lld to %lld", log->name,
+                (long long)log->assigned, (long long)offset);
     log->assigned = offset;
     log->written = min_i64(log->written, offset);
     log->durable = min_i64(log->durable, offset);
@@ -453,7 +454,7 @@ void log_truncate(struct log *log, int64_t offset)
     position_cache_truncate(&log->positions, offset);
     epoch_checkpoint_truncate(log, offset);
     if (!producers_truncate(&log->producers, offset)) {
-        log->producers_known = false;
+        log->producers_loaded = false;
     }
     request_truncation(log, offset, false);
 }
@@ -465,8 +466,8 @@ void log_truncate_fully(struct log *log, int64_t offset)
     if (log->failed) {
         return;
     }
-    trace_info(env_trace(log->env), "truncating %s fully; the log restarts at offset %lld",
-               log->name, (long long)offset);
+    logger_info(env_logger(log->env), "truncating %s fully; the log restarts at offset %lld",
+                log->name, (long long)offset);
     log->start = offset;
     log->assigned = offset;
     log->written = offset;
@@ -476,6 +477,6 @@ void log_truncate_fully(struct log *log, int64_t offset)
     log->epoch_file.dirty = log->epochs.count > 0 || log->epoch_file.dirty;
     epochs_free(&log->epochs);
     producers_free(&log->producers);
-    log->producers_known = true;
+    log->producers_loaded = true;
     request_truncation(log, offset, true);
 }

@@ -87,14 +87,14 @@ static enum err check_records(const uint8_t *data, const struct batch *batch,
     /* Consumers will see the records' own timestamps, whatever type the producer claimed. */
     struct batch as_stored = *batch;
     as_stored.attributes &= (uint16_t)~BATCH_LOG_APPEND_TIME;
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
-    record_walk_stream(
+    record_iterator_stream(
         &walk, data, &as_stored,
         (struct record_stream_options){.max_record_bytes = config->max_decompressed_message_bytes,
                                        .budget_bytes = budget,
                                        .any_offsets = true});
-    for (int32_t index = 0; record_walk_next(&walk, &record); index++) {
+    for (int32_t index = 0; record_iterator_next(&walk, &record); index++) {
         const char *problem = timestamp_problem(batch, record.timestamp, config, now_ms);
         if (config->compacted && record.key.size < 0) {
             reject_record(result, index, KAFKA_INVALID_RECORD,
@@ -114,7 +114,7 @@ static enum err check_records(const uint8_t *data, const struct batch *batch,
      * batch would look as if its maximum were unset, and be decompressed whenever it is indexed. */
     summary->needs_rewrite |= summary->max_timestamp < 0 && batch->base_timestamp >= 0;
     summary->decompressed_bytes = (size_t)walk.decompressed_bytes;
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
     return walk.in.error;
 }
 

@@ -62,9 +62,9 @@ void write_queue_drop(struct log *log, int64_t offset)
     drop_list(&log->truncation.deferred, offset);
 }
 
-void queue_roll(struct log *log, int64_t base_offset)
+void write_queue_roll(struct log *log, int64_t base_offset)
 {
-    struct segment *active = log_active(log);
+    struct segment *active = log_active_segment(log);
     if (active != NULL && active->size == 0) {
         return;
     }
@@ -74,7 +74,7 @@ void queue_roll(struct log *log, int64_t base_offset)
         active->sealed = true;
         /* Take a snapshot only if the producer state ends exactly here. If it included later
          * batches and a crash lost them, their retries would be dropped as duplicates. */
-        if (log->producers_known && list_empty(&log->truncation.deferred)) {
+        if (log->producers_loaded && list_empty(&log->truncation.deferred)) {
             producers_snapshot(&log->producers, &active->snapshot);
         }
     }
@@ -85,7 +85,7 @@ void queue_roll(struct log *log, int64_t base_offset)
  * batch follows a compaction gap, because recovery treats a gap between segments as data loss. */
 static int64_t next_base(const struct log *log)
 {
-    const struct segment *active = log_active(log);
+    const struct segment *active = log_active_segment(log);
     return active != NULL ? active->end_offset : log->start;
 }
 
@@ -93,12 +93,12 @@ static int64_t next_base(const struct log *log)
  * segment cannot span. This can happen when a follower replicates a compacted log. */
 static void roll_over_wide_gap(struct log *log, const struct batch *batch)
 {
-    struct segment *active = log_active(log);
+    struct segment *active = log_active_segment(log);
     if (batch_last_offset(batch) - next_base(log) <= INT32_MAX) {
         return;
     }
     if (active == NULL || active->size > 0) {
-        queue_roll(log, batch->base_offset);
+        write_queue_roll(log, batch->base_offset);
         return;
     }
     if (active->exists) {
@@ -116,10 +116,10 @@ static void assign_position(struct log *log, struct pending_batch *pending)
 {
     const struct batch *batch = &pending->batch;
     roll_over_wide_gap(log, batch);
-    struct segment *active = log_active(log);
+    struct segment *active = log_active_segment(log);
     if (active == NULL || policy_should_roll(&log->config, active, batch, env_wall_ms(log->env))) {
-        queue_roll(log, next_base(log));
-        active = log_active(log);
+        write_queue_roll(log, next_base(log));
+        active = log_active_segment(log);
     }
     ASSERT(!active->sealed && active->size + (int64_t)batch->size <= INT32_MAX);
     pending->segment = active;
@@ -152,7 +152,7 @@ void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct b
         assign_position(log, pending);
     }
     log->assigned = batch_next_offset(batch);
-    queue_flush_soon(log);
+    write_queue_schedule(log);
 }
 
 void write_queue_add_deferred(struct log *log)
@@ -197,7 +197,7 @@ static enum err check_free_space(struct write_task *t, struct env_fs *fs)
 {
     const char *path = t->task.dir->path;
     enum err e = env_fs_space(fs, path, &t->free_bytes, &t->total_bytes, &t->task.text);
-    int64_t reserved = log_room_kept(t->total_bytes);
+    int64_t reserved = log_reserved_bytes(t->total_bytes);
     t->free_bytes -= t->bytes;
     if (e == ERR_NONE && reserved > 0 && t->free_bytes < reserved) {
         err_set(
@@ -238,7 +238,7 @@ static void requeue_for_space(struct log *log, struct write_task *t)
         drop_list(&log->writer.batches,
                   log->truncation.state == TRUNCATION_FULL ? -1 : log->truncation.offset);
     }
-    dir_full(log->dir, &t->task.text);
+    disk_space_mark_full(log->dir, &t->task.text);
     disk_space_notify_blocked(log);
 }
 
@@ -291,7 +291,7 @@ static void write_finished(struct task *task)
         epoch_checkpoint_schedule(log);
         group_commit_schedule(log);
     }
-    queue_flush_soon(log);
+    write_queue_schedule(log);
 }
 
 static void add_to_run(struct write_task *t, struct log *log, struct pending_batch *pending)
@@ -337,9 +337,9 @@ static void submit_rolls(struct log *log)
     if (log->dir->space.full) {
         return;
     }
-    for (size_t i = log_first_unsettled(log); i < log->segment_count; i++) {
+    for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
-        if (segment->sealed && !segment->working && segment->exists && !log_is_truncating(log) &&
+        if (segment->sealed && !segment->busy && segment->exists && !log_is_truncating(log) &&
             segment->end_offset <= log->written) {
             roll_submit(log, segment);
         }

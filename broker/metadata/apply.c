@@ -41,7 +41,7 @@ static apply_fn *const appliers[RECORD_KEYS] = {
     [RECORD_CLEAR_ELR] = apply_clear_elr,
 };
 
-void image_stand_at(struct image *image, int64_t offset, int32_t epoch, int64_t timestamp_ms)
+void image_set_position(struct image *image, int64_t offset, int32_t epoch, int64_t timestamp_ms)
 {
     ASSERT(offset >= 0);
     image->offset = offset;
@@ -155,7 +155,7 @@ enum err image_apply_record(struct image *image, struct image_delta *delta, cons
         err_wrap(text, "metadata record at offset %" PRId64, offset);
         return error;
     }
-    image_stand_at(image, offset, epoch, timestamp_ms);
+    image_set_position(image, offset, epoch, timestamp_ms);
     return ERR_NONE;
 }
 
@@ -282,8 +282,8 @@ enum err image_apply_batches(struct image *image, struct image_delta *delta, con
         if (error != ERR_NONE) {
             return error;
         }
-        image_stand_at(image, batch.base_offset + batch.last_delta, batch.epoch,
-                       batch.max_timestamp_ms);
+        image_set_position(image, batch.base_offset + batch.last_delta, batch.epoch,
+                           batch.max_timestamp_ms);
     }
     return ERR_NONE;
 }

@@ -117,7 +117,7 @@ static void update_difference(struct image *image, const struct uuid *topic_id, 
     for (int32_t i = 0; i < to.count; i++) {
         int32_t id = to.ids[i];
         bool listed = eligible ? has_elr_pseudo_id(id) : id >= 0;
-        if (listed && !ids_hold(from, id)) {
+        if (listed && !ids_contain(from, id)) {
             update_entry(image, eligible ? elr_pseudo_id(id) : id, topic_id, partition, bit_update,
                          0);
         }

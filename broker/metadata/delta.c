@@ -153,7 +153,7 @@ void delta_partition(struct image_delta *delta, const struct uuid *id, const cha
 void delta_broker(struct image_delta *delta, int32_t id)
 {
     if (delta != NULL &&
-        !ids_hold((struct image_ids){delta->brokers, (int32_t)delta->broker_count}, id)) {
+        !ids_contain((struct image_ids){delta->brokers, (int32_t)delta->broker_count}, id)) {
         struct image_delta_state *state = state_of(delta);
         *MEM_PUSH(state->brokers, delta->broker_count, state->brokers_capacity) = id;
         delta->brokers = state->brokers;
@@ -163,7 +163,8 @@ void delta_broker(struct image_delta *delta, int32_t id)
 void delta_controller(struct image_delta *delta, int32_t id)
 {
     if (delta != NULL &&
-        !ids_hold((struct image_ids){delta->controllers, (int32_t)delta->controller_count}, id)) {
+        !ids_contain((struct image_ids){delta->controllers, (int32_t)delta->controller_count},
+                     id)) {
         struct image_delta_state *state = state_of(delta);
         *MEM_PUSH(state->controllers, delta->controller_count, state->controllers_capacity) = id;
         delta->controllers = state->controllers;

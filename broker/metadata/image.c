@@ -61,7 +61,7 @@ void image_free(struct image *image)
     }
 }
 
-void image_take(struct image *to, struct image *from)
+void image_replace(struct image *to, struct image *from)
 {
     ASSERT(to != from && to != NULL && from != NULL);
     clear(to);
@@ -142,7 +142,7 @@ bool image_has_directory(const struct image_broker *broker, const struct uuid *d
     return !placed || (is_legacy && !uuid_equal(directory, &lost));
 }
 
-const char *image_resource_words(int type)
+const char *image_resource_type_name(int type)
 {
     switch (type) {
     case IMAGE_RESOURCE_TOPIC:

@@ -33,7 +33,7 @@ struct image_ids {
     int32_t count;
 };
 
-bool ids_hold(struct image_ids ids, int32_t id);
+bool ids_contain(struct image_ids ids, int32_t id);
 bool ids_equal(struct image_ids a, struct image_ids b); /* The order must match too. */
 
 /* Reserved log directory ids (KIP-858). MIGRATING: the replica predates directory ids. UNASSIGNED:
@@ -149,7 +149,7 @@ const struct image_endpoint *image_broker_endpoint(const struct image_broker *br
  * MIGRATING and UNASSIGNED count as online. */
 bool image_has_directory(const struct image_broker *broker, const struct uuid *directory);
 /* Returns a static, plural name of a resource type for error messages. Accepts unknown types. */
-const char *image_resource_words(int type);
+const char *image_resource_type_name(int type);
 const struct image_configs *image_configs(const struct image *image, enum image_resource type,
                                           const char *name);
 const char *image_config_value(const struct image *image, enum image_resource type,
@@ -266,10 +266,10 @@ typedef enum err image_put_fn(void *ctx, const void *record, size_t size_bytes);
 enum err image_write(const struct image *image, image_put_fn *each, void *ctx);
 /* Sets the offset, epoch and timestamp of the last log record that the image covers. Call it after
  * applying a snapshot's records. */
-void image_stand_at(struct image *image, int64_t offset, int32_t epoch, int64_t timestamp_ms);
+void image_set_position(struct image *image, int64_t offset, int32_t epoch, int64_t timestamp_ms);
 /* Replaces the contents of `to` with those of `from`, and frees `from`. The pointer `to` stays
  * valid. */
-void image_take(struct image *to, struct image *from);
+void image_replace(struct image *to, struct image *from);
 
 /* These return the RegisterBrokerRecord and PartitionRecord versions for the image's
  * metadata.version. PartitionChangeRecord has the same version as PartitionRecord. */

@@ -89,7 +89,7 @@ static void partition_unref(const struct image_partition *partition)
     }
 }
 
-bool ids_hold(struct image_ids ids, int32_t id)
+bool ids_contain(struct image_ids ids, int32_t id)
 {
     for (int32_t i = 0; i < ids.count; i++) {
         if (ids.ids[i] == id) {

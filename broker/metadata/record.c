@@ -74,7 +74,7 @@ struct wire_bytes record_list_at(const struct record_list *list, size_t index)
     return (struct wire_bytes){list->out.bytes.data + at, (int32_t)(list->ends[index] - at)};
 }
 
-void record_list_cut(struct record_list *list, size_t count)
+void record_list_truncate(struct record_list *list, size_t count)
 {
     ASSERT(count <= list->count);
     list->count = count;

@@ -60,7 +60,7 @@ void record_list_add(struct record_list *list, enum record_key key, int16_t vers
 /* Returns the framed bytes of record `index`. They are valid until the next record_list_add. */
 struct wire_bytes record_list_at(const struct record_list *list, size_t index);
 /* Keeps the first `count` records and discards the rest. */
-void record_list_cut(struct record_list *list, size_t count);
+void record_list_truncate(struct record_list *list, size_t count);
 void record_list_free(struct record_list *list);
 
 /* Reads a record's frame and leaves `in` at the start of the body. Returns ERR_UNSUPPORTED, with a

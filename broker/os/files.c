@@ -86,7 +86,7 @@ static void file_close(struct env_file *file)
     f->close = (struct env_job){.run = close_run, .done = close_done};
     if (pthread_equal(pthread_self(), os->loop_thread) && !os->drained && is_deleted(f)) {
         if (os->close_queue == NULL) {
-            os->close_queue = env_lane_open(&os->env, ENV_WORKER_READ);
+            os->close_queue = env_queue_open(&os->env, ENV_WORKER_READ);
         }
         env_job_submit(&os->env, os->close_queue, &f->close);
         return;

@@ -176,7 +176,7 @@ enum err os_listen(struct env *env, struct env_listener *listener, const char *h
     struct net_service service = {.events = &net_events,
                                   .max_frame_bytes = listener->max_frame_bytes,
                                   .accepted = on_accepted,
-                                  .admits = can_accept,
+                                  .can_accept = can_accept,
                                   .ctx = l};
     enum err e = net_listen(os->net, host, port, &service, &l->net, text);
     if (e != ERR_NONE) {
@@ -211,7 +211,7 @@ env_conn os_connect(struct env *env, const char *host, uint16_t port, uint32_t m
     struct os_conn *conn = slot_alloc(os);
     conn->events = events;
     conn->ctx = ctx;
-    conn->net = net_dial(os->net, host, port, max_frame_bytes, &net_events, conn);
+    conn->net = net_connect(os->net, host, port, max_frame_bytes, &net_events, conn);
     return conn->handle;
 }
 
@@ -225,7 +225,7 @@ static bool file_prefetch(void *owner, int64_t at, size_t size, struct net_wait 
     return os_file_prefetch(os_of_file(owner), owner, at, size, wait);
 }
 
-static struct net_piece translate(const struct env_piece *p)
+static struct net_piece translate(const struct env_send_part *p)
 {
     if (p->file == NULL) {
         return (struct net_piece){.bytes = p->bytes, .fd = -1};
@@ -235,10 +235,10 @@ static struct net_piece translate(const struct env_piece *p)
                               .at = p->at,
                               .release = file_release,
                               .owner = p->file,
-                              .warm = file_prefetch};
+                              .prefetch = file_prefetch};
 }
 
-void os_send(struct env *env, env_conn handle, const struct env_piece *pieces, int count)
+void os_send(struct env *env, env_conn handle, const struct env_send_part *pieces, int count)
 {
     struct os *os = (struct os *)env;
     const struct os_conn *conn = find(os, handle);

@@ -49,12 +49,12 @@ static uint64_t os_random(struct env *env)
 
 static const struct env_ops os_ops = {
     .random = os_random,
-    .lane_open = os_queue_open,
-    .lane_close = os_queue_close,
+    .queue_open = os_queue_open,
+    .queue_close = os_queue_close,
     .job_submit = os_job_submit,
     .listen = os_listen,
     .unlisten = os_unlisten,
-    .dial = os_connect,
+    .connect = os_connect,
     .send = os_send,
     .conn_queued = os_conn_queued,
     .conn_pause = os_conn_pause,
@@ -178,7 +178,7 @@ static void init_handles(struct os *os)
     os->timer_due_ms = -1;
 }
 
-struct os *os_open(struct trace *trace, struct err_text *text)
+struct os *os_open(struct logger *logger, struct err_text *text)
 {
     tune_malloc();
     struct os *os = mem_zalloc(sizeof *os);
@@ -195,13 +195,13 @@ struct os *os_open(struct trace *trace, struct err_text *text)
         mem_free(os);
         return NULL;
     }
-    env_init(&os->env, &os_ops, trace);
+    env_init(&os->env, &os_ops, logger);
     os->fs.ops = &os_fs_ops;
     os_syncs_init(os);
     os->loop_thread = pthread_self();
-    os->env.open_files_max = os_raise_open_files(trace);
+    os->env.open_files_max = os_raise_open_files(logger);
     init_handles(os);
-    os->net = net_new(&os->loop, trace);
+    os->net = net_new(&os->loop, logger);
     /* libuv runs the newest prepare handle first. Starting this one after net's means that output
      * queued by callbacks is flushed in the same iteration. */
     uv_prepare_start(&os->prepare, on_prepare);

@@ -3,7 +3,7 @@
  *
  * Call all of these functions from one thread. Typical use:
  *
- *     struct trace trace = os_trace(TRACE_INFO);
+ *     struct logger trace = os_logger(LOGGER_INFO);
  *     struct os *os = os_open(&trace, &text);
  *     ... start the broker on os_env(os) ...
  *     os_on_signal(os, on_signal, broker);
@@ -20,12 +20,12 @@ struct os;
 /* Returns a logger that writes "2026-11-22T20:46:30.123Z INFO message" to stderr. If stderr is the
  * systemd journal, it writes "<6>message", because the journal records the time and level
  * itself. */
-struct trace os_trace(enum trace_level level);
+struct logger os_logger(enum logger_level level);
 
 /* Creates the event loop, raises the open file limit to the hard limit and ignores SIGPIPE. Threads
  * start on demand. The logger must stay valid until os_free(). On failure, returns NULL and sets
  * `text`. */
-struct os *os_open(struct trace *trace, struct err_text *text);
+struct os *os_open(struct logger *logger, struct err_text *text);
 struct env *os_env(struct os *os);
 /* Returns the blocking file API, for use before and after os_run(). */
 struct env_fs *os_fs(struct os *os);
@@ -40,7 +40,8 @@ int os_run(struct os *os);
 
 /* Stops the event loop. After the current iteration, only job completions are delivered. Listeners
  * and connections close, with up to a second to flush queued output. env_listen() then returns
- * ERR_CANCELLED and env_dial() never completes. May be called repeatedly, and before os_run(). */
+ * ERR_CANCELLED and env_connect() never completes. May be called repeatedly, and before os_run().
+ */
 void os_stop(struct os *os, int code);
 
 /* Sends a state such as "READY=1" with sd_notify(). Does nothing outside systemd. */

@@ -78,9 +78,9 @@ struct os {
 
     struct os_thread_pool pools[ENV_WORKERS];
     pthread_mutex_t done_lock;
-    struct list done;             /* Completed jobs; guarded by done_lock. */
-    size_t outstanding;           /* The number of submitted jobs whose `done` has not run yet. */
-    struct env_lane *close_queue; /* The queue that closes deleted files; created on demand. */
+    struct list done;              /* Completed jobs; guarded by done_lock. */
+    size_t outstanding;            /* The number of submitted jobs whose `done` has not run yet. */
+    struct env_queue *close_queue; /* The queue that closes deleted files; created on demand. */
     pthread_t loop_thread;
     _Atomic size_t open_files;
 
@@ -98,9 +98,9 @@ void os_update_clock(struct os *os);
 void os_workers_init(struct os *os);
 void os_workers_end(struct os *os); /* Joins the threads. No job may be outstanding. */
 void os_workers_deliver(struct os *os);
-struct env_lane *os_queue_open(struct env *env, enum env_worker worker);
-void os_queue_close(struct env *env, struct env_lane *queue);
-void os_job_submit(struct env *env, struct env_lane *queue, struct env_job *job);
+struct env_queue *os_queue_open(struct env *env, enum env_worker worker);
+void os_queue_close(struct env *env, struct env_queue *queue);
+void os_job_submit(struct env *env, struct env_queue *queue, struct env_job *job);
 
 extern const struct env_fs_ops os_fs_ops;
 int os_file_fd(const struct env_file *file);
@@ -127,7 +127,7 @@ enum err os_listen(struct env *env, struct env_listener *listener, const char *h
 void os_unlisten(struct env *env, struct env_listener *listener);
 env_conn os_connect(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
                     const struct env_conn_events *events, void *ctx);
-void os_send(struct env *env, env_conn conn, const struct env_piece *pieces, int count);
+void os_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count);
 size_t os_conn_queued(const struct env *env, env_conn conn);
 void os_conn_pause(struct env *env, env_conn conn, bool paused);
 void os_close(struct env *env, env_conn conn, bool flush_first);
@@ -135,6 +135,6 @@ void os_conns_invalidate(struct os *os); /* Invalidates all connection handles. 
 
 /* Raises the open file limit to the hard limit. Returns the resulting limit, or 0 if it is
  * unknown. */
-int os_raise_open_files(const struct trace *trace);
+int os_raise_open_files(const struct logger *logger);
 
 #endif

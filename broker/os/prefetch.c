@@ -121,7 +121,7 @@ static void prefetch_run(struct env_job *job, struct env_fs *fs)
 static void prefetch_done(struct env_job *job)
 {
     struct prefetch_job *prefetch = CONTAINER_OF(job, struct prefetch_job, job);
-    net_warmed(prefetch->wait);
+    net_prefetch_done(prefetch->wait);
     env_file_unref(prefetch->file);
     mem_free(prefetch);
 }
@@ -139,8 +139,8 @@ bool os_file_prefetch(struct os *os, struct env_file *file, int64_t at, size_t s
     prefetch->size = size;
     prefetch->wait = wait;
     /* Each prefetch has its own queue, so that prefetches run in parallel. */
-    struct env_lane *queue = env_lane_open(&os->env, ENV_WORKER_READ);
+    struct env_queue *queue = env_queue_open(&os->env, ENV_WORKER_READ);
     env_job_submit(&os->env, queue, &prefetch->job);
-    env_lane_close(&os->env, queue);
+    env_queue_close(&os->env, queue);
     return true;
 }

@@ -28,7 +28,7 @@ static void put_line(const char *head, const char *line)
     /* A failure to write to stderr cannot be reported. */
 }
 
-static void to_terminal(void *ctx, enum trace_level level, const char *line)
+static void to_terminal(void *ctx, enum logger_level level, const char *line)
 {
     (void)ctx;
     struct timespec now;
@@ -39,17 +39,17 @@ static void to_terminal(void *ctx, enum trace_level level, const char *line)
     gmtime_r(&now.tv_sec, &utc);
     strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &utc);
     snprintf(head, sizeof head, "%s.%03ldZ %s ", date, now.tv_nsec / 1000000,
-             trace_level_name(level));
+             logger_level_name(level));
     put_line(head, line);
 }
 
-static void to_journal(void *ctx, enum trace_level level, const char *line)
+static void to_journal(void *ctx, enum logger_level level, const char *line)
 {
     (void)ctx;
-    static const char *const heads[] = {[TRACE_ERROR] = SD_ERR,
-                                        [TRACE_WARN] = SD_WARNING,
-                                        [TRACE_INFO] = SD_INFO,
-                                        [TRACE_DEBUG] = SD_DEBUG};
+    static const char *const heads[] = {[LOGGER_ERROR] = SD_ERR,
+                                        [LOGGER_WARN] = SD_WARNING,
+                                        [LOGGER_INFO] = SD_INFO,
+                                        [LOGGER_DEBUG] = SD_DEBUG};
     ASSERT((size_t)level < sizeof heads / sizeof heads[0]);
     put_line(heads[level], line);
 }
@@ -65,12 +65,12 @@ static bool stderr_is_journal(void)
            fstat(STDERR_FILENO, &st) == 0 && st.st_dev == device && st.st_ino == inode;
 }
 
-struct trace os_trace(enum trace_level level)
+struct logger os_logger(enum logger_level level)
 {
-    return (struct trace){.level = level, .sink = stderr_is_journal() ? to_journal : to_terminal};
+    return (struct logger){.level = level, .sink = stderr_is_journal() ? to_journal : to_terminal};
 }
 
-int os_raise_open_files(const struct trace *trace)
+int os_raise_open_files(const struct logger *logger)
 {
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0) {
@@ -79,8 +79,9 @@ int os_raise_open_files(const struct trace *trace)
     rlim_t before = limit.rlim_cur;
     limit.rlim_cur = limit.rlim_max;
     if (before != limit.rlim_max && setrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        trace_warn(trace, "cannot raise the open file limit from %llu to %llu: %s",
-                   (unsigned long long)before, (unsigned long long)limit.rlim_max, strerror(errno));
+        logger_warn(logger, "cannot raise the open file limit from %llu to %llu: %s",
+                    (unsigned long long)before, (unsigned long long)limit.rlim_max,
+                    strerror(errno));
         limit.rlim_cur = before;
     }
     return limit.rlim_cur < INT_MAX ? (int)limit.rlim_cur : INT_MAX;
@@ -116,8 +117,8 @@ void os_on_signal(struct os *os, void (*signalled)(void *ctx, int signum), void 
         handle->data = os;
         int rc = uv_signal_start(handle, on_signal, wanted[i]);
         if (rc != 0) {
-            trace_warn(os->env.trace, "cannot install a handler for signal %d: %s", wanted[i],
-                       uv_strerror(rc));
+            logger_warn(os->env.logger, "cannot install a handler for signal %d: %s", wanted[i],
+                        uv_strerror(rc));
         }
     }
 }
@@ -126,6 +127,6 @@ void os_notify(struct os *os, const char *state)
 {
     int rc = sd_notify(0, state);
     if (rc < 0) {
-        trace_warn(os->env.trace, "cannot send \"%s\" to systemd: %s", state, strerror(-rc));
+        logger_warn(os->env.logger, "cannot send \"%s\" to systemd: %s", state, strerror(-rc));
     }
 }

@@ -52,10 +52,11 @@ void os_syncs_init(struct os *os)
     const char *release = uname(&kernel) == 0 ? kernel.release : "(unknown release)";
     os->env.can_sync_all = syncfs_reports_errors(release);
     if (!os->env.can_sync_all) {
-        trace_warn(env_trace(&os->env),
-                   "syncfs does not report write errors on Linux %s; using fdatasync on each file, "
-                   "which is slower with many partitions. Linux 5.8 or later avoids this",
-                   release);
+        logger_warn(
+            env_logger(&os->env),
+            "syncfs does not report write errors on Linux %s; using fdatasync on each file, "
+            "which is slower with many partitions. Linux 5.8 or later avoids this",
+            release);
     }
 }
 

@@ -18,7 +18,7 @@
 
 enum { STACK_BYTES = 512 * 1024 };
 
-struct env_lane {
+struct env_queue {
     struct list node; /* Entry in the pool's list of ready queues. */
     struct list jobs; /* Waiting jobs. The pool's lock guards this list and `running`. */
     bool running;
@@ -59,7 +59,7 @@ static void run_one(struct os_thread_pool *pool)
 {
     struct list *first = list_pop(&pool->ready_queues);
     ASSERT(first != NULL);
-    struct env_lane *queue = CONTAINER_OF(first, struct env_lane, node);
+    struct env_queue *queue = CONTAINER_OF(first, struct env_queue, node);
     ASSERT(!queue->running && !list_empty(&queue->jobs));
     struct list *node = list_pop(&queue->jobs);
     struct env_job *job = CONTAINER_OF(node, struct env_job, node);
@@ -118,22 +118,22 @@ static int start_thread(struct os_thread_pool *pool)
         pthread_setname_np(pool->threads[pool->started], pool->name);
         pool->started++;
     } else {
-        trace_warn(pool->os->env.trace, "cannot start thread %s: %s", pool->name, strerror(rc));
+        logger_warn(pool->os->env.logger, "cannot start thread %s: %s", pool->name, strerror(rc));
     }
     return rc;
 }
 
-struct env_lane *os_queue_open(struct env *env, enum env_worker worker)
+struct env_queue *os_queue_open(struct env *env, enum env_worker worker)
 {
     struct os *os = (struct os *)env;
-    struct env_lane *queue = mem_zalloc(sizeof *queue);
+    struct env_queue *queue = mem_zalloc(sizeof *queue);
     list_init(&queue->node);
     list_init(&queue->jobs);
     queue->pool = &os->pools[worker];
     return queue;
 }
 
-void os_queue_close(struct env *env, struct env_lane *queue)
+void os_queue_close(struct env *env, struct env_queue *queue)
 {
     (void)env;
     ASSERT(!queue->closed);
@@ -143,7 +143,7 @@ void os_queue_close(struct env *env, struct env_lane *queue)
     }
 }
 
-void os_job_submit(struct env *env, struct env_lane *queue, struct env_job *job)
+void os_job_submit(struct env *env, struct env_queue *queue, struct env_job *job)
 {
     struct os *os = (struct os *)env;
     struct os_thread_pool *pool = queue->pool;
@@ -188,7 +188,7 @@ void os_workers_deliver(struct os *os)
     struct list *node;
     while ((node = list_pop(&batch)) != NULL) {
         struct env_job *job = CONTAINER_OF(node, struct env_job, node);
-        struct env_lane *queue = job->lane;
+        struct env_queue *queue = job->queue;
         ASSERT(os->outstanding > 0 && queue->outstanding > 0);
         os->outstanding--;
         queue->outstanding--;

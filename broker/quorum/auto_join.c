@@ -66,7 +66,7 @@ bool quorum_join_poll(struct quorum *quorum, struct quorum_peer *leader)
 {
     int64_t now_ms = env_now_ms(quorum->env);
     ASSERT(quorum->role == QUORUM_FOLLOWER);
-    if (now_ms < quorum->follower.voter_update_at_ms || !quorum->config.may_vote ||
+    if (now_ms < quorum->follower.voter_update_at_ms || !quorum->config.is_controller ||
         !quorum->voting_enabled || quorum->config.endpoint_count == 0 || quorum->download.active) {
         return false;
     }
@@ -82,11 +82,11 @@ bool quorum_join_poll(struct quorum *quorum, struct quorum_peer *leader)
         return false;
     }
     const struct quorum_voter *old = quorum_set_find(quorum_voters(quorum), quorum->config.node_id);
-    trace_info(env_trace(quorum->env),
-               "quorum: node %" PRId32 " is asking leader %" PRId32 " to %s",
-               quorum->config.node_id, quorum->election.leader_id,
-               old != NULL ? "remove the voter entry with its previous directory ID"
-                           : "add it as a voter");
+    logger_info(env_logger(quorum->env),
+                "quorum: node %" PRId32 " is asking leader %" PRId32 " to %s",
+                quorum->config.node_id, quorum->election.leader_id,
+                old != NULL ? "remove the voter entry with its previous directory ID"
+                            : "add it as a voter");
     if (old != NULL) {
         send_remove_voter(quorum, leader, old);
     } else {
@@ -127,10 +127,10 @@ void quorum_on_join_response(struct quorum *quorum, struct quorum_peer *peer, co
         error = ((const struct remove_raft_voter_response *)response)->error_code;
     }
     if (error != KAFKA_NONE) {
-        trace_warn(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " rejected the voter change requested by node %" PRId32
-                   ": %s",
-                   peer->voter.id, quorum->config.node_id, kafka_error_name(error));
+        logger_warn(env_logger(quorum->env),
+                    "quorum: node %" PRId32 " rejected the voter change requested by node %" PRId32
+                    ": %s",
+                    peer->voter.id, quorum->config.node_id, kafka_error_name(error));
     }
 }
 

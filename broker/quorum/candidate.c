@@ -147,9 +147,9 @@ void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, co
     }
     if (error != 0) {
         if (error != KAFKA_INCONSISTENT_CLUSTER_ID) { /* logged by the transport */
-            trace_warn(env_trace(quorum->env),
-                       "quorum: node %" PRId32 " rejected a Vote request: %s", peer->voter.id,
-                       kafka_error_name(error));
+            logger_warn(env_logger(quorum->env),
+                        "quorum: node %" PRId32 " rejected a Vote request: %s", peer->voter.id,
+                        kafka_error_name(error));
         }
         peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.request_timeout_ms;
         return;

@@ -59,10 +59,10 @@ static int64_t truncation_offset(const struct quorum *quorum, int32_t epoch, int
 static void truncate_diverged_log(struct quorum *quorum, int32_t epoch, int64_t end_offset)
 {
     if (end_offset < 0) {
-        trace_error(env_trace(quorum->env),
-                    "quorum: node %" PRId32
-                    " (leader) reported a diverging epoch without an end offset; cannot truncate",
-                    quorum->election.leader_id);
+        logger_error(env_logger(quorum->env),
+                     "quorum: node %" PRId32
+                     " (leader) reported a diverging epoch without an end offset; cannot truncate",
+                     quorum->election.leader_id);
         return;
     }
     int64_t end = truncation_offset(quorum, epoch, end_offset);
@@ -152,9 +152,9 @@ static bool append_fetched(struct quorum *quorum, const struct wire_records *rec
         return false;
     }
     if (error != ERR_NONE) {
-        trace_error(env_trace(quorum->env),
-                    "quorum: cannot append the records fetched from leader %" PRId32 ": %s",
-                    quorum->election.leader_id, text.text);
+        logger_error(env_logger(quorum->env),
+                     "quorum: cannot append the records fetched from leader %" PRId32 ": %s",
+                     quorum->election.leader_id, text.text);
     }
     return error == ERR_NONE;
 }
@@ -184,7 +184,7 @@ void quorum_follower_update_watermark(struct quorum *quorum)
         quorum->follower.leader_watermark < durable ? quorum->follower.leader_watermark : durable;
     if (end > quorum->high_watermark) {
         quorum->high_watermark = end;
-        log_note_high_watermark(quorum->log, end);
+        log_set_high_watermark(quorum->log, end);
         quorum_wake_listener(quorum);
     }
 }
@@ -249,9 +249,9 @@ void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer, c
     if (fetch->error_code != 0 || fetch->responses.count != 1 ||
         fetch->responses.items[0].partitions.count != 1) {
         if (fetch->error_code != KAFKA_INCONSISTENT_CLUSTER_ID) { /* logged by the transport */
-            trace_warn(env_trace(quorum->env),
-                       "quorum: node %" PRId32 " rejected a Fetch request: %s", peer->voter.id,
-                       kafka_error_name(fetch->error_code));
+            logger_warn(env_logger(quorum->env),
+                        "quorum: node %" PRId32 " rejected a Fetch request: %s", peer->voter.id,
+                        kafka_error_name(fetch->error_code));
         }
         back_off_non_leader(quorum, peer);
         return;
@@ -290,10 +290,10 @@ void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enu
                           quorum->election.leader_id == peer->voter.id;
     if (leader_refused && quorum_can_be_candidate(quorum) &&
         !quorum->follower.tried_fast_election) {
-        trace_info(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " requests pre-votes: leader %" PRId32
-                   " refused the connection",
-                   quorum->config.node_id, peer->voter.id);
+        logger_info(env_logger(quorum->env),
+                    "quorum: node %" PRId32 " requests pre-votes: leader %" PRId32
+                    " refused the connection",
+                    quorum->config.node_id, peer->voter.id);
         quorum->follower.tried_fast_election =
             true; /* further attempts wait for the fetch timeout */
         quorum_become_prospective(quorum);

@@ -73,9 +73,9 @@ static void complete_read(struct quorum_pending *pending)
     } else if (read->error == ERR_OUT_OF_RANGE) {
         error = KAFKA_OFFSET_OUT_OF_RANGE;
     } else if (read->error != ERR_NONE) {
-        trace_error(env_trace(pending->quorum->env),
-                    "quorum: cannot read the metadata log for a fetch at offset %" PRId64 ": %s",
-                    pending->fetch_offset, read->text.text);
+        logger_error(env_logger(pending->quorum->env),
+                     "quorum: cannot read the metadata log for a fetch at offset %" PRId64 ": %s",
+                     pending->fetch_offset, read->text.text);
         error = KAFKA_KAFKA_STORAGE_ERROR;
     }
     pending->records = read->bytes;
@@ -98,7 +98,7 @@ static void begin_read(struct quorum_pending *pending)
         .offset = pending->fetch_offset,
         .limit_offset = log_end(quorum->log),
         .max_bytes = pending->max_bytes,
-        .whole_first = true,
+        .min_one_batch = true,
         .want_bytes = true,
         .done = read_done,
         .ctx = pending,
@@ -168,7 +168,7 @@ static bool is_metadata_partition(const struct fetch_request *request, int16_t v
 
 int16_t quorum_validate_leader_epoch(const struct quorum *quorum, int32_t epoch)
 {
-    if (quorum->broken || quorum->closing || quorum->role == QUORUM_OPENING) {
+    if (quorum->failed || quorum->closing || quorum->role == QUORUM_OPENING) {
         return KAFKA_BROKER_NOT_AVAILABLE;
     }
     if (epoch < 0) {
@@ -180,7 +180,7 @@ int16_t quorum_validate_leader_epoch(const struct quorum *quorum, int32_t epoch)
     }
     /* A single voter becomes leader before quorum-state is fsynced. It must not serve records until
      * then, because after a power loss it could reuse the same epoch. */
-    bool is_leader = quorum->role == QUORUM_LEADER && quorum_lead_recorded(quorum);
+    bool is_leader = quorum->role == QUORUM_LEADER && quorum_leadership_is_durable(quorum);
     return is_leader ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 

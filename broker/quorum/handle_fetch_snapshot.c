@@ -65,9 +65,9 @@ static void serve_finished(struct quorum_task *task)
         return;
     }
     if (task->error != ERR_NONE) {
-        trace_warn(env_trace(quorum->env),
-                   "quorum: cannot read a snapshot for a FetchSnapshot request: %s",
-                   task->text.text);
+        logger_warn(env_logger(quorum->env),
+                    "quorum: cannot read a snapshot for a FetchSnapshot request: %s",
+                    task->text.text);
         respond(pending, task->error == ERR_NOT_FOUND ? KAFKA_SNAPSHOT_NOT_FOUND
                                                       : KAFKA_KAFKA_STORAGE_ERROR);
         return;

@@ -40,7 +40,7 @@ static bool is_local_voter_key(const struct quorum *quorum, int32_t voter_id,
 /* Validates the sender's node ID and epoch. Returns a Kafka error code. */
 static int16_t validate_sender(const struct quorum *quorum, int32_t id, int32_t epoch)
 {
-    if (quorum->broken || quorum->closing || quorum->role == QUORUM_OPENING) {
+    if (quorum->failed || quorum->closing || quorum->role == QUORUM_OPENING) {
         return KAFKA_BROKER_NOT_AVAILABLE;
     }
     if (epoch < quorum->election.epoch) {
@@ -203,10 +203,10 @@ static int16_t process_begin_epoch(struct quorum *quorum,
     struct quorum_endpoint at;
     if (!quorum_maybe_transition(quorum, partition->leader_epoch, partition->leader_id,
                                  parse_leader_endpoint(quorum, request, &at))) {
-        trace_error(env_trace(quorum->env),
-                    "quorum: node %" PRId32 " claims to be the leader of epoch %" PRId32
-                    ", but node %" PRId32 " is the known leader",
-                    partition->leader_id, partition->leader_epoch, quorum->election.leader_id);
+        logger_error(env_logger(quorum->env),
+                     "quorum: node %" PRId32 " claims to be the leader of epoch %" PRId32
+                     ", but node %" PRId32 " is the known leader",
+                     partition->leader_id, partition->leader_epoch, quorum->election.leader_id);
         return KAFKA_INVALID_REQUEST;
     }
     return is_local_voter_key(quorum, request->voter_id, partition->voter_directory_id)

@@ -60,8 +60,8 @@ void quorum_change_end(struct quorum *quorum, int16_t error, const char *why)
     }
     respond_to_change(quorum, error, why);
     if (error != KAFKA_NONE) {
-        trace_warn(env_trace(quorum->env), "quorum: voter change failed with %s: %s",
-                   kafka_error_name(error), why);
+        logger_warn(env_logger(quorum->env), "quorum: voter change failed with %s: %s",
+                    kafka_error_name(error), why);
     }
     quorum->leader.change = (struct quorum_change){0};
 }
@@ -73,7 +73,7 @@ static int16_t check_leader(const struct quorum *quorum, struct wire_str cluster
         err_set(why, "the request's cluster ID does not match %s", quorum->config.cluster_id);
         return KAFKA_INCONSISTENT_CLUSTER_ID;
     }
-    if (quorum->role != QUORUM_LEADER || quorum->broken || quorum->closing) {
+    if (quorum->role != QUORUM_LEADER || quorum->failed || quorum->closing) {
         err_set(why, "node %" PRId32 " is not the quorum leader", quorum->config.node_id);
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
@@ -195,9 +195,9 @@ void quorum_handle_add_voter(struct quorum *quorum, struct quorum_pending *pendi
     struct quorum_endpoint at = {.port = voter.port};
     memcpy(at.host, voter.host, sizeof at.host);
     (void)quorum_add_peer(quorum, voter.id, &at);
-    trace_info(env_trace(quorum->env),
-               "quorum: node %" PRId32 " at %s:%u is being added as a voter", voter.id, voter.host,
-               (unsigned)voter.port);
+    logger_info(env_logger(quorum->env),
+                "quorum: node %" PRId32 " at %s:%u is being added as a voter", voter.id, voter.host,
+                (unsigned)voter.port);
 }
 
 static void send_api_versions(struct quorum *quorum)
@@ -337,8 +337,8 @@ void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pe
         return;
     }
     begin_change(quorum, pending);
-    trace_info(env_trace(quorum->env),
-               "quorum: node %" PRId32 " is being removed from the voter set", request->voter_id);
+    logger_info(env_logger(quorum->env),
+                "quorum: node %" PRId32 " is being removed from the voter set", request->voter_id);
     struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     *set = *quorum_voters(quorum);
     quorum_set_remove(set, request->voter_id);
@@ -372,7 +372,8 @@ static int16_t validate_update(const struct quorum *quorum,
         return KAFKA_INVALID_REQUEST;
     }
     const struct quorum_voter *known = quorum_set_find(quorum_voters(quorum), voter->id);
-    bool matches = known != NULL && quorum_key_fits(known, voter->id, &voter->directory_id);
+    bool matches =
+        known != NULL && quorum_voter_key_matches(known, voter->id, &voter->directory_id);
     return matches ? KAFKA_NONE : KAFKA_VOTER_NOT_FOUND;
 }
 

@@ -31,16 +31,16 @@ static void find_snapshot(void *ctx, const char *name, bool is_dir)
 static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *data)
 {
     struct inspection *inspection = ctx;
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
     if (inspection->error == ERR_NONE) {
         inspection->error =
-            record_walk_init(&walk, data, batch->size, batch->size, &inspection->text);
+            record_iterator_init(&walk, data, batch->size, batch->size, &inspection->text);
     }
     if (inspection->error != ERR_NONE) {
         return;
     }
-    while (inspection->error == ERR_NONE && record_walk_next(&walk, &record)) {
+    while (inspection->error == ERR_NONE && record_iterator_next(&walk, &record)) {
         int64_t offset = inspection->in_snapshot ? inspection->snapshot_end - 1 : record.offset;
         bool control = (batch->attributes & BATCH_CONTROL) != 0;
         if (control && record_control_type(record.key) == CONTROL_KRAFT_VERSION) {
@@ -51,7 +51,7 @@ static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *dat
                               offset);
         }
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
 }
 
 enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,

@@ -71,7 +71,7 @@ int16_t quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level, bool
         return error;
     }
     int64_t offset = -1;
-    trace_info(env_trace(quorum->env), "quorum: upgrading kraft.version from 0 to %d", level);
+    logger_info(env_logger(quorum->env), "quorum: upgrading kraft.version from 0 to %d", level);
     return quorum_append_voters(quorum, level, quorum->leader.reported_voters, &offset)
                ? KAFKA_NONE
                : KAFKA_UNKNOWN_SERVER_ERROR;

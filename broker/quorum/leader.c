@@ -153,7 +153,7 @@ static int descending(const void *a, const void *b)
     return left < right ? 1 : left > right ? -1 : 0;
 }
 
-bool quorum_lead_recorded(const struct quorum *quorum)
+bool quorum_leadership_is_durable(const struct quorum *quorum)
 {
     return quorum->state_file.durable.epoch == quorum->election.epoch &&
            quorum->state_file.durable.leader_id == quorum->config.node_id;
@@ -162,7 +162,7 @@ bool quorum_lead_recorded(const struct quorum *quorum)
 /* The leader counts only its fsynced records, and none until its leadership is persisted. */
 static int64_t local_durable_end(const struct quorum *quorum)
 {
-    return quorum_lead_recorded(quorum) ? log_durable_end(quorum->log) : -1;
+    return quorum_leadership_is_durable(quorum) ? log_durable_end(quorum->log) : -1;
 }
 
 /* Rounds `end` down to a batch boundary. A batch must commit atomically, even if a faulty replica
@@ -200,13 +200,13 @@ void quorum_leader_update_watermark(struct quorum *quorum)
         return;
     }
     quorum->high_watermark = end;
-    log_note_high_watermark(quorum->log, end);
+    log_set_high_watermark(quorum->log, end);
     quorum_wake_listener(quorum);
     quorum_poll_delayed_fetches(quorum);
     quorum_change_committed(quorum);
 }
 
-bool quorum_lacks_room(const struct quorum *quorum)
+bool quorum_disk_is_full(const struct quorum *quorum)
 {
     return quorum->state_file.disk_full || (quorum->log != NULL && log_dir_full(quorum->dir) &&
                                             log_end(quorum->log) < log_assigned_end(quorum->log));
@@ -217,7 +217,7 @@ bool quorum_lacks_room(const struct quorum *quorum)
 static void update_check_quorum(struct quorum *quorum)
 {
     int32_t fetched = quorum_self_is_voter(quorum) ? 1 : 0; /* the leader counts itself */
-    if (quorum_lacks_room(quorum)) {
+    if (quorum_disk_is_full(quorum)) {
         return; /* let the deadline expire, so that a node with free space takes over */
     }
     FOR_EACH_VOTER(quorum, i) {

@@ -9,7 +9,7 @@
 
 static bool is_running(const struct quorum *quorum)
 {
-    return !quorum->closing && !quorum->broken;
+    return !quorum->closing && !quorum->failed;
 }
 
 void quorum_wake_listener(struct quorum *quorum)
@@ -73,7 +73,7 @@ static void read_more(struct quorum *quorum)
         .offset = quorum->listener.next_offset,
         .limit_offset = quorum->high_watermark,
         .max_bytes = chunk_bytes == 0 ? (uint32_t)QUORUM_REPLAY_CHUNK_BYTES : chunk_bytes,
-        .whole_first = true,
+        .min_one_batch = true,
         .want_bytes = true,
         .done = read_done,
         .ctx = quorum,
@@ -227,7 +227,7 @@ static void notify_next(struct env_post *post)
     struct quorum *quorum = CONTAINER_OF(post, struct quorum, listener.notify);
     ASSERT(!quorum->closing);
     bool notified = false;
-    if (quorum->broken) {
+    if (quorum->failed) {
         notified = notify_deactivated(quorum) || notify_failed(quorum);
     } else if (quorum->listener.state != LISTENER_WAITING) {
         notified =

@@ -15,7 +15,7 @@ void quorum_send(struct quorum *quorum, struct quorum_peer *peer, int16_t api_ke
     ASSERT(quorum_may_send(quorum, peer) && quorum->config.peers.send != NULL);
     peer->token = ++quorum->last_token;
     peer->api_key = api_key;
-    struct quorum_send send = {
+    struct quorum_outbound_request send = {
         .token = peer->token,
         .to = peer->voter.id,
         .host = peer->voter.host,
@@ -49,10 +49,10 @@ bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32
     }
     enum quorum_role role = quorum->role;
     if (!quorum_maybe_transition(quorum, epoch, leader_id, at)) {
-        trace_error(env_trace(quorum->env),
-                    "quorum: a response names node %" PRId32 " as leader of epoch %" PRId32
-                    ", but node %" PRId32 " is the known leader",
-                    leader_id, epoch, quorum->election.leader_id);
+        logger_error(env_logger(quorum->env),
+                     "quorum: a response names node %" PRId32 " as leader of epoch %" PRId32
+                     ", but node %" PRId32 " is the known leader",
+                     leader_id, epoch, quorum->election.leader_id);
         return true;
     }
     return quorum->role != role;
@@ -75,7 +75,7 @@ static void on_request_failed(struct quorum *quorum, struct quorum_peer *peer, e
     }
 }
 
-void quorum_answered(struct quorum *quorum, uint64_t token, enum err error, const void *response)
+void quorum_on_response(struct quorum *quorum, uint64_t token, enum err error, const void *response)
 {
     struct quorum_peer *peer = NULL;
     FOR_EACH_PEER(quorum, i) {
@@ -83,7 +83,7 @@ void quorum_answered(struct quorum *quorum, uint64_t token, enum err error, cons
             peer = &quorum->peers[i];
         }
     }
-    if (peer == NULL || quorum->closing || quorum->broken) {
+    if (peer == NULL || quorum->closing || quorum->failed) {
         return;
     }
     ASSERT(error != ERR_NONE || response != NULL);

@@ -55,14 +55,14 @@ struct quorum_peer *quorum_find_voter_by_key(struct quorum *quorum, int32_t id,
                                              const struct uuid *directory_id)
 {
     struct quorum_peer *peer = quorum_find_voter(quorum, id);
-    return peer != NULL && quorum_key_fits(&peer->voter, id, directory_id) ? peer : NULL;
+    return peer != NULL && quorum_voter_key_matches(&peer->voter, id, directory_id) ? peer : NULL;
 }
 
 bool quorum_self_is_voter(const struct quorum *quorum)
 {
     FOR_EACH_VOTER(quorum, i) {
-        if (quorum_key_fits(&quorum->peers[i].voter, quorum->config.node_id,
-                            &quorum->config.directory_id)) {
+        if (quorum_voter_key_matches(&quorum->peers[i].voter, quorum->config.node_id,
+                                     &quorum->config.directory_id)) {
             return true;
         }
     }
@@ -82,10 +82,10 @@ bool quorum_can_be_candidate(const struct quorum *quorum)
     const struct quorum_voter *before =
         quorum_set_find(&history->voters[count - 2]->set, quorum->config.node_id);
     return before != NULL &&
-           quorum_key_fits(before, quorum->config.node_id, &quorum->config.directory_id);
+           quorum_voter_key_matches(before, quorum->config.node_id, &quorum->config.directory_id);
 }
 
-int64_t quorum_answered_at_ms(const struct quorum *quorum, int32_t id)
+int64_t quorum_last_response_ms(const struct quorum *quorum, int32_t id)
 {
     FOR_EACH_VOTER(quorum, i) {
         if (quorum->peers[i].voter.id == id) {

@@ -6,8 +6,8 @@
 
 static void follower_timed_out(struct quorum *quorum)
 {
-    trace_info(
-        env_trace(quorum->env), "quorum: node %" PRId32 " lost its leader, node %" PRId32 ": %s",
+    logger_info(
+        env_logger(quorum->env), "quorum: node %" PRId32 " lost its leader, node %" PRId32 ": %s",
         quorum->config.node_id, quorum->election.leader_id,
         quorum->follower.leader_resigned ? "the leader resigned" : "the fetch timeout expired");
     quorum_become_prospective(quorum); /* an observer becomes unattached instead */
@@ -32,7 +32,7 @@ static void prospective_timed_out(struct quorum *quorum)
 static void majority_lost(struct quorum *quorum)
 {
     struct err_text why = {{0}};
-    if (quorum_lacks_room(quorum)) {
+    if (quorum_disk_is_full(quorum)) {
         quorum_step_down(quorum, "its disk is full, so it cannot write metadata");
         return;
     }
@@ -43,7 +43,7 @@ static void majority_lost(struct quorum *quorum)
 
 static void deadline_passed(struct quorum *quorum)
 {
-    ASSERT(!quorum->broken && !quorum->closing);
+    ASSERT(!quorum->failed && !quorum->closing);
     switch (quorum->role) {
     case QUORUM_UNATTACHED:
     case QUORUM_VOTED:
@@ -169,7 +169,7 @@ static int64_t next_due_ms(const struct quorum *quorum)
 static void timer_fired(struct env_timer *timer)
 {
     struct quorum *quorum = CONTAINER_OF(timer, struct quorum, timer);
-    if (quorum->broken || quorum->closing) {
+    if (quorum->failed || quorum->closing) {
         return;
     }
     quorum_poll_delayed_fetches(quorum);
@@ -181,11 +181,11 @@ static void timer_fired(struct env_timer *timer)
 
 void quorum_poll(struct quorum *quorum)
 {
-    if (quorum->broken || quorum->closing || quorum->role == QUORUM_OPENING) {
+    if (quorum->failed || quorum->closing || quorum->role == QUORUM_OPENING) {
         return;
     }
     poll_role(quorum);
-    if (quorum->broken) {
+    if (quorum->failed) {
         return;
     }
     quorum_check_candidate(quorum);

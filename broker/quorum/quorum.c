@@ -41,7 +41,7 @@ static void on_log_failed(void *ctx, struct log *log, enum err error, const stru
 static const struct log_events metadata_log_events = {
     .written = log_written, .durable = log_durable, .failed = on_log_failed};
 
-static void log_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void log_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct quorum *quorum = ctx;
     ASSERT(log == quorum->log && quorum->log_opening);
@@ -132,8 +132,8 @@ static void log_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct quorum *quorum = ctx;
     if (error != ERR_NONE) {
-        trace_error(env_trace(quorum->env), "quorum: cannot close the metadata log: %s",
-                    text->text);
+        logger_error(env_logger(quorum->env), "quorum: cannot close the metadata log: %s",
+                     text->text);
     }
     quorum->closed(quorum->closed_ctx);
 }
@@ -240,7 +240,7 @@ int64_t quorum_high_watermark(const struct quorum *quorum)
     return quorum->high_watermark;
 }
 
-int64_t quorum_delivered(const struct quorum *quorum)
+int64_t quorum_delivered_offset(const struct quorum *quorum)
 {
     return quorum->listener.next_offset;
 }

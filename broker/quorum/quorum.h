@@ -80,8 +80,8 @@ struct quorum_voter_set {
 };
 
 /* An outbound request to another node's controller listener. */
-struct quorum_send {
-    uint64_t token;   /* correlation token for quorum_answered() */
+struct quorum_outbound_request {
+    uint64_t token;   /* correlation token for quorum_on_response() */
     int32_t to;       /* destination node ID; values below -1 identify bootstrap servers */
     const char *host; /* valid during the call; a node's address can change between requests */
     uint16_t port;
@@ -92,10 +92,10 @@ struct quorum_send {
     int64_t timeout_ms;
 };
 
-struct quorum_peers {
+struct quorum_transport {
     /* Sends a request. The transport must report the response or failure exactly once through
-     * quorum_answered(), after this function has returned. */
-    void (*send)(void *ctx, const struct quorum_send *send);
+     * quorum_on_response(), after this function has returned. */
+    void (*send)(void *ctx, const struct quorum_outbound_request *send);
     void *ctx;
 };
 
@@ -114,11 +114,11 @@ struct quorum_config {
     /* This node's advertised controller listeners. The first is the one named `listener`. */
     struct quorum_endpoint endpoints[QUORUM_ENDPOINTS_MAX];
     int32_t endpoint_count;
-    bool may_vote;               /* this node is a controller, so it can become a voter */
-    bool auto_join;              /* controller.quorum.auto.join.enable (KIP-1186) */
-    struct quorum_peers peers;   /* the transport; optional in a single-node quorum */
-    int32_t election_timeout_ms; /* controller.quorum.election.timeout.ms */
-    int32_t fetch_timeout_ms;    /* controller.quorum.fetch.timeout.ms */
+    bool is_controller;            /* this node is a controller, so it can become a voter */
+    bool auto_join;                /* controller.quorum.auto.join.enable (KIP-1186) */
+    struct quorum_transport peers; /* the transport; optional in a single-node quorum */
+    int32_t election_timeout_ms;   /* controller.quorum.election.timeout.ms */
+    int32_t fetch_timeout_ms;      /* controller.quorum.fetch.timeout.ms */
     int32_t election_backoff_max_ms;
     int32_t request_timeout_ms;  /* controller.quorum.request.timeout.ms; 0 = 2000 */
     int32_t retry_backoff_ms;    /* controller.quorum.retry.backoff.ms; 0 = 20 */
@@ -157,7 +157,7 @@ struct quorum_committed {
 /* One chunk of a snapshot: complete record batches, including control batches, whose offsets are
  * unrelated to log offsets. Together the chunks describe the state up to and including last_offset,
  * and replace everything delivered earlier. */
-struct quorum_snapshot_part {
+struct quorum_snapshot_chunk {
     const uint8_t *batches; /* valid only during the callback */
     size_t size_bytes;
     bool first; /* starts a snapshot; discard any partially loaded one */
@@ -187,7 +187,7 @@ struct quorum_events {
     void (*failed)(void *ctx, enum err error, const struct err_text *text);
     /* Delivers a snapshot chunk, at startup or after this node fetched a snapshot. Never called on
      * an active leader. */
-    void (*snapshot)(void *ctx, const struct quorum_snapshot_part *part);
+    void (*snapshot)(void *ctx, const struct quorum_snapshot_chunk *part);
     /* A snapshot is due. The owner either calls quorum_snapshot() within this callback, or declines
      * and is called again after the next delivery. */
     void (*snapshot_due)(void *ctx);
@@ -253,10 +253,8 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
  * ERR_UNSUPPORTED means that the nodes share no API version. After ERR_REFUSED from its leader, a
  * follower requests pre-votes immediately. That is harmless if only the address is wrong, because
  * voters that still reach the leader reject them (KIP-996). */
-void quorum_answered(struct quorum *quorum, uint64_t token, enum err error, const void *response);
-
-/* Transitional alias; the struct is defined in common/wire/api_call.h. */
-#define quorum_call api_call
+void quorum_on_response(struct quorum *quorum, uint64_t token, enum err error,
+                        const void *response);
 
 /* Returns true if quorum_submit() accepts this API. */
 bool quorum_handles(int16_t api_key);
@@ -283,17 +281,18 @@ enum quorum_role quorum_role(const struct quorum *quorum);
 int32_t quorum_epoch(const struct quorum *quorum);
 int32_t quorum_leader(const struct quorum *quorum);         /* -1 if unknown */
 int64_t quorum_high_watermark(const struct quorum *quorum); /* -1 if unknown */
-int64_t quorum_delivered(const struct quorum *quorum);      /* one past the last delivered offset */
+int64_t
+quorum_delivered_offset(const struct quorum *quorum); /* one past the last delivered offset */
 /* True if the delivered records end at the leader's high watermark as last reported, so that they
  * describe the current state of the cluster and not a point in its history. */
 bool quorum_caught_up(const struct quorum *quorum);
 /* Returns true if a full disk is blocking a write to the metadata log or quorum-state. */
-bool quorum_lacks_room(const struct quorum *quorum);
+bool quorum_disk_is_full(const struct quorum *quorum);
 struct log *quorum_log(const struct quorum *quorum); /* NULL while opening */
 
 /* Returns the monotonic time of the last response from voter `id`, or -1 if it has never responded
  * or is not a voter. */
-int64_t quorum_answered_at_ms(const struct quorum *quorum, int32_t id);
+int64_t quorum_last_response_ms(const struct quorum *quorum, int32_t id);
 
 /* Gets the leader's controller listener. Returns false if the leader or its address is unknown. */
 bool quorum_leader_endpoint(const struct quorum *quorum, struct quorum_endpoint *out);

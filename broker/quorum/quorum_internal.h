@@ -23,7 +23,7 @@ struct quorum {
     struct log *log;
     bool log_opening;
     bool log_ready;
-    bool broken;      /* quorum_fail() was called */
+    bool failed;      /* quorum_fail() was called */
     bool closing;     /* quorum_close() was called */
     bool close_begun; /* outstanding work has drained and the log is being closed */
     void (*closed)(void *ctx);
@@ -56,7 +56,7 @@ struct quorum {
     struct quorum_load load;
     struct quorum_download download;
     struct list tasks; /* struct quorum_task */
-    struct env_lane *lanes[ENV_WORKERS];
+    struct env_queue *queues[ENV_WORKERS];
 };
 
 /* Closes the log once no I/O or request is outstanding. Call it whenever one completes during
@@ -189,7 +189,7 @@ int16_t quorum_validate_target(const struct quorum *quorum, struct wire_str clus
 bool quorum_requests_busy(const struct quorum *quorum);
 
 /* Returns true if this node's leadership of the current epoch is fsynced in quorum-state. */
-bool quorum_lead_recorded(const struct quorum *quorum);
+bool quorum_leadership_is_durable(const struct quorum *quorum);
 bool quorum_append_leader_change(struct quorum *quorum); /* returns false on a fatal error */
 /* Appends a VotersRecord, preceded by a KRaftVersionRecord unless `version` is 0. The set takes
  * effect immediately. Returns false on a fatal error. */

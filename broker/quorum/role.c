@@ -46,13 +46,13 @@ static int64_t election_due_ms(struct quorum *quorum)
 void quorum_fail(struct quorum *quorum, enum err error, const struct err_text *text)
 {
     ASSERT(error != ERR_NONE);
-    if (quorum->broken || quorum->closing) {
+    if (quorum->failed || quorum->closing) {
         return;
     }
-    trace_error(env_trace(quorum->env),
-                "quorum: node %" PRId32 " left the quorum after a fatal error: %s",
-                quorum->config.node_id, text->text);
-    quorum->broken = true;
+    logger_error(env_logger(quorum->env),
+                 "quorum: node %" PRId32 " left the quorum after a fatal error: %s",
+                 quorum->config.node_id, text->text);
+    quorum->failed = true;
     quorum->role = QUORUM_RESIGNED;
     quorum->election.leader_id = -1;
     quorum->listener.failure_due = true;
@@ -100,8 +100,8 @@ void quorum_on_voters_changed(struct quorum *quorum, bool was_voter)
 {
     bool is_voter = quorum_self_is_voter(quorum);
     if (is_voter != was_voter && quorum->role != QUORUM_OPENING) {
-        trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " is %s voter",
-                   quorum->config.node_id, is_voter ? "a" : "no longer a");
+        logger_info(env_logger(quorum->env), "quorum: node %" PRId32 " is %s voter",
+                    quorum->config.node_id, is_voter ? "a" : "no longer a");
     }
     switch (quorum->role) {
     case QUORUM_LEADER:
@@ -168,9 +168,9 @@ void quorum_become_follower(struct quorum *quorum, int32_t epoch, int32_t leader
     }
     if (quorum->election.leader_id != leader_id) {
         quorum->election.leader_id = leader_id;
-        trace_info(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " follows node %" PRId32 " in epoch %" PRId32,
-                   quorum->config.node_id, leader_id, epoch);
+        logger_info(env_logger(quorum->env),
+                    "quorum: node %" PRId32 " follows node %" PRId32 " in epoch %" PRId32,
+                    quorum->config.node_id, leader_id, epoch);
         quorum_state_file_write(quorum);
     }
     enter_role(quorum, QUORUM_FOLLOWER);
@@ -225,8 +225,9 @@ void quorum_become_candidate(struct quorum *quorum)
     quorum_reset_ballots(quorum);
     quorum->candidate.attempts++;
     quorum->deadline_ms = election_due_ms(quorum);
-    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " is a candidate in epoch %" PRId32,
-               quorum->config.node_id, quorum->election.epoch);
+    logger_info(env_logger(quorum->env),
+                "quorum: node %" PRId32 " is a candidate in epoch %" PRId32, quorum->config.node_id,
+                quorum->election.epoch);
 }
 
 void quorum_become_leader(struct quorum *quorum)
@@ -244,8 +245,8 @@ void quorum_become_leader(struct quorum *quorum)
     }
     quorum->leader.observer_count = 0;
     quorum->deadline_ms = env_now_ms(quorum->env) + quorum_majority_timeout_ms(quorum);
-    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " leads epoch %" PRId32,
-               quorum->config.node_id, quorum->election.epoch);
+    logger_info(env_logger(quorum->env), "quorum: node %" PRId32 " leads epoch %" PRId32,
+                quorum->config.node_id, quorum->election.epoch);
     quorum_upgrade_begin(quorum);
     (void)quorum_append_leader_change(quorum);
 }
@@ -269,9 +270,9 @@ void quorum_become_sole_leader(struct quorum *quorum)
     quorum->candidate.attempts = 0;
     quorum->leader.observer_count = 0;
     quorum_find_voter(quorum, id)->ballot = BALLOT_GRANTED;
-    trace_info(env_trace(quorum->env),
-               "quorum: node %" PRId32 " leads epoch %" PRId32 ": it is the only voter", id,
-               quorum->election.epoch);
+    logger_info(env_logger(quorum->env),
+                "quorum: node %" PRId32 " leads epoch %" PRId32 ": it is the only voter", id,
+                quorum->election.epoch);
     quorum_state_file_write(quorum);
     quorum_upgrade_begin(quorum);
     if (quorum_append_leader_change(quorum)) {
@@ -294,11 +295,11 @@ static void enter_initial_role(struct quorum *quorum)
         quorum_become_unattached(quorum, quorum->election.epoch);
     }
     if (!quorum->voting_enabled) {
-        trace_info(env_trace(quorum->env),
-                   "quorum: node %" PRId32
-                   " has no quorum-state file; it will not vote until all other voters report "
-                   "empty logs or it has replicated all committed records",
-                   quorum->config.node_id);
+        logger_info(env_logger(quorum->env),
+                    "quorum: node %" PRId32
+                    " has no quorum-state file; it will not vote until all other voters report "
+                    "empty logs or it has replicated all committed records",
+                    quorum->config.node_id);
         /* These pre-votes only announce an empty log, so send them early. */
         int64_t now_ms = env_now_ms(quorum->env);
         quorum->deadline_ms =
@@ -309,7 +310,7 @@ static void enter_initial_role(struct quorum *quorum)
 
 void quorum_on_state_loaded(struct quorum *quorum)
 {
-    if (!quorum->log_ready || !quorum->state_file.loaded || quorum->broken) {
+    if (!quorum->log_ready || !quorum->state_file.loaded || quorum->failed) {
         return;
     }
     ASSERT(quorum->role == QUORUM_OPENING);
@@ -325,11 +326,11 @@ void quorum_on_state_loaded(struct quorum *quorum)
         quorum->election.leader_id = -1;
     }
     quorum->role = quorum->election.voted_id >= 0 ? QUORUM_VOTED : QUORUM_UNATTACHED;
-    trace_info(env_trace(quorum->env),
-               "quorum: node %" PRId32 " opened its log: offsets %" PRId64 " to %" PRId64
-               ", epoch %" PRId32,
-               quorum->config.node_id, log_start(quorum->log), log_end(quorum->log),
-               quorum->election.epoch);
+    logger_info(env_logger(quorum->env),
+                "quorum: node %" PRId32 " opened its log: offsets %" PRId64 " to %" PRId64
+                ", epoch %" PRId32,
+                quorum->config.node_id, log_start(quorum->log), log_end(quorum->log),
+                quorum->election.epoch);
     ASSERT(quorum->listener.next_offset == 0 &&
            (quorum->load.active || log_start(quorum->log) == 0));
     quorum->listener.state = LISTENER_OPEN_DUE;
@@ -339,7 +340,7 @@ void quorum_on_state_loaded(struct quorum *quorum)
 
 void quorum_on_state_persisted(struct quorum *quorum)
 {
-    if (quorum->broken) {
+    if (quorum->failed) {
         return;
     }
     quorum_send_durable_votes(quorum);
@@ -350,9 +351,9 @@ void quorum_on_state_persisted(struct quorum *quorum)
 void quorum_step_down(struct quorum *quorum, const char *why)
 {
     ASSERT(quorum->role == QUORUM_LEADER);
-    trace_info(env_trace(quorum->env),
-               "quorum: node %" PRId32 " resigns as leader of epoch %" PRId32 ": %s",
-               quorum->config.node_id, quorum->election.epoch, why);
+    logger_info(env_logger(quorum->env),
+                "quorum: node %" PRId32 " resigns as leader of epoch %" PRId32 ": %s",
+                quorum->config.node_id, quorum->election.epoch, why);
     quorum->election.leader_id = -1;
     enter_role(quorum, QUORUM_RESIGNED);
     FOR_EACH_VOTER(quorum, i) {
@@ -400,8 +401,8 @@ bool quorum_maybe_transition(struct quorum *quorum, int32_t epoch, int32_t leade
 void quorum_enable_voting(struct quorum *quorum, const char *why)
 {
     ASSERT(!quorum->voting_enabled);
-    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " can now vote: %s",
-               quorum->config.node_id, why);
+    logger_info(env_logger(quorum->env), "quorum: node %" PRId32 " can now vote: %s",
+                quorum->config.node_id, why);
     quorum->voting_enabled = true;
     quorum_state_file_write(quorum);
 }

@@ -78,12 +78,12 @@ static void chunk_finished(struct quorum_task *task)
     if (current) {
         download->task = NULL;
     }
-    if (quorum->closing || quorum->broken) {
+    if (quorum->closing || quorum->failed) {
         return;
     }
     if (task->error == ERR_NO_SPACE || task->error == ERR_CORRUPT) {
-        trace_error(env_trace(quorum->env),
-                    "quorum: snapshot download failed and will be retried: %s", task->text.text);
+        logger_error(env_logger(quorum->env),
+                     "quorum: snapshot download failed and will be retried: %s", task->text.text);
         if (current) {
             quorum_download_cancel(quorum);
             quorum->download.not_before_ms = env_now_ms(quorum->env) + DROPPED_RETRY_MS;
@@ -93,11 +93,11 @@ static void chunk_finished(struct quorum_task *task)
         quorum_fail(quorum, task->error, &task->text);
         return;
     } else if (chunk->snapshot.size_bytes >= 0) {
-        trace_info(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " has fetched snapshot %" PRId64 "-%" PRId32 ", %" PRId64
-                   " bytes",
-                   quorum->config.node_id, chunk->snapshot.id.end_offset, chunk->snapshot.id.epoch,
-                   chunk->snapshot.size_bytes);
+        logger_info(env_logger(quorum->env),
+                    "quorum: node %" PRId32 " has fetched snapshot %" PRId64 "-%" PRId32
+                    ", %" PRId64 " bytes",
+                    quorum->config.node_id, chunk->snapshot.id.end_offset, chunk->snapshot.id.epoch,
+                    chunk->snapshot.size_bytes);
         if (current) {
             quorum_download_cancel(quorum);
         }
@@ -145,19 +145,19 @@ void quorum_download_begin(struct quorum *quorum, int64_t end_offset, int32_t ep
     ASSERT(quorum->role == QUORUM_FOLLOWER && !quorum->download.active);
     if (end_offset <= 0 || epoch < 0 || epoch > quorum->election.epoch ||
         end_offset <= quorum_committed_end(quorum)) {
-        trace_error(env_trace(quorum->env),
-                    "quorum: node %" PRId32 " offered invalid or outdated snapshot %" PRId64
-                    "-%" PRId32 "; offsets below %" PRId64 " are already committed locally",
-                    quorum->election.leader_id, end_offset, epoch, quorum_committed_end(quorum));
+        logger_error(env_logger(quorum->env),
+                     "quorum: node %" PRId32 " offered invalid or outdated snapshot %" PRId64
+                     "-%" PRId32 "; offsets below %" PRId64 " are already committed locally",
+                     quorum->election.leader_id, end_offset, epoch, quorum_committed_end(quorum));
         return;
     }
     if (env_now_ms(quorum->env) < quorum->download.not_before_ms) {
         return;
     }
-    trace_info(env_trace(quorum->env),
-               "quorum: node %" PRId32 " fetches snapshot %" PRId64 "-%" PRId32
-               " from node %" PRId32,
-               quorum->config.node_id, end_offset, epoch, quorum->election.leader_id);
+    logger_info(env_logger(quorum->env),
+                "quorum: node %" PRId32 " fetches snapshot %" PRId64 "-%" PRId32
+                " from node %" PRId32,
+                quorum->config.node_id, end_offset, epoch, quorum->election.leader_id);
     quorum->download =
         (struct quorum_download){.active = true, .id = {end_offset, epoch}, .size_bytes = -1};
 }
@@ -200,10 +200,10 @@ static void accept_chunk(struct quorum *quorum,
                            (download->size_bytes < 0 || partition->size == download->size_bytes) &&
                            partition->size - partition->position >= records->size;
     if (!matches_request) {
-        trace_error(env_trace(quorum->env),
-                    "quorum: node %" PRId32
-                    " returned a snapshot range that was not requested; restarting the download",
-                    quorum->election.leader_id);
+        logger_error(env_logger(quorum->env),
+                     "quorum: node %" PRId32
+                     " returned a snapshot range that was not requested; restarting the download",
+                     quorum->election.leader_id);
         quorum_download_cancel(quorum);
         return;
     }
@@ -218,9 +218,9 @@ void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer
     const struct fetch_snapshot_response *fetched = response;
     if (fetched->error_code != 0 || fetched->topics.count != 1 ||
         fetched->topics.items[0].partitions.count != 1) {
-        trace_warn(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " rejected a FetchSnapshot request: %s", peer->voter.id,
-                   kafka_error_name(fetched->error_code));
+        logger_warn(env_logger(quorum->env),
+                    "quorum: node %" PRId32 " rejected a FetchSnapshot request: %s", peer->voter.id,
+                    kafka_error_name(fetched->error_code));
         quorum_download_cancel(quorum);
         return;
     }
@@ -242,10 +242,10 @@ void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer
         peer->retry_at_ms = 0;
     }
     if (partition->error_code != KAFKA_NONE) {
-        trace_warn(env_trace(quorum->env),
-                   "quorum: node %" PRId32
-                   " returned %s for FetchSnapshot; restarting the download",
-                   peer->voter.id, kafka_error_name(partition->error_code));
+        logger_warn(env_logger(quorum->env),
+                    "quorum: node %" PRId32
+                    " returned %s for FetchSnapshot; restarting the download",
+                    peer->voter.id, kafka_error_name(partition->error_code));
         quorum_download_cancel(quorum);
         return;
     }

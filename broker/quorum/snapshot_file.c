@@ -66,14 +66,14 @@ bool snapshot_name_parse(const char *name, struct quorum_snapshot_id *id, bool *
 
 /* Returns the type of a control batch's first record, or -1 if the batch has no control record. */
 static int16_t control_type(const uint8_t *data, const struct batch *batch, struct record *record,
-                            struct record_walk *walk)
+                            struct record_iterator *walk)
 {
     if ((batch->attributes & BATCH_CONTROL) == 0 ||
-        record_walk_init(walk, data, batch->size, batch->size, NULL) != ERR_NONE) {
+        record_iterator_init(walk, data, batch->size, batch->size, NULL) != ERR_NONE) {
         return -1;
     }
-    if (!record_walk_next(walk, record)) {
-        record_walk_free(walk);
+    if (!record_iterator_next(walk, record)) {
+        record_iterator_free(walk);
         return -1;
     }
     return record_control_type(record->key);
@@ -81,11 +81,11 @@ static int16_t control_type(const uint8_t *data, const struct batch *batch, stru
 
 static bool is_control(const uint8_t *data, const struct batch *batch, int16_t type)
 {
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
     int16_t found = control_type(data, batch, &record, &walk);
     if (found >= 0) {
-        record_walk_free(&walk);
+        record_iterator_free(&walk);
     }
     return found == type;
 }
@@ -241,7 +241,7 @@ enum err snapshot_read_header(struct env_fs *fs, const char *path, struct quorum
     }
     if (e == ERR_NONE) {
         struct batch batch;
-        struct record_walk walk;
+        struct record_iterator walk;
         struct record record;
         e = batch_parse(buf->data, buf->size, &batch, text);
         ASSERT(e == ERR_NONE); /* snapshot_read() has already parsed this batch */
@@ -250,7 +250,7 @@ enum err snapshot_read_header(struct env_fs *fs, const char *path, struct quorum
         struct wire_in in = wire_in_of(record.value.data, (size_t)record.value.size);
         (void)wire_get_i16(&in);
         out->timestamp_ms = wire_get_i64(&in);
-        record_walk_free(&walk);
+        record_iterator_free(&walk);
     }
     if (e != ERR_NONE) {
         err_wrap(text, "%s", path);

@@ -39,19 +39,19 @@ void quorum_task_submit(struct quorum_task *task, enum env_worker worker)
 {
     struct quorum *quorum = task->quorum;
     ASSERT(task->run != NULL && task->finished != NULL && !quorum->close_begun);
-    if (quorum->lanes[worker] == NULL) {
-        quorum->lanes[worker] = env_lane_open(quorum->env, worker);
+    if (quorum->queues[worker] == NULL) {
+        quorum->queues[worker] = env_queue_open(quorum->env, worker);
     }
-    env_job_submit(quorum->env, quorum->lanes[worker], &task->base.job);
+    env_job_submit(quorum->env, quorum->queues[worker], &task->base.job);
 }
 
 void quorum_tasks_close(struct quorum *quorum)
 {
     ASSERT(list_empty(&quorum->tasks));
     for (int i = 0; i < ENV_WORKERS; i++) {
-        if (quorum->lanes[i] != NULL) {
-            env_lane_close(quorum->env, quorum->lanes[i]);
-            quorum->lanes[i] = NULL;
+        if (quorum->queues[i] != NULL) {
+            env_queue_close(quorum->env, quorum->queues[i]);
+            quorum->queues[i] = NULL;
         }
     }
 }

@@ -37,7 +37,7 @@ static void load_finished(struct quorum_task *task)
         return; /* the load was cancelled or replaced by a newer snapshot */
     }
     load->task = NULL;
-    if (quorum->closing || quorum->broken) {
+    if (quorum->closing || quorum->failed) {
         return;
     }
     if (task->error != ERR_NONE) {
@@ -105,7 +105,7 @@ bool quorum_deliver_snapshot(struct quorum *quorum)
     }
     struct buf *chunk = load->chunk;
     load->chunk = NULL;
-    struct quorum_snapshot_part part = {
+    struct quorum_snapshot_chunk part = {
         .batches = chunk->data,
         .size_bytes = chunk->size,
         .first = load->at == 0,

@@ -125,8 +125,8 @@ static enum err remove_run(struct quorum_task *task, struct env_fs *fs)
 static void remove_finished(struct quorum_task *task)
 {
     if (task->error != ERR_NONE) {
-        trace_warn(env_trace(task->quorum->env), "quorum: cannot delete old snapshots: %s",
-                   task->text.text);
+        logger_warn(env_logger(task->quorum->env), "quorum: cannot delete old snapshots: %s",
+                    task->text.text);
     }
 }
 
@@ -187,10 +187,10 @@ static void expire_oldest(struct quorum *quorum)
 {
     struct quorum_snapshot_id next = quorum->snapshots.items[1].id;
     ASSERT(next.end_offset <= log_end(quorum->log));
-    trace_info(env_trace(quorum->env),
-               "quorum: the metadata log of node %" PRId32 " now starts at offset %" PRId64
-               "; earlier records are covered by a snapshot",
-               quorum->config.node_id, next.end_offset);
+    logger_info(env_logger(quorum->env),
+                "quorum: the metadata log of node %" PRId32 " now starts at offset %" PRId64
+                "; earlier records are covered by a snapshot",
+                quorum->config.node_id, next.end_offset);
     log_advance_start(quorum->log, next.end_offset);
     quorum_history_trim(&quorum->history, next.end_offset);
     remove_oldest(quorum, 1);
@@ -198,7 +198,7 @@ static void expire_oldest(struct quorum *quorum)
 
 static void apply_retention(struct quorum *quorum)
 {
-    if (quorum->broken || quorum->closing || quorum->load.active) {
+    if (quorum->failed || quorum->closing || quorum->load.active) {
         return;
     }
     while (quorum->snapshots.count > 1 &&
@@ -216,11 +216,11 @@ static void apply_retention(struct quorum *quorum)
 static void on_retention_timer(struct env_timer *timer)
 {
     struct quorum *quorum = CONTAINER_OF(timer, struct quorum, snapshots.retention_timer);
-    if (quorum->broken || quorum->closing) {
+    if (quorum->failed || quorum->closing) {
         return;
     }
     apply_retention(quorum);
-    log_tend(quorum->log, quorum->high_watermark);
+    log_apply_retention(quorum->log, quorum->high_watermark);
     quorum_wake_listener(quorum); /* the snapshot interval may have elapsed */
     quorum_schedule_retention(quorum);
 }
@@ -249,11 +249,11 @@ static bool ahead_of_log(const struct quorum *quorum, struct quorum_snapshot_id 
 static void truncate_to_snapshot(struct quorum *quorum, struct quorum_snapshot_id id)
 {
     ASSERT(quorum->role != QUORUM_LEADER);
-    trace_info(env_trace(quorum->env),
-               "quorum: the metadata log of node %" PRId32
-               " was fully truncated and restarts at offset %" PRId64 ", where snapshot %" PRId64
-               "-%" PRId32 " ends",
-               quorum->config.node_id, id.end_offset, id.end_offset, id.epoch);
+    logger_info(env_logger(quorum->env),
+                "quorum: the metadata log of node %" PRId32
+                " was fully truncated and restarts at offset %" PRId64 ", where snapshot %" PRId64
+                "-%" PRId32 " ends",
+                quorum->config.node_id, id.end_offset, id.end_offset, id.epoch);
     log_truncate_fully(quorum->log, id.end_offset);
     quorum->listener.read_is_stale = quorum->listener.reading;
     buf_unref(quorum->listener.chunk);
@@ -409,7 +409,7 @@ static void open_finished(struct quorum_task *task)
 {
     struct open_job *job = CONTAINER_OF(task, struct open_job, task);
     struct quorum *quorum = task->quorum;
-    if (quorum->closing || quorum->broken) {
+    if (quorum->closing || quorum->failed) {
         return;
     }
     if (task->error != ERR_NONE) {

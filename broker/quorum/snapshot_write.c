@@ -34,9 +34,9 @@ static enum err check_free_space(struct write_job *job, struct env_fs *fs)
     int64_t total = 0;
     struct err_text *text = &job->task.text;
     enum err e = env_fs_space(fs, job->dir.path, &free_bytes, &total, text);
-    if (e == ERR_NONE && free_bytes < log_room_kept(total)) {
+    if (e == ERR_NONE && free_bytes < log_reserved_bytes(total)) {
         err_set(text, "the last %lld bytes of the disk are reserved for the metadata log",
-                (long long)log_room_kept(total));
+                (long long)log_reserved_bytes(total));
         e = ERR_NO_SPACE;
     }
     return e;
@@ -63,22 +63,22 @@ static void write_finished(struct quorum_task *task)
     struct quorum *quorum = task->quorum;
     const struct quorum_snapshot *snapshot = &job->snapshot;
     quorum->generator.writing = false;
-    if (quorum->broken) {
+    if (quorum->failed) {
         return;
     }
     if (quorum->closing) {
         if (task->error != ERR_NONE) {
-            trace_warn(env_trace(quorum->env),
-                       "cannot write a metadata snapshot at shutdown; the next startup will take "
-                       "longer: %s",
-                       task->text.text);
+            logger_warn(env_logger(quorum->env),
+                        "cannot write a metadata snapshot at shutdown; the next startup will take "
+                        "longer: %s",
+                        task->text.text);
         }
         return;
     }
     if (task->error == ERR_NO_SPACE) {
         if (!quorum->generator.disk_full) {
-            trace_error(
-                env_trace(quorum->env),
+            logger_error(
+                env_logger(quorum->env),
                 "the disk is full: no metadata snapshot is written until space is freed: %s",
                 task->text.text);
         }
@@ -93,10 +93,10 @@ static void write_finished(struct quorum_task *task)
         return;
     }
     quorum->generator.disk_full = false;
-    trace_info(env_trace(quorum->env),
-               "quorum: node %" PRId32 " wrote snapshot %" PRId64 "-%" PRId32 ", %" PRId64 " bytes",
-               quorum->config.node_id, snapshot->id.end_offset, snapshot->id.epoch,
-               snapshot->size_bytes);
+    logger_info(
+        env_logger(quorum->env),
+        "quorum: node %" PRId32 " wrote snapshot %" PRId64 "-%" PRId32 ", %" PRId64 " bytes",
+        quorum->config.node_id, snapshot->id.end_offset, snapshot->id.epoch, snapshot->size_bytes);
     quorum_snapshot_add(quorum, snapshot);
     quorum_wake_listener(quorum);
 }
@@ -128,7 +128,7 @@ bool quorum_snapshot_due(const struct quorum *quorum)
 
 void quorum_snapshot_on_close(struct quorum *quorum)
 {
-    if (!quorum->broken && may_write(quorum) &&
+    if (!quorum->failed && may_write(quorum) &&
         quorum->generator.new_bytes >= quorum->config.snapshot_bytes / SHUTDOWN_THRESHOLD_DIVISOR) {
         quorum->events->snapshot_due(quorum->ctx);
     }

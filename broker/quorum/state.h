@@ -232,7 +232,7 @@ struct quorum_state_file {
     struct quorum_election writing;
     struct quorum_election durable;
     struct env_timer retry;
-    struct env_lane *lane;
+    struct env_queue *queue;
     /* The worker thread uses the fields below while `io` is not idle. */
     struct env_job job;
     char path[1024];

@@ -94,7 +94,7 @@ static void run_job(struct env_job *job, struct env_fs *fs)
     struct quorum_state_file *file = CONTAINER_OF(job, struct quorum_state_file, job);
     if (file->io == STATE_FILE_READING) {
         file->error =
-            env_fs_slurp(fs, file->path, QUORUM_STATE_BYTES_MAX, &file->content, &file->text);
+            env_fs_read_file(fs, file->path, QUORUM_STATE_BYTES_MAX, &file->content, &file->text);
     } else {
         file->error =
             env_fs_replace(fs, file->path, file->content.data, file->content.size, &file->text);
@@ -131,7 +131,7 @@ static void submit_job(struct quorum *quorum, enum state_file_io io)
     file->io = io;
     file->error = ERR_NONE;
     file->text.text[0] = '\0';
-    env_job_submit(quorum->env, file->lane, &file->job);
+    env_job_submit(quorum->env, file->queue, &file->job);
 }
 
 static void begin_write(struct quorum *quorum)
@@ -162,10 +162,10 @@ static void on_job_done(struct env_job *job)
     }
     if (file->error == ERR_NO_SPACE) {
         if (!file->disk_full) {
-            trace_error(env_trace(quorum->env),
-                        "the disk is full: this node cannot vote or become leader until "
-                        "quorum-state is written; retrying every second: %s",
-                        file->text.text);
+            logger_error(env_logger(quorum->env),
+                         "the disk is full: this node cannot vote or become leader until "
+                         "quorum-state is written; retrying every second: %s",
+                         file->text.text);
         }
         file->disk_full = true;
         file->dirty = false;
@@ -200,7 +200,7 @@ void quorum_state_file_open(struct quorum *quorum)
     struct quorum_state_file *file = &quorum->state_file;
     file->job.run = run_job;
     file->job.done = on_job_done;
-    file->lane = env_lane_open(quorum->env, ENV_WORKER_META);
+    file->queue = env_queue_open(quorum->env, ENV_WORKER_META);
     int size = snprintf(file->path, sizeof file->path, "%s/%s-0/quorum-state",
                         log_dir_path(quorum->dir), QUORUM_TOPIC);
     ASSERT(size > 0 && (size_t)size < sizeof file->path);
@@ -229,9 +229,9 @@ void quorum_state_file_close(struct quorum *quorum)
 {
     struct quorum_state_file *file = &quorum->state_file;
     env_timer_cancel(quorum->env, &file->retry);
-    if (file->io == STATE_FILE_IDLE && file->lane != NULL) {
-        env_lane_close(quorum->env, file->lane);
-        file->lane = NULL;
+    if (file->io == STATE_FILE_IDLE && file->queue != NULL) {
+        env_queue_close(quorum->env, file->queue);
+        file->queue = NULL;
     }
 }
 

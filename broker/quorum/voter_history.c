@@ -151,13 +151,13 @@ static enum err read_voters(struct quorum *quorum, struct wire_bytes value, int6
 static enum err read_batch(struct quorum *quorum, const uint8_t *data, const struct batch *batch,
                            int64_t offset, struct err_text *text)
 {
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
-    enum err error = record_walk_init(&walk, data, batch->size, batch->size, text);
+    enum err error = record_iterator_init(&walk, data, batch->size, batch->size, text);
     if (error != ERR_NONE) {
         return error;
     }
-    while (error == ERR_NONE && record_walk_next(&walk, &record)) {
+    while (error == ERR_NONE && record_iterator_next(&walk, &record)) {
         int64_t at = offset == INT64_MIN ? record.offset : offset;
         int16_t type = record_control_type(record.key);
         if (type == CONTROL_KRAFT_VERSION) {
@@ -166,7 +166,7 @@ static enum err read_batch(struct quorum *quorum, const uint8_t *data, const str
             error = read_voters(quorum, record.value, at, text);
         }
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
     return error;
 }
 
@@ -213,10 +213,10 @@ void quorum_history_truncate(struct quorum *quorum, int64_t end_offset)
     size_t before = quorum->history.voters_count;
     truncate_history(&quorum->history, end_offset);
     if (quorum->history.voters_count != before) {
-        trace_info(env_trace(quorum->env),
-                   "quorum: node %" PRId32
-                   " reverted a voter change because its record was truncated",
-                   quorum->config.node_id);
+        logger_info(env_logger(quorum->env),
+                    "quorum: node %" PRId32
+                    " reverted a voter change because its record was truncated",
+                    quorum->config.node_id);
         quorum_history_apply(quorum);
     }
 }

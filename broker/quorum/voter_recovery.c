@@ -18,7 +18,7 @@ static void process_chunk(struct quorum *quorum)
     struct buf *buf = read->bytes;
     read->bytes = NULL;
     quorum->scanning = false;
-    if (quorum->closing || quorum->broken) {
+    if (quorum->closing || quorum->failed) {
         buf_unref(buf);
         return;
     }
@@ -63,7 +63,7 @@ static void scan_from(struct quorum *quorum, int64_t from_offset)
         .offset = from_offset,
         .limit_offset = end,
         .max_bytes = SCAN_BYTES,
-        .whole_first = true,
+        .min_one_batch = true,
         .want_bytes = true,
         .done = scan_done,
         .ctx = quorum,

@@ -6,7 +6,8 @@
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/utf8.h"
 
-bool quorum_key_fits(const struct quorum_voter *voter, int32_t id, const struct uuid *directory_id)
+bool quorum_voter_key_matches(const struct quorum_voter *voter, int32_t id,
+                              const struct uuid *directory_id)
 {
     return voter->id == id &&
            (uuid_is_zero(&voter->directory_id) || uuid_equal(&voter->directory_id, directory_id));

@@ -6,7 +6,8 @@
 #include "broker/quorum/quorum_internal.h"
 
 /* Returns true if the replica is this voter. A voter without a directory ID matches by node ID. */
-bool quorum_key_fits(const struct quorum_voter *voter, int32_t id, const struct uuid *directory_id);
+bool quorum_voter_key_matches(const struct quorum_voter *voter, int32_t id,
+                              const struct uuid *directory_id);
 const struct quorum_voter *quorum_set_find(const struct quorum_voter_set *set, int32_t id);
 bool quorum_voter_equal(const struct quorum_voter *a, const struct quorum_voter *b);
 /* Inserts in node ID order. Returns false if the ID is already present or the set is full. */

@@ -100,7 +100,7 @@ void replica_append_cancel(struct replica_append *append)
     }
 }
 
-bool replica_append_is_here(const struct replica_append *append)
+bool replica_append_is_local_done(const struct replica_append *append)
 {
     return append->wait_offset <= replica_local_end(append->replica);
 }

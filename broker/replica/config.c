@@ -27,7 +27,7 @@ static void reload_config(struct replica *replica, struct config_cache *cache)
     env_post(replica->manager->env, &replica->advance_post);
 }
 
-void replicas_reconfigure_topic(struct replicas *manager, const struct image_topic *topic)
+void replicas_reconfigure_topic(struct replica_manager *manager, const struct image_topic *topic)
 {
     struct config_cache cache = {0};
     for (int32_t i = 0; i < topic->partition_count; i++) {
@@ -38,7 +38,7 @@ void replicas_reconfigure_topic(struct replicas *manager, const struct image_top
     }
 }
 
-void replicas_reconfigure(struct replicas *manager)
+void replicas_reconfigure(struct replica_manager *manager)
 {
     struct config_cache cache = {0};
     for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {

@@ -25,19 +25,20 @@ static bool is_reserved_id(const struct uuid *directory, uint64_t number)
 }
 
 /* Returns the online log directory with the fewest partitions, or NULL if all have failed. */
-static struct log_dir *least_loaded_dir(const struct replicas *manager)
+static struct log_dir *least_loaded_dir(const struct replica_manager *manager)
 {
     struct log_dir *best = NULL;
     for (int i = 0; i < manager->dir_count; i++) {
         if (!log_dir_failed(manager->dirs[i]) &&
-            (best == NULL || log_dir_partitions(manager->dirs[i]) < log_dir_partitions(best))) {
+            (best == NULL ||
+             log_dir_partition_count(manager->dirs[i]) < log_dir_partition_count(best))) {
             best = manager->dirs[i];
         }
     }
     return best;
 }
 
-static bool any_offline(const struct replicas *manager)
+static bool any_offline(const struct replica_manager *manager)
 {
     for (int i = 0; i < manager->dir_count; i++) {
         if (log_dir_failed(manager->dirs[i])) {
@@ -47,7 +48,7 @@ static bool any_offline(const struct replicas *manager)
     return false;
 }
 
-static struct dir_preference *find_preference(const struct replicas *manager,
+static struct dir_preference *find_preference(const struct replica_manager *manager,
                                               const struct replica_key *key)
 {
     struct dir_preference *preference = NULL;
@@ -55,8 +56,8 @@ static struct dir_preference *find_preference(const struct replicas *manager,
     return preference;
 }
 
-void replicas_wish(struct replicas *manager, const struct uuid *topic_id, int32_t partition,
-                   struct log_dir *dir)
+void replicas_set_preferred_dir(struct replica_manager *manager, const struct uuid *topic_id,
+                                int32_t partition, struct log_dir *dir)
 {
     struct replica_key key = {*topic_id, partition};
     struct dir_preference *preference = find_preference(manager, &key);
@@ -68,13 +69,14 @@ void replicas_wish(struct replicas *manager, const struct uuid *topic_id, int32_
     preference->dir = dir;
 }
 
-static void remove_preference(struct replicas *manager, struct dir_preference *preference)
+static void remove_preference(struct replica_manager *manager, struct dir_preference *preference)
 {
     HASH_DEL(manager->dir_preferences, preference);
     mem_free(preference);
 }
 
-void dir_preference_remove(struct replicas *manager, const struct uuid *topic_id, int32_t partition)
+void dir_preference_remove(struct replica_manager *manager, const struct uuid *topic_id,
+                           int32_t partition)
 {
     struct replica_key key = {*topic_id, partition};
     struct dir_preference *preference = find_preference(manager, &key);
@@ -83,7 +85,7 @@ void dir_preference_remove(struct replicas *manager, const struct uuid *topic_id
     }
 }
 
-void dir_preferences_free(struct replicas *manager)
+void dir_preferences_free(struct replica_manager *manager)
 {
     struct dir_preference *preference = NULL;
     struct dir_preference *next = NULL;
@@ -100,7 +102,7 @@ static struct log_dir *preferred_dir_or(const struct replica *replica, struct lo
     return preference != NULL && !log_dir_failed(preference->dir) ? preference->dir : fallback;
 }
 
-static struct log_dir *online_by_id(const struct replicas *manager, const struct uuid *id)
+static struct log_dir *online_by_id(const struct replica_manager *manager, const struct uuid *id)
 {
     for (int i = 0; i < manager->dir_count; i++) {
         if (!log_dir_failed(manager->dirs[i]) && uuid_equal(log_dir_id(manager->dirs[i]), id)) {
@@ -113,12 +115,13 @@ static struct log_dir *online_by_id(const struct replicas *manager, const struct
 /* Returns a log directory that already holds the partition, preferring `assigned`, or NULL. */
 static struct log_dir *find_existing_dir(const struct replica *replica, struct log_dir *assigned)
 {
-    const struct replicas *manager = replica->manager;
+    const struct replica_manager *manager = replica->manager;
     struct log_dir *found = NULL;
     for (int i = 0; i < manager->dir_count; i++) {
         struct log_dir *dir = manager->dirs[i];
         if (!log_dir_failed(dir) && (found == NULL || dir == assigned) &&
-            log_dir_holds(dir, replica->topic, replica->key.partition, &replica->key.topic_id)) {
+            log_dir_has_partition(dir, replica->topic, replica->key.partition,
+                                  &replica->key.topic_id)) {
             found = dir;
         }
     }
@@ -137,8 +140,9 @@ static bool is_relied_upon(const struct replica *replica, const struct image_par
 {
     int32_t local_id = replica->manager->config.broker_id;
     bool new = partition->leader_epoch == 0 && partition->partition_epoch == 0;
-    return !new && (ids_hold(partition->isr, local_id) || ids_hold(partition->elr, local_id) ||
-                    (partition->leader < 0 && ids_hold(partition->last_known_elr, local_id)));
+    return !new &&
+           (ids_contain(partition->isr, local_id) || ids_contain(partition->elr, local_id) ||
+            (partition->leader < 0 && ids_contain(partition->last_known_elr, local_id)));
 }
 
 /* Chooses the log directory. Returns NULL and sets *reason if the replica must stay offline. */
@@ -146,7 +150,7 @@ static struct log_dir *choose_dir(const struct replica *replica,
                                   const struct image_partition *partition, bool allow_empty,
                                   const char **reason)
 {
-    const struct replicas *manager = replica->manager;
+    const struct replica_manager *manager = replica->manager;
     const struct uuid *assigned = &replica->assigned_dir;
     struct log_dir *assigned_dir = online_by_id(manager, assigned);
     struct log_dir *existing = find_existing_dir(replica, assigned_dir);
@@ -174,8 +178,8 @@ static struct log_dir *choose_dir(const struct replica *replica,
 static void stay_offline(struct replica *replica, const char *reason)
 {
     if (replica->state != REPLICA_FAILED) {
-        trace_error(env_trace(replica->manager->env), "partition %s-%d is offline: %s",
-                    replica->topic, replica->key.partition, reason);
+        logger_error(env_logger(replica->manager->env), "partition %s-%d is offline: %s",
+                     replica->topic, replica->key.partition, reason);
     }
     replica->state = REPLICA_FAILED;
     replica->failure = FAILURE_NO_DIRECTORY;
@@ -214,7 +218,7 @@ void replica_assign_dir(struct replica *replica, const struct image_partition *p
 
 /* Returns the ID of the only offline log directory, so that the replica is looked for there after a
  * repair. Returns DIRECTORY_LOST if that directory cannot be identified. */
-static struct uuid offline_dir_id(const struct replicas *manager)
+static struct uuid offline_dir_id(const struct replica_manager *manager)
 {
     const struct uuid *only = NULL;
     int offline = 0;
@@ -243,7 +247,7 @@ static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
 
 void dir_assignment_update(struct replica *replica)
 {
-    struct replicas *manager = replica->manager;
+    struct replica_manager *manager = replica->manager;
     struct uuid actual;
     bool misplaced = actual_dir_id(replica, &actual) &&
                      !uuid_equal(&actual, &replica->assigned_dir) &&
@@ -274,26 +278,27 @@ bool dir_assignment_apply(struct replica *replica, const struct image_partition 
 
 static void on_misplaced(struct env_post *post)
 {
-    struct replicas *manager = CONTAINER_OF(post, struct replicas, misplaced_post);
+    struct replica_manager *manager = CONTAINER_OF(post, struct replica_manager, misplaced_post);
     if (manager->config.misplaced != NULL && manager->closed == NULL) {
         manager->config.misplaced(manager->config.ctx);
     }
 }
 
-void dir_assignment_init(struct replicas *manager)
+void dir_assignment_init(struct replica_manager *manager)
 {
     list_init(&manager->misplaced);
     env_post_init(&manager->misplaced_post, on_misplaced);
 }
 
-size_t replicas_misplaced(struct replicas *manager, size_t max,
-                          void (*each)(void *ctx, const struct replica_place *assignment),
+size_t replicas_misplaced(struct replica_manager *manager, size_t max,
+                          void (*each)(void *ctx, const struct replica_dir_assignment *assignment),
                           void *ctx)
 {
     size_t count = 0;
     LIST_FOREACH(node, &manager->misplaced) {
         struct replica *replica = CONTAINER_OF(node, struct replica, misplaced);
-        struct replica_place assignment = {replica->key.topic_id, replica->key.partition, {{0}}};
+        struct replica_dir_assignment assignment = {
+            replica->key.topic_id, replica->key.partition, {{0}}};
         bool known = actual_dir_id(replica, &assignment.directory);
         ASSERT(known);
         if (count++ == max) {
@@ -304,7 +309,8 @@ size_t replicas_misplaced(struct replicas *manager, size_t max,
     return count;
 }
 
-void replicas_told(struct replicas *manager, const struct replica_place *assignment, bool accepted)
+void replicas_assignment_reported(struct replica_manager *manager,
+                                  const struct replica_dir_assignment *assignment, bool accepted)
 {
     struct replica *replica = replicas_find(manager, &assignment->topic_id, assignment->partition);
     if (replica == NULL) {
@@ -334,21 +340,21 @@ static bool is_replaceable(const struct replica *replica, const struct image_par
 {
     int32_t local_id = replica->manager->config.broker_id;
     return is_reserved_id(&replica->assigned_dir, DIRECTORY_LOST) && partition->leader >= 0 &&
-           partition->leader != local_id && !ids_hold(partition->isr, local_id) &&
-           !ids_hold(partition->elr, local_id);
+           partition->leader != local_id && !ids_contain(partition->isr, local_id) &&
+           !ids_contain(partition->elr, local_id);
 }
 
 static void on_stray_renamed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
-    struct replicas *manager = replica->manager;
+    struct replica_manager *manager = replica->manager;
     ASSERT(replica->log == NULL);
     if (replica->deleting) {
         replica_discard(replica);
     } else if (error != ERR_NONE || manager->closed != NULL) {
-        trace_error(env_trace(manager->env), "partition %s-%d stays offline: %s", replica->topic,
-                    replica->key.partition,
-                    error != ERR_NONE ? text->text : "the broker is shutting down");
+        logger_error(env_logger(manager->env), "partition %s-%d stays offline: %s", replica->topic,
+                     replica->key.partition,
+                     error != ERR_NONE ? text->text : "the broker is shutting down");
         replica->state = REPLICA_FAILED;
         replica->failure = error == ERR_NO_SPACE ? FAILURE_NO_RESOURCES : FAILURE_DIRECTORY;
         replicas_opening_ended(manager);
@@ -362,8 +368,8 @@ void replica_rename_to_stray(struct replica *replica, const char *reason)
 {
     ASSERT(replica->log == NULL);
     replica->stray_reason = reason;
-    log_dir_set_aside(replica->dir, replica->topic, replica->key.partition, reason,
-                      on_stray_renamed, replica);
+    log_dir_rename_stray(replica->dir, replica->topic, replica->key.partition, reason,
+                         on_stray_renamed, replica);
 }
 
 static const char corrupt_reason[] = "the log is corrupt and will be replaced by an empty one";
@@ -404,7 +410,7 @@ static void recreate_empty(struct replica *replica)
 static void on_lost_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
-    struct replicas *manager = replica->manager;
+    struct replica_manager *manager = replica->manager;
     struct log_dir *dir = least_loaded_dir(manager);
     (void)error; /* The log's failure has already been reported. */
     log_free(replica->log);
@@ -422,10 +428,10 @@ static void on_lost_closed(void *ctx, enum err error, const struct err_text *tex
  * election made it the leader. */
 static void recreate_in_other_dir(struct replica *replica)
 {
-    trace_warn(env_trace(replica->manager->env),
-               "partition %s-%d is recreated empty in another log directory after an unclean "
-               "leader election",
-               replica->topic, replica->key.partition);
+    logger_warn(env_logger(replica->manager->env),
+                "partition %s-%d is recreated empty in another log directory after an unclean "
+                "leader election",
+                replica->topic, replica->key.partition);
     reset_for_reopen(replica);
     log_close(replica->log, on_lost_closed, replica);
 }
@@ -463,15 +469,15 @@ static void on_stray(void *ctx, const char *topic, int32_t partition, const stru
     const char *reason = uuid_is_zero(topic_id) ? "it has no topic ID"
                                                 : "the metadata does not assign it to this broker";
     if (strcmp(topic, "__cluster_metadata") != 0) {
-        log_dir_set_aside(dir, topic, partition, reason, NULL, NULL);
+        log_dir_rename_stray(dir, topic, partition, reason, NULL, NULL);
     }
 }
 
-void replicas_set_strays_aside(struct replicas *manager)
+void replicas_rename_strays(struct replica_manager *manager)
 {
     for (int i = 0; i < manager->dir_count; i++) {
         if (!log_dir_failed(manager->dirs[i])) {
-            log_dir_unopened(manager->dirs[i], on_stray, manager->dirs[i]);
+            log_dir_each_unopened(manager->dirs[i], on_stray, manager->dirs[i]);
         }
     }
 }

@@ -13,7 +13,7 @@ static struct bytes format_dir_name(const struct replica *replica)
 
 bool replica_name_taken(const struct replica *replica)
 {
-    return log_dir_busy(replica->dir, replica->topic, replica->key.partition);
+    return log_dir_name_in_use(replica->dir, replica->topic, replica->key.partition);
 }
 
 void replica_await_name(struct replica *replica)

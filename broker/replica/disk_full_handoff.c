@@ -36,7 +36,7 @@ static bool could_lead(const struct replica *replica, int32_t id)
 }
 
 /* Returns the next candidate in broker ID order, or -1 at the end of the round. */
-static int32_t next_candidate(const struct replicas *manager)
+static int32_t next_candidate(const struct replica_manager *manager)
 {
     int32_t next = -1;
     for (const struct replica *replica = manager->by_key; replica != NULL;
@@ -52,9 +52,9 @@ static int32_t next_candidate(const struct replicas *manager)
     return next;
 }
 
-static void on_response(struct replica_call *call, const struct replica_answer *result);
+static void on_response(struct replica_call *call, const struct replica_call_result *result);
 
-static void query_free_space(struct replicas *manager, int32_t id)
+static void query_free_space(struct replica_manager *manager, int32_t id)
 {
     struct handoff *handoff = &manager->handoff;
     ASSERT(!handoff->sent);
@@ -86,7 +86,7 @@ static void query_free_space(struct replicas *manager, int32_t id)
     replicas_send(manager, &handoff->call);
 }
 
-static void continue_search(struct replicas *manager)
+static void continue_search(struct replica_manager *manager)
 {
     struct handoff *handoff = &manager->handoff;
     int32_t next = next_candidate(manager);
@@ -119,7 +119,7 @@ static bool has_free_space(const struct describe_log_dirs_response_result *dir)
     return dir->error_code == KAFKA_NONE && dir->total_bytes > 0 && dir->usable_bytes >= enough;
 }
 
-static int32_t hand_off_partitions(struct replicas *manager,
+static int32_t hand_off_partitions(struct replica_manager *manager,
                                    const struct describe_log_dirs_response_topic *topic)
 {
     const struct image_topic *known =
@@ -137,9 +137,9 @@ static int32_t hand_off_partitions(struct replicas *manager,
     return count;
 }
 
-static void on_response(struct replica_call *call, const struct replica_answer *result)
+static void on_response(struct replica_call *call, const struct replica_call_result *result)
 {
-    struct replicas *manager = CONTAINER_OF(call, struct replicas, handoff.call);
+    struct replica_manager *manager = CONTAINER_OF(call, struct replica_manager, handoff.call);
     const struct describe_log_dirs_response *response = result->response;
     int32_t count = 0;
     manager->handoff.sent = false;
@@ -150,8 +150,8 @@ static void on_response(struct replica_call *call, const struct replica_answer *
         }
     }
     if (count > 0) {
-        trace_warn(
-            env_trace(manager->env),
+        logger_warn(
+            env_logger(manager->env),
             "disk is full; handing leadership to broker %d, which has free space (partitions: %d)",
             manager->handoff.candidate, count);
     }
@@ -160,13 +160,13 @@ static void on_response(struct replica_call *call, const struct replica_answer *
 
 static void on_timer(struct env_timer *timer)
 {
-    continue_search(CONTAINER_OF(timer, struct replicas, handoff.timer));
+    continue_search(CONTAINER_OF(timer, struct replica_manager, handoff.timer));
 }
 
 void handoff_request(struct replica *replica)
 {
     struct handoff *handoff = &replica->manager->handoff;
-    if (replica->manager->config.links == NULL || replica->manager->closed != NULL) {
+    if (replica->manager->config.transport == NULL || replica->manager->closed != NULL) {
         return;
     }
     /* A newly affected partition resets the backoff. */
@@ -184,19 +184,19 @@ bool handoff_blocks_fetch(const struct replica *replica)
            !isr_has(replica, replica->manager->config.broker_id);
 }
 
-void handoff_init(struct replicas *manager)
+void handoff_init(struct replica_manager *manager)
 {
     manager->handoff.candidate = -1;
     manager->handoff.timer.fire = on_timer;
 }
 
-void handoff_stop(struct replicas *manager)
+void handoff_stop(struct replica_manager *manager)
 {
     struct handoff *handoff = &manager->handoff;
     env_timer_cancel(manager->env, &handoff->timer);
     if (handoff->sent) {
         handoff->sent = false;
-        manager->config.links->cancel(manager->config.links->ctx, &handoff->call);
+        manager->config.transport->cancel(manager->config.transport->ctx, &handoff->call);
     }
     arena_free(&handoff->arena);
 }

@@ -28,7 +28,7 @@ enum { FIRST_BACKOFF_MS = 10 };
 enum { RESTART_DELAY_MS = 10, RESTART_DOUBLINGS_MAX = 4 };
 
 struct fetcher {
-    struct replicas *manager;
+    struct replica_manager *manager;
     struct list node; /* Entry in manager->fetchers. */
     int32_t source;
     enum replica_channel channel;
@@ -53,7 +53,7 @@ struct fetcher {
     struct env_post send_post;
 };
 
-int64_t fetcher_backoff_ms(const struct replicas *manager, int32_t failures)
+int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failures)
 {
     int64_t limit = manager->config.replication.fetch_backoff_ms;
     int64_t wait = FIRST_BACKOFF_MS;
@@ -85,9 +85,10 @@ static void back_off(struct fetcher *fetcher, const char *reason)
     int64_t wait_ms = fetcher_backoff_ms(fetcher->manager, fetcher->failures);
     fetcher->retry_at_ms = env_now_ms(fetcher->manager->env) + wait_ms;
     /* Only the first of consecutive failures is a warning, to avoid flooding the log. */
-    trace_line(env_trace(fetcher->manager->env), fetcher->failures == 1 ? TRACE_WARN : TRACE_DEBUG,
-               "fetch from broker %d failed: %s; retrying in %lld ms", fetcher->source, reason,
-               (long long)wait_ms);
+    logger_line(env_logger(fetcher->manager->env),
+                fetcher->failures == 1 ? LOGGER_WARN : LOGGER_DEBUG,
+                "fetch from broker %d failed: %s; retrying in %lld ms", fetcher->source, reason,
+                (long long)wait_ms);
 }
 
 /* Handles a top-level Fetch error (Kafka's FetchSessionHandler.handleResponse). */
@@ -116,7 +117,7 @@ static void update_session(struct fetcher *fetcher, const struct fetch_response 
     fetcher->session_id = response->session_id;
 }
 
-static void on_response(struct replica_call *call, const struct replica_answer *result)
+static void on_response(struct replica_call *call, const struct replica_call_result *result)
 {
     struct fetcher *fetcher = CONTAINER_OF(call, struct fetcher, call);
     const struct fetch_response *response = result->response;
@@ -126,7 +127,7 @@ static void on_response(struct replica_call *call, const struct replica_answer *
     env_timer_cancel(fetcher->manager->env, &fetcher->restart_timer);
     if (result->error != ERR_NONE) {
         fetcher->session_epoch = 0;
-        back_off(fetcher, result->why);
+        back_off(fetcher, result->reason);
         fetcher_wake(fetcher);
         return;
     }
@@ -136,9 +137,9 @@ static void on_response(struct replica_call *call, const struct replica_answer *
         return;
     }
     if (fetcher->failures > 0) {
-        trace_info(env_trace(fetcher->manager->env),
-                   "fetch from broker %d succeeded again (failed attempts: %d)", fetcher->source,
-                   fetcher->failures);
+        logger_info(env_logger(fetcher->manager->env),
+                    "fetch from broker %d succeeded again (failed attempts: %d)", fetcher->source,
+                    fetcher->failures);
     }
     fetcher->failures = 0;
     update_session(fetcher, response);
@@ -292,7 +293,7 @@ static int32_t max_wait_ms(const struct fetcher *fetcher, int64_t wake_ms)
 
 static void send_fetch(struct fetcher *fetcher)
 {
-    struct replicas *manager = fetcher->manager;
+    struct replica_manager *manager = fetcher->manager;
     int64_t wake_ms = INT64_MAX;
     arena_free(&fetcher->arena);
     struct fetch_request *request = arena_alloc(&fetcher->arena, sizeof *request);
@@ -329,7 +330,7 @@ static void send_fetch(struct fetcher *fetcher)
 
 static void cancel_fetch(struct fetcher *fetcher)
 {
-    const struct replica_links *transport = fetcher->manager->config.links;
+    const struct replica_transport *transport = fetcher->manager->config.transport;
     ASSERT(fetcher->sent);
     fetcher->sent = false;
     fetcher->session_epoch = 0; /* The leader may or may not have seen the cancelled request. */
@@ -416,7 +417,7 @@ static enum replica_channel channel_of(const struct replica *replica)
                                       : REPLICA_CHANNEL_OTHERS;
 }
 
-static struct fetcher *find_or_create_fetcher(struct replicas *manager, int32_t source,
+static struct fetcher *find_or_create_fetcher(struct replica_manager *manager, int32_t source,
                                               enum replica_channel channel)
 {
     LIST_FOREACH(node, &manager->fetchers) {
@@ -441,7 +442,7 @@ static struct fetcher *find_or_create_fetcher(struct replicas *manager, int32_t 
 
 static void fetcher_free(struct fetcher *fetcher)
 {
-    struct replicas *manager = fetcher->manager;
+    struct replica_manager *manager = fetcher->manager;
     ASSERT(list_empty(&fetcher->members));
     if (fetcher->sent) {
         cancel_fetch(fetcher);
@@ -495,7 +496,7 @@ void fetcher_move(struct replica *replica)
     }
 }
 
-void fetchers_stop(struct replicas *manager)
+void fetchers_stop(struct replica_manager *manager)
 {
     struct list *node;
     while ((node = list_pop(&manager->fetchers)) != NULL) {

@@ -65,9 +65,9 @@ static void back_off(struct replica *replica, const char *reason)
     if (warn) {
         replica->manager->next_fetch_warning_ms = now_ms + WARN_INTERVAL_MS;
     }
-    trace_line(env_trace(replica->manager->env), warn ? TRACE_WARN : TRACE_DEBUG,
-               "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
-               replica->key.partition, replica->leader_id, reason, (long long)wait_ms);
+    logger_line(env_logger(replica->manager->env), warn ? LOGGER_WARN : LOGGER_DEBUG,
+                "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
+                replica->key.partition, replica->leader_id, reason, (long long)wait_ms);
     fetcher_mark_changed(replica);
     fetcher_wake(following->fetcher);
 }
@@ -75,11 +75,11 @@ static void back_off(struct replica *replica, const char *reason)
 static void truncate_log(struct replica *replica, int64_t offset)
 {
     if (offset < log_assigned_end(replica->log) && offset < replica->high_watermark) {
-        trace_warn(env_trace(replica->manager->env),
-                   "%s-%d: log diverges from leader %d; truncating to offset %lld, which is below "
-                   "the high watermark %lld",
-                   replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
-                   (long long)replica->high_watermark);
+        logger_warn(env_logger(replica->manager->env),
+                    "%s-%d: log diverges from leader %d; truncating to offset %lld, which is below "
+                    "the high watermark %lld",
+                    replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
+                    (long long)replica->high_watermark);
     }
     log_truncate(replica->log, offset);
     replica_clamp_high_watermark(replica);
@@ -124,7 +124,7 @@ static void handle_divergence(struct replica *replica, int32_t epoch, int64_t en
     }
 }
 
-static void on_probe(struct replica_call *call, const struct replica_answer *result);
+static void on_probe(struct replica_call *call, const struct replica_call_result *result);
 
 static void probe_send(struct probe *probe, int64_t timestamp)
 {
@@ -169,11 +169,11 @@ static void probe_end(struct replica *replica)
     fetcher_wake(replica->following.fetcher);
 }
 
-static int64_t probed_offset(const struct replica *replica, const struct replica_answer *result,
-                             const char **reason)
+static int64_t probed_offset(const struct replica *replica,
+                             const struct replica_call_result *result, const char **reason)
 {
     const struct list_offsets_response *response = result->response;
-    *reason = result->why;
+    *reason = result->reason;
     if (result->error != ERR_NONE) {
         return -1;
     }
@@ -193,17 +193,17 @@ static int64_t probed_offset(const struct replica *replica, const struct replica
 
 static void restart_log_at(struct replica *replica, int64_t offset)
 {
-    trace_warn(env_trace(replica->manager->env),
-               "%s-%d: the leader's log start offset %lld is above the local log end offset %lld; "
-               "discarding the local log and fetching from the leader's start",
-               replica->topic, replica->key.partition, (long long)offset,
-               (long long)log_assigned_end(replica->log));
+    logger_warn(env_logger(replica->manager->env),
+                "%s-%d: the leader's log start offset %lld is above the local log end offset %lld; "
+                "discarding the local log and fetching from the leader's start",
+                replica->topic, replica->key.partition, (long long)offset,
+                (long long)log_assigned_end(replica->log));
     log_truncate_fully(replica->log, offset);
     replica->high_watermark = offset;
     update_writing(replica);
 }
 
-static void on_probe(struct replica_call *call, const struct replica_answer *result)
+static void on_probe(struct replica_call *call, const struct replica_call_result *result)
 {
     struct probe *probe = CONTAINER_OF(call, struct probe, call);
     struct replica *replica = probe->replica;
@@ -316,7 +316,7 @@ static void update_catch_up(struct replica *replica, int32_t received)
                   following->leader_high_watermark > log_assigned_end(replica->log);
     if (behind != following->behind) {
         following->behind = behind;
-        log_sync_apart(replica->log, behind);
+        log_set_separate_commit(replica->log, behind);
         fetcher_move(replica);
     }
 }
@@ -366,7 +366,7 @@ void follower_advance(struct replica *replica)
     high_watermark = high_watermark < local_end ? high_watermark : local_end;
     if (high_watermark > replica->high_watermark) {
         replica->high_watermark = high_watermark;
-        log_note_high_watermark(replica->log, high_watermark);
+        log_set_high_watermark(replica->log, high_watermark);
     }
     int64_t start = following->leader_log_start;
     start = start < replica->high_watermark ? start : replica->high_watermark;
@@ -402,7 +402,7 @@ bool follower_ready(const struct replica *replica, int64_t now_ms)
 void follower_start(struct replica *replica)
 {
     ASSERT(replica->state == REPLICA_ONLINE && !replica->leading);
-    if (replica->manager->config.links == NULL || replica->leader_id < 0) {
+    if (replica->manager->config.transport == NULL || replica->leader_id < 0) {
         return;
     }
     if (log_last_epoch(replica->log) < 0) {
@@ -418,10 +418,10 @@ void follower_start(struct replica *replica)
     following->leader_log_start = -1;
     fetcher_join(replica);
     update_writing(replica);
-    trace_info(env_trace(replica->manager->env),
-               "%s-%d: following broker %d in epoch %d from offset %lld (last epoch %d)",
-               replica->topic, replica->key.partition, replica->leader_id, replica->leader_epoch,
-               (long long)log_assigned_end(replica->log), log_last_epoch(replica->log));
+    logger_info(env_logger(replica->manager->env),
+                "%s-%d: following broker %d in epoch %d from offset %lld (last epoch %d)",
+                replica->topic, replica->key.partition, replica->leader_id, replica->leader_epoch,
+                (long long)log_assigned_end(replica->log), log_last_epoch(replica->log));
 }
 
 void follower_stop(struct replica *replica)
@@ -432,7 +432,7 @@ void follower_stop(struct replica *replica)
         return;
     }
     if (following->probe != NULL) {
-        const struct replica_links *transport = replica->manager->config.links;
+        const struct replica_transport *transport = replica->manager->config.transport;
         transport->cancel(transport->ctx, &following->probe->call);
         mem_free(following->probe);
         following->probe = NULL;
@@ -443,7 +443,7 @@ void follower_stop(struct replica *replica)
     }
     fetcher_leave(replica);
     if (following->behind && replica->log != NULL) { /* The log is NULL during replicas_free. */
-        log_sync_apart(replica->log, false);
+        log_set_separate_commit(replica->log, false);
     }
     following->behind = false;
     ASSERT(following->fetcher == NULL);

@@ -29,15 +29,15 @@ static struct follower initial_state(const struct replica *replica, int32_t id)
                              .broker_epoch = EPOCH_UNSEEN};
 }
 
-struct replica_pulse *replica_pulse_new(void)
+struct session_clock *session_clock_new(void)
 {
-    struct replica_pulse *clock = mem_zalloc(sizeof *clock);
+    struct session_clock *clock = mem_zalloc(sizeof *clock);
     clock->refs = 1;
     clock->last_fetch_ms = long_ago_ms;
     return clock;
 }
 
-void replica_pulse_unref(struct replica_pulse *clock)
+void session_clock_unref(struct session_clock *clock)
 {
     if (clock != NULL && --clock->refs == 0) {
         mem_free(clock);
@@ -55,12 +55,12 @@ static void detach_clock(struct follower *follower)
         int64_t fetch_ms = follower->clock->last_fetch_ms;
         follower->last_caught_up_ms = later(follower->last_caught_up_ms, fetch_ms);
         follower->last_fetch_ms = later(follower->last_fetch_ms, fetch_ms);
-        replica_pulse_unref(follower->clock);
+        session_clock_unref(follower->clock);
         follower->clock = NULL;
     }
 }
 
-static void attach_clock(struct follower *follower, struct replica_pulse *clock)
+static void attach_clock(struct follower *follower, struct session_clock *clock)
 {
     detach_clock(follower);
     if (clock != NULL) {
@@ -69,7 +69,7 @@ static void attach_clock(struct follower *follower, struct replica_pulse *clock)
     }
 }
 
-void replica_pulse_leave(struct replica *replica, const struct replica_pulse *clock)
+void replica_detach_session(struct replica *replica, const struct session_clock *clock)
 {
     ASSERT(clock != NULL);
     for (int32_t i = 0; i < replica->followers.count; i++) {
@@ -92,7 +92,7 @@ void followers_on_log_growth(struct replica *replica)
 void followers_free(struct followers *followers)
 {
     for (int32_t i = 0; i < followers->count; i++) {
-        replica_pulse_unref(followers->items[i].clock);
+        session_clock_unref(followers->items[i].clock);
     }
     mem_free(followers->items);
     *followers = (struct followers){0};
@@ -134,7 +134,7 @@ struct follower *followers_find(const struct replica *replica, int32_t id)
 
 static int64_t caught_up_at(const struct follower *follower)
 {
-    const struct replica_pulse *clock = follower->clock;
+    const struct session_clock *clock = follower->clock;
     return clock != NULL ? later(follower->last_caught_up_ms, clock->last_fetch_ms)
                          : follower->last_caught_up_ms;
 }
@@ -157,17 +157,17 @@ int32_t replica_count(const struct replica *replica)
     return replica->replica_count;
 }
 
-int32_t replica_readers(const struct replica *replica, int64_t offset,
-                        struct replica_reader *readers)
+int32_t replica_list_read_replicas(const struct replica *replica, int64_t offset,
+                                   struct read_replica *readers)
 {
     int32_t count = 0;
     for (int32_t i = 0; replica->leading && i < replica->followers.count; i++) {
         const struct follower *follower = &replica->followers.items[i];
         if (isr_has(replica, follower->id) && follower->end >= offset &&
             follower->log_start <= offset) {
-            readers[count++] = (struct replica_reader){.broker_id = follower->id,
-                                                       .end = follower->end,
-                                                       .caught_up_ms = caught_up_at(follower)};
+            readers[count++] = (struct read_replica){.broker_id = follower->id,
+                                                     .end = follower->end,
+                                                     .caught_up_ms = caught_up_at(follower)};
         }
     }
     ASSERT(count <= replica->replica_count);
@@ -238,7 +238,7 @@ static void record_fetch(struct replica *replica, struct follower *follower,
 {
     int64_t now = env_now_ms(replica->manager->env);
     int64_t leader_end = log_end(replica->log);
-    attach_clock(follower, fetch->fetch_offset >= leader_end ? fetch->pulse : NULL);
+    attach_clock(follower, fetch->fetch_offset >= leader_end ? fetch->clock : NULL);
     if (fetch->fetch_offset >= leader_end) {
         follower->last_caught_up_ms = now;
     } else if (fetch->fetch_offset >= follower->last_fetch_leader_end &&
@@ -256,13 +256,14 @@ static void fill_offsets(const struct replica *replica, struct replica_fetch *fe
 {
     int64_t high_watermark = replica->high_watermark;
     fetch->high_watermark = high_watermark;
-    fetch->log_start_offset_here = log_start(replica->log);
+    fetch->leader_log_start_offset = log_start(replica->log);
     fetch->limit_offset = log_end(replica->log);
     /* If records are about to be written, the new high watermark is sent along with them. */
-    fetch->news = high_watermark > fetch->known_high_watermark &&
-                  fetch->fetch_offset > fetch->known_high_watermark &&
-                  fetch->fetch_offset >= log_assigned_end(replica->log);
-    fetch->news = fetch->news || fetch->log_start_offset_here > fetch->known_log_start;
+    fetch->offsets_changed = high_watermark > fetch->known_high_watermark &&
+                             fetch->fetch_offset > fetch->known_high_watermark &&
+                             fetch->fetch_offset >= log_assigned_end(replica->log);
+    fetch->offsets_changed =
+        fetch->offsets_changed || fetch->leader_log_start_offset > fetch->known_log_start;
 }
 
 bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch)
@@ -271,9 +272,9 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     fetch->diverging_epoch = -1;
     fetch->diverging_end_offset = -1;
     fetch->high_watermark = -1;
-    fetch->log_start_offset_here = -1;
-    fetch->news = false;
-    fetch->restless = false;
+    fetch->leader_log_start_offset = -1;
+    fetch->offsets_changed = false;
+    fetch->needs_recheck = false;
     /* Skip the isolation check that clients get: a follower's fetch is what ends the isolation. */
     fetch->error = replica_check(replica, fetch->current_leader_epoch, false);
     if (fetch->error == KAFKA_NONE && !replica->leading) {
@@ -304,7 +305,7 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
         }
     }
     fill_offsets(replica, fetch);
-    fetch->restless = !isr_maximal_has(replica, follower->id);
+    fetch->needs_recheck = !isr_maximal_has(replica, follower->id);
     fetch->throttled = replica->throttled_leader;
     if (fetch->throttled && !isr_has(replica, follower->id) &&
         throttle_exceeded(&replica->manager->leader_throttle, env_now_ms(replica->manager->env))) {

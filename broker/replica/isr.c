@@ -23,7 +23,7 @@ enum { ALTER_VERSION = 3 /* adds broker epochs (KIP-903) */ };
 
 bool isr_has(const struct replica *replica, int32_t id)
 {
-    return ids_hold((struct image_ids){replica->isr.ids, replica->isr.count}, id);
+    return ids_contain((struct image_ids){replica->isr.ids, replica->isr.count}, id);
 }
 
 bool isr_maximal_has(const struct replica *replica, int32_t id)
@@ -31,7 +31,7 @@ bool isr_maximal_has(const struct replica *replica, int32_t id)
     const struct isr *isr = &replica->isr;
     return isr_has(replica, id) ||
            (isr->change == ISR_EXPANDING &&
-            ids_hold((struct image_ids){isr->proposed, isr->proposed_count}, id));
+            ids_contain((struct image_ids){isr->proposed, isr->proposed_count}, id));
 }
 
 int32_t isr_maximal_count(const struct replica *replica)
@@ -86,7 +86,7 @@ bool isr_eligible(const struct replica *replica, const struct follower *follower
 static void propose_change(struct replica *replica, enum isr_change change, int32_t *ids,
                            int32_t count)
 {
-    struct replicas *manager = replica->manager;
+    struct replica_manager *manager = replica->manager;
     struct isr *isr = &replica->isr;
     ASSERT(isr->change == ISR_STEADY && isr->proposed == NULL);
     ASSERT(replica->leading && count > 0);
@@ -100,13 +100,13 @@ static void propose_change(struct replica *replica, enum isr_change change, int3
 void isr_maybe_expand(struct replica *replica, const struct follower *follower)
 {
     struct isr *isr = &replica->isr;
-    if (replica->manager->config.links == NULL || isr->change != ISR_STEADY ||
+    if (replica->manager->config.transport == NULL || isr->change != ISR_STEADY ||
         isr_has(replica, follower->id) || follower->end < replica->high_watermark ||
         follower->end < replica->epoch_start || !isr_eligible(replica, follower)) {
         return;
     }
-    trace_info(
-        env_trace(replica->manager->env),
+    logger_info(
+        env_logger(replica->manager->env),
         "%s-%d: expanding the ISR: broker %d has caught up at offset %lld (high watermark %lld)",
         replica->topic, replica->key.partition, follower->id, (long long)follower->end,
         (long long)replica->high_watermark);
@@ -151,12 +151,12 @@ static void maybe_shrink(struct replica *replica, int *logged)
             ids[count++] = isr->ids[i]; /* `follower` is NULL for the leader itself. */
             continue;
         }
-        trace_line(env_trace(replica->manager->env),
-                   ++*logged <= SHRINK_WARNINGS_MAX ? TRACE_WARN : TRACE_INFO,
-                   "%s-%d: shrinking the ISR: broker %d has lagged for longer than "
-                   "replica.lag.time.max.ms (fetch offset %lld, log end offset %lld)",
-                   replica->topic, replica->key.partition, follower->id, (long long)follower->end,
-                   (long long)log_end(replica->log));
+        logger_line(env_logger(replica->manager->env),
+                    ++*logged <= SHRINK_WARNINGS_MAX ? LOGGER_WARN : LOGGER_INFO,
+                    "%s-%d: shrinking the ISR: broker %d has lagged for longer than "
+                    "replica.lag.time.max.ms (fetch offset %lld, log end offset %lld)",
+                    replica->topic, replica->key.partition, follower->id, (long long)follower->end,
+                    (long long)log_end(replica->log));
     }
     if (count == isr->count || count == 0) {
         mem_free(ids);
@@ -167,7 +167,8 @@ static void maybe_shrink(struct replica *replica, int *logged)
 
 static void on_shrink(struct env_timer *timer)
 {
-    struct replicas *manager = CONTAINER_OF(timer, struct replicas, isr_sender.shrink);
+    struct replica_manager *manager =
+        CONTAINER_OF(timer, struct replica_manager, isr_sender.shrink);
     int logged = 0;
     for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         if (replica->leading && replica->state == REPLICA_ONLINE) {
@@ -193,17 +194,17 @@ static void handle_success(struct replica *replica,
         replica->isr.awaits_metadata = true; /* The next metadata update will set the ISR. */
         return;
     }
-    trace_info(env_trace(replica->manager->env),
-               "%s-%d: the ISR now has %d of %d replicas (partition epoch %d)", replica->topic,
-               replica->key.partition, part->isr.count, replica->replica_count,
-               part->partition_epoch);
+    logger_info(env_logger(replica->manager->env),
+                "%s-%d: the ISR now has %d of %d replicas (partition epoch %d)", replica->topic,
+                replica->key.partition, part->isr.count, replica->replica_count,
+                part->partition_epoch);
     replica->partition_epoch = part->partition_epoch;
     isr_set(replica, part->isr.items, part->isr.count);
     env_post(replica->manager->env, &replica->advance_post);
 }
 
 /* Handles one partition of the response. Returns true if the change must be retried. */
-static bool handle_partition(struct replicas *manager, const struct uuid *topic_id,
+static bool handle_partition(struct replica_manager *manager, const struct uuid *topic_id,
                              const struct alter_partition_response_partition *part)
 {
     struct replica *replica = replicas_find(manager, topic_id, part->partition_index);
@@ -222,8 +223,8 @@ static bool handle_partition(struct replicas *manager, const struct uuid *topic_
         env_post(manager->env, &replica->advance_post);
         return false;
     case KAFKA_INVALID_REQUEST:
-        if (ids_hold((struct image_ids){replica->isr.proposed, replica->isr.proposed_count},
-                     manager->config.broker_id)) {
+        if (ids_contain((struct image_ids){replica->isr.proposed, replica->isr.proposed_count},
+                        manager->config.broker_id)) {
             replica->isr.awaits_metadata = true;
         } else {
             drop_change(&replica->isr); /* Kafka's controller rejects an ISR without the leader. */
@@ -245,7 +246,7 @@ static bool handle_partition(struct replicas *manager, const struct uuid *topic_
 }
 
 /* Requeues the changes that the response did not cover. Returns true if there were any. */
-static bool requeue_remaining(struct replicas *manager)
+static bool requeue_remaining(struct replica_manager *manager)
 {
     bool any = !list_empty(&manager->isr_sender.sent_changes);
     LIST_FOREACH(node, &manager->isr_sender.sent_changes) {
@@ -254,9 +255,9 @@ static bool requeue_remaining(struct replicas *manager)
     return any;
 }
 
-static void on_response(struct replica_call *call, const struct replica_answer *result)
+static void on_response(struct replica_call *call, const struct replica_call_result *result)
 {
-    struct replicas *manager = CONTAINER_OF(call, struct replicas, isr_sender.call);
+    struct replica_manager *manager = CONTAINER_OF(call, struct replica_manager, isr_sender.call);
     struct isr_sender *sender = &manager->isr_sender;
     const struct alter_partition_response *response = result->response;
     bool retry = false;
@@ -264,9 +265,9 @@ static void on_response(struct replica_call *call, const struct replica_answer *
     sender->sent = false;
     bool rejected = result->error == ERR_NONE && response->error_code != KAFKA_NONE;
     if (result->error != ERR_NONE || rejected) {
-        trace_line(env_trace(manager->env), sender->failures == 0 ? TRACE_WARN : TRACE_DEBUG,
-                   "AlterPartition request failed: %s; retrying",
-                   rejected ? kafka_error_name(response->error_code) : result->why);
+        logger_line(env_logger(manager->env), sender->failures == 0 ? LOGGER_WARN : LOGGER_DEBUG,
+                    "AlterPartition request failed: %s; retrying",
+                    rejected ? kafka_error_name(response->error_code) : result->reason);
     }
     for (int32_t i = 0; result->error == ERR_NONE && !rejected && i < response->topics.count; i++) {
         const struct alter_partition_response_topic *topic = &response->topics.items[i];
@@ -285,7 +286,7 @@ static void on_response(struct replica_call *call, const struct replica_answer *
     }
 }
 
-int64_t replicas_broker_epoch(const struct replicas *manager)
+int64_t replicas_broker_epoch(const struct replica_manager *manager)
 {
     const struct image_broker *self = replicas_broker(manager, manager->config.broker_id);
     return self != NULL ? self->epoch : -1;
@@ -313,7 +314,8 @@ static void fill_partition(struct replica *replica, struct arena *arena,
 
 static void maybe_send_request(struct env_post *post)
 {
-    struct replicas *manager = CONTAINER_OF(post, struct replicas, isr_sender.send_post);
+    struct replica_manager *manager =
+        CONTAINER_OF(post, struct replica_manager, isr_sender.send_post);
     struct isr_sender *sender = &manager->isr_sender;
     if (sender->sent || list_empty(&sender->waiting) || env_timer_armed(&sender->retry)) {
         return;
@@ -356,11 +358,11 @@ static void maybe_send_request(struct env_post *post)
 
 static void on_retry(struct env_timer *timer)
 {
-    struct replicas *manager = CONTAINER_OF(timer, struct replicas, isr_sender.retry);
+    struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, isr_sender.retry);
     env_post(manager->env, &manager->isr_sender.send_post);
 }
 
-void isr_sender_init(struct replicas *manager)
+void isr_sender_init(struct replica_manager *manager)
 {
     struct isr_sender *sender = &manager->isr_sender;
     list_init(&sender->waiting);
@@ -368,13 +370,13 @@ void isr_sender_init(struct replicas *manager)
     env_post_init(&sender->send_post, maybe_send_request);
     sender->retry.fire = on_retry;
     sender->shrink.fire = on_shrink;
-    if (manager->config.links != NULL) {
+    if (manager->config.transport != NULL) {
         env_timer_after(manager->env, &sender->shrink,
                         manager->config.replication.lag_time_max_ms / 2);
     }
 }
 
-void isr_sender_stop(struct replicas *manager)
+void isr_sender_stop(struct replica_manager *manager)
 {
     struct isr_sender *sender = &manager->isr_sender;
     env_timer_cancel(manager->env, &sender->retry);
@@ -382,7 +384,7 @@ void isr_sender_stop(struct replicas *manager)
     env_post_cancel(manager->env, &sender->send_post);
     if (sender->sent) {
         sender->sent = false;
-        manager->config.links->cancel(manager->config.links->ctx, &sender->call);
+        manager->config.transport->cancel(manager->config.transport->ctx, &sender->call);
     }
     arena_free(&sender->arena);
 }

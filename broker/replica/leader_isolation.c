@@ -59,10 +59,10 @@ bool replica_is_isolated(const struct replica *replica)
     }
     if (isolation->detected_ms < 0) {
         isolation->detected_ms = now;
-        trace_warn(env_trace(replica->manager->env),
-                   "no controller response for %lld ms and no follower fetches; this broker may "
-                   "have lost leadership, so it rejects acks=all and redirects clients for %d ms",
-                   (long long)(now - isolation->expires_ms + isolation->session_ms), REDIRECT_MS);
+        logger_warn(env_logger(replica->manager->env),
+                    "no controller response for %lld ms and no follower fetches; this broker may "
+                    "have lost leadership, so it rejects acks=all and redirects clients for %d ms",
+                    (long long)(now - isolation->expires_ms + isolation->session_ms), REDIRECT_MS);
     }
     return true;
 }
@@ -76,7 +76,7 @@ bool replica_redirects_clients(const struct replica *replica)
 
 static void on_check_timer(struct env_timer *timer)
 {
-    struct replicas *manager = CONTAINER_OF(timer, struct replicas, isolation.timer);
+    struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, isolation.timer);
     struct replica *replica;
     struct replica *next;
     HASH_ITER(hh, manager->by_key, replica, next)
@@ -89,25 +89,25 @@ static void on_check_timer(struct env_timer *timer)
     env_timer_after(manager->env, timer, CHECK_INTERVAL_MS);
 }
 
-void isolation_init(struct replicas *manager)
+void isolation_init(struct replica_manager *manager)
 {
     manager->isolation =
         (struct isolation){.expires_ms = INT64_MAX, .stale_before_ms = -1, .detected_ms = -1};
     manager->isolation.timer.fire = on_check_timer;
 }
 
-void replicas_stand(struct replicas *manager, int64_t since_ms, int64_t session_ms)
+void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, int64_t session_ms)
 {
     struct isolation *isolation = &manager->isolation;
     ASSERT(session_ms > 0);
     bool stale = session_expired(isolation, env_now_ms(manager->env)) &&
                  since_ms < isolation->stale_before_ms;
-    if (manager->config.links == NULL || manager->closed != NULL || stale) {
+    if (manager->config.transport == NULL || manager->closed != NULL || stale) {
         return;
     }
     if (isolation->detected_ms >= 0) {
-        trace_info(env_trace(manager->env),
-                   "the controller is reachable again; leader isolation has ended");
+        logger_info(env_logger(manager->env),
+                    "the controller is reachable again; leader isolation has ended");
     }
     isolation->detected_ms = -1;
     isolation->stale_before_ms = -1;
@@ -116,7 +116,7 @@ void replicas_stand(struct replicas *manager, int64_t since_ms, int64_t session_
     env_timer_set(manager->env, &isolation->timer, isolation->expires_ms);
 }
 
-void replicas_lead_no_more(struct replicas *manager)
+void replicas_resign_all(struct replica_manager *manager)
 {
     struct replica *replica;
     struct replica *next;
@@ -129,30 +129,33 @@ void replicas_lead_no_more(struct replicas *manager)
         }
     }
     if (count > 0) {
-        trace_warn(env_trace(manager->env),
-                   "this broker was fenced because its metadata disk is full; resigning leadership "
-                   "until space is freed (partitions: %d)",
-                   count);
+        logger_warn(
+            env_logger(manager->env),
+            "this broker was fenced because its metadata disk is full; resigning leadership "
+            "until space is freed (partitions: %d)",
+            count);
     }
 }
 
 /* Skips the lookup if no leader is isolated or has resigned, because a Metadata request calls this
  * for every partition. */
-static const struct replica *find_if_any_isolated(struct replicas *manager,
+static const struct replica *find_if_any_isolated(struct replica_manager *manager,
                                                   const struct uuid *topic_id, int32_t partition)
 {
     bool any = manager->isolation.detected_ms >= 0 || manager->isolation.resigned_count > 0;
     return any ? replicas_find(manager, topic_id, partition) : NULL;
 }
 
-bool replicas_doubt(struct replicas *manager, const struct uuid *topic_id, int32_t partition)
+bool replicas_leader_is_isolated(struct replica_manager *manager, const struct uuid *topic_id,
+                                 int32_t partition)
 {
     const struct replica *replica = find_if_any_isolated(manager, topic_id, partition);
     return replica != NULL && (replica->resigned || (manager->isolation.detected_ms >= 0 &&
                                                      replica_is_isolated(replica)));
 }
 
-bool replicas_send_away(struct replicas *manager, const struct uuid *topic_id, int32_t partition)
+bool replicas_should_redirect(struct replica_manager *manager, const struct uuid *topic_id,
+                              int32_t partition)
 {
     const struct replica *replica = find_if_any_isolated(manager, topic_id, partition);
     return replica != NULL && (replica->resigned || (manager->isolation.detected_ms >= 0 &&

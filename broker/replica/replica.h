@@ -26,8 +26,8 @@
 #include "broker/replica/transport.h"
 #include "common/base/uuid.h"
 
-struct replicas; /* The replica manager, which owns all of this broker's replicas. */
-struct replica;  /* This broker's replica of one partition. */
+struct replica_manager; /* The replica manager, which owns all of this broker's replicas. */
+struct replica;         /* This broker's replica of one partition. */
 
 struct replica_settings {
     struct log_config log;
@@ -53,47 +53,47 @@ struct replicas_config {
     void (*became_leader)(void *ctx, struct replica *replica);
     void (*lost_leadership)(void *ctx, const char *topic, int32_t partition);
     /* Called whenever the last pending log open succeeds or fails. May be NULL. */
-    void (*settled)(void *ctx);
+    void (*logs_opened)(void *ctx);
     void *ctx;
     /* Called when a replica goes offline or is not in the log directory that the metadata assigns
      * (see replicas_misplaced). May be NULL. */
     void (*misplaced)(void *ctx);
     /* Sends requests to other nodes. Owned by the caller, and must outlive the replica manager. If
      * NULL, the broker neither fetches from leaders nor changes ISRs. */
-    const struct replica_links *links;
+    const struct replica_transport *transport;
     struct replication_settings replication;
     int64_t retention_check_ms; /* Interval between retention checks; 0 means 30 seconds. */
 };
 
 /* Creates a replica manager with no replicas. `config` is copied. The log directories must be open
  * and formatted; the caller keeps them and the `dirs` array alive until replicas_free. */
-struct replicas *replicas_new(struct env *env, struct log_dir **dirs, int dir_count,
-                              const struct replicas_config *config);
+struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int dir_count,
+                                     const struct replicas_config *config);
 /* Reloads every topic's config through replicas_config.topic_settings. */
-void replicas_reconfigure(struct replicas *manager);
+void replicas_reconfigure(struct replica_manager *manager);
 /* Creates, updates and deletes replicas to match `image`. Only the topics and configs in `delta`
  * are examined. The caller keeps ownership of both arguments. Logs open asynchronously. */
-void replicas_apply(struct replicas *manager, const struct image *image,
+void replicas_apply(struct replica_manager *manager, const struct image *image,
                     const struct image_delta *delta);
 /* Fails waiting appends with NOT_LEADER_OR_FOLLOWER and closes every log. `done` runs later, when
  * all logs are closed. */
-void replicas_close(struct replicas *manager, void (*done)(void *ctx), void *ctx);
+void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), void *ctx);
 /* Frees memory without any disk I/O. For a clean shutdown, call replicas_close first. */
-void replicas_free(struct replicas *manager);
+void replicas_free(struct replica_manager *manager);
 /* Returns true if no log is still being opened. */
-bool replicas_settled(const struct replicas *manager);
+bool replicas_logs_opened(const struct replica_manager *manager);
 
 /* Returns the partition's replica, or NULL if this broker does not host it. The pointer is valid
  * until replicas_apply removes the partition. */
-struct replica *replicas_find(struct replicas *manager, const struct uuid *topic_id,
+struct replica *replicas_find(struct replica_manager *manager, const struct uuid *topic_id,
                               int32_t partition);
 /* Calls `each` for every replica, sorted by topic name and partition. */
-void replicas_each(struct replicas *manager, void (*each)(void *ctx, struct replica *replica),
-                   void *ctx);
+void replicas_each(struct replica_manager *manager,
+                   void (*each)(void *ctx, struct replica *replica), void *ctx);
 
 /* The log directory of one replica (KIP-858). `directory` is DIRECTORY_LOST if the replica is
  * unreadable. */
-struct replica_place {
+struct replica_dir_assignment {
     struct uuid topic_id;
     int32_t partition;
     struct uuid directory;
@@ -101,19 +101,20 @@ struct replica_place {
 
 /* Calls `each` for up to `max` replicas whose log directory differs from the metadata and still has
  * to be reported with AssignReplicasToDirs. Returns the number of calls. */
-size_t replicas_misplaced(struct replicas *manager, size_t max,
-                          void (*each)(void *ctx, const struct replica_place *assignment),
+size_t replicas_misplaced(struct replica_manager *manager, size_t max,
+                          void (*each)(void *ctx, const struct replica_dir_assignment *assignment),
                           void *ctx);
 /* Records whether the controller accepted a directory assignment. A rejected assignment stays
  * pending and moves to the back of the queue. */
-void replicas_told(struct replicas *manager, const struct replica_place *assignment, bool accepted);
+void replicas_assignment_reported(struct replica_manager *manager,
+                                  const struct replica_dir_assignment *assignment, bool accepted);
 /* Sets the log directory in which a future replica will be created (AlterReplicaLogDirs). The
  * preference lasts until the replica is created or the topic is deleted. */
-void replicas_wish(struct replicas *manager, const struct uuid *topic_id, int32_t partition,
-                   struct log_dir *dir);
+void replicas_set_preferred_dir(struct replica_manager *manager, const struct uuid *topic_id,
+                                int32_t partition, struct log_dir *dir);
 /* Renames partition directories that belong to none of this broker's replicas to "-stray". Call it
  * once, after a first replicas_apply whose delta covered the whole image. */
-void replicas_set_strays_aside(struct replicas *manager);
+void replicas_rename_strays(struct replica_manager *manager);
 
 const char *replica_topic(const struct replica *replica);
 int32_t replica_partition(const struct replica *replica);
@@ -123,7 +124,7 @@ struct log *replica_log(const struct replica *replica);
 struct log_dir *replica_dir(const struct replica *replica); /* NULL if no directory is assigned. */
 /* Returns how often the replica was recreated empty because it was unreadable. Each time, it loses
  * its records and its high watermark. */
-int32_t replica_begun_anew(const struct replica *replica);
+int32_t replica_recreate_count(const struct replica *replica);
 int32_t replica_leader_epoch(const struct replica *replica);
 int32_t replica_leader_id(const struct replica *replica);
 int64_t replica_high_watermark(const struct replica *replica);
@@ -147,16 +148,18 @@ int16_t replica_check(const struct replica *replica, int32_t current_leader_epoc
 /* Records that the controller acknowledged a heartbeat sent at `since_ms` (env_now_ms clock), so
  * the broker's session lasts for `session_ms` from then. Leader isolation is not detected before
  * the first call. */
-void replicas_stand(struct replicas *manager, int64_t since_ms, int64_t session_ms);
+void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, int64_t session_ms);
 /* Resigns every leadership until the partition's next leader epoch. Used when the controller has
  * fenced this broker but a full disk prevents the broker from receiving that metadata. */
-void replicas_lead_no_more(struct replicas *manager);
+void replicas_resign_all(struct replica_manager *manager);
 /* Returns true if the local metadata names this broker as leader but another broker may have taken
  * over. Such a partition rejects acks=all (see leader_isolation.c). */
-bool replicas_doubt(struct replicas *manager, const struct uuid *topic_id, int32_t partition);
+bool replicas_leader_is_isolated(struct replica_manager *manager, const struct uuid *topic_id,
+                                 int32_t partition);
 /* Returns true if clients should look for another leader: this broker has resigned, or it detected
  * its isolation within the last few seconds. */
-bool replicas_send_away(struct replicas *manager, const struct uuid *topic_id, int32_t partition);
+bool replicas_should_redirect(struct replica_manager *manager, const struct uuid *topic_id,
+                              int32_t partition);
 
 /* One append and its result. See replica_append for the fields and their ownership. */
 struct replica_append {
@@ -210,7 +213,7 @@ bool replica_await_replication(struct replica *replica, struct replica_append *a
  * already completed. */
 void replica_append_cancel(struct replica_append *append);
 /* Returns true if a pending append is complete locally and waits only for followers. */
-bool replica_append_is_here(const struct replica_append *append);
+bool replica_append_is_local_done(const struct replica_append *append);
 
 #define REPLICA_HIGH_WATERMARK INT64_C(-1)
 /* Deletes the records below *offset on the leader (KIP-107). If *offset is REPLICA_HIGH_WATERMARK,
@@ -227,15 +230,15 @@ int64_t replica_low_watermark(const struct replica *replica);
  * unchanged partitions, so a follower at the log end offset counts as caught up on every request of
  * its session until the log grows. The session holds one reference, and so does each partition that
  * relies on the timestamp. */
-struct replica_pulse {
+struct session_clock {
     int32_t refs;
     int64_t last_fetch_ms;
 };
 
-struct replica_pulse *replica_pulse_new(void);
-void replica_pulse_unref(struct replica_pulse *clock); /* Accepts NULL. */
+struct session_clock *session_clock_new(void);
+void session_clock_unref(struct session_clock *clock); /* Accepts NULL. */
 /* Detaches a partition that was removed from the fetch session. */
-void replica_pulse_leave(struct replica *replica, const struct replica_pulse *clock);
+void replica_detach_session(struct replica *replica, const struct session_clock *clock);
 
 /* One partition of a follower's Fetch request. The caller zero-initializes it and keeps it for as
  * long as the request is delayed. */
@@ -249,18 +252,19 @@ struct replica_fetch {
     int64_t log_start_offset;
     int64_t known_high_watermark; /* HighWatermark of Fetch v18, or INT64_MAX if absent. */
     int64_t known_log_start;      /* Last log start offset sent in this session, or INT64_MAX. */
-    struct replica_pulse *pulse;  /* NULL if there is no fetch session. */
+    struct session_clock *clock;  /* NULL if there is no fetch session. */
     /* Outputs. The high watermark and log start offset are -1 after a leadership or epoch error. */
     int16_t error;
     int32_t diverging_epoch; /* Where the logs diverge; both fields are -1 if they do not. */
     int64_t diverging_end_offset;
     int64_t high_watermark;
-    int64_t log_start_offset_here;
+    int64_t leader_log_start_offset;
     int64_t limit_offset; /* Records in [fetch_offset, limit_offset) may be sent. */
-    bool news; /* The high watermark or log start offset moved, so respond even without records. */
-    bool throttled; /* The caller must report the bytes sent to replicas_note_sent. */
+    bool offsets_changed; /* The high watermark or log start offset moved, so respond even without
+                             records. */
+    bool throttled; /* The caller must report the bytes sent to replicas_charge_leader_quota. */
     /* The follower is outside the ISR, so the session's next request must check it again. */
-    bool restless;
+    bool needs_recheck;
     /* Private to the replica module. */
     bool recorded;
 };
@@ -278,10 +282,10 @@ struct replica_fetch {
 bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch);
 
 /* Charges bytes sent for throttled partitions to the leader replication quota (KIP-73). */
-void replicas_note_sent(struct replicas *manager, int64_t bytes);
+void replicas_charge_leader_quota(struct replica_manager *manager, int64_t bytes);
 
 /* An in-sync follower that could be a consumer's preferred read replica (KIP-392). */
-struct replica_reader {
+struct read_replica {
     int32_t broker_id;
     int64_t end;
     int64_t caught_up_ms; /* When the follower was last caught up (env_now_ms clock). */
@@ -289,8 +293,8 @@ struct replica_reader {
 
 /* Fills `readers`, which must have replica_count() elements, with the in-sync followers whose logs
  * span `offset`. Returns their number, or 0 if this broker is not the leader. */
-int32_t replica_readers(const struct replica *replica, int64_t offset,
-                        struct replica_reader *readers);
+int32_t replica_list_read_replicas(const struct replica *replica, int64_t offset,
+                                   struct read_replica *readers);
 int32_t replica_count(const struct replica *replica);
 
 /* A one-shot notification that the high or low watermark, log start or end offset, leader epoch or

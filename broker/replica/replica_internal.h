@@ -47,7 +47,7 @@ struct isolation {
 struct replica {
     struct replica_key key;
     char *topic;
-    struct replicas *manager;
+    struct replica_manager *manager;
     struct log_dir *dir; /* NULL if no directory is assigned. */
     struct log *log;     /* Already set while the log is opening. */
     bool stray_removed;  /* A deleted topic's directory with the same name has been renamed. */
@@ -99,7 +99,7 @@ struct dir_preference {
     UT_hash_handle hh;
 };
 
-struct replicas {
+struct replica_manager {
     struct env *env;
     struct log_dir **dirs;
     int dir_count;
@@ -131,14 +131,14 @@ struct replicas {
 /* Starts opening the log. The log directory must be chosen and the directory name unused. */
 void replica_open_log(struct replica *replica);
 /* Records that one log open has finished, successfully or not. */
-void replicas_opening_ended(struct replicas *manager);
+void replicas_opening_ended(struct replica_manager *manager);
 /* Frees a replica that was deleted while opening and has no log, and counts its open as
  * finished. */
 void replica_discard(struct replica *replica);
 /* Returns a broker's registration, or NULL if it is unknown. */
-const struct image_broker *replicas_broker(const struct replicas *manager, int32_t id);
+const struct image_broker *replicas_broker(const struct replica_manager *manager, int32_t id);
 /* Sends a request with the timeout replica.socket.timeout.ms. */
-void replicas_send(struct replicas *manager, struct replica_call *call);
+void replicas_send(struct replica_manager *manager, struct replica_call *call);
 /* Calls the lost_leadership callback. */
 void replica_notify_lost_leadership(const struct replica *replica);
 
@@ -149,18 +149,18 @@ struct config_cache {
 };
 void replica_load_config(struct replica *replica, const char *topic, struct config_cache *cache);
 /* Applies a changed topic config to the topic's local replicas. */
-void replicas_reconfigure_topic(struct replicas *manager, const struct image_topic *topic);
+void replicas_reconfigure_topic(struct replica_manager *manager, const struct image_topic *topic);
 void replication_set_defaults(struct replication_settings *settings);
 
-void dir_assignment_init(struct replicas *manager);
+void dir_assignment_init(struct replica_manager *manager);
 /* Chooses the log directory and opens the log there, or marks the replica as failed. `allow_empty`
  * permits an empty log even if the metadata expects this replica to have data. */
 void replica_assign_dir(struct replica *replica, const struct image_partition *partition,
                         bool allow_empty);
 /* Drops the preferred log directory of one partition, if it has one. */
-void dir_preference_remove(struct replicas *manager, const struct uuid *topic_id,
+void dir_preference_remove(struct replica_manager *manager, const struct uuid *topic_id,
                            int32_t partition);
-void dir_preferences_free(struct replicas *manager);
+void dir_preferences_free(struct replica_manager *manager);
 /* Applies the directory assignment in the metadata; `index` is this broker's position in the
  * replica list. Returns true if the controller elected this broker leader although its data is
  * lost, in which case the replica may restart empty. */
@@ -185,9 +185,9 @@ void throttle_record(struct replica_throttle *throttle, int64_t now_ms, int64_t 
 bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms);
 /* Sets the replica's throttle flags from its topic's throttled-replicas lists. */
 void throttle_apply_config(struct replica *replica);
-void throttle_load_rates(struct replicas *manager);
+void throttle_load_rates(struct replica_manager *manager);
 
-void isolation_init(struct replicas *manager);
+void isolation_init(struct replica_manager *manager);
 /* Returns true if this leader has lost contact with the controller and all in-sync followers, so it
  * may have been replaced without knowing. */
 bool replica_is_isolated(const struct replica *replica);
@@ -226,7 +226,7 @@ int32_t replica_min_isr(const struct replica *replica);
 /* Returns true if the topic has flush.messages=1, so records count only once fsynced. */
 bool replica_durable(const struct replica *replica);
 /* Returns this broker's registration epoch, or -1 if it is unknown. */
-int64_t replicas_broker_epoch(const struct replicas *manager);
+int64_t replicas_broker_epoch(const struct replica_manager *manager);
 /* Returns the fsynced end offset if flush.messages=1, and the log end offset otherwise. */
 int64_t replica_local_end(const struct replica *replica);
 

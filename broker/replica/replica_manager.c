@@ -53,8 +53,8 @@ static void on_log_failed(void *ctx, struct log *log, enum err error, const stru
 {
     (void)log;
     struct replica *replica = ctx;
-    trace_error(env_trace(replica->manager->env), "partition %s-%d is offline: %s (%s)",
-                replica->topic, replica->key.partition, text->text, err_name(error));
+    logger_error(env_logger(replica->manager->env), "partition %s-%d is offline: %s (%s)",
+                 replica->topic, replica->key.partition, text->text, err_name(error));
     if (replica->state == REPLICA_ONLINE) {
         replica->state = REPLICA_FAILED;
         replica->failure = replica_classify_failure(replica, error);
@@ -86,7 +86,7 @@ static void on_log_full(void *ctx, struct log *log)
 static void apply_retention(struct replica *replica)
 {
     int64_t start = log_start(replica->log);
-    log_tend(replica->log, replica->high_watermark);
+    log_apply_retention(replica->log, replica->high_watermark);
     if (log_start(replica->log) == start) {
         return;
     }
@@ -96,7 +96,7 @@ static void apply_retention(struct replica *replica)
     env_post(replica->manager->env, &replica->advance_post);
 }
 
-static void schedule_maintenance(struct replicas *manager)
+static void schedule_maintenance(struct replica_manager *manager)
 {
     int64_t check_ms = manager->config.retention_check_ms;
     env_timer_after(manager->env, &manager->maintenance,
@@ -119,7 +119,7 @@ static void retry_open(struct replica *replica)
 
 static void on_maintenance(struct env_timer *timer)
 {
-    struct replicas *manager = CONTAINER_OF(timer, struct replicas, maintenance);
+    struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, maintenance);
     int64_t now_ms = env_now_ms(manager->env);
     bool check = manager->retention_checked_ms == 0 ||
                  now_ms - manager->retention_checked_ms >= manager->config.retention_check_ms;
@@ -140,7 +140,7 @@ static const struct log_events log_callbacks = {.written = on_log_progress,
                                                 .failed = on_log_failed,
                                                 .full = on_log_full};
 
-static struct replica *replica_new(struct replicas *manager, const char *topic,
+static struct replica *replica_new(struct replica_manager *manager, const char *topic,
                                    const struct replica_key *key, struct config_cache *cache)
 {
     struct replica *replica = mem_zalloc(sizeof *replica);
@@ -175,7 +175,7 @@ static void replica_free(struct replica *replica)
     mem_free(replica);
 }
 
-static void check_closed(struct replicas *manager)
+static void check_closed(struct replica_manager *manager)
 {
     if (manager->closed != NULL && manager->opening == 0 && manager->closing == 0) {
         env_post(manager->env, &manager->closed_post);
@@ -184,7 +184,7 @@ static void check_closed(struct replicas *manager)
 
 static void on_closed_post(struct env_post *post)
 {
-    struct replicas *manager = CONTAINER_OF(post, struct replicas, closed_post);
+    struct replica_manager *manager = CONTAINER_OF(post, struct replica_manager, closed_post);
     if (manager->closed != NULL && manager->opening == 0 && manager->closing == 0) {
         void (*closed)(void *) = manager->closed;
         manager->closed = NULL;
@@ -194,13 +194,13 @@ static void on_closed_post(struct env_post *post)
 
 static void on_opened_post(struct env_post *post)
 {
-    struct replicas *manager = CONTAINER_OF(post, struct replicas, opened_post);
-    if (manager->opening == 0 && manager->config.settled != NULL) {
-        manager->config.settled(manager->config.ctx);
+    struct replica_manager *manager = CONTAINER_OF(post, struct replica_manager, opened_post);
+    if (manager->opening == 0 && manager->config.logs_opened != NULL) {
+        manager->config.logs_opened(manager->config.ctx);
     }
 }
 
-void replicas_opening_ended(struct replicas *manager)
+void replicas_opening_ended(struct replica_manager *manager)
 {
     ASSERT(manager->opening > 0);
     manager->opening--;
@@ -212,7 +212,7 @@ void replicas_opening_ended(struct replicas *manager)
 
 void replica_discard(struct replica *replica)
 {
-    struct replicas *manager = replica->manager;
+    struct replica_manager *manager = replica->manager;
     ASSERT(replica->log == NULL && replica->deleting);
     replica_name_freed(replica);
     replica_free(replica);
@@ -222,10 +222,10 @@ void replica_discard(struct replica *replica)
 static void on_deleted(void *ctx, enum err error)
 {
     struct replica *replica = ctx;
-    struct replicas *manager = replica->manager;
+    struct replica_manager *manager = replica->manager;
     if (error != ERR_NONE) {
-        trace_error(env_trace(manager->env), "cannot delete partition %s-%d: %s", replica->topic,
-                    replica->key.partition, err_name(error));
+        logger_error(env_logger(manager->env), "cannot delete partition %s-%d: %s", replica->topic,
+                     replica->key.partition, err_name(error));
     }
     manager->closing--;
     replica->log = NULL;
@@ -245,7 +245,7 @@ static void start_delete(struct replica *replica)
  * has been deleted. */
 static void replica_drop(struct replica *replica, int16_t error)
 {
-    struct replicas *manager = replica->manager;
+    struct replica_manager *manager = replica->manager;
     HASH_DEL(manager->by_key, replica);
     list_push(&manager->removed, &replica->removed_node);
     list_remove(&replica->misplaced);
@@ -277,10 +277,10 @@ static void replica_drop(struct replica *replica, int16_t error)
 static void on_log_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
-    struct replicas *manager = replica->manager;
+    struct replica_manager *manager = replica->manager;
     if (error != ERR_NONE) {
-        trace_error(env_trace(manager->env), "cannot close partition %s-%d: %s", replica->topic,
-                    replica->key.partition, text->text);
+        logger_error(env_logger(manager->env), "cannot close partition %s-%d: %s", replica->topic,
+                     replica->key.partition, text->text);
     }
     log_free(replica->log);
     replica->log = NULL;
@@ -296,10 +296,10 @@ static void replica_close(struct replica *replica)
     log_close(replica->log, on_log_closed, replica);
 }
 
-static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void on_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct replica *replica = ctx;
-    struct replicas *manager = replica->manager;
+    struct replica_manager *manager = replica->manager;
     ASSERT(replica->log == log);
     if (opened->error != ERR_NONE) {
         log_free(log);
@@ -316,8 +316,8 @@ static void on_opened(void *ctx, struct log *log, const struct log_opened *opene
     }
     if (opened->error != ERR_NONE) {
         if (opened->error != ERR_CANCELLED) { /* An open is cancelled only at shutdown. */
-            trace_error(env_trace(manager->env), "partition %s-%d is offline: %s", replica->topic,
-                        replica->key.partition, opened->text.text);
+            logger_error(env_logger(manager->env), "partition %s-%d is offline: %s", replica->topic,
+                         replica->key.partition, opened->text.text);
         }
         replica->state = REPLICA_FAILED;
         replica->failure = replica_classify_failure(replica, opened->error);
@@ -354,7 +354,7 @@ void replica_open_log(struct replica *replica)
 }
 
 /* Returns this broker's index in the partition's replica list, or -1. */
-static int32_t local_replica_index(const struct replicas *manager,
+static int32_t local_replica_index(const struct replica_manager *manager,
                                    const struct image_partition *partition)
 {
     for (int32_t i = 0; i < partition->replicas.count; i++) {
@@ -365,7 +365,7 @@ static int32_t local_replica_index(const struct replicas *manager,
     return -1;
 }
 
-static void open_replica(struct replicas *manager, const struct image_topic *topic,
+static void open_replica(struct replica_manager *manager, const struct image_topic *topic,
                          const struct image_partition *partition, int32_t index,
                          struct config_cache *cache)
 {
@@ -377,7 +377,7 @@ static void open_replica(struct replicas *manager, const struct image_topic *top
     replica_apply_role(replica, partition);
 }
 
-static void apply_partition(struct replicas *manager, const struct image_topic *topic,
+static void apply_partition(struct replica_manager *manager, const struct image_topic *topic,
                             const struct image_partition *partition, struct config_cache *cache)
 {
     struct replica *replica = replicas_find(manager, &topic->id, partition->partition);
@@ -395,7 +395,7 @@ static void apply_partition(struct replicas *manager, const struct image_topic *
     }
 }
 
-static void drop_topic(struct replicas *manager, const struct image_delta_topic *deleted)
+static void drop_topic(struct replica_manager *manager, const struct image_delta_topic *deleted)
 {
     for (int32_t i = 0; i < deleted->deleted_count; i++) {
         struct replica *replica = replicas_find(manager, &deleted->id, i);
@@ -406,7 +406,7 @@ static void drop_topic(struct replicas *manager, const struct image_delta_topic 
     }
 }
 
-static void apply_config_changes(struct replicas *manager, const struct image *image,
+static void apply_config_changes(struct replica_manager *manager, const struct image *image,
                                  const struct image_delta *delta)
 {
     for (size_t i = 0; i < delta->configs_count; i++) {
@@ -422,10 +422,10 @@ static void apply_config_changes(struct replicas *manager, const struct image *i
     }
 }
 
-void replicas_apply(struct replicas *manager, const struct image *image,
+void replicas_apply(struct replica_manager *manager, const struct image *image,
                     const struct image_delta *delta)
 {
-    if (manager->config.links != NULL) {
+    if (manager->config.transport != NULL) {
         image_free(manager->image);
         manager->image = image_clone(image);
     }
@@ -450,11 +450,11 @@ void replicas_apply(struct replicas *manager, const struct image *image,
     }
 }
 
-struct replicas *replicas_new(struct env *env, struct log_dir **dirs, int dir_count,
-                              const struct replicas_config *config)
+struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int dir_count,
+                                     const struct replicas_config *config)
 {
     ASSERT(dir_count > 0 && config->topic_settings != NULL);
-    struct replicas *manager = mem_zalloc(sizeof *manager);
+    struct replica_manager *manager = mem_zalloc(sizeof *manager);
     manager->env = env;
     manager->dirs = dirs;
     manager->dir_count = dir_count;
@@ -474,7 +474,7 @@ struct replicas *replicas_new(struct env *env, struct log_dir **dirs, int dir_co
     return manager;
 }
 
-struct replica *replicas_find(struct replicas *manager, const struct uuid *topic_id,
+struct replica *replicas_find(struct replica_manager *manager, const struct uuid *topic_id,
                               int32_t partition)
 {
     struct replica_key key = {*topic_id, partition};
@@ -483,15 +483,15 @@ struct replica *replicas_find(struct replicas *manager, const struct uuid *topic
     return replica;
 }
 
-const struct image_broker *replicas_broker(const struct replicas *manager, int32_t id)
+const struct image_broker *replicas_broker(const struct replica_manager *manager, int32_t id)
 {
     return manager->image != NULL ? image_broker(manager->image, id) : NULL;
 }
 
-void replicas_send(struct replicas *manager, struct replica_call *call)
+void replicas_send(struct replica_manager *manager, struct replica_call *call)
 {
     call->timeout_ms = manager->config.replication.socket_timeout_ms;
-    manager->config.links->send(manager->config.links->ctx, call);
+    manager->config.transport->send(manager->config.transport->ctx, call);
 }
 
 static int compare_by_name(const void *a, const void *b)
@@ -502,8 +502,8 @@ static int compare_by_name(const void *a, const void *b)
     return order != 0 ? order : (*x)->key.partition - (*y)->key.partition;
 }
 
-void replicas_each(struct replicas *manager, void (*each)(void *ctx, struct replica *replica),
-                   void *ctx)
+void replicas_each(struct replica_manager *manager,
+                   void (*each)(void *ctx, struct replica *replica), void *ctx)
 {
     size_t count = HASH_COUNT(manager->by_key);
     struct replica **sorted = mem_array(count, sizeof(struct replica *));
@@ -518,12 +518,12 @@ void replicas_each(struct replicas *manager, void (*each)(void *ctx, struct repl
     mem_free(sorted);
 }
 
-bool replicas_settled(const struct replicas *manager)
+bool replicas_logs_opened(const struct replica_manager *manager)
 {
     return manager->opening == 0;
 }
 
-void replicas_close(struct replicas *manager, void (*done)(void *ctx), void *ctx)
+void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), void *ctx)
 {
     ASSERT(manager->closed == NULL);
     manager->closed = done;
@@ -533,7 +533,7 @@ void replicas_close(struct replicas *manager, void (*done)(void *ctx), void *ctx
     isr_sender_stop(manager);
     handoff_stop(manager);
     for (int i = 0; i < manager->dir_count; i++) {
-        log_dir_hurry(manager->dirs[i]);
+        log_dir_begin_shutdown(manager->dirs[i]);
     }
     struct replica *replica;
     struct replica *next;
@@ -565,7 +565,7 @@ static void free_with_log(struct replica *replica)
     }
 }
 
-void replicas_free(struct replicas *manager)
+void replicas_free(struct replica_manager *manager)
 {
     struct replica *replica;
     struct replica *next;

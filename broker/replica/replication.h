@@ -17,7 +17,7 @@
 #include "common/wire/messages.h"
 
 struct replica;
-struct replicas;
+struct replica_manager;
 struct fetcher;
 
 /* The broker epoch of a follower that has not fetched yet. -1 means that its fetch had no epoch. */
@@ -33,7 +33,7 @@ struct follower {
     int64_t last_caught_up_ms;
     int64_t broker_epoch;
     /* The fetch session's clock while the follower is at the log end offset, otherwise NULL. */
-    struct replica_pulse *clock;
+    struct session_clock *clock;
 };
 
 struct followers {
@@ -97,8 +97,8 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower);
 /* Proposes an ISR without this broker, with the in-sync follower `successor` as the new leader. No
  * other ISR change may be pending. */
 void isr_propose_handoff(struct replica *replica, int32_t successor);
-void isr_sender_init(struct replicas *manager);
-void isr_sender_stop(struct replicas *manager);
+void isr_sender_init(struct replica_manager *manager);
+void isr_sender_stop(struct replica_manager *manager);
 
 /* The search for brokers that can take over leadership while a local disk is full. */
 struct handoff {
@@ -110,8 +110,8 @@ struct handoff {
     int32_t rounds;
 };
 
-void handoff_init(struct replicas *manager);
-void handoff_stop(struct replicas *manager);
+void handoff_init(struct replica_manager *manager);
+void handoff_stop(struct replica_manager *manager);
 /* Schedules a leadership handoff after a full disk caused an append to be rejected. */
 void handoff_request(struct replica *replica);
 /* Returns true if a former leader must not fetch because its disk is still full. It would rejoin
@@ -167,7 +167,7 @@ void fetcher_wake(struct fetcher *fetcher);
 /* Increments or decrements the number of partitions whose disk writes the fetcher waits for. */
 void fetcher_count_writing(struct fetcher *fetcher, bool increment);
 /* Returns the retry delay after `failures` consecutive failures. */
-int64_t fetcher_backoff_ms(const struct replicas *manager, int32_t failures);
-void fetchers_stop(struct replicas *manager);
+int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failures);
+void fetchers_stop(struct replica_manager *manager);
 
 #endif

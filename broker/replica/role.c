@@ -78,7 +78,7 @@ bool replica_advance_high_watermark(struct replica *replica)
         return false;
     }
     replica->high_watermark = end;
-    log_note_high_watermark(replica->log, end);
+    log_set_high_watermark(replica->log, end);
     return true;
 }
 
@@ -262,7 +262,7 @@ struct log_dir *replica_dir(const struct replica *replica)
     return replica->dir;
 }
 
-int32_t replica_begun_anew(const struct replica *replica)
+int32_t replica_recreate_count(const struct replica *replica)
 {
     return replica->recreate_count;
 }

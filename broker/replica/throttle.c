@@ -79,7 +79,7 @@ void throttle_apply_config(struct replica *replica)
     replica->settings.follower_throttled = NULL;
 }
 
-void throttle_load_rates(struct replicas *manager)
+void throttle_load_rates(struct replica_manager *manager)
 {
     manager->leader_throttle.rate = INT64_MAX;
     manager->follower_throttle.rate = INT64_MAX;
@@ -89,7 +89,7 @@ void throttle_load_rates(struct replicas *manager)
     }
 }
 
-void replicas_note_sent(struct replicas *manager, int64_t bytes)
+void replicas_charge_leader_quota(struct replica_manager *manager, int64_t bytes)
 {
     throttle_record(&manager->leader_throttle, env_now_ms(manager->env), bytes);
 }

@@ -24,9 +24,9 @@ enum replica_channel {
 };
 enum { REPLICA_CONTROLLER = -1 };
 
-struct replica_answer {
+struct replica_call_result {
     enum err error;       /* ERR_NONE, or the reason why there is no response. */
-    const char *why;      /* Error text for the log; "" on success. */
+    const char *reason;   /* Error text for the log; "" on success. */
     int16_t version;      /* The API version of the response. */
     const void *response; /* The decoded response, valid only during the callback. */
     /* The buffer that the response's records point into, which avoids a copy. May be NULL. */
@@ -41,11 +41,11 @@ struct replica_call {
     int16_t max_version;
     const void *request; /* The API's request struct; must stay valid until the call ends. */
     int64_t timeout_ms;
-    void (*done)(struct replica_call *call, const struct replica_answer *result);
-    void *link; /* Private to the transport. */
+    void (*done)(struct replica_call *call, const struct replica_call_result *result);
+    void *transport_state; /* Private to the transport. */
 };
 
-struct replica_links {
+struct replica_transport {
     void (*send)(void *ctx, struct replica_call *call);
     /* Cancels an in-flight call; its `done` will not run. The next call on the same channel does
      * not wait for the cancelled call's response. */

@@ -20,11 +20,11 @@ static void on_created(struct api_call *call)
     int16_t error = response->topics.count == 1 ? response->topics.items[0].error_code : KAFKA_NONE;
     if (error != KAFKA_NONE && error != KAFKA_TOPIC_ALREADY_EXISTS) {
         struct wire_str message = response->topics.items[0].error_message;
-        trace_line(env_trace(topic->broker->env),
-                   node_warning_level(topic->broker, &topic->broker->auto_create_warning, error),
-                   "cannot auto-create topic %s: %s%s%.*s", topic->name, kafka_error_name(error),
-                   message.size > 0 ? ": " : "", message.size > 0 ? (int)message.size : 0,
-                   message.size > 0 ? message.data : "");
+        logger_line(env_logger(topic->broker->env),
+                    node_warning_level(topic->broker, &topic->broker->auto_create_warning, error),
+                    "cannot auto-create topic %s: %s%s%.*s", topic->name, kafka_error_name(error),
+                    message.size > 0 ? ": " : "", message.size > 0 ? (int)message.size : 0,
+                    message.size > 0 ? message.data : "");
     }
     auto_topic_free(topic);
 }

@@ -15,7 +15,7 @@ static void read_file(struct env_fs *fs, const char *dir, const char *name,
     snprintf(out->path, sizeof out->path, "%s/%s", dir, name);
     image_free(out->image);
     out->image = image_new();
-    out->error = env_fs_slurp(fs, out->path, FILE_BYTES_MAX, &content, &out->text);
+    out->error = env_fs_read_file(fs, out->path, FILE_BYTES_MAX, &content, &out->text);
     if (out->error == ERR_NONE) {
         out->error = image_apply_batches(out->image, NULL, content.data, content.size, &out->text);
     }

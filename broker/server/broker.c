@@ -22,16 +22,16 @@ void node_schedule_step(struct broker *broker, void (*step)(struct broker *broke
     env_post(broker->env, &broker->step);
 }
 
-enum trace_level node_warning_level(struct broker *broker, struct warning_limit *limit,
-                                    int16_t error)
+enum logger_level node_warning_level(struct broker *broker, struct warning_limit *limit,
+                                     int16_t error)
 {
     enum { INTERVAL_MS = 30000 };
     int64_t now_ms = env_now_ms(broker->env);
     if (now_ms < limit->next_ms && error == limit->error) {
-        return TRACE_DEBUG;
+        return LOGGER_DEBUG;
     }
     *limit = (struct warning_limit){now_ms + INTERVAL_MS, error};
-    return TRACE_WARN;
+    return LOGGER_WARN;
 }
 
 void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
@@ -50,16 +50,16 @@ void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ..
 }
 
 struct broker *broker_start(struct env *env, struct broker_settings *settings,
-                            const struct broker_news *callbacks)
+                            const struct broker_callbacks *callbacks)
 {
     struct broker *broker = mem_zalloc(sizeof *broker);
     broker->env = env;
     broker->settings = settings;
     broker_settings_clear_dynamic(settings); /* Drop dynamic values left by a previous run. */
-    broker->news = *callbacks;
+    broker->callbacks = *callbacks;
     broker->node_id = settings->node_id;
     list_init(&broker->conns);
-    list_init(&broker->vigils);
+    list_init(&broker->probes);
     list_init(&broker->producer_ids.waiting);
     env_post_init(&broker->step, on_step);
     broker->registration.incarnation_id = env_random_uuid(env);
@@ -71,7 +71,7 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
 
 struct broker *broker_format(struct env *env, struct broker_settings *settings,
                              const struct broker_format_options *options,
-                             const struct broker_news *callbacks)
+                             const struct broker_callbacks *callbacks)
 {
     struct broker *broker = broker_start(env, settings, callbacks);
     broker->format_only = true;
@@ -84,7 +84,7 @@ void broker_stop(struct broker *broker)
     if (broker->phase == BROKER_RUNNING &&
         settings_bool(broker->settings->values, "controlled.shutdown.enable") &&
         node_begin_controlled_shutdown(broker)) {
-        broker->phase = BROKER_LEAVING;
+        broker->phase = BROKER_CONTROLLED_SHUTDOWN;
     } else if (broker->phase < BROKER_STOPPING) {
         broker->phase = BROKER_STOPPING; /* This also cuts short a controlled shutdown. */
         node_schedule_step(broker, node_stop_begin);
@@ -101,12 +101,12 @@ void broker_free(struct broker *broker)
     if (broker->replicas != NULL) {
         replicas_free(broker->replicas);
     }
-    node_replica_links_free(broker->replica_client);
+    replica_client_free(broker->replica_client);
     if (broker->controller != NULL) {
         controller_free(broker->controller);
     }
     node_controller_conns_free(broker);
-    node_peers_free(broker->peers);
+    quorum_client_free(broker->peers);
     if (broker->quorum != NULL) {
         quorum_free(broker->quorum);
     }

@@ -30,7 +30,7 @@ enum broker_exit {
     BROKER_EXIT_REFUSED = 3,
 };
 
-struct broker_news {
+struct broker_callbacks {
     /* Called when the node starts serving clients. broker_host() and broker_port() are then
      * valid. */
     void (*ready)(void *ctx, struct broker *broker);
@@ -43,7 +43,7 @@ struct broker_news {
 /* Starts a node. `settings` must outlive the node, which writes dynamic config changes to it. The
  * callbacks run later from the event loop, never from this call. */
 struct broker *broker_start(struct env *env, struct broker_settings *settings,
-                            const struct broker_news *callbacks);
+                            const struct broker_callbacks *callbacks);
 
 /* Selects the initial voters of the cluster that a directory is formatted for (KIP-853). */
 enum broker_format_voters {
@@ -63,7 +63,7 @@ struct broker_format_options {
  * changing anything if any directory is already formatted. */
 struct broker *broker_format(struct env *env, struct broker_settings *settings,
                              const struct broker_format_options *options,
-                             const struct broker_news *callbacks);
+                             const struct broker_callbacks *callbacks);
 /* Begins a controlled shutdown: the broker keeps serving until its partition leaderships have
  * moved. A second call stops the broker without waiting, and further calls have no effect. */
 void broker_stop(struct broker *broker);

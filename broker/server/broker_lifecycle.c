@@ -88,9 +88,9 @@ static void on_registered(struct api_call *call)
                   kafka_error_name(error), registration_hint(error));
         return;
     }
-    trace_line(env_trace(broker->env), node_warning_level(broker, &self->warning, error),
-               "registration of broker %d failed: %s%s; retrying", broker->node_id,
-               kafka_error_name(error), registration_hint(error));
+    logger_line(env_logger(broker->env), node_warning_level(broker, &self->warning, error),
+                "registration of broker %d failed: %s%s; retrying", broker->node_id,
+                kafka_error_name(error), registration_hint(error));
     arm_timer(broker, (int64_t)REGISTER_RETRY_MS << self->failures);
     self->failures += self->failures < REGISTER_DOUBLE_MAX;
 }
@@ -142,10 +142,10 @@ static void fill_online_dirs(struct broker *broker, struct broker_registration_r
  * lost (KIP-966). Otherwise returns -1, which the controller treats as an unclean shutdown. */
 static int64_t previous_epoch(const struct broker *broker)
 {
-    int64_t epoch = broker->found[0].whole_broker_epoch;
+    int64_t epoch = broker->found[0].intact_broker_epoch;
     for (int i = 0; i < broker->dir_count; i++) {
-        const struct log_dir_found *found = &broker->found[i];
-        if (found->error != ERR_NONE || found->whole_broker_epoch != epoch) {
+        const struct log_dir_open_result *found = &broker->found[i];
+        if (found->error != ERR_NONE || found->intact_broker_epoch != epoch) {
             return -1;
         }
     }
@@ -202,15 +202,15 @@ static struct peer_counts count_peers(const struct broker *broker)
     return others;
 }
 
-static void end_controlled_shutdown(struct broker *broker, enum trace_level level, const char *why)
+static void end_controlled_shutdown(struct broker *broker, enum logger_level level, const char *why)
 {
     struct registration *self = &broker->registration;
-    if (broker->phase != BROKER_LEAVING) {
+    if (broker->phase != BROKER_CONTROLLED_SHUTDOWN) {
         return; /* An immediate shutdown has already begun. */
     }
     ASSERT(self->shutting_down);
-    trace_line(env_trace(broker->env), level, "controlled shutdown of broker %d ended: %s",
-               broker->node_id, why);
+    logger_line(env_logger(broker->env), level, "controlled shutdown of broker %d ended: %s",
+                broker->node_id, why);
     self->shutting_down = false;
     env_timer_cancel(broker->env, &self->shutdown_timer);
     broker->phase = BROKER_STOPPING;
@@ -220,7 +220,7 @@ static void end_controlled_shutdown(struct broker *broker, enum trace_level leve
 static void on_shutdown_timeout(struct env_timer *timer)
 {
     end_controlled_shutdown(CONTAINER_OF(timer, struct broker, registration.shutdown_timer),
-                            TRACE_WARN, "timed out waiting for the controller");
+                            LOGGER_WARN, "timed out waiting for the controller");
 }
 
 static void wait_for_controller(struct broker *broker)
@@ -257,7 +257,7 @@ static void on_registration_lost(struct broker *broker, int16_t error)
             ? "this broker was unregistered; restart it to rejoin the cluster"
             : "another process has registered with the same id; give each broker its own node.id";
     if (self->shutting_down) {
-        end_controlled_shutdown(broker, TRACE_WARN, why);
+        end_controlled_shutdown(broker, LOGGER_WARN, why);
         return;
     }
     if (!unregistered && !(broker->settings->roles & BROKER_ROLE_CONTROLLER)) {
@@ -265,7 +265,7 @@ static void on_registration_lost(struct broker *broker, int16_t error)
         return;
     }
     if (self->phase != REGISTRATION_LOST) {
-        trace_warn(env_trace(broker->env), "broker %d: %s", broker->node_id, why);
+        logger_warn(env_logger(broker->env), "broker %d: %s", broker->node_id, why);
     }
     self->phase = REGISTRATION_LOST;
     arm_timer(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
@@ -288,28 +288,28 @@ static void on_heartbeat(struct api_call *call)
     }
     if (replaced) {
         /* A delayed registration from the previous process overwrote this one. */
-        trace_warn(env_trace(broker->env),
-                   "registration of broker %d was replaced (%s); registering again",
-                   broker->node_id, kafka_error_name(error));
+        logger_warn(env_logger(broker->env),
+                    "registration of broker %d was replaced (%s); registering again",
+                    broker->node_id, kafka_error_name(error));
         self->phase = REGISTRATION_NONE;
         node_register(broker);
         return;
     }
     if (error != KAFKA_NONE) {
-        trace_line(env_trace(broker->env), node_warning_level(broker, &self->warning, error),
-                   "heartbeat of broker %d failed: %s; retrying", broker->node_id,
-                   kafka_error_name(error));
+        logger_line(env_logger(broker->env), node_warning_level(broker, &self->warning, error),
+                    "heartbeat of broker %d failed: %s; retrying", broker->node_id,
+                    kafka_error_name(error));
         arm_timer(broker, REGISTER_RETRY_MS);
         return;
     }
     if (fenced && self->metadata_stalled) {
-        replicas_lead_no_more(broker->replicas);
+        replicas_resign_all(broker->replicas);
     } else if (!fenced) {
-        replicas_stand(broker->replicas, self->heartbeat_ms,
-                       settings_int(broker->settings->values, "broker.session.timeout.ms"));
+        replicas_renew_session(broker->replicas, self->heartbeat_ms,
+                               settings_int(broker->settings->values, "broker.session.timeout.ms"));
     }
     if (self->shutting_down && should_shut_down && !is_controller_needed(broker)) {
-        end_controlled_shutdown(broker, TRACE_INFO,
+        end_controlled_shutdown(broker, LOGGER_INFO,
                                 "partition leaderships have moved to other brokers");
     } else if (self->shutting_down) {
         wait_for_controller(broker);
@@ -348,7 +348,7 @@ static bool is_metadata_stalled(struct broker *broker)
     int64_t session_ms = settings_int(broker->settings->values, "broker.session.timeout.ms");
     int64_t now = env_now_ms(broker->env);
     int64_t offset = image_offset(broker->image);
-    if (quorum_lacks_room(broker->quorum)) {
+    if (quorum_disk_is_full(broker->quorum)) {
         self->disk_full_ms = now;
     }
     /* Under a disk quota, space appears free between failed writes, so recent failures count
@@ -418,7 +418,7 @@ void node_registration_image_changed(struct broker *broker)
             node_publish_all(broker);
         }
         node_write_durability_markers(broker);
-        self->replicas_opened = replicas_settled(broker->replicas);
+        self->replicas_opened = replicas_logs_opened(broker->replicas);
         self->opening_since_ms = env_now_ms(broker->env);
         send_heartbeat(broker);
         node_assign_directories(broker);
@@ -427,9 +427,9 @@ void node_registration_image_changed(struct broker *broker)
         self->phase = REGISTRATION_LIVE;
         node_ready(broker);
     } else if (self->phase == REGISTRATION_LIVE && registered->fenced && !self->shutting_down) {
-        trace_line(env_trace(broker->env),
-                   node_warning_level(broker, &broker->fenced_warning, KAFKA_NONE),
-                   "broker %d was fenced by the controller", broker->node_id);
+        logger_line(env_logger(broker->env),
+                    node_warning_level(broker, &broker->fenced_warning, KAFKA_NONE),
+                    "broker %d was fenced by the controller", broker->node_id);
         send_heartbeat(broker);
     }
     acknowledge_peer_shutdown(broker);
@@ -437,7 +437,7 @@ void node_registration_image_changed(struct broker *broker)
      * commit. */
     bool alone = controller_active(broker->controller) && count_peers(broker).unfenced == 0;
     if (self->shutting_down && alone) {
-        end_controlled_shutdown(broker, TRACE_INFO,
+        end_controlled_shutdown(broker, LOGGER_INFO,
                                 "no other broker is available to take over leadership");
     }
 }

@@ -19,10 +19,10 @@ enum { CONN_REQUESTS_MAX = 64, CONN_INPUT_MAX = 128 << 20, CONN_OUTPUT_MAX = 16 
 static void conn_free(struct conn *conn);
 
 /* Before the quorum is open, other voters are disconnected many times a second; that is normal. */
-static void log_closed(const struct conn *conn, enum trace_level level, const char *why)
+static void log_closed(const struct conn *conn, enum logger_level level, const char *why)
 {
-    trace_line(env_trace(conn->broker->env), conn->broker->quorum != NULL ? level : TRACE_DEBUG,
-               "connection from %s:%u closed: %s", conn->peer.host, conn->peer.port, why);
+    logger_line(env_logger(conn->broker->env), conn->broker->quorum != NULL ? level : LOGGER_DEBUG,
+                "connection from %s:%u closed: %s", conn->peer.host, conn->peer.port, why);
 }
 
 static void drop_request(struct request *request)
@@ -49,11 +49,11 @@ static void drop_requests(struct conn *conn)
     }
     conn->request_count = 0;
     conn->request_bytes = 0;
-    conn->answer_bytes = 0;
+    conn->response_bytes = 0;
 }
 
 /* Closes the connection. If `flush` is set, queued output is still delivered. */
-static void conn_close(struct conn *conn, enum trace_level level, const char *why, bool flush)
+static void conn_close(struct conn *conn, enum logger_level level, const char *why, bool flush)
 {
     if (conn->closed) {
         return;
@@ -79,7 +79,7 @@ static void update_pause(struct conn *conn)
     /* Controller listeners must serve the quorum before the broker is ready for clients. */
     bool early = !conn->broker->serving && conn->listener->kind == API_BROKER;
     bool pause = early || conn->held || conn->request_count >= CONN_REQUESTS_MAX ||
-                 conn->request_bytes >= CONN_INPUT_MAX || conn->answer_bytes > CONN_OUTPUT_MAX ||
+                 conn->request_bytes >= CONN_INPUT_MAX || conn->response_bytes > CONN_OUTPUT_MAX ||
                  env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX;
     if (pause != conn->paused) {
         conn->paused = pause;
@@ -91,7 +91,7 @@ static size_t response_size(const struct request *request)
 {
     size_t size = 0;
     for (int i = 0; i < request->piece_count; i++) {
-        const struct env_piece *piece = &request->pieces[i];
+        const struct env_send_part *piece = &request->pieces[i];
         size += piece->file != NULL ? piece->size : piece->bytes.size;
     }
     return size;
@@ -108,7 +108,7 @@ static void flush_responses(struct conn *conn)
         list_remove(&request->node);
         conn->request_count--;
         conn->request_bytes -= request->frame->size;
-        conn->answer_bytes -= response_size(request);
+        conn->response_bytes -= response_size(request);
         if (request->piece_count > 0) {
             env_send(conn->broker->env, conn->id, request->pieces, request->piece_count);
             request->piece_count = 0; /* env_send() took over the references. */
@@ -133,7 +133,7 @@ void node_send_response(void *ctx, struct request *request)
     struct conn *conn = request->conn;
     (void)ctx;
     if (!conn->closed) {
-        conn->answer_bytes += response_size(request);
+        conn->response_bytes += response_size(request);
         flush_responses(conn);
     }
 }
@@ -151,7 +151,7 @@ void node_hold_connection(void *ctx, struct request *request, bool held)
 void node_drop_connection(void *ctx, struct request *request, const char *why)
 {
     (void)ctx;
-    conn_close(request->conn, TRACE_WARN, why, false);
+    conn_close(request->conn, LOGGER_WARN, why, false);
 }
 
 static struct request *request_new(struct conn *conn, struct buf *frame)
@@ -244,7 +244,7 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
     mark_used(conn);
     if (decode_request(conn, request, why, sizeof why) != NULL) {
         request_free(request);
-        conn_close(conn, TRACE_WARN, why, false);
+        conn_close(conn, LOGGER_WARN, why, false);
     } else {
         list_push(&conn->requests, &request->node);
         conn->request_count++;
@@ -280,7 +280,7 @@ static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
     (void)id;
     conn->closed = true;
     if (reason != ERR_CLOSED) {
-        log_closed(conn, TRACE_INFO, why);
+        log_closed(conn, LOGGER_INFO, why);
     }
     drop_requests(conn);
     if (conn->heartbeat_broker_id >= 0) {
@@ -313,8 +313,8 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
 {
     struct node_listener *listener = listener_ctx;
     if (is_address_at_limit(listener, peer)) {
-        trace_line(
-            env_trace(listener->broker->env),
+        logger_line(
+            env_logger(listener->broker->env),
             node_warning_level(listener->broker, &listener->broker->conn_limit_warning, KAFKA_NONE),
             "connection from %s:%u rejected: the address has reached max.connections.per.ip",
             peer->host, peer->port);
@@ -361,17 +361,17 @@ static void close_idle(struct env_timer *timer)
     if (max_idle_ms <= 0) {
         return; /* The idle timeout is disabled. */
     }
-    int64_t next_ms = env_later_ms(now_ms, max_idle_ms);
+    int64_t next_ms = env_deadline_ms(now_ms, max_idle_ms);
     LIST_FOREACH(node, &broker->conns) {
         struct conn *conn = CONTAINER_OF(node, struct conn, node);
         if (now_ms - conn->used_ms < max_idle_ms) {
-            next_ms = env_later_ms(conn->used_ms, max_idle_ms);
+            next_ms = env_deadline_ms(conn->used_ms, max_idle_ms);
             break;
         }
         if (!list_empty(&conn->requests) || env_conn_queued(broker->env, conn->id) > 0) {
             mark_used(conn);
         } else {
-            conn_close(conn, TRACE_INFO, "idle for longer than connections.max.idle.ms", true);
+            conn_close(conn, LOGGER_INFO, "idle for longer than connections.max.idle.ms", true);
         }
     }
     env_timer_set(broker->env, timer, next_ms);

@@ -161,18 +161,18 @@ static const char *read_response(const struct voter_list *voters, int32_t voter_
     return NULL;
 }
 
-static bool on_response(void *ctx, const struct voter *voter, const struct client_answer *reply)
+static bool on_response(void *ctx, const struct voter *voter, const struct client_result *reply)
 {
     struct cluster_id_resolver *resolver = ctx;
     const struct voter_list *voters = &resolver->broker->settings->voters;
     struct voter_report *report =
         &resolver->reports[voters_find(voters, voter->id) - voters->items];
     const char *problem = reply->response == NULL
-                              ? reply->why
+                              ? reply->error_message
                               : read_response(voters, voter->id, reply->response, report);
     if (problem != NULL) {
-        node_peers_warn_unreachable(resolver->broker->env, &report->next_warning_ms, voter->id,
-                                    voter->host, voter->port, problem);
+        quorum_client_warn_unreachable(resolver->broker->env, &report->next_warning_ms, voter->id,
+                                       voter->host, voter->port, problem);
     }
     return existing_cluster_id(resolver) != NULL;
 }
@@ -195,10 +195,11 @@ static void warn_waiting(struct cluster_id_resolver *resolver)
                  : report->state == VOTER_UNFORMATTED ? "no id yet"
                                                       : report->cluster_id);
     }
-    trace_warn(env_trace(env),
-               "waiting for the cluster id (%s). A new cluster needs all voters, an existing one a "
-               "majority: start them, correct controller.quorum.voters, or set cluster.id",
-               list);
+    logger_warn(
+        env_logger(env),
+        "waiting for the cluster id (%s). A new cluster needs all voters, an existing one a "
+        "majority: start them, correct controller.quorum.voters, or set cluster.id",
+        list);
 }
 
 static void on_round_done(void *ctx)

@@ -56,7 +56,7 @@ static void pending_free(struct pending_call *pending)
 static void finish(struct pending_call *pending, int16_t error)
 {
     struct api_call *outer = pending->outer;
-    outer->refused = error;
+    outer->error_code = error;
     pending_free(pending);
     outer->done(outer);
 }
@@ -85,10 +85,10 @@ static void schedule_retry(struct pending_call *pending)
 static void on_local(struct api_call *call)
 {
     struct pending_call *pending = CONTAINER_OF(call, struct pending_call, call);
-    if (call->refused == KAFKA_NOT_CONTROLLER && !pending->outer->here_only) {
+    if (call->error_code == KAFKA_NOT_CONTROLLER && !pending->outer->local_only) {
         schedule_retry(pending);
     } else {
-        finish(pending, call->refused);
+        finish(pending, call->error_code);
     }
 }
 
@@ -171,7 +171,7 @@ static void fail(struct pending_call *pending, int16_t error, const char *messag
         response->error_code = error;
         response->error_message = wire_str(message);
     } else {
-        controller_refuse(outer, error, message);
+        controller_reject(outer, error, message);
     }
     finish(pending, error);
 }
@@ -184,20 +184,20 @@ static void on_envelope(struct pending_call *pending, const struct envelope_resp
     } else if (error == KAFKA_NOT_CONTROLLER) {
         schedule_retry(pending);
     } else {
-        trace_warn(env_trace(pending->broker->env),
-                   "controller %" PRId32 " rejected a forwarded %s request: %s", pending->leader,
-                   wire_api_of(pending->outer->api_key)->name, kafka_error_name(error));
+        logger_warn(env_logger(pending->broker->env),
+                    "controller %" PRId32 " rejected a forwarded %s request: %s", pending->leader,
+                    wire_api_of(pending->outer->api_key)->name, kafka_error_name(error));
         fail(pending, error == KAFKA_UNSUPPORTED_VERSION ? error : KAFKA_UNKNOWN_SERVER_ERROR,
              "the active controller rejected the forwarded request; see the broker's log");
     }
 }
 
-static void on_remote(void *ctx, const struct client_answer *reply)
+static void on_remote(void *ctx, const struct client_result *reply)
 {
     struct pending_call *pending = ctx;
     struct api_call *outer = pending->outer;
     if (reply->not_sent && reply->error == ERR_UNSUPPORTED) {
-        trace_warn(env_trace(pending->broker->env), "%s", reply->why);
+        logger_warn(env_logger(pending->broker->env), "%s", reply->error_message);
         fail(pending, KAFKA_UNSUPPORTED_VERSION,
              "the active controller does not support this request");
         return;
@@ -300,7 +300,7 @@ static void dispatch_call(struct pending_call *pending)
     struct broker *broker = pending->broker;
     int32_t leader = quorum_leader(broker->quorum);
     int64_t now_ms = env_now_ms(broker->env);
-    if (controller_active(broker->controller) || pending->outer->here_only) {
+    if (controller_active(broker->controller) || pending->outer->local_only) {
         submit_locally(pending);
         return;
     }
@@ -367,7 +367,7 @@ void node_controller_submit(void *ctx, struct api_call *outer)
     timeout_ms = timeout_ms < CALL_MAX_MS ? timeout_ms : CALL_MAX_MS;
     pending->deadline_ms = env_now_ms(broker->env) + timeout_ms;
     env_post_init(&pending->completion, on_local_completion);
-    outer->refused = 0;
+    outer->error_code = 0;
     outer->forward = pending;
     dispatch_call(pending);
 }

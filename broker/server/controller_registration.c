@@ -24,9 +24,9 @@ static void on_registered(struct api_call *call)
     self->in_flight = false;
     arena_free(&self->arena);
     if (error != KAFKA_NONE) {
-        trace_line(env_trace(broker->env), node_warning_level(broker, &self->warning, error),
-                   "registration of controller %d failed: %s; retrying", broker->node_id,
-                   kafka_error_name(error));
+        logger_line(env_logger(broker->env), node_warning_level(broker, &self->warning, error),
+                    "registration of controller %d failed: %s; retrying", broker->node_id,
+                    kafka_error_name(error));
     }
     /* Check again even after success, in case the record was lost in a leader change. */
     self->retry.fire = on_retry;

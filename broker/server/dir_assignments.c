@@ -28,7 +28,7 @@ typedef __typeof__(((struct assign_replicas_to_dirs_response *)0)
                        ->directories.items[0]) response_directory;
 typedef __typeof__(((response_directory *)0)->topics.items[0]) response_topic;
 
-static void add_assignment(void *ctx, const struct replica_place *assignment)
+static void add_assignment(void *ctx, const struct replica_dir_assignment *assignment)
 {
     struct assignments *self = ctx;
     ASSERT(self->count < ASSIGNMENTS_MAX);
@@ -37,8 +37,8 @@ static void add_assignment(void *ctx, const struct replica_place *assignment)
 
 static int by_directory(const void *a, const void *b)
 {
-    const struct replica_place *x = a;
-    const struct replica_place *y = b;
+    const struct replica_dir_assignment *x = a;
+    const struct replica_dir_assignment *y = b;
     int order = memcmp(&x->directory, &y->directory, sizeof x->directory);
     if (order == 0) {
         order = memcmp(&x->topic_id, &y->topic_id, sizeof x->topic_id);
@@ -59,7 +59,7 @@ static void fill_request(struct assignments *self, struct assign_replicas_to_dir
     qsort(self->items, self->count, sizeof *self->items, by_directory);
     request->directories.items = directories;
     for (size_t i = 0; i < self->count; i++) {
-        const struct replica_place *assignment = &self->items[i];
+        const struct replica_dir_assignment *assignment = &self->items[i];
         if (directory == NULL || !uuid_equal(&directory->id, &assignment->directory)) {
             directory = &directories[request->directories.count++];
             *directory = (request_directory){.id = assignment->directory};
@@ -97,9 +97,9 @@ static int32_t apply_topic_results(struct broker *broker, const response_directo
     int32_t rejected = 0;
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         int16_t code = topic->partitions.items[i].error_code;
-        struct replica_place assignment = {
+        struct replica_dir_assignment assignment = {
             topic->topic_id, topic->partitions.items[i].partition_index, directory->id};
-        replicas_told(broker->replicas, &assignment, code == KAFKA_NONE);
+        replicas_assignment_reported(broker->replicas, &assignment, code == KAFKA_NONE);
         *accepted += code == KAFKA_NONE;
         rejected += code != KAFKA_NONE;
         *error = code != KAFKA_NONE ? code : *error;
@@ -122,16 +122,16 @@ static void apply_response(struct broker *broker,
         }
     }
     if (accepted > 0) {
-        trace_info(env_trace(broker->env),
-                   "reported the log directories of %" PRId32 " partition(s) to the controller",
-                   accepted);
+        logger_info(env_logger(broker->env),
+                    "reported the log directories of %" PRId32 " partition(s) to the controller",
+                    accepted);
     }
     if (rejected > 0 && self->failures == 0) {
-        trace_warn(env_trace(broker->env),
-                   "the controller rejected the log directory assignment of %" PRId32
-                   " partition(s) (%s): their previous directory is missing and no other replica "
-                   "has their data; retrying",
-                   rejected, kafka_error_name(error));
+        logger_warn(env_logger(broker->env),
+                    "the controller rejected the log directory assignment of %" PRId32
+                    " partition(s) (%s): their previous directory is missing and no other replica "
+                    "has their data; retrying",
+                    rejected, kafka_error_name(error));
     }
     if (rejected > 0 || accepted == 0) {
         schedule_retry(broker);
@@ -147,8 +147,8 @@ static void on_response(struct api_call *call)
     const struct assign_replicas_to_dirs_response *response = call->response;
     self->in_flight = false;
     if (response->error_code != KAFKA_NONE) {
-        trace_line(
-            env_trace(broker->env),
+        logger_line(
+            env_logger(broker->env),
             node_warning_level(broker, &self->warning, response->error_code),
             "cannot report the log directories of %zu partition(s) to the controller: %s; retrying",
             self->count, kafka_error_name(response->error_code));

@@ -14,11 +14,11 @@
 static void warn_not_applied(const struct broker *broker, const struct image_configs *configs,
                              const char *key, const struct err_text *text)
 {
-    trace_warn(env_trace(broker->env),
-               "settings: a value in the cluster metadata is not applied: %s (kafka-configs "
-               "--alter --entity-type %s --entity-%s%s --delete-config %s)",
-               text->text, configs->type == IMAGE_RESOURCE_TOPIC ? "topics" : "brokers",
-               configs->name[0] == '\0' ? "default" : "name ", configs->name, key);
+    logger_warn(env_logger(broker->env),
+                "settings: a value in the cluster metadata is not applied: %s (kafka-configs "
+                "--alter --entity-type %s --entity-%s%s --delete-config %s)",
+                text->text, configs->type == IMAGE_RESOURCE_TOPIC ? "topics" : "brokers",
+                configs->name[0] == '\0' ? "default" : "name ", configs->name, key);
 }
 
 static void check_topic_overrides(const struct broker *broker, const char *topic)
@@ -52,8 +52,8 @@ static void remove_stale_values(struct broker *broker, const char *resource,
             continue;
         }
         if (stored == NULL) {
-            trace_info(env_trace(broker->env), "settings: dynamic value of %s deleted for %s",
-                       info.name, layer_name(layer));
+            logger_info(env_logger(broker->env), "settings: dynamic value of %s deleted for %s",
+                        info.name, layer_name(layer));
         }
         enum err error = settings_override(values, info.name, layer, NULL, NULL);
         ASSERT(error == ERR_NONE);
@@ -75,10 +75,10 @@ static enum err apply_value(struct broker *broker, const struct image_config *co
         error = store_error != ERR_NONE ? store_error : error;
     }
     if (error == ERR_NONE && settings_info_of(values, config->key, &info)) {
-        trace_info(env_trace(broker->env), "settings: %s set dynamically to %s for %s%s", info.name,
-                   info.def->type == SETTING_PASSWORD ? "(hidden)" : config->value,
-                   layer_name(layer),
-                   info.def->effect == EFFECT_IMPLEMENTED ? "" : " (ignored by Barnabas)");
+        logger_info(env_logger(broker->env), "settings: %s set dynamically to %s for %s%s",
+                    info.name, info.def->type == SETTING_PASSWORD ? "(hidden)" : config->value,
+                    layer_name(layer),
+                    info.def->effect == EFFECT_IMPLEMENTED ? "" : " (ignored by Barnabas)");
     }
     return error;
 }
@@ -115,7 +115,7 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
     }
     if (changed) {
         broker_settings_refresh(broker->settings);
-        struct log_cleaner cleaner = node_cleaner_settings(broker);
+        struct log_cleaner_config cleaner = node_cleaner_settings(broker);
         for (int i = 0; i < broker->dir_count; i++) {
             log_dir_configure_cleaner(broker->dirs[i], &cleaner);
         }

@@ -59,14 +59,14 @@ static void set_result(struct endpoint_check *check, bool identified)
     env_timer_after(check->broker->env, &check->timer, 0);
 }
 
-static void on_configs_response(void *ctx, const struct client_answer *reply)
+static void on_configs_response(void *ctx, const struct client_result *reply)
 {
     const struct describe_configs_response *response = reply->response;
     set_result(ctx, response != NULL && response->results.count == 1 &&
                         response->results.items[0].error_code == KAFKA_NONE);
 }
 
-static void on_cluster_response(void *ctx, const struct client_answer *reply)
+static void on_cluster_response(void *ctx, const struct client_result *reply)
 {
     struct endpoint_check *check = ctx;
     const struct describe_cluster_response *response = reply->response;
@@ -106,8 +106,8 @@ static void begin_attempt(struct endpoint_check *check, const struct image_endpo
 static void record_success(struct endpoint_check *check, const struct image_endpoint *endpoint)
 {
     if (!check->verified) {
-        trace_info(env_trace(check->broker->env), "broker %d is reachable at %s:%u (listener %s)",
-                   check->broker_id, endpoint->host, endpoint->port, endpoint->listener);
+        logger_info(env_logger(check->broker->env), "broker %d is reachable at %s:%u (listener %s)",
+                    check->broker_id, endpoint->host, endpoint->port, endpoint->listener);
     }
     check->verified = true;
     check->failures = 0;
@@ -130,11 +130,11 @@ static int64_t record_failure(struct endpoint_check *check, int32_t endpoint_cou
     if (check->backoff_ms < RECHECK_MS) {
         check->backoff_ms *= 2;
         if (check->backoff_ms >= RECHECK_MS) {
-            trace_warn(env_trace(check->broker->env),
-                       "this controller cannot reach broker %d at any of its plaintext "
-                       "advertised.listeners, so it needs broker.session.timeout.ms to detect a "
-                       "crash; advertise a reachable listener for faster failover",
-                       check->broker_id);
+            logger_warn(env_logger(check->broker->env),
+                        "this controller cannot reach broker %d at any of its plaintext "
+                        "advertised.listeners, so it needs broker.session.timeout.ms to detect a "
+                        "crash; advertise a reachable listener for faster failover",
+                        check->broker_id);
         }
     }
     return check->backoff_ms;

@@ -11,7 +11,7 @@
 struct node_format {
     struct env_job job;
     struct broker *broker;
-    struct env_lane *queue;
+    struct env_queue *queue;
     char dir[1100];
     struct quorum_voter_set voters;
     struct uuid directory_id; /* The metadata directory's id, or zero for a random id. */
@@ -203,7 +203,7 @@ static void on_voters_written(struct env_job *job)
 {
     struct node_format *format = CONTAINER_OF(job, struct node_format, job);
     struct broker *broker = format->broker;
-    env_lane_close(broker->env, format->queue);
+    env_queue_close(broker->env, format->queue);
     format->busy = false;
     if (format->after != NULL) {
         format->after(broker);
@@ -229,7 +229,7 @@ void node_format_voters(struct broker *broker, void (*then)(struct broker *broke
     format->now_ms = env_wall_ms(broker->env);
     format->job.run = write_voters;
     format->job.done = on_voters_written;
-    format->queue = env_lane_open(broker->env, ENV_WORKER_META);
+    format->queue = env_queue_open(broker->env, ENV_WORKER_META);
     env_job_submit(broker->env, format->queue, &format->job);
 }
 

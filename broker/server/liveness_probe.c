@@ -66,9 +66,9 @@ static void on_timer(struct env_timer *timer)
         connect_probe(probe);
         return;
     }
-    trace_info(env_trace(probe->broker->env),
-               "broker %" PRId32 " still accepts connections at %s; keeping its session",
-               probe->broker_id, probe->address);
+    logger_info(env_logger(probe->broker->env),
+                "broker %" PRId32 " still accepts connections at %s; keeping its session",
+                probe->broker_id, probe->address);
     env_close(probe->broker->env, probe->conn, false);
     probe_free(probe);
 }
@@ -100,10 +100,10 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
         controller_broker_died(broker->controller, probe->broker_id, probe->broker_epoch,
                                probe->since_ms, text.text);
     } else {
-        trace_info(env_trace(broker->env),
-                   "broker %" PRId32
-                   " could not be probed (%s); waiting for a heartbeat or the session timeout",
-                   probe->broker_id, why);
+        logger_info(env_logger(broker->env),
+                    "broker %" PRId32
+                    " could not be probed (%s); waiting for a heartbeat or the session timeout",
+                    probe->broker_id, why);
     }
     probe_free(probe);
 }
@@ -119,13 +119,13 @@ static void connect_probe(struct liveness_probe *probe)
     probe->connected = false;
     probe->conn_open = true;
     probe->attempts++;
-    probe->conn = env_dial(env, probe->host, probe->port, PROBE_MAX_FRAME_BYTES, &events, probe);
+    probe->conn = env_connect(env, probe->host, probe->port, PROBE_MAX_FRAME_BYTES, &events, probe);
 }
 
 static struct liveness_probe *find_probe(const struct broker *broker,
                                          const struct image_broker *peer)
 {
-    LIST_FOREACH(node, &broker->vigils) {
+    LIST_FOREACH(node, &broker->probes) {
         struct liveness_probe *probe = CONTAINER_OF(node, struct liveness_probe, node);
         if (probe->broker_id == peer->id && probe->broker_epoch == peer->epoch) {
             return probe;
@@ -167,7 +167,7 @@ static void start_probe(struct broker *broker, const struct image_broker *peer)
     snprintf(probe->host, sizeof probe->host, "%s", endpoint->host);
     snprintf(probe->address, sizeof probe->address, "%s:%u", endpoint->host,
              (unsigned)endpoint->port);
-    list_push(&broker->vigils, &probe->node);
+    list_push(&broker->probes, &probe->node);
     connect_probe(probe);
 }
 
@@ -182,7 +182,7 @@ void liveness_probe_on_disconnect(struct broker *broker, int32_t broker_id, int6
         return;
     }
     ASSERT(broker_id >= 0);
-    controller_broker_unheard(broker->controller, broker_id, broker_epoch);
+    controller_broker_disconnected(broker->controller, broker_id, broker_epoch);
     const struct image_broker *peer = image_broker(controller_image(broker->controller), broker_id);
     if (should_probe(broker, peer) && peer->epoch == broker_epoch) {
         start_probe(broker, peer);
@@ -193,9 +193,9 @@ static bool probe_after_failover(void *ctx, const struct image_broker *peer)
 {
     struct broker *broker = ctx;
     if (should_probe(broker, peer)) {
-        int64_t last_response_ms = quorum_answered_at_ms(broker->quorum, peer->id);
+        int64_t last_response_ms = quorum_last_response_ms(broker->quorum, peer->id);
         if (last_response_ms >= 0) {
-            controller_broker_silent(broker->controller, peer->id, last_response_ms);
+            controller_broker_unresponsive(broker->controller, peer->id, last_response_ms);
         }
         start_probe(broker, peer);
     }
@@ -204,7 +204,7 @@ static bool probe_after_failover(void *ctx, const struct image_broker *peer)
 
 void liveness_probe_start_all(struct broker *broker)
 {
-    ASSERT(list_empty(&broker->vigils));
+    ASSERT(list_empty(&broker->probes));
     if (broker->phase < BROKER_STOPPING && controller_active(broker->controller)) {
         image_each_broker(controller_image(broker->controller), probe_after_failover, broker);
     }
@@ -212,9 +212,9 @@ void liveness_probe_start_all(struct broker *broker)
 
 void liveness_probe_cancel_all(struct broker *broker)
 {
-    while (!list_empty(&broker->vigils)) {
+    while (!list_empty(&broker->probes)) {
         struct liveness_probe *probe =
-            CONTAINER_OF(broker->vigils.next, struct liveness_probe, node);
+            CONTAINER_OF(broker->probes.next, struct liveness_probe, node);
         if (probe->conn_open) {
             env_close(broker->env, probe->conn, false);
         }

@@ -41,7 +41,7 @@ void node_publish_all(struct broker *broker)
     image_delta_all(&everything, broker->image);
     publish(broker, &everything);
     image_delta_clear(&everything);
-    replicas_set_strays_aside(broker->replicas);
+    replicas_rename_strays(broker->replicas);
 }
 
 static void on_opened(void *ctx, enum err error, const struct err_text *text)
@@ -96,11 +96,11 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
 {
     struct broker *broker = ctx;
     if (leader_id >= 0) {
-        trace_info(env_trace(broker->env), "metadata quorum: leader %d in epoch %d", leader_id,
-                   epoch);
+        logger_info(env_logger(broker->env), "metadata quorum: leader %d in epoch %d", leader_id,
+                    epoch);
     } else {
-        trace_line(
-            env_trace(broker->env), broker->phase == BROKER_RUNNING ? TRACE_WARN : TRACE_INFO,
+        logger_line(
+            env_logger(broker->env), broker->phase == BROKER_RUNNING ? LOGGER_WARN : LOGGER_INFO,
             "metadata quorum: no leader in epoch %d; an election needs a majority of the voters",
             epoch);
     }

@@ -8,16 +8,16 @@ static void install_snapshot(struct broker *broker)
 {
     struct image_delta delta = {0};
     image_delta_between(&delta, broker->image, broker->loading);
-    image_take(broker->image, broker->loading);
+    image_replace(broker->image, broker->loading);
     broker->loading = NULL;
     controller_restored(broker->controller, broker->image);
-    trace_info(env_trace(broker->env), "loaded a metadata snapshot up to offset %lld",
-               (long long)image_offset(broker->image));
+    logger_info(env_logger(broker->env), "loaded a metadata snapshot up to offset %lld",
+                (long long)image_offset(broker->image));
     node_image_changed(broker, &delta);
     image_delta_clear(&delta);
 }
 
-void node_load_snapshot(void *ctx, const struct quorum_snapshot_part *part)
+void node_load_snapshot(void *ctx, const struct quorum_snapshot_chunk *part)
 {
     struct broker *broker = ctx;
     struct err_text text = {""};
@@ -39,7 +39,7 @@ void node_load_snapshot(void *ctx, const struct quorum_snapshot_part *part)
         return;
     }
     if (part->last) {
-        image_stand_at(broker->loading, part->last_offset, part->epoch, part->timestamp_ms);
+        image_set_position(broker->loading, part->last_offset, part->epoch, part->timestamp_ms);
         install_snapshot(broker);
     }
 }
@@ -64,7 +64,7 @@ void node_write_snapshot(void *ctx)
         !metadata_supports_features(broker->image, NULL)) {
         return;
     }
-    ASSERT(image_offset(broker->image) + 1 == quorum_delivered(broker->quorum));
+    ASSERT(image_offset(broker->image) + 1 == quorum_delivered_offset(broker->quorum));
     struct quorum_snapshot_source source = {
         .write = write_image,
         .release = release_image,

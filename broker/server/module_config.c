@@ -69,10 +69,10 @@ void node_throttle_rates(void *ctx, int64_t *leader, int64_t *follower)
     *follower = settings_long(values, "follower.replication.throttled.rate");
 }
 
-struct log_cleaner node_cleaner_settings(const struct broker *broker)
+struct log_cleaner_config node_cleaner_settings(const struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
-    return (struct log_cleaner){
+    return (struct log_cleaner_config){
         .enabled = settings_bool(values, "log.cleaner.enable"),
         .dedupe_buffer_bytes = settings_long(values, "log.cleaner.dedupe.buffer.size"),
         .io_max_bytes_per_second = settings_double(values, "log.cleaner.io.max.bytes.per.second"),
@@ -135,8 +135,8 @@ static int16_t check_config(void *ctx, enum image_resource type, const char *nam
         return KAFKA_INVALID_CONFIG;
     }
     if (topic_setting_is_ignored(broker->settings, key)) {
-        trace_info(env_trace(broker->env), "settings: topic %s: %s is ignored by Barnabas", name,
-                   key);
+        logger_info(env_logger(broker->env), "settings: topic %s: %s is ignored by Barnabas", name,
+                    key);
     }
     return KAFKA_NONE;
 }
@@ -164,7 +164,7 @@ static const char *default_value(void *ctx, enum image_resource type, const char
     if (type == IMAGE_RESOURCE_TOPIC) {
         return topic_setting_default(broker->settings, key);
     }
-    return settings_info_of(broker->settings->values, key, &info) ? info.holds : NULL;
+    return settings_info_of(broker->settings->values, key, &info) ? info.effective_text : NULL;
 }
 
 static bool topic_default_at(void *ctx, size_t index, struct controller_topic_default *out)
@@ -192,14 +192,14 @@ struct controller_config node_controller_config(struct broker *broker)
     config.delete_topic_enable = settings_bool(values, "delete.topic.enable");
     int64_t balance_s = settings_long(values, "leader.imbalance.check.interval.seconds");
     bool balances = settings_bool(values, "auto.leader.rebalance.enable");
-    config.balance_interval_ms = !balances                      ? 0
-                                 : balance_s < INT64_MAX / 1000 ? 1000 * balance_s
-                                                                : INT64_MAX / 2;
-    config.settings = (struct controller_settings_hooks){.check = check_config,
-                                                         .check_topic = check_topic,
-                                                         .is_list = is_list,
-                                                         .default_value = default_value,
-                                                         .topic_default_at = topic_default_at,
-                                                         .ctx = broker};
+    config.leader_rebalance_interval_ms = !balances                      ? 0
+                                          : balance_s < INT64_MAX / 1000 ? 1000 * balance_s
+                                                                         : INT64_MAX / 2;
+    config.config_hooks = (struct controller_config_hooks){.check = check_config,
+                                                           .check_topic = check_topic,
+                                                           .is_list = is_list,
+                                                           .default_value = default_value,
+                                                           .topic_default_at = topic_default_at,
+                                                           .ctx = broker};
     return config;
 }

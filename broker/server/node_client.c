@@ -37,7 +37,7 @@ struct node_client {
 
 static void arm_timer(struct node_client *client);
 
-static void complete_request(struct queued_request *request, const struct client_answer *reply)
+static void complete_request(struct queued_request *request, const struct client_result *reply)
 {
     list_remove(&request->node);
     if (!request->cancelled) {
@@ -46,7 +46,7 @@ static void complete_request(struct queued_request *request, const struct client
     mem_free(request);
 }
 
-static void on_response(void *ctx, const struct client_answer *reply)
+static void on_response(void *ctx, const struct client_result *reply)
 {
     complete_request(ctx, reply);
 }
@@ -56,8 +56,8 @@ static void fail_requests(struct node_client *client, struct list *list, enum er
 {
     list_splice(&client->failed, list);
     while (!list_empty(&client->failed)) {
-        struct client_answer reply = {
-            .error = error, .why = why, .not_sent = list == &client->waiting};
+        struct client_result reply = {
+            .error = error, .error_message = why, .not_sent = list == &client->waiting};
         complete_request(CONTAINER_OF(client->failed.next, struct queued_request, node), &reply);
     }
 }
@@ -98,7 +98,8 @@ static void send_waiting(struct node_client *client)
         enum err error =
             client_conn_send(client->protocol, &outgoing, env_now_ms(client->env), &text);
         if (error != ERR_NONE) {
-            struct client_answer reply = {.error = error, .why = text.text, .not_sent = true};
+            struct client_result reply = {
+                .error = error, .error_message = text.text, .not_sent = true};
             complete_request(request, &reply);
         }
     }
@@ -108,7 +109,8 @@ static void send_waiting(struct node_client *client)
 static void on_client_send(void *ctx, struct buf *frame)
 {
     struct node_client *client = ctx;
-    struct env_piece piece = {.bytes = {.owner = frame, .data = frame->data, .size = frame->size}};
+    struct env_send_part piece = {
+        .bytes = {.owner = frame, .data = frame->data, .size = frame->size}};
     env_send(client->env, client->conn, &piece, 1);
 }
 
@@ -158,8 +160,8 @@ static void open_connection(struct node_client *client)
 {
     ASSERT(!client->conn_open);
     client->conn_open = true;
-    client->conn = env_dial(client->env, client->host, client->port, NODE_CLIENT_MAX_FRAME_BYTES,
-                            &conn_events, client);
+    client->conn = env_connect(client->env, client->host, client->port, NODE_CLIENT_MAX_FRAME_BYTES,
+                               &conn_events, client);
 }
 
 static void arm_timer(struct node_client *client)

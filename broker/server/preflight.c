@@ -22,7 +22,7 @@ struct node_preflight {
     char *dir;
 
     struct env_job job;
-    struct env_lane *queue;
+    struct env_queue *queue;
     enum err error;
     struct err_text text;
     struct image *features;      /* holds feature levels only */
@@ -100,14 +100,14 @@ static void finish(void *ctx)
 }
 
 /* The epoch of the finalized features is the metadata offset that the controller has applied. */
-static bool on_features(void *ctx, const struct voter *voter, const struct client_answer *reply)
+static bool on_features(void *ctx, const struct voter *voter, const struct client_result *reply)
 {
     struct node_preflight *check = ctx;
     const struct api_versions_response *response = reply->response;
     if (response == NULL) {
-        trace_warn(env_trace(check->broker->env),
-                   "cannot get the current feature levels from the controller at %s:%u: %s",
-                   voter->host, voter->port, reply->why);
+        logger_warn(env_logger(check->broker->env),
+                    "cannot get the current feature levels from the controller at %s:%u: %s",
+                    voter->host, voter->port, reply->error_message);
         return false;
     }
     bool superseded = response->error_code == KAFKA_NONE &&
@@ -127,7 +127,7 @@ static void on_directory_read(struct env_job *job)
     static const struct voter_query_events events = {.response = on_features, .done = finish};
     struct node_preflight *check = CONTAINER_OF(job, struct node_preflight, job);
     struct broker *broker = check->broker;
-    env_lane_close(broker->env, check->queue);
+    env_queue_close(broker->env, check->queue);
     if (broker->phase != BROKER_STARTING || metadata_supports_features(check->features, NULL)) {
         finish(check);
         return;
@@ -149,7 +149,7 @@ void node_preflight(struct broker *broker, const char *dir, void (*then)(struct 
     check->features = image_new();
     check->job.run = read_directory;
     check->job.done = on_directory_read;
-    check->queue = env_lane_open(broker->env, ENV_WORKER_META);
+    check->queue = env_queue_open(broker->env, ENV_WORKER_META);
     env_job_submit(broker->env, check->queue, &check->job);
 }
 

@@ -26,10 +26,10 @@ static void on_block(struct api_call *call)
             env_post(broker->env, CONTAINER_OF(node, struct env_post, node));
         }
     } else {
-        trace_line(env_trace(broker->env),
-                   node_warning_level(broker, &ids->warning, response->error_code),
-                   "cannot allocate a block of producer ids: %s; retrying",
-                   kafka_error_name(response->error_code));
+        logger_line(env_logger(broker->env),
+                    node_warning_level(broker, &ids->warning, response->error_code),
+                    "cannot allocate a block of producer ids: %s; retrying",
+                    kafka_error_name(response->error_code));
         ids->retry.fire = on_retry;
         env_timer_after(broker->env, &ids->retry, PRODUCER_IDS_RETRY_MS);
     }

@@ -19,7 +19,7 @@ enum { PEERS_MAX = 64 };
 enum { ENDPOINT_CONTROLLERS = 2, DESCRIBE_TIMEOUT_MS = 5000 };
 
 struct peer {
-    struct node_peers *peers;
+    struct quorum_client *peers;
     int32_t id;
     char host[256];
     uint16_t port;
@@ -38,7 +38,7 @@ struct peer {
     void *body;
 };
 
-struct node_peers {
+struct quorum_client {
     struct env *env;
     const char *cluster_id;
     struct quorum *quorum;
@@ -82,8 +82,8 @@ static bool may_log(struct env *env, int64_t *next_ms)
     return true;
 }
 
-void node_peers_warn_unreachable(struct env *env, int64_t *next_warning_ms, int32_t id,
-                                 const char *host, uint16_t port, const char *cause)
+void quorum_client_warn_unreachable(struct env *env, int64_t *next_warning_ms, int32_t id,
+                                    const char *host, uint16_t port, const char *cause)
 {
     if (may_log(env, next_warning_ms)) {
         struct err_text name = name_of(id, host, port);
@@ -92,26 +92,26 @@ void node_peers_warn_unreachable(struct env *env, int64_t *next_warning_ms, int3
             /* Errors from an established connection already start with the name. */
             cause += length + 2;
         }
-        trace_warn(env_trace(env),
-                   "cannot reach %s: %s. Retrying; if that node is running, check %s", name.text,
-                   cause, setting_of(id));
+        logger_warn(env_logger(env),
+                    "cannot reach %s: %s. Retrying; if that node is running, check %s", name.text,
+                    cause, setting_of(id));
     }
 }
 
-static void log_mismatch(void *ctx, const struct client_answer *reply)
+static void log_mismatch(void *ctx, const struct client_result *reply)
 {
     struct peer *peer = CONTAINER_OF(ctx, struct peer, describe);
     const struct describe_cluster_response *response = reply->response;
     bool known = response != NULL && response->cluster_id.size > 0;
     struct wire_str theirs = known ? response->cluster_id : wire_str("(id not available)");
     struct err_text name = name_of(peer->id, peer->host, peer->port);
-    trace_error(env_trace(peer->peers->env),
-                "INCONSISTENT_CLUSTER_ID: %s belongs to cluster %.*s, but this node belongs to "
-                "cluster %s (meta.properties). If the address is wrong, correct %s. Otherwise "
-                "restart the node that has the wrong id with new log.dirs, and with cluster.id "
-                "corrected or unset",
-                name.text, (int)theirs.size, theirs.data, peer->peers->cluster_id,
-                setting_of(peer->id));
+    logger_error(env_logger(peer->peers->env),
+                 "INCONSISTENT_CLUSTER_ID: %s belongs to cluster %.*s, but this node belongs to "
+                 "cluster %s (meta.properties). If the address is wrong, correct %s. Otherwise "
+                 "restart the node that has the wrong id with new log.dirs, and with cluster.id "
+                 "corrected or unset",
+                 name.text, (int)theirs.size, theirs.data, peer->peers->cluster_id,
+                 setting_of(peer->id));
 }
 
 /* Detects INCONSISTENT_CLUSTER_ID in the responses to the requests that a node sends first. */
@@ -128,7 +128,7 @@ static bool is_mismatch(int16_t api_key, const void *response)
     return error == KAFKA_INCONSISTENT_CLUSTER_ID;
 }
 
-static void log_failure(struct peer *peer, const struct client_answer *reply)
+static void log_failure(struct peer *peer, const struct client_result *reply)
 {
     struct env *env = peer->peers->env;
     /* A voter older than KIP-996 has no pre-vote, which the quorum handles. */
@@ -136,8 +136,8 @@ static void log_failure(struct peer *peer, const struct client_answer *reply)
         return;
     }
     if (reply->error != ERR_NONE) {
-        node_peers_warn_unreachable(env, &peer->next_unreachable_warning_ms, peer->id, peer->host,
-                                    peer->port, reply->why);
+        quorum_client_warn_unreachable(env, &peer->next_unreachable_warning_ms, peer->id,
+                                       peer->host, peer->port, reply->error_message);
     } else if (is_mismatch(peer->api_key, reply->response) &&
                may_log(env, &peer->next_mismatch_error_ms)) {
         /* The error response does not contain the other node's cluster id. */
@@ -149,7 +149,7 @@ static void log_failure(struct peer *peer, const struct client_answer *reply)
     }
 }
 
-static void on_response(void *ctx, const struct client_answer *reply)
+static void on_response(void *ctx, const struct client_result *reply)
 {
     struct peer *peer = ctx;
     ASSERT(peer->token != 0);
@@ -157,12 +157,12 @@ static void on_response(void *ctx, const struct client_answer *reply)
     clear_request(peer);
     log_failure(peer, reply);
     if (peer->peers->quorum != NULL) {
-        quorum_answered(peer->peers->quorum, token, reply->error, reply->response);
+        quorum_on_response(peer->peers->quorum, token, reply->error, reply->response);
     }
 }
 
 /* Copies the request into peer->body. Returns false if the request cannot be encoded. */
-static bool copy_request(struct peer *peer, const struct quorum_send *send)
+static bool copy_request(struct peer *peer, const struct quorum_outbound_request *send)
 {
     const struct wire_message *message = wire_api_of(send->api_key)->request;
     if (wire_encode(message, send->max_version, send->body, &peer->encoded) != ERR_NONE) {
@@ -180,7 +180,7 @@ static void disconnect_peer(struct peer *peer)
             node_client_cancel(peer->client, peer);
         }
         node_client_cancel(peer->client, &peer->describe);
-        struct node_peers *peers = peer->peers;
+        struct quorum_client *peers = peer->peers;
         *MEM_PUSH(peers->retired, peers->retired_count, peers->retired_capacity) = peer->client;
         env_post(peers->env, &peers->cleanup);
         peer->client = NULL;
@@ -188,7 +188,7 @@ static void disconnect_peer(struct peer *peer)
     clear_request(peer);
 }
 
-static void free_retired(struct node_peers *peers)
+static void free_retired(struct quorum_client *peers)
 {
     while (peers->retired_count > 0) {
         node_client_free(peers->retired[--peers->retired_count]);
@@ -197,10 +197,10 @@ static void free_retired(struct node_peers *peers)
 
 static void on_cleanup(struct env_post *post)
 {
-    free_retired(CONTAINER_OF(post, struct node_peers, cleanup));
+    free_retired(CONTAINER_OF(post, struct quorum_client, cleanup));
 }
 
-static struct peer *find_slot(struct node_peers *peers, int32_t id)
+static struct peer *find_slot(struct quorum_client *peers, int32_t id)
 {
     struct peer *slot = &peers->peers[0];
     for (int32_t i = 0; i < PEERS_MAX; i++) {
@@ -215,7 +215,8 @@ static struct peer *find_slot(struct node_peers *peers, int32_t id)
     return slot;
 }
 
-static struct peer *connect_peer(struct node_peers *peers, const struct quorum_send *send)
+static struct peer *connect_peer(struct quorum_client *peers,
+                                 const struct quorum_outbound_request *send)
 {
     struct peer *peer = find_slot(peers, send->to);
     bool same_address = peer->client != NULL && peer->id == send->to && peer->port == send->port &&
@@ -235,9 +236,9 @@ static struct peer *connect_peer(struct node_peers *peers, const struct quorum_s
     return peer;
 }
 
-static void send_to(void *ctx, const struct quorum_send *send)
+static void send_to(void *ctx, const struct quorum_outbound_request *send)
 {
-    struct node_peers *peers = ctx;
+    struct quorum_client *peers = ctx;
     struct peer *peer = connect_peer(peers, send);
     ASSERT(send->token != 0);
     if (peer->token != 0) {
@@ -255,26 +256,26 @@ static void send_to(void *ctx, const struct quorum_send *send)
     node_client_send(peer->client, &request);
 }
 
-struct node_peers *node_peers_new(struct env *env, const char *cluster_id)
+struct quorum_client *quorum_client_new(struct env *env, const char *cluster_id)
 {
-    struct node_peers *peers = mem_zalloc(sizeof *peers);
+    struct quorum_client *peers = mem_zalloc(sizeof *peers);
     peers->env = env;
     peers->cluster_id = cluster_id;
     env_post_init(&peers->cleanup, on_cleanup);
     return peers;
 }
 
-struct quorum_peers node_peers_sender(struct node_peers *peers)
+struct quorum_transport quorum_client_sender(struct quorum_client *peers)
 {
-    return (struct quorum_peers){.send = send_to, .ctx = peers};
+    return (struct quorum_transport){.send = send_to, .ctx = peers};
 }
 
-void node_peers_attach(struct node_peers *peers, struct quorum *quorum)
+void quorum_client_attach(struct quorum_client *peers, struct quorum *quorum)
 {
     peers->quorum = quorum;
 }
 
-void node_peers_free(struct node_peers *peers)
+void quorum_client_free(struct quorum_client *peers)
 {
     if (peers == NULL) {
         return;

@@ -29,7 +29,7 @@ struct peer_conn {
 /* The transport's state for one pending replica_call. */
 struct pending_call {
     struct list node; /* Entry in a connection's `calls`, in `failed` or in `controller_calls`. */
-    struct node_replica_links *client;
+    struct replica_client *client;
     struct replica_call *call;
     struct peer_conn *conn; /* NULL for a controller call or a failed call. */
     struct env_timer timer;
@@ -42,9 +42,9 @@ struct pending_call {
     char why[120];
 };
 
-struct node_replica_links {
+struct replica_client {
     struct broker *broker;
-    struct replica_links vtable;
+    struct replica_transport vtable;
     struct list conns;
     /* Connections to free later, because a client cannot be freed from its own callback. */
     struct list retired;
@@ -61,11 +61,11 @@ static void pending_free(struct pending_call *pending)
     mem_free(pending);
 }
 
-static void finish(struct pending_call *pending, const struct replica_answer *reply)
+static void finish(struct pending_call *pending, const struct replica_call_result *reply)
 {
     struct replica_call *call = pending->call;
-    ASSERT(call->link == pending);
-    call->link = NULL;
+    ASSERT(call->transport_state == pending);
+    call->transport_state = NULL;
     if (pending->to_controller) {
         /* The response is in the call's arena, so run the callback before freeing the arena. */
         call->done(call, reply);
@@ -101,7 +101,7 @@ static void conn_free(struct peer_conn *conn)
 
 static void on_cleanup(struct env_post *post)
 {
-    struct node_replica_links *client = CONTAINER_OF(post, struct node_replica_links, cleanup);
+    struct replica_client *client = CONTAINER_OF(post, struct replica_client, cleanup);
     while (!list_empty(&client->retired)) {
         conn_free(CONTAINER_OF(client->retired.next, struct peer_conn, node));
     }
@@ -112,13 +112,13 @@ static void on_cleanup(struct env_post *post)
         struct pending_call *pending = CONTAINER_OF(failed.next, struct pending_call, node);
         struct err_text why;
         err_set(&why, "%s", pending->why);
-        struct replica_answer reply = {.error = pending->error, .why = why.text};
+        struct replica_call_result reply = {.error = pending->error, .reason = why.text};
         finish(pending, &reply);
     }
 }
 
 /* Fails the connection's calls and schedules the connection to be closed. */
-static void retire(struct node_replica_links *client, struct peer_conn *conn)
+static void retire(struct replica_client *client, struct peer_conn *conn)
 {
     while (!list_empty(&conn->calls)) {
         struct pending_call *pending = CONTAINER_OF(conn->calls.next, struct pending_call, node);
@@ -131,7 +131,7 @@ static void retire(struct node_replica_links *client, struct peer_conn *conn)
     env_post(client->broker->env, &client->cleanup);
 }
 
-static struct peer_conn *conn_find(const struct node_replica_links *client, int32_t broker_id,
+static struct peer_conn *conn_find(const struct replica_client *client, int32_t broker_id,
                                    enum replica_channel channel)
 {
     LIST_FOREACH(node, &client->conns) {
@@ -143,8 +143,7 @@ static struct peer_conn *conn_find(const struct node_replica_links *client, int3
     return NULL;
 }
 
-static struct peer_conn *conn_new(struct node_replica_links *client,
-                                  const struct replica_call *call,
+static struct peer_conn *conn_new(struct replica_client *client, const struct replica_call *call,
                                   const struct image_endpoint *endpoint)
 {
     struct peer_conn *conn = mem_zalloc(sizeof *conn);
@@ -162,7 +161,7 @@ static struct peer_conn *conn_new(struct node_replica_links *client,
 }
 
 /* Returns the connection to use for `call`, or NULL if the broker has no address. */
-static struct peer_conn *conn_for_call(struct node_replica_links *client,
+static struct peer_conn *conn_for_call(struct replica_client *client,
                                        const struct replica_call *call)
 {
     const struct broker *broker = client->broker;
@@ -182,13 +181,13 @@ static struct peer_conn *conn_for_call(struct node_replica_links *client,
     return endpoint != NULL ? conn_new(client, call, endpoint) : NULL;
 }
 
-static void on_response(void *ctx, const struct client_answer *received)
+static void on_response(void *ctx, const struct client_result *received)
 {
-    struct replica_answer reply = {.error = received->error,
-                                   .why = received->why,
-                                   .version = received->version,
-                                   .response = received->response,
-                                   .frame = received->frame};
+    struct replica_call_result reply = {.error = received->error,
+                                        .reason = received->error_message,
+                                        .version = received->version,
+                                        .response = received->response,
+                                        .frame = received->frame};
     finish(ctx, &reply);
 }
 
@@ -205,7 +204,7 @@ static void on_timeout(struct env_timer *timer)
     if (list_empty(&conn->calls) && !node_client_is_ready(conn->peer)) {
         retire(pending->client, conn);
     }
-    struct replica_answer reply = {.error = ERR_TIMEOUT, .why = why.text};
+    struct replica_call_result reply = {.error = ERR_TIMEOUT, .reason = why.text};
     finish(pending, &reply);
 }
 
@@ -216,7 +215,7 @@ static void arm_timeout(struct pending_call *pending, void (*fire)(struct env_ti
     env_timer_after(env, &pending->timer, pending->call->timeout_ms);
 }
 
-static void send_to_broker(struct node_replica_links *client, struct pending_call *pending)
+static void send_to_broker(struct replica_client *client, struct pending_call *pending)
 {
     struct replica_call *call = pending->call;
     ASSERT(call->broker_id != client->broker->node_id);
@@ -239,8 +238,8 @@ static void send_to_broker(struct node_replica_links *client, struct pending_cal
 static void on_controller_response(struct api_call *controller)
 {
     struct pending_call *pending = controller->ctx;
-    struct replica_answer reply = {
-        .why = "", .version = controller->version, .response = controller->response};
+    struct replica_call_result reply = {
+        .reason = "", .version = controller->version, .response = controller->response};
     finish(pending, &reply);
 }
 
@@ -248,12 +247,12 @@ static void on_controller_timeout(struct env_timer *timer)
 {
     struct pending_call *pending = CONTAINER_OF(timer, struct pending_call, timer);
     node_controller_cancel(pending->client->broker, &pending->controller);
-    struct replica_answer reply = {.error = ERR_TIMEOUT,
-                                   .why = "timed out waiting for the active controller"};
+    struct replica_call_result reply = {.error = ERR_TIMEOUT,
+                                        .reason = "timed out waiting for the active controller"};
     finish(pending, &reply);
 }
 
-static void send_to_controller(struct node_replica_links *client, struct pending_call *pending)
+static void send_to_controller(struct replica_client *client, struct pending_call *pending)
 {
     struct broker *broker = client->broker;
     const struct replica_call *call = pending->call;
@@ -279,13 +278,13 @@ static void send_to_controller(struct node_replica_links *client, struct pending
 
 static void send_call(void *ctx, struct replica_call *call)
 {
-    struct node_replica_links *client = ctx;
+    struct replica_client *client = ctx;
     ASSERT(call->done != NULL && call->timeout_ms > 0);
     struct pending_call *pending = mem_zalloc(sizeof *pending);
     pending->client = client;
     pending->call = call;
     list_init(&pending->node);
-    call->link = pending;
+    call->transport_state = pending;
     if (call->broker_id == REPLICA_CONTROLLER) {
         send_to_controller(client, pending);
     } else {
@@ -295,10 +294,10 @@ static void send_call(void *ctx, struct replica_call *call)
 
 static void cancel_call(void *ctx, struct replica_call *call)
 {
-    struct node_replica_links *client = ctx;
-    struct pending_call *pending = call->link;
+    struct replica_client *client = ctx;
+    struct pending_call *pending = call->transport_state;
     ASSERT(pending != NULL && pending->call == call);
-    call->link = NULL;
+    call->transport_state = NULL;
     if (pending->to_controller) {
         node_controller_cancel(client->broker, &pending->controller);
     } else if (pending->conn != NULL) {
@@ -307,12 +306,12 @@ static void cancel_call(void *ctx, struct replica_call *call)
     pending_free(pending);
 }
 
-struct node_replica_links *node_replica_links_new(struct broker *broker)
+struct replica_client *replica_client_new(struct broker *broker)
 {
-    struct node_replica_links *client = mem_zalloc(sizeof *client);
+    struct replica_client *client = mem_zalloc(sizeof *client);
     client->broker = broker;
     client->vtable =
-        (struct replica_links){.send = send_call, .cancel = cancel_call, .ctx = client};
+        (struct replica_transport){.send = send_call, .cancel = cancel_call, .ctx = client};
     list_init(&client->conns);
     list_init(&client->retired);
     list_init(&client->failed);
@@ -321,7 +320,7 @@ struct node_replica_links *node_replica_links_new(struct broker *broker)
     return client;
 }
 
-const struct replica_links *node_replica_links_vtable(const struct node_replica_links *client)
+const struct replica_transport *replica_client_vtable(const struct replica_client *client)
 {
     return &client->vtable;
 }
@@ -342,14 +341,14 @@ static void drop_conns(struct list *wires)
     }
 }
 
-void node_replica_links_close(struct node_replica_links *client)
+void replica_client_close(struct replica_client *client)
 {
     drop_conns(&client->conns);
     drop_conns(&client->retired);
     ASSERT(list_empty(&client->failed) && list_empty(&client->controller_calls));
 }
 
-void node_replica_links_free(struct node_replica_links *client)
+void replica_client_free(struct replica_client *client)
 {
     if (client == NULL) {
         return;

@@ -9,14 +9,14 @@
 #include "broker/replica/transport.h"
 
 struct broker;
-struct node_replica_links;
+struct replica_client;
 
-struct node_replica_links *node_replica_links_new(struct broker *broker);
-/* Returns the transport for the replica manager. It is valid until node_replica_links_free(). */
-const struct replica_links *node_replica_links_vtable(const struct node_replica_links *client);
+struct replica_client *replica_client_new(struct broker *broker);
+/* Returns the transport for the replica manager. It is valid until replica_client_free(). */
+const struct replica_transport *replica_client_vtable(const struct replica_client *client);
 /* Closes every connection. replicas_close() must already have ended all calls. */
-void node_replica_links_close(struct node_replica_links *client);
+void replica_client_close(struct replica_client *client);
 /* Drops pending calls without running `done`. Call after replicas_free(). Accepts NULL. */
-void node_replica_links_free(struct node_replica_links *client);
+void replica_client_free(struct replica_client *client);
 
 #endif

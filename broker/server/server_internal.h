@@ -43,7 +43,7 @@ struct conn {
     struct list requests; /* Pending requests, in order of arrival. */
     int request_count;
     size_t request_bytes;     /* Total frame size of the pending requests. */
-    size_t answer_bytes;      /* Total size of the responses queued behind an unfinished request. */
+    size_t response_bytes;    /* Total size of the responses queued behind an unfinished request. */
     struct request *handling; /* The request whose handler is currently running. */
     /* Set to `handling` if the connection closes while that handler runs. */
     struct request *orphaned;
@@ -59,7 +59,7 @@ struct conn {
 enum broker_phase {
     BROKER_STARTING,
     BROKER_RUNNING,
-    BROKER_LEAVING, /* In controlled shutdown: still serving while leaderships move. */
+    BROKER_CONTROLLED_SHUTDOWN, /* In controlled shutdown: still serving while leaderships move. */
     BROKER_STOPPING,
     BROKER_STOPPED
 };
@@ -67,7 +67,7 @@ enum broker_phase {
 /* A broker keeps serving requests during controlled shutdown. */
 static inline bool node_serves(enum broker_phase phase)
 {
-    return phase == BROKER_RUNNING || phase == BROKER_LEAVING;
+    return phase == BROKER_RUNNING || phase == BROKER_CONTROLLED_SHUTDOWN;
 }
 
 /* The state of this broker's registration with the controller. */
@@ -121,7 +121,8 @@ struct assignments {
     bool in_flight;
     uint32_t failures; /* Consecutive failures, for the backoff. */
     struct env_timer retry;
-    struct replica_place *items; /* The assignments in the request, allocated from `arena`. */
+    struct replica_dir_assignment
+        *items; /* The assignments in the request, allocated from `arena`. */
     size_t count;
     struct arena arena;
     struct api_call call;
@@ -169,7 +170,7 @@ struct auto_topic {
 struct broker {
     struct env *env;
     struct broker_settings *settings;
-    struct broker_news news;
+    struct broker_callbacks callbacks;
     enum broker_phase phase;
     int32_t node_id;
     char cluster_id[64];
@@ -177,7 +178,7 @@ struct broker {
     struct cluster_id_resolver *cluster_id_resolver;
 
     struct log_dir *dirs[NODE_DIRS_MAX];
-    struct log_dir_found found[NODE_DIRS_MAX];
+    struct log_dir_open_result found[NODE_DIRS_MAX];
     int dir_count;
     int dirs_waiting; /* The number of directories being opened, formatted or closed. */
     bool stop_waits;  /* Shutdown is waiting for directories that are being opened or formatted. */
@@ -201,9 +202,9 @@ struct broker {
     struct controller_feature features[NODE_FEATURES_MAX];
     size_t feature_count;
     struct quorum *quorum;
-    struct node_peers *peers; /* The quorum's connections to the other voters. */
+    struct quorum_client *peers; /* The quorum's connections to the other voters. */
     struct controller *controller;
-    struct list vigils;                             /* Liveness probes in progress. */
+    struct list probes;                             /* Liveness probes in progress. */
     struct endpoint_check *endpoint_checks;         /* Hash table keyed by broker id. */
     struct controller_connection *controller_conns; /* Created on demand and kept until shutdown. */
     size_t controller_conn_count;
@@ -213,8 +214,8 @@ struct broker {
     /* The initial replay is over, and metadata changes are published as they commit. */
     bool publishing;
 
-    struct node_replica_links *replica_client; /* Replication connections to other brokers. */
-    struct replicas *replicas;
+    struct replica_client *replica_client; /* Replication connections to other brokers. */
+    struct replica_manager *replicas;
     struct groups *groups;
     struct registration registration;
     struct controller_registration controller_registration;
@@ -234,8 +235,8 @@ struct broker {
 void node_schedule_step(struct broker *broker, void (*step)(struct broker *broker));
 /* Returns the log level for a recurring failure: WARN every 30 seconds and whenever the Kafka
  * error code changes, otherwise DEBUG. */
-enum trace_level node_warning_level(struct broker *broker, struct warning_limit *limit,
-                                    int16_t error);
+enum logger_level node_warning_level(struct broker *broker, struct warning_limit *limit,
+                                     int16_t error);
 /* Begins a shutdown because of a fatal error. Only the first error is reported. */
 void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
@@ -292,7 +293,7 @@ bool node_preflight_cancel(struct broker *broker, void (*on_stop)(struct broker 
 void node_preflight_free(struct broker *broker);
 
 /* Quorum callbacks that load the metadata image from a snapshot and write it to one. */
-void node_load_snapshot(void *ctx, const struct quorum_snapshot_part *part);
+void node_load_snapshot(void *ctx, const struct quorum_snapshot_chunk *part);
 void node_write_snapshot(void *ctx);
 /* Applies a metadata change to the dynamic configs, the registrations and the other modules. */
 void node_image_changed(struct broker *broker, const struct image_delta *delta);
@@ -356,7 +357,7 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
 /* The following functions build each module's configuration from the broker and topic settings. */
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out);
 void node_throttle_rates(void *ctx, int64_t *leader, int64_t *follower);
-struct log_cleaner node_cleaner_settings(const struct broker *broker);
+struct log_cleaner_config node_cleaner_settings(const struct broker *broker);
 /* An int setting, raised to 1 if it is lower: the replica and quorum modules would replace 0 with
  * their default. */
 int32_t node_setting_at_least_one(const struct settings *values, const char *name);

@@ -89,8 +89,8 @@ static void format_dirs(struct broker *broker)
         }
         snprintf(meta.cluster_id, sizeof meta.cluster_id, "%s", broker->cluster_id);
         broker->dirs_waiting++;
-        trace_info(env_trace(broker->env), "formatting %s for node %d of cluster %s",
-                   log_dir_path(broker->dirs[i]), broker->node_id, broker->cluster_id);
+        logger_info(env_logger(broker->env), "formatting %s for node %d of cluster %s",
+                    log_dir_path(broker->dirs[i]), broker->node_id, broker->cluster_id);
         log_dir_format(broker->dirs[i], &meta, on_formatted, broker);
     }
     if (broker->dirs_waiting == 0) {
@@ -118,16 +118,16 @@ static bool may_format(struct broker *broker)
  * directory holds the metadata log or is locked by another process. */
 static bool tolerate_offline_dir(struct broker *broker, int i)
 {
-    const struct log_dir_found *found = &broker->found[i];
+    const struct log_dir_open_result *found = &broker->found[i];
     bool needed = broker->format_only || broker->dirs[i] == node_metadata_dir(broker);
     if (needed || found->error == ERR_IN_USE) {
         node_fail(broker, BROKER_EXIT_REFUSED, "%s", found->text.text);
         return false;
     }
-    trace_error(env_trace(broker->env),
-                "log directory %s is offline; starting without its replicas. Repair it and "
-                "restart, or remove it from log.dirs (%s)",
-                log_dir_path(broker->dirs[i]), found->text.text);
+    logger_error(env_logger(broker->env),
+                 "log directory %s is offline; starting without its replicas. Repair it and "
+                 "restart, or remove it from log.dirs (%s)",
+                 log_dir_path(broker->dirs[i]), found->text.text);
     return true;
 }
 
@@ -141,9 +141,9 @@ static void log_unclean_dirs(const struct broker *broker)
     bool may_have_logs = broker->is_restart && (broker->settings->roles & BROKER_ROLE_BROKER);
     for (int i = 0; may_have_logs && i < broker->dir_count; i++) {
         if (broker->found[i].formatted && !broker->found[i].clean_shutdown) {
-            trace_warn(env_trace(broker->env),
-                       "unclean shutdown detected; recovering the logs in %s",
-                       log_dir_path(broker->dirs[i]));
+            logger_warn(env_logger(broker->env),
+                        "unclean shutdown detected; recovering the logs in %s",
+                        log_dir_path(broker->dirs[i]));
         }
     }
 }
@@ -179,7 +179,7 @@ static void configure_checkpoints(const struct broker *broker, struct log_dir *d
         recovery_ms > 0 ? recovery_ms : 1);
 }
 
-static void on_dir_opened(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir_opened(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct broker *broker = ctx;
     for (int i = 0; i < broker->dir_count; i++) {
@@ -204,7 +204,7 @@ static void open_dirs(struct broker *broker)
             log_dir_limit_open_files(broker->dirs[i],
                                      env_open_files_max(broker->env) / 2 / broker->dir_count);
         }
-        struct log_cleaner cleaner = node_cleaner_settings(broker);
+        struct log_cleaner_config cleaner = node_cleaner_settings(broker);
         log_dir_configure_cleaner(broker->dirs[i], &cleaner);
         configure_checkpoints(broker, broker->dirs[i]);
     }
@@ -224,8 +224,8 @@ void node_start_dirs(struct broker *broker)
     if (broker->format_only) {
         open_dirs(broker);
     } else {
-        trace_info(env_trace(broker->env), "starting barnabasd %s as node %d", BARNABAS_VERSION,
-                   broker->node_id);
+        logger_info(env_logger(broker->env), "starting barnabasd %s as node %d", BARNABAS_VERSION,
+                    broker->node_id);
         node_preflight(broker, paths.items[broker->settings->metadata_dir_index], open_dirs);
     }
 }
@@ -422,7 +422,7 @@ static struct quorum_config quorum_config_of(struct broker *broker)
                  settings->bootstrap_servers.items[i].host);
     }
     config.endpoint_count = controller_endpoints(broker, config.endpoints, QUORUM_ENDPOINTS_MAX);
-    config.may_vote = (settings->roles & BROKER_ROLE_CONTROLLER) != 0;
+    config.is_controller = (settings->roles & BROKER_ROLE_CONTROLLER) != 0;
     config.auto_join = settings_bool(settings->values, "controller.quorum.auto.join.enable");
     config.election_timeout_ms =
         settings_int(settings->values, "controller.quorum.election.timeout.ms");
@@ -444,7 +444,7 @@ static void open_quorum(struct broker *broker)
                                        .throttle_rates = node_throttle_rates,
                                        .became_leader = on_became_leader,
                                        .lost_leadership = on_lost_leadership,
-                                       .settled = on_settled,
+                                       .logs_opened = on_settled,
                                        .misplaced = on_misplaced,
                                        .ctx = broker,
                                        .replication = node_replication_settings(broker)};
@@ -456,16 +456,16 @@ static void open_quorum(struct broker *broker)
     controller.feature_count = broker->feature_count;
     struct controller_writer writer = node_controller_writer(broker);
     struct quorum_config quorum = quorum_config_of(broker);
-    broker->replica_client = node_replica_links_new(broker);
-    replicas.links = node_replica_links_vtable(broker->replica_client);
+    broker->replica_client = replica_client_new(broker);
+    replicas.transport = replica_client_vtable(broker->replica_client);
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
     broker->groups = groups_new(broker->env, &groups);
     broker->controller = controller_new(broker->env, &controller, &writer);
-    broker->peers = node_peers_new(broker->env, broker->cluster_id);
-    quorum.peers = node_peers_sender(broker->peers);
+    broker->peers = quorum_client_new(broker->env, broker->cluster_id);
+    quorum.peers = quorum_client_sender(broker->peers);
     broker->quorum =
         quorum_open(broker->env, node_metadata_dir(broker), &quorum, node_quorum_events(), broker);
-    node_peers_attach(broker->peers, broker->quorum);
+    quorum_client_attach(broker->peers, broker->quorum);
     broker->api.quorum = broker->quorum;
     broker->api.replicas = broker->replicas;
     broker->api.groups = broker->groups;
@@ -478,7 +478,7 @@ void node_ready(struct broker *broker)
     }
     broker->phase = BROKER_RUNNING;
     node_conns_serve(broker);
-    if (broker->news.ready != NULL) {
-        broker->news.ready(broker->news.ctx, broker);
+    if (broker->callbacks.ready != NULL) {
+        broker->callbacks.ready(broker->callbacks.ctx, broker);
     }
 }

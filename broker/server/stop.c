@@ -20,8 +20,8 @@ static void finish_shutdown(struct broker *broker)
         return;
     }
     broker->phase = BROKER_STOPPED;
-    if (broker->news.stopped != NULL) {
-        broker->news.stopped(broker->news.ctx, broker, broker->exit_code, broker->why);
+    if (broker->callbacks.stopped != NULL) {
+        broker->callbacks.stopped(broker->callbacks.ctx, broker, broker->exit_code, broker->why);
     }
 }
 
@@ -29,7 +29,7 @@ static void on_dir_closed(void *ctx, enum err error, const struct err_text *text
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
-        trace_error(env_trace(broker->env), "cannot close a log directory: %s", text->text);
+        logger_error(env_logger(broker->env), "cannot close a log directory: %s", text->text);
         if (broker->why[0] == '\0') {
             snprintf(broker->why, sizeof broker->why, "cannot close a log directory: %s",
                      text->text);
@@ -45,8 +45,8 @@ static void on_dir_closed(void *ctx, enum err error, const struct err_text *text
 static void on_offline_dir_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct broker *broker = ctx;
-    trace_warn(env_trace(broker->env), "a log directory was still offline at shutdown: %s",
-               text->text);
+    logger_warn(env_logger(broker->env), "a log directory was still offline at shutdown: %s",
+                text->text);
     (void)error;
     on_dir_closed(broker, ERR_NONE, text);
 }
@@ -85,7 +85,7 @@ static void on_quorum_closed(void *ctx)
 {
     struct broker *broker = ctx;
     node_controller_conns_free(broker);
-    node_peers_free(broker->peers);
+    quorum_client_free(broker->peers);
     broker->peers = NULL;
     node_schedule_step(ctx, node_close_dirs);
 }
@@ -105,7 +105,7 @@ static void close_quorum(struct broker *broker)
 static void on_replicas_closed(void *ctx)
 {
     struct broker *broker = ctx;
-    node_replica_links_close(broker->replica_client);
+    replica_client_close(broker->replica_client);
     node_schedule_step(ctx, close_quorum);
 }
 
@@ -124,9 +124,9 @@ void node_cancel_tasks(struct broker *broker)
 void node_stop_begin(struct broker *broker)
 {
     ASSERT(broker->phase == BROKER_STOPPING);
-    trace_line(env_trace(broker->env),
-               broker->exit_code != BROKER_EXIT_OK ? TRACE_ERROR : TRACE_INFO, "stopping%s%s",
-               broker->why[0] != '\0' ? ": " : "", broker->why);
+    logger_line(env_logger(broker->env),
+                broker->exit_code != BROKER_EXIT_OK ? LOGGER_ERROR : LOGGER_INFO, "stopping%s%s",
+                broker->why[0] != '\0' ? ": " : "", broker->why);
     for (int i = 0; i < broker->listener_count; i++) {
         if (broker->listeners[i].listening) {
             env_unlisten(broker->env, &broker->listeners[i].env);

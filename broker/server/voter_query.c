@@ -25,7 +25,7 @@ struct voter_query {
     struct target targets[QUORUM_VOTERS_MAX];
 };
 
-static void report(struct target *target, const struct client_answer *reply)
+static void report(struct target *target, const struct client_result *reply)
 {
     struct voter_query *query = target->query;
     if (query->pending > 0 && !target->reported) {
@@ -35,7 +35,7 @@ static void report(struct target *target, const struct client_answer *reply)
     }
 }
 
-static void on_response(void *ctx, const struct client_answer *reply)
+static void on_response(void *ctx, const struct client_result *reply)
 {
     struct target *target = ctx;
     report(target, reply);
@@ -47,7 +47,7 @@ static void on_response(void *ctx, const struct client_answer *reply)
 static void on_timer(struct env_timer *timer)
 {
     struct voter_query *query = CONTAINER_OF(timer, struct voter_query, timer);
-    struct client_answer timeout = {.error = ERR_TIMEOUT, .why = "timed out"};
+    struct client_result timeout = {.error = ERR_TIMEOUT, .error_message = "timed out"};
     for (int i = 0; i < query->target_count; i++) {
         node_client_cancel(query->targets[i].client, &query->targets[i]);
         report(&query->targets[i], &timeout);

@@ -11,7 +11,7 @@ struct voter_query;
 struct voter_query_events {
     /* Called once per controller, with its response or an error. voter->id is -1 for an entry of
      * controller.quorum.bootstrap.servers. Returns true to end the query without the others. */
-    bool (*response)(void *ctx, const struct voter *voter, const struct client_answer *reply);
+    bool (*response)(void *ctx, const struct voter *voter, const struct client_result *reply);
     /* Called last, within five seconds and never from voter_query_new(). May free the query. */
     void (*done)(void *ctx);
 };

@@ -304,7 +304,7 @@ struct setting_info settings_info(const struct settings *s, size_t index)
         .text = text,
         .layers = {slot->layers[SETTING_LAYER_CLUSTER].text,
                    slot->layers[SETTING_LAYER_BROKER].text},
-        .holds = layer != NULL ? layer->text : text,
+        .effective_text = layer != NULL ? layer->text : text,
         .source = slot->source,
         .origin = slot->origin != NULL ? slot->origin : "default",
     };

@@ -37,7 +37,7 @@ enum setting_flags {
     SETTING_DYNAMIC_CLUSTER = 1 << 1, /* can be updated dynamically cluster-wide */
     SETTING_INTERNAL = 1 << 2,        /* for tests; DescribeConfigs lists it only if set */
     SETTING_ANY_CASE = 1 << 3,        /* `choices` are case-insensitive */
-    SETTING_OURS = 1 << 4,            /* specific to Barnabas */
+    SETTING_BARNABAS_ONLY = 1 << 4,   /* specific to Barnabas */
     SETTING_SCOPED = 1 << 5,          /* accepts a prefix: see settings_table_scope */
     SETTING_UNLISTED = 1 << 6,        /* DescribeConfigs lists it only if set */
 };
@@ -158,7 +158,7 @@ struct setting_info {
     const struct setting_def *def;
     const char *text; /* the static value or default, or NULL; passwords are not masked */
     const char *layers[SETTING_LAYERS]; /* dynamic overrides; NULL where unset */
-    const char *holds;                  /* the effective value */
+    const char *effective_text;         /* the effective value */
     enum setting_source source;
     const char *origin;
 };

@@ -32,7 +32,7 @@ static void sanitize(char *line)
     *out = '\0';
 }
 
-void trace_line(const struct trace *t, enum trace_level level, const char *fmt, ...)
+void logger_line(const struct logger *t, enum logger_level level, const char *fmt, ...)
 {
     if (t == NULL || level > t->level) {
         return;
@@ -46,7 +46,7 @@ void trace_line(const struct trace *t, enum trace_level level, const char *fmt, 
     t->sink(t->ctx, level, line);
 }
 
-const char *trace_level_name(enum trace_level level)
+const char *logger_level_name(enum logger_level level)
 {
     static const char *const names[] = {"ERROR", "WARN", "INFO", "DEBUG"};
     return names[level];

@@ -7,24 +7,24 @@
 
 #include <stdint.h>
 
-enum trace_level { TRACE_ERROR, TRACE_WARN, TRACE_INFO, TRACE_DEBUG };
+enum logger_level { LOGGER_ERROR, LOGGER_WARN, LOGGER_INFO, LOGGER_DEBUG };
 
-struct trace {
-    enum trace_level level; /* more verbose messages are discarded */
-    void (*sink)(void *ctx, enum trace_level level, const char *line);
+struct logger {
+    enum logger_level level; /* more verbose messages are discarded */
+    void (*sink)(void *ctx, enum logger_level level, const char *line);
     void *ctx;
 };
 
 /* Logs one line, truncated to 1 KiB, with control characters replaced by '?'. Does nothing if `t`
  * is NULL. */
-void trace_line(const struct trace *t, enum trace_level level, const char *fmt, ...)
+void logger_line(const struct logger *t, enum logger_level level, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
-const char *trace_level_name(enum trace_level level);
+const char *logger_level_name(enum logger_level level);
 
-#define trace_error(t, ...) trace_line((t), TRACE_ERROR, __VA_ARGS__)
-#define trace_warn(t, ...)  trace_line((t), TRACE_WARN, __VA_ARGS__)
-#define trace_info(t, ...)  trace_line((t), TRACE_INFO, __VA_ARGS__)
-#define trace_debug(t, ...) trace_line((t), TRACE_DEBUG, __VA_ARGS__)
+#define logger_error(t, ...) logger_line((t), LOGGER_ERROR, __VA_ARGS__)
+#define logger_warn(t, ...)  logger_line((t), LOGGER_WARN, __VA_ARGS__)
+#define logger_info(t, ...)  logger_line((t), LOGGER_INFO, __VA_ARGS__)
+#define logger_debug(t, ...) logger_line((t), LOGGER_DEBUG, __VA_ARGS__)
 
 #endif

@@ -89,7 +89,7 @@ void pending_new(struct cluster *c, struct cluster_target target,
                  const struct client_request *request, int64_t now_ms)
 {
     ASSERT(request->timeout_ms > 0 && request->done != NULL);
-    ASSERT(request->body != NULL || request->make != NULL);
+    ASSERT(request->body != NULL || request->build_body != NULL);
     struct pending_request *pending = mem_zalloc(sizeof *pending);
     pending->cluster = c;
     pending->request = *request;
@@ -138,8 +138,8 @@ static void complete_failed(struct cluster *c)
     struct list *node;
     while ((node = list_pop(&c->failed)) != NULL) {
         struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
-        struct client_answer result = {.error = pending->error,
-                                       .why = pending->why,
+        struct client_result result = {.error = pending->error,
+                                       .error_message = pending->why,
                                        .not_sent = true,
                                        .kafka_error = pending->kafka_error};
         pending->request.done(pending->request.ctx, &result);
@@ -147,7 +147,7 @@ static void complete_failed(struct cluster *c)
     }
 }
 
-static void pending_on_response(void *ctx, const struct client_answer *result)
+static void pending_on_response(void *ctx, const struct client_result *result)
 {
     struct pending_request *pending = ctx;
     list_remove(&pending->node);
@@ -161,7 +161,7 @@ static void pending_on_response(void *ctx, const struct client_answer *result)
 static const void *pending_build_body(void *ctx, int16_t version)
 {
     struct pending_request *pending = ctx;
-    return pending->request.make(pending->request.ctx, version);
+    return pending->request.build_body(pending->request.ctx, version);
 }
 
 static void pending_dispatch(struct pending_request *pending, struct cluster_link *link,
@@ -170,7 +170,7 @@ static void pending_dispatch(struct pending_request *pending, struct cluster_lin
     struct client_request r = pending->request;
     r.done = pending_on_response;
     r.ctx = pending;
-    r.make = pending->request.make != NULL ? pending_build_body : NULL;
+    r.build_body = pending->request.build_body != NULL ? pending_build_body : NULL;
     r.timeout_ms = pending->deadline_ms - now_ms;
     ASSERT(r.timeout_ms > 0 && link->state == LINK_READY);
     struct err_text why;
@@ -282,7 +282,7 @@ int32_t cluster_controller_id(const struct cluster *c)
     return c->controller_id;
 }
 
-bool cluster_at_controllers(const struct cluster *c)
+bool cluster_uses_controller_endpoints(const struct cluster *c)
 {
     return c->at_controllers;
 }
@@ -301,7 +301,7 @@ bool cluster_unreachable(const struct cluster *c, struct err_text *text)
     return c->unreachable;
 }
 
-bool cluster_refused(const struct cluster *c)
+bool cluster_auth_failed(const struct cluster *c)
 {
     LIST_FOREACH(node, &c->links) {
         const struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);

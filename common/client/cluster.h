@@ -31,7 +31,7 @@ struct cluster_link; /* a broker address and its connection */
 struct cluster_transport {
     /* Starts connecting and returns a non-NULL handle. The transport reports the result later, by
      * passing `link` to the event functions below. `host` is valid only during the call. */
-    void *(*dial)(void *ctx, const char *host, uint16_t port, struct cluster_link *link);
+    void *(*connect)(void *ctx, const char *host, uint16_t port, struct cluster_link *link);
     /* Sends a complete, length-prefixed frame. Takes ownership of the reference. */
     void (*send)(void *ctx, void *handle, struct buf *frame);
     /* Closes the connection. The transport must not report further events for it. */
@@ -53,10 +53,10 @@ struct cluster_options {
     int64_t backoff_ms;    /* initial reconnect backoff, doubled after each failure */
     int64_t backoff_limit_ms;
     /* Creates the SASL session for each new connection. NULL disables authentication. */
-    struct client_sasl *(*login)(void *ctx);
-    void *login_ctx;
+    struct client_sasl *(*create_sasl)(void *ctx);
+    void *sasl_ctx;
     /* Static advice appended to the error for an unreachable advertised address, or NULL. */
-    const char *detour;
+    const char *unreachable_hint;
 };
 /* Returns the defaults: a 10 s connect timeout, backoff from 100 ms to 2 s, no client ID and no
  * SASL. */
@@ -108,7 +108,7 @@ static inline struct cluster_target cluster_coordinator(const char *group)
  * - ERR_CORRUPT for a malformed response;
  * - ERR_BUSY or ERR_ACCESS, with kafka_error set, if the coordinator lookup failed.
  *
- * Only client_answer.not_sent proves that the request had no effect. */
+ * Only client_result.not_sent proves that the request had no effect. */
 void cluster_send(struct cluster *c, struct cluster_target target,
                   const struct client_request *request, int64_t now_ms);
 /* Discards the cached coordinator of a group. Call this after NOT_COORDINATOR. */
@@ -130,7 +130,7 @@ int32_t cluster_controller_id(const struct cluster *c); /* -1 if unknown */
 /* True if the client is connected to KRaft controllers instead of brokers (KIP-919). In that case
  * cluster_brokers lists the controllers, cluster_controller_id is the active controller, and
  * broker-only APIs fail with ERR_UNSUPPORTED. */
-bool cluster_at_controllers(const struct cluster *c);
+bool cluster_uses_controller_endpoints(const struct cluster *c);
 /* Returns the connection to a broker, or NULL if none is ready. The pointer is valid until the
  * cluster is next modified. */
 const struct client_conn *cluster_conn(const struct cluster *c, int32_t broker_id);
@@ -139,7 +139,7 @@ const struct client_conn *cluster_conn(const struct cluster *c, int32_t broker_i
 bool cluster_unreachable(const struct cluster *c, struct err_text *text);
 /* True if the cluster is unreachable because SASL or TLS authentication failed at every address.
  * Retrying will not help until the configuration changes. */
-bool cluster_refused(const struct cluster *c);
+bool cluster_auth_failed(const struct cluster *c);
 
 void cluster_tick(struct cluster *c, int64_t now_ms);
 /* Returns the time of the next cluster_tick: INT64_MAX for never, INT64_MIN for immediately. */

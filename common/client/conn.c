@@ -18,7 +18,7 @@
 #include "common/client/cluster_internal.h"
 
 struct client_request client_request_of(int16_t api_key, const void *body, int64_t timeout_ms,
-                                        void (*done)(void *ctx, const struct client_answer *result),
+                                        void (*done)(void *ctx, const struct client_result *result),
                                         void *ctx)
 {
     return (struct client_request){.api_key = api_key,
@@ -55,7 +55,7 @@ struct client_conn *client_conn_new(const char *peer, const char *client_id,
     return c;
 }
 
-void client_conn_login(struct client_conn *c, struct client_sasl *sasl)
+void client_conn_set_sasl(struct client_conn *c, struct client_sasl *sasl)
 {
     ASSERT(c->state == CLIENT_NEW && c->sasl == NULL);
     c->sasl = sasl;
@@ -115,7 +115,7 @@ uint32_t client_conn_outstanding(const struct client_conn *c)
 }
 
 /* Runs the callback of a call, which must no longer be in the deadline heap. */
-static void complete_call(struct call *call, const struct client_answer *result)
+static void complete_call(struct call *call, const struct client_result *result)
 {
     ASSERT(!heap_node_linked(&call->due));
     if (call->request.done != NULL) {
@@ -132,7 +132,7 @@ static void complete_acks_zero(struct client_conn *c)
                 &c->acks_zero_calls); /* requests sent by the callbacks complete on the next tick */
     while ((node = list_pop(&now)) != NULL) {
         struct call *call = CONTAINER_OF(node, struct call, node);
-        struct client_answer result = {.why = "", .version = call->version};
+        struct client_result result = {.error_message = "", .version = call->version};
         complete_call(call, &result);
         mem_free(call);
     }
@@ -149,7 +149,8 @@ static void fail_all(struct client_conn *c, enum err error, const char *why)
         c->outstanding--;
         if (heap_node_linked(&call->due)) {
             heap_remove(&c->due, &call->due);
-            struct client_answer result = {.error = error, .why = why, .version = call->version};
+            struct client_result result = {
+                .error = error, .error_message = why, .version = call->version};
             complete_call(call, &result);
         }
         mem_free(call);
@@ -260,7 +261,7 @@ enum err client_conn_send(struct client_conn *c, const struct client_request *re
                           int64_t now_ms, struct err_text *text)
 {
     ASSERT(request->timeout_ms > 0);
-    ASSERT(request->body != NULL || request->make != NULL);
+    ASSERT(request->body != NULL || request->build_body != NULL);
     if (c->state == CLIENT_BROKEN) {
         err_set(text, "%s: the connection is closed", c->peer);
         return ERR_CLOSED;
@@ -276,7 +277,8 @@ enum err client_conn_send(struct client_conn *c, const struct client_request *re
     call->request = *request;
     call->api = wire_api_of(request->api_key);
     call->version = version;
-    const void *body = request->make != NULL ? request->make(request->ctx, version) : request->body;
+    const void *body =
+        request->build_body != NULL ? request->build_body(request->ctx, version) : request->body;
     e = client_call_send(c, call, body, now_ms + request->timeout_ms, now_ms);
     if (e != ERR_NONE) {
         err_set(text, "%s: %s version %d cannot encode this request: %s", c->peer, call->api->name,
@@ -293,8 +295,8 @@ static enum err handle_response(struct client_conn *c, struct call *call, struct
     const struct wire_message *message = call->api->response;
     void *response = arena_alloc(&arena, wire_message_size(message));
     enum err e = wire_decode(message, call->version, in, response, &arena);
-    struct client_answer result = {
-        .why = "", .version = call->version, .response = response, .frame = frame};
+    struct client_result result = {
+        .error_message = "", .version = call->version, .response = response, .frame = frame};
     if (e == ERR_NONE && wire_in_left(in) == 0) {
         complete_call(call, &result);
         arena_free(&arena);
@@ -304,8 +306,8 @@ static enum err handle_response(struct client_conn *c, struct call *call, struct
     struct err_text why;
     err_set(&why, "%s: malformed response to %s version %d", c->peer, call->api->name,
             call->version);
-    result =
-        (struct client_answer){.error = ERR_CORRUPT, .why = why.text, .version = call->version};
+    result = (struct client_result){
+        .error = ERR_CORRUPT, .error_message = why.text, .version = call->version};
     complete_call(call, &result);
     return client_conn_fail(c, ERR_CORRUPT, why.text, text);
 }
@@ -370,7 +372,8 @@ static void expire_call(struct client_conn *c, struct call *call)
     struct err_text why;
     err_set(&why, "%s: no response to %s within %" PRId64 " ms", c->peer, call->api->name,
             waited_ms);
-    struct client_answer result = {.error = ERR_TIMEOUT, .why = why.text, .version = call->version};
+    struct client_result result = {
+        .error = ERR_TIMEOUT, .error_message = why.text, .version = call->version};
     complete_call(call, &result);
 }
 
@@ -386,7 +389,7 @@ static int64_t silence_deadline(const struct client_conn *c)
         return INT64_MAX;
     }
     int64_t since_ms = c->last_receive_ms > oldest->sent_ms ? c->last_receive_ms : oldest->sent_ms;
-    return since_ms + CLIENT_MUTE_MS;
+    return since_ms + CLIENT_SILENCE_TIMEOUT_MS;
 }
 
 enum err client_conn_tick(struct client_conn *c, int64_t now_ms, struct err_text *text)
@@ -408,7 +411,8 @@ enum err client_conn_tick(struct client_conn *c, int64_t now_ms, struct err_text
     }
     if (now_ms >= silence_deadline(c)) {
         struct err_text why;
-        err_set(&why, "request timed out and no data was received for %d ms", CLIENT_MUTE_MS);
+        err_set(&why, "request timed out and no data was received for %d ms",
+                CLIENT_SILENCE_TIMEOUT_MS);
         return client_conn_fail(c, ERR_TIMEOUT, why.text, text);
     }
     return ERR_NONE;

@@ -8,7 +8,7 @@
  *
  * A broker responds in request order, so any other order fails the connection. A timeout fails only
  * its own request, and the late response is discarded. If the oldest request has timed out and
- * nothing has been received for CLIENT_MUTE_MS, the connection fails.
+ * nothing has been received for CLIENT_SILENCE_TIMEOUT_MS, the connection fails.
  *
  * The `done` and `ready` callbacks run only from client_conn_frame, client_conn_tick and
  * client_conn_closed. They may send requests, but must not free the connection. */
@@ -26,11 +26,12 @@ struct api_versions_response;
 struct client_conn;
 struct client_sasl;
 
-enum { CLIENT_MUTE_MS = 3000 };
+enum { CLIENT_SILENCE_TIMEOUT_MS = 3000 };
 
-struct client_answer {
-    enum err error;  /* ERR_NONE, or why there is no response */
-    const char *why; /* complete error message, including the broker address; "" on success */
+struct client_result {
+    enum err error; /* ERR_NONE, or why there is no response */
+    const char
+        *error_message; /* complete error message, including the broker address; "" on success */
     /* True if the request failed before any byte was passed to the transport. Otherwise the broker
      * may have executed it, whatever `error` is. */
     bool not_sent;
@@ -51,16 +52,16 @@ struct client_request {
     const void *body; /* the API's request struct */
     /* An optional replacement for `body` that builds the request for the negotiated version. The
      * result is encoded immediately and is not retained. */
-    const void *(*make)(void *ctx, int16_t version);
+    const void *(*build_body)(void *ctx, int16_t version);
     int64_t timeout_ms; /* must be positive */
     /* Called exactly once, unless the connection or cluster is freed first. */
-    void (*done)(void *ctx, const struct client_answer *result);
+    void (*done)(void *ctx, const struct client_result *result);
     void *ctx;
 };
 
 /* Returns a request that accepts any API version. */
 struct client_request client_request_of(int16_t api_key, const void *body, int64_t timeout_ms,
-                                        void (*done)(void *ctx, const struct client_answer *result),
+                                        void (*done)(void *ctx, const struct client_result *result),
                                         void *ctx);
 
 struct client_conn_events {
@@ -79,7 +80,7 @@ struct client_conn *client_conn_new(const char *peer, const char *client_id,
 void client_conn_free(struct client_conn *c);
 
 /* Enables SASL authentication and takes ownership of `sasl`. Call before client_conn_start. */
-void client_conn_login(struct client_conn *c, struct client_sasl *sasl);
+void client_conn_set_sasl(struct client_conn *c, struct client_sasl *sasl);
 /* Starts the handshake by sending ApiVersions. Call once, when the transport has connected. */
 void client_conn_start(struct client_conn *c, int64_t now_ms, int64_t timeout_ms);
 

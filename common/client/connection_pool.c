@@ -76,10 +76,10 @@ static void link_connect(struct cluster_link *link, int64_t now_ms)
     link->state = LINK_CONNECTING;
     link->deadline_ms = now_ms + c->options.connect_ms;
     link->conn = client_conn_new(link->name, c->client_id, &conn_events, link);
-    if (c->options.login != NULL) {
-        client_conn_login(link->conn, c->options.login(c->options.login_ctx));
+    if (c->options.create_sasl != NULL) {
+        client_conn_set_sasl(link->conn, c->options.create_sasl(c->options.sasl_ctx));
     }
-    link->handle = c->transport->dial(c->transport_ctx, link->host, link->port, link);
+    link->handle = c->transport->connect(c->transport_ctx, link->host, link->port, link);
     ASSERT(link->handle != NULL);
 }
 
@@ -179,8 +179,8 @@ static void explain_advertised(struct cluster_link *link)
         if (c->node_links[i] == link) {
             err_set(&link->why, "%s %d cannot be reached at the address it advertises: %s%s%s",
                     c->at_controllers ? "controller" : "broker", (int)c->nodes[i].id, why.text,
-                    c->options.detour != NULL ? "; " : "",
-                    c->options.detour != NULL ? c->options.detour : "");
+                    c->options.unreachable_hint != NULL ? "; " : "",
+                    c->options.unreachable_hint != NULL ? c->options.unreachable_hint : "");
             return;
         }
     }
@@ -207,7 +207,7 @@ static void link_record_failure(struct cluster_link *link, enum link_state previ
     bool denied = error == ERR_ACCESS && !was_ready;
     link->retry_ms = now_ms + (denied ? CLUSTER_AUTH_BACKOFF_MS : link->backoff_ms);
     link->auth_failed =
-        denied || (error == ERR_UNSUPPORTED && !was_ready && c->options.login != NULL);
+        denied || (error == ERR_UNSUPPORTED && !was_ready && c->options.create_sasl != NULL);
     discovery_on_disconnect(link);
     LIST_FOREACH(node, &c->waiting) {
         struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);

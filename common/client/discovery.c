@@ -140,7 +140,7 @@ static int16_t metadata_api(const struct cluster *c)
     return c->at_controllers ? WIRE_DESCRIBE_CLUSTER : WIRE_METADATA;
 }
 
-static void metadata_done(void *ctx, const struct client_answer *result)
+static void metadata_done(void *ctx, const struct client_result *result)
 {
     struct cluster *c = ctx;
     ASSERT(c->metadata_in_flight);
@@ -148,7 +148,7 @@ static void metadata_done(void *ctx, const struct client_answer *result)
     enum err error = result->error;
     int16_t code = result->kafka_error;
     struct err_text why;
-    err_set(&why, "%s", result->why);
+    err_set(&why, "%s", result->error_message);
     if (result->response != NULL) {
         code = c->metadata_api == WIRE_DESCRIBE_CLUSTER
                    ? ((const struct describe_cluster_response *)result->response)->error_code
@@ -265,7 +265,7 @@ static enum err error_of_code(int16_t code)
     }
 }
 
-static void coordinator_done(void *ctx, const struct client_answer *result)
+static void coordinator_done(void *ctx, const struct client_result *result)
 {
     struct coordinator *co = ctx;
     ASSERT(co->lookup_in_flight);
@@ -275,7 +275,7 @@ static void coordinator_done(void *ctx, const struct client_answer *result)
         return;
     }
     if (result->response == NULL) {
-        fail_group(co, result->error, result->kafka_error, result->why);
+        fail_group(co, result->error, result->kafka_error, result->error_message);
         return;
     }
     const struct find_coordinator_response *r = result->response;
@@ -310,7 +310,7 @@ static void request_coordinator(struct coordinator *co, int64_t now_ms)
     struct client_request r =
         client_request_of(WIRE_FIND_COORDINATOR, NULL, c->options.connect_ms, coordinator_done, co);
     ASSERT(!co->lookup_in_flight);
-    r.make = build_find_coordinator;
+    r.build_body = build_find_coordinator;
     co->lookup_in_flight = true;
     pending_new(c, cluster_any(), &r, now_ms);
 }

@@ -8,7 +8,7 @@
 
 struct plain {
     struct client_sasl sasl;
-    const struct client_login *login;
+    const struct client_credentials *login;
     bool sent;
 };
 
@@ -33,7 +33,8 @@ static void plain_free(struct client_sasl *s)
     mem_free(CONTAINER_OF(s, struct plain, sasl));
 }
 
-static struct client_sasl *plain_start(struct client_login *l, const char *mechanism, int hash_bits)
+static struct client_sasl *plain_start(struct client_credentials *l, const char *mechanism,
+                                       int hash_bits)
 {
     struct plain *p = mem_zalloc(sizeof *p);
     (void)hash_bits;
@@ -44,7 +45,8 @@ static struct client_sasl *plain_start(struct client_login *l, const char *mecha
 
 struct client_mechanism {
     const char *name;
-    struct client_sasl *(*start)(struct client_login *l, const char *mechanism, int hash_bits);
+    struct client_sasl *(*start)(struct client_credentials *l, const char *mechanism,
+                                 int hash_bits);
     int hash;
 };
 
@@ -54,8 +56,8 @@ static const struct client_mechanism mechanisms[] = {
     {"SCRAM-SHA-512", client_scram_start, 512},
 };
 
-enum err client_login_new(const struct client_login_options *o, struct client_login **out,
-                          struct err_text *text)
+enum err client_credentials_new(const struct client_credentials_options *o,
+                                struct client_credentials **out, struct err_text *text)
 {
     const struct client_mechanism *mechanism = NULL;
     for (size_t i = 0; i < sizeof mechanisms / sizeof *mechanisms; i++) {
@@ -73,7 +75,7 @@ enum err client_login_new(const struct client_login_options *o, struct client_lo
         err_set(text, "%s requires a non-empty user name and password", mechanism->name);
         return ERR_INVALID;
     }
-    struct client_login *l = mem_zalloc(sizeof *l);
+    struct client_credentials *l = mem_zalloc(sizeof *l);
     l->mechanism = mechanism;
     l->user = mem_strdup(o->user);
     l->password = mem_strdup(o->password);
@@ -82,7 +84,7 @@ enum err client_login_new(const struct client_login_options *o, struct client_lo
     return ERR_NONE;
 }
 
-void client_login_free(struct client_login *l)
+void client_credentials_free(struct client_credentials *l)
 {
     if (l != NULL) {
         explicit_bzero(l->password, strlen(l->password));
@@ -93,7 +95,7 @@ void client_login_free(struct client_login *l)
     }
 }
 
-struct client_sasl *client_login_start(struct client_login *l)
+struct client_sasl *client_sasl_start(struct client_credentials *l)
 {
     return l->mechanism->start(l, l->mechanism->name, l->mechanism->hash);
 }

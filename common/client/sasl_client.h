@@ -15,9 +15,9 @@
  * more would let a broker stall the client. Kafka allows 4096 to 16384. */
 enum { CLIENT_SCRAM_MIN_ITERATIONS = 4096, CLIENT_SCRAM_MAX_ITERATIONS = 200000 };
 
-struct client_login;
+struct client_credentials;
 
-struct client_login_options {
+struct client_credentials_options {
     const char *mechanism;
     const char *user;
     const char *password;
@@ -26,11 +26,11 @@ struct client_login_options {
 
 /* Copies the credentials. Returns ERR_INVALID for an unsupported mechanism or an empty user name or
  * password. */
-enum err client_login_new(const struct client_login_options *options, struct client_login **out,
-                          struct err_text *text);
+enum err client_credentials_new(const struct client_credentials_options *options,
+                                struct client_credentials **out, struct err_text *text);
 /* Frees the credentials, after all sessions that use them have been freed. `l` may be NULL. */
-void client_login_free(struct client_login *l);
+void client_credentials_free(struct client_credentials *l);
 /* Creates the SASL session for one connection. The caller owns the session. */
-struct client_sasl *client_login_start(struct client_login *l);
+struct client_sasl *client_sasl_start(struct client_credentials *l);
 
 #endif

@@ -8,7 +8,7 @@ enum { SCRAM_KEY_BYTES = 64, SCRAM_SALT_BYTES = 256 };
 
 struct client_mechanism;
 
-struct client_login {
+struct client_credentials {
     const struct client_mechanism *mechanism;
     char *user;
     char *password;
@@ -21,7 +21,7 @@ struct client_login {
 };
 
 /* Creates a SCRAM session. `hash_bits` is 256 or 512. */
-struct client_sasl *client_scram_start(struct client_login *l, const char *mechanism,
+struct client_sasl *client_scram_start(struct client_credentials *l, const char *mechanism,
                                        int hash_bits);
 
 #endif

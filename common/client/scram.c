@@ -30,7 +30,7 @@ enum stage { FIRST, FINAL, VERIFY };
 
 struct scram {
     struct client_sasl sasl;
-    struct client_login *login;
+    struct client_credentials *login;
     const EVP_MD *md;
     int size; /* digest size in bytes */
     enum stage stage;
@@ -102,7 +102,7 @@ static void hmac(const struct scram *s, const uint8_t *key, const void *data, si
 static void salt_password(const struct scram *s, const uint8_t *salt, size_t salt_size,
                           int iterations)
 {
-    struct client_login *l = s->login;
+    struct client_credentials *l = s->login;
     if (l->salt_size == salt_size && l->iterations == iterations &&
         memcmp(l->salt, salt, salt_size) == 0) {
         return;
@@ -122,7 +122,7 @@ static void compute_proof(struct scram *s, char proof[KEY_CHARS + 1])
     uint8_t stored_key[SCRAM_KEY_BYTES];
     uint8_t server_key[SCRAM_KEY_BYTES];
     uint8_t mask[SCRAM_KEY_BYTES];
-    const struct client_login *l = s->login;
+    const struct client_credentials *l = s->login;
     hmac(s, l->salted_password, "Client Key", strlen("Client Key"), client_key);
     int hashed = EVP_Digest(client_key, (size_t)s->size, stored_key, NULL, s->md, NULL);
     ASSERT(hashed == 1);
@@ -233,7 +233,8 @@ static void scram_free(struct client_sasl *sasl)
     mem_free(s);
 }
 
-struct client_sasl *client_scram_start(struct client_login *l, const char *mechanism, int hash_bits)
+struct client_sasl *client_scram_start(struct client_credentials *l, const char *mechanism,
+                                       int hash_bits)
 {
     struct scram *s = mem_zalloc(sizeof *s);
     s->sasl = (struct client_sasl){mechanism, l->user, scram_step, scram_free};

@@ -30,8 +30,9 @@ struct net_connector {
     char host[];
 };
 
-struct net_conn *net_dial(struct net *net, const char *host, uint16_t port,
-                          uint32_t max_frame_bytes, const struct net_conn_events *events, void *ctx)
+struct net_conn *net_connect(struct net *net, const char *host, uint16_t port,
+                             uint32_t max_frame_bytes, const struct net_conn_events *events,
+                             void *ctx)
 {
     ASSERT(!net->draining && !net->closing);
     struct net_conn *c = net_conn_new(net, max_frame_bytes, events, ctx);

@@ -37,7 +37,7 @@ struct net_layer {
     const struct net_layer_ops *ops;
 };
 
-/* Adds a layer and takes ownership of it. Call immediately after net_dial. At most one layer may
+/* Adds a layer and takes ownership of it. Call immediately after net_connect. At most one layer may
  * implement read and write, and file ranges cannot be sent through such a layer. */
 void net_conn_layer(struct net_conn *conn, struct net_layer *layer);
 

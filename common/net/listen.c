@@ -38,10 +38,10 @@ static void pause_accepting(struct net_listener *l, int errnum)
     if (!net->warned || now - net->warned_ms >= NET_WARNING_INTERVAL_MS) {
         net->warned = true;
         net->warned_ms = now;
-        trace_warn(net->trace,
-                   "listener %s: accept: %s; new connections wait until others close (if this "
-                   "persists, raise the open file limit: LimitNOFILE= in the systemd unit)",
-                   l->name, strerror(errnum));
+        logger_warn(net->logger,
+                    "listener %s: accept: %s; new connections wait until others close (if this "
+                    "persists, raise the open file limit: LimitNOFILE= in the systemd unit)",
+                    l->name, strerror(errnum));
     }
     net_socket_poll(l->socket, 0, NULL);
     net_deadline_set(net, &l->retry, NET_ACCEPT_RETRY_MS);
@@ -95,7 +95,7 @@ static void on_acceptable(uv_poll_t *poll, int status, int events)
         struct net_listener *l = s->owner;
         struct sockaddr_storage from = {.ss_family = AF_UNSPEC};
         socklen_t size = sizeof from;
-        if (l->service.admits != NULL && !l->service.admits(l->service.ctx)) {
+        if (l->service.can_accept != NULL && !l->service.can_accept(l->service.ctx)) {
             pause_accepting(l, EMFILE);
             return;
         }

@@ -155,12 +155,12 @@ void net_socket_close(struct net_socket *s)
     s->fd = -1;
 }
 
-struct net *net_new(struct uv_loop_s *loop, const struct trace *trace)
+struct net *net_new(struct uv_loop_s *loop, const struct logger *logger)
 {
     signal(SIGPIPE, SIG_IGN);
     struct net *net = mem_zalloc(sizeof *net);
     net->loop = loop;
-    net->trace = trace;
+    net->logger = logger;
     list_init(&net->ready);
     list_init(&net->conns);
     list_init(&net->listeners);

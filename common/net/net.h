@@ -43,7 +43,8 @@ struct net_conn_events {
 
 enum { NET_QUEUE_HIGH = 1 << 20 };
 
-/* A handle for output that is waiting for a file prefetch. net_warmed completes and frees it. */
+/* A handle for output that is waiting for a file prefetch. net_prefetch_done completes and frees
+ * it. */
 struct net_wait;
 
 /* A unit of output: either bytes in memory, or `size` bytes of file `fd` from offset `at`. */
@@ -56,16 +57,16 @@ struct net_piece {
     void *owner;
     /* An optional callback that runs before a file range is sent, because sendfile would block the
      * event loop on data that is not in the page cache. It returns true if it has started a
-     * prefetch, and must then call net_warmed later. */
-    bool (*warm)(void *owner, int64_t at, size_t size, struct net_wait *wait);
+     * prefetch, and must then call net_prefetch_done later. */
+    bool (*prefetch)(void *owner, int64_t at, size_t size, struct net_wait *wait);
 };
 
 /* Creates the network layer. Ignores SIGPIPE for the whole process, because sendfile has no flag to
  * suppress it. Accept failures are logged at most once a minute. */
-struct net *net_new(struct uv_loop_s *loop, const struct trace *trace);
+struct net *net_new(struct uv_loop_s *loop, const struct logger *logger);
 /* Stops listening and closes every connection, allowing `limit_ms` for queued output to be sent.
  * Connection pointers become invalid; listeners stay valid until net_unlisten. Call at most once,
- * and not from a callback. net_listen and net_dial are not allowed afterwards. */
+ * and not from a callback. net_listen and net_connect are not allowed afterwards. */
 void net_drain(struct net *net, int64_t limit_ms);
 /* Returns true once all connections have finished closing. */
 bool net_drained(const struct net *net);
@@ -80,7 +81,7 @@ struct net_service {
     void *(*accepted)(void *ctx, struct net_conn *conn, const struct net_peer *peer);
     /* Returns false to leave new connections waiting in the backlog. NULL accepts all
      * connections. */
-    bool (*admits)(void *ctx);
+    bool (*can_accept)(void *ctx);
     void *ctx;
 };
 
@@ -100,16 +101,16 @@ void net_unlisten(struct net_listener *listener);
  *
  * The connection fails if sent data stays unacknowledged for four seconds, because after a network
  * outage reconnecting is faster than waiting for TCP retransmission. */
-struct net_conn *net_dial(struct net *net, const char *host, uint16_t port,
-                          uint32_t max_frame_bytes, const struct net_conn_events *events,
-                          void *ctx);
+struct net_conn *net_connect(struct net *net, const char *host, uint16_t port,
+                             uint32_t max_frame_bytes, const struct net_conn_events *events,
+                             void *ctx);
 
 /* Queues output in order and takes ownership of one reference to each piece. If a file is shorter
  * than its range, the connection fails with ERR_TRUNCATED. */
 void net_send(struct net_conn *conn, const struct net_piece *pieces, int count);
 /* Reports that a prefetch has finished, and resumes output if the connection is still open. Call
  * once for each `wait`, but not from within the prefetch callback. */
-void net_warmed(struct net_wait *wait);
+void net_prefetch_done(struct net_wait *wait);
 /* Returns the number of queued bytes that have not been written to the socket. */
 size_t net_conn_queued(const struct net_conn *conn);
 /* While paused no frame is delivered and nothing is read. */

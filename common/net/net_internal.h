@@ -39,7 +39,7 @@ struct net_deadline {
 
 struct net {
     uv_loop_t *loop;
-    const struct trace *trace;
+    const struct logger *logger;
     uv_prepare_t prepare; /* services the ready list before the loop blocks */
     uv_idle_t idle;       /* keeps the loop from blocking while connections are ready */
     uv_timer_t timer;     /* fires at the earliest deadline */

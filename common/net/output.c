@@ -139,14 +139,14 @@ static ssize_t send_bytes(struct net_conn *c, size_t budget, struct err_text *te
 static bool start_prefetch(struct net_conn *c)
 {
     const struct net_piece *p = piece_at(c, 0);
-    if (p->warm == NULL || p->at < c->prefetched_until) {
+    if (p->prefetch == NULL || p->at < c->prefetched_until) {
         return false;
     }
     size_t window = p->size < NET_PREFETCH_BYTES ? p->size : NET_PREFETCH_BYTES;
     struct net_wait *wait = mem_alloc(sizeof *wait);
     wait->conn = c;
     c->prefetched_until = p->at + (int64_t)window;
-    if (!p->warm(p->owner, p->at, window, wait)) {
+    if (!p->prefetch(p->owner, p->at, window, wait)) {
         mem_free(wait);
         return false;
     }
@@ -154,7 +154,7 @@ static bool start_prefetch(struct net_conn *c)
     return true;
 }
 
-void net_warmed(struct net_wait *wait)
+void net_prefetch_done(struct net_wait *wait)
 {
     struct net_conn *c = wait->conn;
     if (c != NULL) {
@@ -169,7 +169,7 @@ static ssize_t send_range(struct net_conn *c, size_t budget)
 {
     const struct net_piece *p = piece_at(c, 0);
     size_t size = p->size < budget ? p->size : budget;
-    if (p->warm != NULL && (int64_t)size > c->prefetched_until - p->at) {
+    if (p->prefetch != NULL && (int64_t)size > c->prefetched_until - p->at) {
         size = (size_t)(c->prefetched_until - p->at);
     }
     return net_sys_send_range(c->socket->fd, p->fd, p->at, size);

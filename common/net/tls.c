@@ -50,27 +50,28 @@ static enum err configure_context(struct net_tls *tls, const struct net_tls_opti
                                   struct err_text *text)
 {
     SSL_CTX *ctx = tls->ctx;
-    long min_version = o->not_below_13 ? TLS1_3_VERSION : TLS1_2_VERSION;
+    long min_version = o->require_tls13 ? TLS1_3_VERSION : TLS1_2_VERSION;
     SSL_CTX_set_min_proto_version(ctx, min_version);
     SSL_CTX_set_mode(ctx, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
     SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, on_verify);
     enum err e = ERR_NONE;
-    if (o->trusted.name != NULL) {
-        e = net_tls_load(ctx, &o->trusted, false, text);
+    if (o->truststore.name != NULL) {
+        e = net_tls_load(ctx, &o->truststore, false, text);
     } else if (SSL_CTX_set_default_verify_paths(ctx) != 1) {
         err_set(text, "cannot read the system's CA certificates: set ssl.truststore.location");
         e = ERR_IO;
     }
-    return e == ERR_NONE && o->own.name != NULL ? net_tls_load(ctx, &o->own, true, text) : e;
+    return e == ERR_NONE && o->keystore.name != NULL ? net_tls_load(ctx, &o->keystore, true, text)
+                                                     : e;
 }
 
 enum err net_tls_new(const struct net_tls_options *o, struct net_tls **out, struct err_text *text)
 {
     struct net_tls *tls = mem_zalloc(sizeof *tls);
     tls->ctx = SSL_CTX_new(TLS_client_method());
-    tls->any_name = o->any_name;
-    tls->has_client_cert = o->own.name != NULL;
+    tls->any_name = o->skip_hostname_verification;
+    tls->has_client_cert = o->keystore.name != NULL;
     ASSERT(tls->ctx != NULL);
     enum err e = configure_context(tls, o, text);
     if (e != ERR_NONE) {

@@ -23,10 +23,10 @@ struct net_tls_store {
 };
 
 struct net_tls_options {
-    struct net_tls_store trusted; /* trusted CAs; defaults to the system's */
-    struct net_tls_store own;     /* optional client certificate, chain and private key */
-    bool any_name;                /* disables host name verification */
-    bool not_below_13;
+    struct net_tls_store truststore; /* trusted CAs; defaults to the system's */
+    struct net_tls_store keystore;   /* optional client certificate, chain and private key */
+    bool skip_hostname_verification; /* disables host name verification */
+    bool require_tls13;
 };
 
 /* Creates a TLS context that connections can share. The options are not retained. Returns

@@ -23,13 +23,14 @@ struct api_call {
     const char *principal; /* Identifies the client in log messages. May be NULL. */
     /* The client request to forward in an Envelope, or NULL if the broker created the request. */
     struct request *client;
-    bool here_only; /* Submit to this node's controller even if it is inactive; never forward. */
+    bool local_only; /* Submit to this node's controller even if it is inactive; never forward. */
     /* Runs once, from a later event-loop callback. It may submit further calls, but must not free
      * the module that handled this one. */
     void (*done)(struct api_call *call);
     void *ctx;
 
-    int16_t refused; /* Result: the Kafka error code if the whole request was rejected, else 0. */
+    int16_t
+        error_code; /* Result: the Kafka error code if the whole request was rejected, else 0. */
     /* Result: the buffer that holds the records of a Fetch or FetchSnapshot response, or NULL.
      * The caller must release this reference. */
     struct buf *records;

@@ -119,7 +119,7 @@ struct record_stream_options {
 };
 
 /* An iterator over the records of one batch. The batch's bytes must outlive it. */
-struct record_walk {
+struct record_iterator {
     struct batch batch;
     struct wire_in in;           /* in.error tells why the iteration ended */
     uint64_t decompressed_bytes; /* bytes decompressed so far */
@@ -132,27 +132,27 @@ struct record_walk {
     struct bytes key;
 };
 
-/* Starts an iteration that provides whole records, valid until record_walk_free. The batch is
+/* Starts an iteration that provides whole records, valid until record_iterator_free. The batch is
  * decompressed at once, into at most `limit_bytes`. Errors, after which nothing needs freeing:
  * those of batch_parse and batch_decompress. */
-enum err record_walk_init(struct record_walk *w, const void *data, size_t size, size_t limit_bytes,
-                          struct err_text *text);
+enum err record_iterator_init(struct record_iterator *w, const void *data, size_t size,
+                              size_t limit_bytes, struct err_text *text);
 /* Starts an iteration that decompresses as it goes, in bounded memory. It provides offsets,
  * timestamps and the sizes of keys and values, but no value bytes or headers. Key bytes, if
  * requested, are valid until the next record. */
-void record_walk_stream(struct record_walk *w, const void *data, const struct batch *batch,
-                        struct record_stream_options options);
+void record_iterator_stream(struct record_iterator *w, const void *data, const struct batch *batch,
+                            struct record_stream_options options);
 /* Returns false at the end of the batch or on an error in w->in.error: ERR_CORRUPT (a malformed
  * record, or a count that differs from the header), ERR_UNSUPPORTED (codec), ERR_TOO_LARGE (record
  * or key size), ERR_BUSY (budget_bytes). */
-bool record_walk_next(struct record_walk *w, struct record *out);
+bool record_iterator_next(struct record_iterator *w, struct record *out);
 /* For copying records: reads only the timestamp and offset or, if keys were requested, everything
  * up to the value's bytes. *tail_bytes of the record remain, which are not checked. */
-bool record_walk_next_head(struct record_walk *w, struct record *out, int32_t *tail_bytes);
+bool record_iterator_next_head(struct record_iterator *w, struct record *out, int32_t *tail_bytes);
 /* Returns the next piece of that remainder, valid until the next call; size 0 at its end. */
-struct wire_bytes record_walk_read_tail(struct record_walk *w);
+struct wire_bytes record_iterator_read_tail(struct record_iterator *w);
 bool record_next_header(struct record *r, struct record_header *out);
-void record_walk_free(struct record_walk *w);
+void record_iterator_free(struct record_iterator *w);
 
 /* Control record types. The key of a control record is an int16 version and an int16 type. */
 enum control_type {

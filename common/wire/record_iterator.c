@@ -8,7 +8,7 @@
 /* The Java client rejects longer encodings, so accepting them would block its consumers. */
 enum { VARINT_BYTES_MAX = 5, VARLONG_BYTES_MAX = 10 };
 
-static void fail(struct record_walk *w, enum err error)
+static void fail(struct record_iterator *w, enum err error)
 {
     if (w->in.error == ERR_NONE) {
         w->in.error = error;
@@ -17,18 +17,18 @@ static void fail(struct record_walk *w, enum err error)
 }
 
 /* The number of decompressed bytes that have been parsed. */
-static inline uint64_t position(const struct record_walk *w)
+static inline uint64_t position(const struct record_iterator *w)
 {
     return w->decompressed_bytes - (uint64_t)(w->in.end - w->in.at);
 }
 
-static inline int64_t record_bytes_left(const struct record_walk *w)
+static inline int64_t record_bytes_left(const struct record_iterator *w)
 {
     return (int64_t)(w->record_end - position(w));
 }
 
 /* Replaces an exhausted window. Returns false at the end of the records and after an error. */
-static bool refill(struct record_walk *w)
+static bool refill(struct record_iterator *w)
 {
     ASSERT(w->in.at == w->in.end);
     if (w->stream == NULL || w->in.error != ERR_NONE) {
@@ -42,7 +42,7 @@ static bool refill(struct record_walk *w)
     return w->window.size > 0;
 }
 
-static inline bool require_input(struct record_walk *w)
+static inline bool require_input(struct record_iterator *w)
 {
     if (w->in.at != w->in.end || refill(w)) {
         return true;
@@ -51,7 +51,7 @@ static inline bool require_input(struct record_walk *w)
     return false;
 }
 
-static uint64_t read_long_uvarint(struct record_walk *w, int max_bytes)
+static uint64_t read_long_uvarint(struct record_iterator *w, int max_bytes)
 {
     uint64_t value = 0;
     for (int i = 0; i < max_bytes && require_input(w); i++) {
@@ -69,7 +69,7 @@ static uint64_t read_long_uvarint(struct record_walk *w, int max_bytes)
 }
 
 /* Produce validation spends its time here, and nearly all values take one or two bytes. */
-static inline int64_t read_varint(struct record_walk *w, int max_bytes)
+static inline int64_t read_varint(struct record_iterator *w, int max_bytes)
 {
     const uint8_t *at = w->in.at;
     uint64_t value;
@@ -86,7 +86,7 @@ static inline int64_t read_varint(struct record_walk *w, int max_bytes)
 }
 
 /* Consumes up to `size` bytes of the current window. The result is empty after an error. */
-static inline struct wire_bytes read_chunk(struct record_walk *w, int64_t size)
+static inline struct wire_bytes read_chunk(struct record_iterator *w, int64_t size)
 {
     if (size <= 0 || !require_input(w)) {
         return (struct wire_bytes){NULL, 0};
@@ -97,7 +97,7 @@ static inline struct wire_bytes read_chunk(struct record_walk *w, int64_t size)
     return chunk;
 }
 
-static inline void skip(struct record_walk *w, int64_t size)
+static inline void skip(struct record_iterator *w, int64_t size)
 {
     if (size > 0 && size <= w->in.end - w->in.at) {
         w->in.at += size;
@@ -109,7 +109,7 @@ static inline void skip(struct record_walk *w, int64_t size)
 }
 
 /* Reads the length of a key or value and stops in front of its bytes. */
-static inline struct wire_bytes read_field_start(struct record_walk *w)
+static inline struct wire_bytes read_field_start(struct record_iterator *w)
 {
     int64_t size = read_varint(w, VARINT_BYTES_MAX);
     if (size > record_bytes_left(w)) {
@@ -122,7 +122,7 @@ static inline struct wire_bytes read_field_start(struct record_walk *w)
     return (struct wire_bytes){w->stream == NULL ? w->in.at : NULL, (int32_t)size};
 }
 
-static const uint8_t *copy_key(struct record_walk *w, int32_t size)
+static const uint8_t *copy_key(struct record_iterator *w, int32_t size)
 {
     if (size > RECORD_KEY_BYTES_MAX) {
         fail(w, ERR_TOO_LARGE);
@@ -135,12 +135,13 @@ static const uint8_t *copy_key(struct record_walk *w, int32_t size)
     return size > 0 ? w->key.data : (const uint8_t *)"";
 }
 
-void record_walk_stream(struct record_walk *w, const void *data, const struct batch *batch,
-                        struct record_stream_options options)
+void record_iterator_stream(struct record_iterator *w, const void *data, const struct batch *batch,
+                            struct record_stream_options options)
 {
     const uint8_t *records = (const uint8_t *)data + BATCH_HEADER_BYTES;
     size_t size = batch->size - BATCH_HEADER_BYTES;
-    *w = (struct record_walk){.batch = *batch, .left = batch->records_count, .options = options};
+    *w =
+        (struct record_iterator){.batch = *batch, .left = batch->records_count, .options = options};
     if (batch_codec(batch) == BATCH_NONE) {
         w->in = wire_in_of(records, size);
         w->decompressed_bytes = size;
@@ -151,10 +152,10 @@ void record_walk_stream(struct record_walk *w, const void *data, const struct ba
     }
 }
 
-enum err record_walk_init(struct record_walk *w, const void *data, size_t size, size_t limit_bytes,
-                          struct err_text *text)
+enum err record_iterator_init(struct record_iterator *w, const void *data, size_t size,
+                              size_t limit_bytes, struct err_text *text)
 {
-    *w = (struct record_walk){0};
+    *w = (struct record_iterator){0};
     enum err error = batch_parse(data, size, &w->batch, text);
     if (error != ERR_NONE) {
         return error;
@@ -176,7 +177,7 @@ enum err record_walk_init(struct record_walk *w, const void *data, size_t size, 
 }
 
 /* Reads a record up to its key. */
-static inline bool read_prefix(struct record_walk *w, struct record *out)
+static inline bool read_prefix(struct record_iterator *w, struct record *out)
 {
     if (w->left == 0) {
         if (w->in.at != w->in.end || refill(w)) {
@@ -205,7 +206,7 @@ static inline bool read_prefix(struct record_walk *w, struct record *out)
     return w->in.error == ERR_NONE;
 }
 
-static inline void read_key_and_value_size(struct record_walk *w, struct record *out)
+static inline void read_key_and_value_size(struct record_iterator *w, struct record *out)
 {
     out->key = read_field_start(w);
     if (w->options.keys && w->stream != NULL && out->key.size >= 0) {
@@ -216,7 +217,7 @@ static inline void read_key_and_value_size(struct record_walk *w, struct record 
     out->value = read_field_start(w);
 }
 
-bool record_walk_next(struct record_walk *w, struct record *out)
+bool record_iterator_next(struct record_iterator *w, struct record *out)
 {
     if (!read_prefix(w, out)) {
         return false;
@@ -240,7 +241,7 @@ bool record_walk_next(struct record_walk *w, struct record *out)
     return w->in.error == ERR_NONE;
 }
 
-bool record_walk_next_head(struct record_walk *w, struct record *out, int32_t *tail_bytes)
+bool record_iterator_next_head(struct record_iterator *w, struct record *out, int32_t *tail_bytes)
 {
     *out = (struct record){0};
     skip(w, record_bytes_left(w));
@@ -254,7 +255,7 @@ bool record_walk_next_head(struct record_walk *w, struct record *out, int32_t *t
     return w->in.error == ERR_NONE;
 }
 
-struct wire_bytes record_walk_read_tail(struct record_walk *w)
+struct wire_bytes record_iterator_read_tail(struct record_iterator *w)
 {
     return read_chunk(w, record_bytes_left(w));
 }
@@ -278,7 +279,7 @@ bool record_next_header(struct record *r, struct record_header *out)
     return r->headers.error == ERR_NONE;
 }
 
-void record_walk_free(struct record_walk *w)
+void record_iterator_free(struct record_iterator *w)
 {
     decompressor_free(w->stream);
     w->stream = NULL;
@@ -299,16 +300,16 @@ bool batch_derive_max_timestamp(const void *data, struct batch *batch, size_t bu
     if (!batch_max_timestamp_is_unset(batch)) {
         return true;
     }
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
-    record_walk_stream(
+    record_iterator_stream(
         &walk, data, batch,
         (struct record_stream_options){.budget_bytes = budget_bytes, .any_offsets = true});
-    while (record_walk_next(&walk, &record)) {
+    while (record_iterator_next(&walk, &record)) {
         if (record.timestamp > batch->max_timestamp) {
             batch->max_timestamp = record.timestamp;
         }
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
     return walk.in.error != ERR_BUSY;
 }

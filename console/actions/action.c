@@ -42,8 +42,8 @@ const struct action_ops *action_ops_of(const struct action *a)
         [ACTION_UNCLEAN] = &action_unclean,
         [ACTION_THROTTLE] = &action_throttle,
     };
-    ASSERT(a->wish.id < sizeof table / sizeof *table && table[a->wish.id] != NULL);
-    return table[a->wish.id];
+    ASSERT(a->spec.id < sizeof table / sizeof *table && table[a->spec.id] != NULL);
+    return table[a->spec.id];
 }
 
 static bool same_text(const char *a, const char *b)
@@ -60,23 +60,25 @@ static bool same_rows(const struct action_plan *a, const struct action_plan *b)
         same = strcmp(x->topic, y->topic) == 0 && x->partition == y->partition &&
                x->before == y->before && x->after == y->after &&
                uuid_equal(&x->topic_id, &y->topic_id) && same_text(x->from_text, y->from_text) &&
-               same_text(x->to_text, y->to_text) && same_text(x->from_else, y->from_else) &&
-               same_text(x->to_else, y->to_else) &&
+               same_text(x->to_text, y->to_text) &&
+               same_text(x->from_inherited, y->from_inherited) &&
+               same_text(x->to_inherited, y->to_inherited) &&
                action_brokers_equal(x->replicas, y->replicas) &&
-               action_brokers_equal(x->to_replicas, y->to_replicas) && x->moving == y->moving &&
-               (x->note == NULL) == (y->note == NULL);
+               action_brokers_equal(x->to_replicas, y->to_replicas) &&
+               x->cancel_first == y->cancel_first &&
+               (x->skip_reason == NULL) == (y->skip_reason == NULL);
     }
     return same;
 }
 
 static bool same_plan(const struct action_plan *a, const struct action_plan *b)
 {
-    bool same = a->possible == b->possible && strcmp(a->type_name, b->type_name) == 0 &&
-                a->object_count == b->object_count && strcmp(a->title, b->title) == 0 &&
-                strcmp(a->premises, b->premises) == 0 && strcmp(a->verdict, b->verdict) == 0 &&
-                a->to == b->to;
-    for (int i = 0; same && i < a->object_count; i++) {
-        same = strcmp(a->objects[i].text, b->objects[i].text) == 0;
+    bool same = a->possible == b->possible && strcmp(a->confirm_name, b->confirm_name) == 0 &&
+                a->detail_count == b->detail_count && strcmp(a->title, b->title) == 0 &&
+                strcmp(a->fingerprint, b->fingerprint) == 0 && strcmp(a->notice, b->notice) == 0 &&
+                a->new_leader == b->new_leader;
+    for (int i = 0; same && i < a->detail_count; i++) {
+        same = strcmp(a->details[i].text, b->details[i].text) == 0;
     }
     return same && same_rows(a, b);
 }
@@ -89,7 +91,7 @@ const char *action_name(const struct action *a)
 bool action_reversible(const struct action *a)
 {
     /* Cancelling a reassignment discards its target, so the cancellation cannot be undone. */
-    bool cancels = a->wish.id == ACTION_REASSIGN && a->wish.replica_count == 0;
+    bool cancels = a->spec.id == ACTION_REASSIGN && a->spec.replica_count == 0;
     return action_ops_of(a)->reversible && !cancels;
 }
 
@@ -99,11 +101,12 @@ bool action_reversible(const struct action *a)
 static bool has_active_controller(const struct model *m)
 {
     enum { LATE_MS = 10000 }; /* Every metadata poll also lists reassignments. */
-    const struct model_part *moves = &m->parts[MODEL_MOVES];
+    const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
     if (moves->state == MODEL_READ) {
         return m->parts[MODEL_CLUSTER].read_ms - moves->read_ms < LATE_MS;
     }
-    return moves->state == MODEL_REFUSED || (moves->state == MODEL_UNREAD && moves->error != NULL);
+    return moves->state == MODEL_UNAUTHORIZED ||
+           (moves->state == MODEL_UNREAD && moves->error != NULL);
 }
 
 static const char *cluster_id_of(const struct model *m)
@@ -117,30 +120,30 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
 {
     char safe[TEXT_MAX];
     char where[TEXT_MAX];
-    const struct action_record *entry = a->wish.record;
+    const struct journal_entry *entry = a->spec.entry;
     memset(plan, 0, sizeof *plan);
     /* Different clusters often use the same group and topic names. */
     if (entry != NULL && strcmp(entry->cluster_id, cluster_id_of(m)) != 0) {
         err_set(text, "action %s was run on another cluster (%s)", entry->id, entry->cluster_id);
         return false;
     }
-    if (entry != NULL && a->wish.id != ACTION_REPLAY &&
+    if (entry != NULL && a->spec.id != ACTION_REPLAY &&
         journal_entry_has_recreated_topic(entry, m)) {
         err_set(text, "action %s changed a topic that has since been deleted and recreated",
                 entry->id);
         return false;
     }
     text_add(action_add_detail(plan, "cluster"), "%s at %s",
-             m->cluster_id == NULL ? "(no cluster id)" : text_safe(m->cluster_id, safe),
-             text_safe(a->where, where));
+             m->cluster_id == NULL ? "(no cluster id)" : text_sanitize(m->cluster_id, safe),
+             text_sanitize(a->bootstrap, where));
 
-    bool exists = action_ops_of(a)->plan(plan, &a->wish, m, previewed, text);
-    if (exists && plan->already && a->wish.group[0] == '\0' && !has_active_controller(m)) {
-        plan->already = false;
+    bool exists = action_ops_of(a)->plan(plan, &a->spec, m, previewed, text);
+    if (exists && plan->already_applied && a->spec.group[0] == '\0' && !has_active_controller(m)) {
+        plan->already_applied = false;
         plan->pending = true;
-        plan->verdict[0] = '\0';
-        text_add(plan->verdict, "Waiting for an active controller; without one, leader and replica "
-                                "metadata may be stale.");
+        plan->notice[0] = '\0';
+        text_add(plan->notice, "Waiting for an active controller; without one, leader and replica "
+                               "metadata may be stale.");
     }
     return exists;
 }
@@ -155,13 +158,13 @@ static void open_preview(struct action *a, const struct action_plan *plan)
     a->outdated = false;
     a->row_top = 0;
     a->rows_seen = 0;
-    a->early = false;
+    a->confirmed_early = false;
 }
 
 enum err action_open(struct action *a, const struct model *m, const char *where,
                      const struct action_spec *spec, struct err_text *text)
 {
-    struct action next = {.where = where, .wish = *spec};
+    struct action next = {.bootstrap = where, .spec = *spec};
     struct action_plan plan;
     if (a->state != ACTION_CLOSED) {
         err_set(text, "still running: %s", a->plan.title);
@@ -178,7 +181,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
     return ERR_NONE;
 }
 
-void action_offer(struct action *a, struct action_record *entry)
+void action_offer_resume(struct action *a, struct journal_entry *entry)
 {
     char safe[TEXT_MAX];
     if (a->state != ACTION_CLOSED) {
@@ -187,17 +190,17 @@ void action_offer(struct action *a, struct action_record *entry)
     }
     action_free(a);
     a->state = ACTION_RESUME_PROMPT;
-    a->wish.record = entry;
-    text_add(a->plan.title, "Interrupted action: %s", text_safe(entry->title, safe));
+    a->spec.entry = entry;
+    text_add(a->plan.title, "Interrupted action: %s", text_sanitize(entry->title, safe));
     text_add(action_add_detail(&a->plan, "written"), "%s, by %s", entry->id,
-             text_safe(entry->user, safe));
+             text_sanitize(entry->user, safe));
     text_add(action_add_detail(&a->plan, "partitions"), "%d", entry->row_count);
 }
 
 void action_free(struct action *a)
 {
-    journal_entry_free(a->wish.record);
-    journal_entry_free(a->wish.chosen);
+    journal_entry_free(a->spec.entry);
+    journal_entry_free(a->spec.selection);
     arena_free(&a->plan.arena);
     memset(a, 0, sizeof *a);
 }
@@ -210,7 +213,7 @@ bool action_is_open(const struct action *a)
 bool action_wants_snapshot(const struct action *a, int64_t now_ms)
 {
     if (a->state == ACTION_OUTCOME) {
-        return !a->seen && now_ms - a->answered_ms < ACTION_WATCH_MS &&
+        return !a->verified && now_ms - a->response_ms < ACTION_WATCH_MS &&
                (a->result == ACTION_DONE || a->result == ACTION_PARTIAL ||
                 a->result == ACTION_UNKNOWN);
     }
@@ -223,8 +226,8 @@ static void set_outcome(struct action *a, enum action_result result)
     a->result = result;
     a->headline[0] = '\0';
     a->advice[0] = '\0';
-    a->now[0] = '\0';
-    a->seen = false;
+    a->observed[0] = '\0';
+    a->verified = false;
 }
 
 /* Returns true if no request preceded the current one. */
@@ -237,7 +240,7 @@ static void finish_not_sent(struct action *a, const char *why, const char *advic
 {
     char safe[TEXT_MAX];
     set_outcome(a, ACTION_NOT_SENT);
-    text_add(a->headline, "Nothing was sent: %s", text_safe(why, safe));
+    text_add(a->headline, "Nothing was sent: %s", text_sanitize(why, safe));
     text_add(a->advice, "%s", advice);
 }
 
@@ -263,10 +266,10 @@ int16_t action_map_coordinator_error(int16_t code)
 static void finish_stopped(struct action *a, const char *why)
 {
     char safe[TEXT_MAX];
-    struct action_tally t = action_tally(a);
+    struct action_progress t = action_progress(a);
     set_outcome(a, a->touched ? ACTION_PARTIAL : ACTION_REJECTED);
     text_add(a->headline, "Stopped: %s. %d done, %d failed, %d not attempted.",
-             text_safe(why, safe), t.done, t.failed, t.left);
+             text_sanitize(why, safe), t.done, t.failed, t.left);
     text_add(a->advice, "You can resume or undo this action; see `barnabas plans`.");
 }
 
@@ -274,9 +277,9 @@ static void finish_stopped(struct action *a, const char *why)
 static void finish_unknown(struct action *a, const char *why, int done)
 {
     char safe[TEXT_MAX];
-    struct action_tally t = action_tally(a);
+    struct action_progress t = action_progress(a);
     set_outcome(a, ACTION_UNKNOWN);
-    text_add(a->headline, "Unknown outcome: %s", text_safe(why, safe));
+    text_add(a->headline, "Unknown outcome: %s", text_sanitize(why, safe));
     if (done > 0) {
         text_add(a->headline, "; %d other change%s succeeded", done, action_plural(done));
     }
@@ -286,19 +289,19 @@ static void finish_unknown(struct action *a, const char *why, int done)
     text_add(a->advice, "%s", action_ops_of(a)->unknown);
 }
 
-static void handle_error_code(struct action *a, const struct action_answer *response)
+static void handle_error_code(struct action *a, const struct action_response *response)
 {
     char safe[TEXT_MAX];
     char why[TEXT_MAX] = "";
     text_add(why, "%s", kafka_error_name(response->code));
     if (response->message != NULL && response->message[0] != '\0') {
-        text_add(why, ": %s", text_safe(response->message, safe));
+        text_add(why, ": %s", text_sanitize(response->message, safe));
     }
     a->touched = a->touched || response->code == KAFKA_NONE || response->done > 0;
     if (response->failed != NULL && !action_error_is_ambiguous(response->code)) {
         batch_apply_results(a, response->failed);
     }
-    if (response->code == KAFKA_NONE && (a->plan.follows || !batch_is_last_request(a))) {
+    if (response->code == KAFKA_NONE && (a->plan.needs_verification || !batch_is_last_request(a))) {
         a->state = ACTION_VERIFYING;
     } else if (response->code == KAFKA_NONE) {
         batch_mark_rows(a, ACTION_ROW_DONE);
@@ -351,12 +354,12 @@ static bool close_hidden(struct action *a)
     return !ended;
 }
 
-bool action_answered(struct action *a, const struct action_answer *response, int64_t now_ms)
+bool action_on_response(struct action *a, const struct action_response *response, int64_t now_ms)
 {
     char advice[TEXT_MAX] = "";
     ASSERT(a->state == ACTION_IN_FLIGHT);
-    a->answered_ms = now_ms;
-    a->untold_ms = 0;
+    a->response_ms = now_ms;
+    a->unreadable_since_ms = 0;
     if (response->error == ERR_NONE) {
         handle_error_code(a, response);
     } else if (!response->not_sent) {
@@ -384,7 +387,7 @@ static void revalidate(struct action *a, const struct model *m, const struct act
     } else if (build_plan(a, &rebuilt, m, NULL, &why)) {
         snprintf(a->cluster_id, sizeof a->cluster_id, "%s", cluster_id_of(m));
         open_preview(a, &rebuilt);
-        a->anew = true;
+        a->replanned = true;
     }
 }
 
@@ -393,8 +396,8 @@ static void revalidate(struct action *a, const struct model *m, const struct act
 static void check_progress_timeout(struct action *a, const char *why, int64_t now_ms)
 {
     char message[TEXT_MAX] = "";
-    a->untold_ms = a->untold_ms == 0 ? now_ms : a->untold_ms;
-    if (now_ms - a->untold_ms > ACTION_VERIFY_TIMEOUT_MS) {
+    a->unreadable_since_ms = a->unreadable_since_ms == 0 ? now_ms : a->unreadable_since_ms;
+    if (now_ms - a->unreadable_since_ms > ACTION_VERIFY_TIMEOUT_MS) {
         text_add(message, "timed out after %d s waiting for %s to report progress%s%s",
                  ACTION_VERIFY_TIMEOUT_MS / 1000, action_awaited_node(a),
                  why[0] == '\0' ? "" : ": ", why);
@@ -405,11 +408,11 @@ static void check_progress_timeout(struct action *a, const char *why, int64_t no
 static void verify_batch(struct action *a, const struct model *m)
 {
     char why[TEXT_MAX] = "";
-    if (!action_ops_of(a)->is_fresh(&a->wish, m, a->answered_ms, why)) {
+    if (!action_ops_of(a)->is_fresh(&a->spec, m, a->response_ms, why)) {
         check_progress_timeout(a, why, m->taken_ms);
         return;
     }
-    a->untold_ms = 0;
+    a->unreadable_since_ms = 0;
     why[0] = '\0';
     switch (batch_advance(a, m, why)) {
     case BATCH_STEP_WAIT:
@@ -423,7 +426,7 @@ static void verify_batch(struct action *a, const struct model *m)
     case BATCH_STEP_END:
         set_outcome(a, ACTION_DONE);
         action_ops_of(a)->done(a, a->headline);
-        a->seen = action_ops_of(a)->verify(a, m, a->now);
+        a->verified = action_ops_of(a)->verify(a, m, a->observed);
         break;
     }
 }
@@ -432,7 +435,7 @@ static void verify_batch(struct action *a, const struct model *m)
 static bool is_outdated(const struct action_plan *shown, const struct action_plan *now)
 {
     return shown->possible || now->possible ? !same_plan(shown, now)
-                                            : strcmp(shown->verdict, now->verdict) != 0;
+                                            : strcmp(shown->notice, now->notice) != 0;
 }
 
 static void finish_unchecked(struct action *a, const char *why)
@@ -447,9 +450,9 @@ static void refresh_plan(struct action *a, const struct model *m)
     struct err_text error;
     char why[TEXT_MAX] = "";
     if (a->state == ACTION_OUTCOME) {
-        if (action_ops_of(a)->is_fresh(&a->wish, m, a->answered_ms, why)) {
-            a->now[0] = '\0';
-            a->seen = action_ops_of(a)->verify(a, m, a->now);
+        if (action_ops_of(a)->is_fresh(&a->spec, m, a->response_ms, why)) {
+            a->observed[0] = '\0';
+            a->verified = action_ops_of(a)->verify(a, m, a->observed);
         }
         return;
     }
@@ -467,8 +470,8 @@ static void refresh_plan(struct action *a, const struct model *m)
                 open_preview(a, &complete);
             }
         }
-    } else if (!action_ops_of(a)->is_fresh(&a->wish, m, a->agreed_ms, why)) {
-        a->late = m->parts[MODEL_CLUSTER].read_ms - a->agreed_ms >= ACTION_LATE_MS;
+    } else if (!action_ops_of(a)->is_fresh(&a->spec, m, a->confirmed_ms, why)) {
+        a->late = m->parts[MODEL_CLUSTER].read_ms - a->confirmed_ms >= ACTION_LATE_MS;
         if (why[0] != '\0') {
             finish_unchecked(a, why);
         }
@@ -480,7 +483,7 @@ static void refresh_plan(struct action *a, const struct model *m)
     arena_free(&now.arena);
 }
 
-bool action_show(struct action *a, const struct model *m)
+bool action_on_snapshot(struct action *a, const struct model *m)
 {
     if (a->state == ACTION_VERIFYING) {
         verify_batch(a, m);
@@ -490,7 +493,7 @@ bool action_show(struct action *a, const struct model *m)
     return true;
 }
 
-bool action_trouble(struct action *a, const char *why, int64_t now_ms)
+bool action_on_poll_error(struct action *a, const char *why, int64_t now_ms)
 {
     if (a->state == ACTION_CHECKING) {
         finish_unchecked(a, why);
@@ -504,11 +507,11 @@ const char *action_required_name(const struct action *a)
 {
     const char *names[2];
     int count = 0;
-    if (a->protect != NULL) {
-        names[count++] = a->protect;
+    if (a->protected_name != NULL) {
+        names[count++] = a->protected_name;
     }
-    if (a->plan.type_name[0] != '\0') {
-        names[count++] = a->plan.type_name;
+    if (a->plan.confirm_name[0] != '\0') {
+        names[count++] = a->plan.confirm_name;
     }
     return a->typed_count < count ? names[a->typed_count] : NULL;
 }
@@ -521,7 +524,7 @@ static void advance_confirmation(struct action *a, int64_t now_ms)
         a->typed[0] = '\0';
     } else {
         a->state = ACTION_CHECKING;
-        a->agreed_ms = now_ms;
+        a->confirmed_ms = now_ms;
         a->late = false;
     }
 }
@@ -563,7 +566,7 @@ char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
     ASSERT(row >= 0 && row < a->plan.row_count && action_ops_of(a)->row != NULL);
     const struct action_row *r = &a->plan.rows[row];
     out[0] = '\0';
-    text_add(out, "%s", text_safe(r->topic, safe));
+    text_add(out, "%s", text_sanitize(r->topic, safe));
     if (r->partition >= 0) {
         text_add(out, "-%d", (int)r->partition);
     }

@@ -37,10 +37,10 @@ enum {
     ACTION_LATE_MS = 3000,   /* Delay before the panel names the node that it is waiting for. */
     ACTION_CONFIGS_BYTES = 1024,
     ACTION_CLUSTER_BYTES = 64,
-    ACTION_RECORD_ID_BYTES = 32
+    ACTION_ENTRY_ID_BYTES = 32
 };
 
-struct action_record;
+struct journal_entry;
 
 enum action_id {
     ACTION_ELECT,
@@ -86,23 +86,23 @@ struct action_spec {
      * broker, or all partitions for MODEL_NO_BROKER. */
     int32_t broker;
     char group[ACTION_GROUP_BYTES]; /* The consumer group to reset or delete. */
-    enum action_reset_target to;
+    enum action_reset_target reset_target;
     /* For an offset reset: the target offset, the shift, or a Unix time in milliseconds. For a
      * throttle: bytes per second, or 0 to remove it. */
     int64_t offset;
     int32_t replicas[ACTION_MAX_REPLICAS]; /* The new assignment, preferred leader first. */
     int replica_count;                     /* 0 cancels the ongoing reassignment. */
     /* The journal entry to resume or undo. The action owns it after action_open() succeeds. */
-    struct action_record *record;
+    struct journal_entry *entry;
     /* Limits a bulk election or an offset reset to these rows; NULL means no limit. A row names a
      * partition, a topic (partition -1) or a preferred leader (empty topic, broker id in
      * `partition`). The action owns it after action_open() succeeds. */
-    struct action_record *chosen;
-    bool back;      /* True to undo the journal entry, false to resume it. */
-    int32_t count;  /* The partition count; for ACTION_TOPIC_REPLICAS, the replication factor. */
-    int32_t factor; /* For a new topic; -1 uses the cluster's default. */
+    struct journal_entry *selection;
+    bool undo;     /* True to undo the journal entry, false to resume it. */
+    int32_t count; /* The partition count; for ACTION_TOPIC_REPLICAS, the replication factor. */
+    int32_t replication_factor; /* For a new topic; -1 uses the cluster's default. */
     /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. */
-    char words[ACTION_CONFIGS_BYTES];
+    char configs[ACTION_CONFIGS_BYTES];
 };
 
 /* Parses any action command except undo and resume. words[0] is the command name. Like the
@@ -133,7 +133,7 @@ enum err action_spec_resource(struct action_spec *spec, const char *const words[
                               struct err_text *text);
 /* Specifies the inverse of a journaled config change. Returns ERR_TOO_LARGE if the previous values
  * do not fit in one request. */
-enum err action_spec_undo_config(struct action_spec *spec, const struct action_record *entry,
+enum err action_spec_undo_config(struct action_spec *spec, const struct journal_entry *entry,
                                  struct err_text *text);
 /* Specifies making `broker` the current and preferred leader of a partition. */
 enum err action_spec_set_leader(struct action_spec *spec, const char *topic, int32_t partition,
@@ -147,7 +147,7 @@ enum err action_spec_throttle(struct action_spec *spec, const char *word, struct
 void action_spec_evacuate(struct action_spec *spec, int32_t broker);
 /* Specifies resuming or undoing a journal entry, and takes ownership of the entry. Returns
  * ERR_UNSUPPORTED if the entry does not allow that; on error the caller keeps the entry. */
-enum err action_spec_replay(struct action_spec *spec, struct action_record *entry, bool undo,
+enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entry, bool undo,
                             struct err_text *text);
 
 enum action_state {
@@ -196,40 +196,40 @@ struct action_row {
      * election), the partition size in bytes (rebalance), 1 for a broker row (throttle), or 1 if
      * already applied (resume and undo). */
     int64_t end;
-    const char *note;      /* The reason why the row is skipped, or NULL. */
-    const char *from_text; /* The old value of a config or resource; NULL if it has none. */
+    const char *skip_reason; /* The reason why the row is skipped, or NULL. */
+    const char *from_text;   /* The old value of a config or resource; NULL if it has none. */
     const char *to_text;
-    const char *from_else; /* The inherited config value and its source, or NULL. */
-    const char *to_else;
+    const char *from_inherited; /* The inherited config value and its source, or NULL. */
+    const char *to_inherited;
     struct uuid topic_id;
     struct action_brokers replicas;    /* The current assignment. */
     struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
-    bool moving;                       /* An ongoing reassignment must be cancelled first. */
+    bool cancel_first;                 /* An ongoing reassignment must be cancelled first. */
     enum action_row_state state;
 };
 
 /* The changes that the preview shows. The plan is rebuilt and compared before anything is sent. */
 struct action_plan {
     bool possible;
-    bool already; /* The cluster is already in the requested state. */
-    bool futile;  /* Later changes have made the plan permanently inapplicable. */
-    bool pending; /* The plan needs cluster data that is still being fetched. */
+    bool already_applied; /* The cluster is already in the requested state. */
+    bool obsolete;        /* Later changes have made the plan permanently inapplicable. */
+    bool pending;         /* The plan needs cluster data that is still being fetched. */
     char title[TEXT_MAX];
-    struct action_detail objects[ACTION_MAX_DETAILS];
-    int object_count;
-    char premises[TEXT_MAX]; /* Compared during revalidation, but not displayed. */
-    char verdict[TEXT_MAX];  /* A warning, or the reason why the plan cannot run; may be empty. */
-    int32_t to;              /* The broker to elect. */
+    struct action_detail details[ACTION_MAX_DETAILS];
+    int detail_count;
+    char fingerprint[TEXT_MAX]; /* Compared during revalidation, but not displayed. */
+    char notice[TEXT_MAX]; /* A warning, or the reason why the plan cannot run; may be empty. */
+    int32_t new_leader;    /* The broker to elect. */
     /* The name to type to confirm a destructive action, or empty. */
-    char type_name[ACTION_GROUP_BYTES];
+    char confirm_name[ACTION_GROUP_BYTES];
     unsigned phases;         /* A bit mask of 1u << enum action_phase. */
     struct action_row *rows; /* Allocated in `arena`. */
     int row_count;
-    int change_count; /* The number of rows that change something. */
-    bool follows;     /* The action completes only when a snapshot shows the change. */
-    bool unclean;     /* The election type is UNCLEAN. */
-    bool copies;      /* The plan adds replicas, so a batch can take a long time. */
-    int batch_rows;   /* The batch size; 0 means ACTION_BATCH_ROWS. */
+    int change_count;        /* The number of rows that change something. */
+    bool needs_verification; /* The action completes only when a snapshot shows the change. */
+    bool unclean;            /* The election type is UNCLEAN. */
+    bool copies_data;        /* The plan adds replicas, so a batch can take a long time. */
+    int batch_rows;          /* The batch size; 0 means ACTION_BATCH_ROWS. */
     struct arena arena;
 };
 
@@ -255,7 +255,7 @@ int action_batch_find(const struct action_plan *plan, struct action_batch batch,
                       struct wire_str topic, int32_t partition);
 
 /* The result of an admin request. Its pointers are valid only during the callback. */
-struct action_answer {
+struct action_response {
     enum err error;      /* A transport error, or ERR_NONE if a response arrived. */
     const char *why;     /* A complete description of `error`. */
     bool not_sent;       /* After `error`: nothing was sent. Otherwise the outcome is unknown. */
@@ -284,23 +284,23 @@ enum action_result {
 
 struct action {
     enum action_state state;
-    const char *where; /* The bootstrap servers; borrowed. */
+    const char *bootstrap; /* The bootstrap servers; borrowed. */
     /* The --command-config path for the equivalent Kafka command, or NULL. Borrowed; the caller
      * sets it after action_open(). */
     const char *command_config;
-    struct action_spec wish;
+    struct action_spec spec;
     struct action_plan plan;
-    struct action_batch batch;              /* The current batch; valid from ACTION_READY on. */
-    struct model_counts health;             /* Partition health before the first batch. */
-    enum model_verdict verdict;             /* Cluster health before the first batch. */
-    char cluster_id[ACTION_CLUSTER_BYTES];  /* The previewed cluster; empty if it has no id. */
-    char record_id[ACTION_RECORD_ID_BYTES]; /* The journal entry's id; empty until written. */
-    int sent_count;                         /* The number of requests sent. */
-    bool touched;                           /* The cluster has applied at least part of the plan. */
+    struct action_batch batch;             /* The current batch; valid from ACTION_READY on. */
+    struct model_counts health;            /* Partition health before the first batch. */
+    enum model_health health_status;       /* Cluster health before the first batch. */
+    char cluster_id[ACTION_CLUSTER_BYTES]; /* The previewed cluster; empty if it has no id. */
+    char entry_id[ACTION_ENTRY_ID_BYTES];  /* The journal entry's id; empty until written. */
+    int sent_count;                        /* The number of requests sent. */
+    bool touched;                          /* The cluster has applied at least part of the plan. */
     bool stop; /* The operator requested a stop after the current batch. */
     /* The name of a protected cluster, which the operator must type to confirm any action;
      * otherwise NULL. The caller sets it after action_open(). */
-    const char *protect;
+    const char *protected_name;
     char typed[ACTION_GROUP_BYTES + 1]; /* The confirmation name typed so far. */
     int typed_count;                    /* The number of confirmation names typed correctly. */
     bool mistyped;                      /* The last name typed did not match. */
@@ -308,20 +308,21 @@ struct action {
     int row_top;                        /* The index of the first visible row. */
     int page;                           /* The number of visible rows. */
     int rows_seen;                      /* One past the last row that has been displayed. */
-    bool early;                         /* `y` was pressed before the last row was displayed. */
+    bool confirmed_early;               /* `y` was pressed before the last row was displayed. */
     bool outdated;                      /* The latest snapshot no longer matches the preview. */
-    bool anew;         /* Revalidation failed, and this preview replaced the confirmed one. */
-    bool hidden;       /* The action is running in the background. */
-    int64_t agreed_ms; /* When the operator confirmed the preview. */
-    bool late;         /* Revalidation has waited ACTION_LATE_MS for fresh data. */
-    int64_t answered_ms;
-    int64_t untold_ms; /* When the batch's progress became unreadable; 0 while it is readable. */
-    int64_t copied_ms; /* When the batch was last seen copying data. */
+    bool replanned;       /* Revalidation failed, and this preview replaced the confirmed one. */
+    bool hidden;          /* The action is running in the background. */
+    int64_t confirmed_ms; /* When the operator confirmed the preview. */
+    bool late;            /* Revalidation has waited ACTION_LATE_MS for fresh data. */
+    int64_t response_ms;
+    int64_t unreadable_since_ms; /* When the batch's progress became unreadable; 0 while it is
+                                    readable. */
+    int64_t copied_ms;           /* When the batch was last seen copying data. */
     enum action_result result;
     char headline[TEXT_MAX]; /* A one-line summary of the outcome. */
     char advice[TEXT_MAX];
-    char now[TEXT_MAX]; /* The cluster state after the response; empty until it is read. */
-    bool seen;          /* The observed state matches the plan. */
+    char observed[TEXT_MAX]; /* The cluster state after the response; empty until it is read. */
+    bool verified;           /* The observed state matches the plan. */
 };
 
 /* Confirms the preview of a possible plan. The action then waits for any required names, and for a
@@ -339,7 +340,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
                      const struct action_spec *spec, struct err_text *text);
 /* Opens the prompt about an interrupted action, unless another action is open. Always takes
  * ownership of the journal entry. */
-void action_offer(struct action *a, struct action_record *entry);
+void action_offer_resume(struct action *a, struct journal_entry *entry);
 /* Releases the action's memory and closes it. Valid in any state. */
 void action_free(struct action *a);
 /* Returns true while the action's panel is visible and receives all keys. */
@@ -347,11 +348,11 @@ bool action_is_open(const struct action *a);
 /* Returns true if the action needs a fresh snapshot, to revalidate the plan or verify its
  * result. */
 bool action_wants_snapshot(const struct action *a, int64_t now_ms);
-/* Advances the action with a new snapshot. The return value is that of action_answered(). */
-bool action_show(struct action *a, const struct model *m);
+/* Advances the action with a new snapshot. The return value is that of action_on_response(). */
+bool action_on_snapshot(struct action *a, const struct model *m);
 /* Reports that polling the cluster failed; `why` must not be empty. The return value is that of
- * action_answered(). */
-bool action_trouble(struct action *a, const char *why, int64_t now_ms);
+ * action_on_response(). */
+bool action_on_poll_error(struct action *a, const char *why, int64_t now_ms);
 void action_sent(struct action *a); /* Valid only in ACTION_READY. */
 /* Ends an action in ACTION_READY without sending its batch. */
 void action_abort(struct action *a, const char *why);
@@ -359,21 +360,21 @@ void action_abort(struct action *a, const char *why);
 const char *action_name(const struct action *a);
 /* Returns true if the action can be undone. */
 bool action_reversible(const struct action *a);
-struct action_tally {
+struct action_progress {
     int done;
     int failed;
     int left; /* Rows that have not been attempted. */
 };
-struct action_tally action_tally(const struct action *a);
+struct action_progress action_progress(const struct action *a);
 /* Returns true if requests remain to be sent, so that quitting would leave the action
  * unfinished. */
 bool action_has_more(const struct action *a);
 /* Handles the response in ACTION_IN_FLIGHT. Returns false if the action finished in the background,
  * in which case the caller must display a->headline. */
-bool action_answered(struct action *a, const struct action_answer *response, int64_t now_ms);
+bool action_on_response(struct action *a, const struct action_response *response, int64_t now_ms);
 
 /* Writes the equivalent Apache Kafka command line to `out`. */
-void action_kafka(const struct action *a, char out[TEXT_MAX]);
+void action_format_kafka_cli(const struct action *a, char out[TEXT_MAX]);
 /* Returns true if this type of action lists its rows in the preview. */
 bool action_has_rows(const struct action *a);
 /* Returns the plural suffix for `count`: "s", or "" for 1. */

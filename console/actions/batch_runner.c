@@ -24,7 +24,7 @@ bool action_brokers_equal(struct action_brokers a, struct action_brokers b)
 bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
                       enum action_phase phase)
 {
-    if (row->note != NULL || (plan->phases >> phase & 1) == 0) {
+    if (row->skip_reason != NULL || (plan->phases >> phase & 1) == 0) {
         return false;
     }
     if (phase == ACTION_PHASE_RESOURCE) {
@@ -56,9 +56,9 @@ int action_batch_find(const struct action_plan *plan, struct action_batch batch,
     return -1;
 }
 
-struct action_tally action_tally(const struct action *a)
+struct action_progress action_progress(const struct action *a)
 {
-    struct action_tally t = {0};
+    struct action_progress t = {0};
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         if (action_row_changes(&a->plan, row)) {
@@ -114,7 +114,7 @@ static bool next_batch(struct action *a)
 void batch_begin(struct action *a, const struct model *m)
 {
     a->health = model_count(m);
-    a->verdict = model_judge(m);
+    a->health_status = model_evaluate_health(m);
     a->batch = (struct action_batch){0};
     bool any = next_batch(a);
     ASSERT(any);
@@ -129,7 +129,7 @@ static bool needs_cancellation(const struct action *a)
     bool any = false;
     for (int i = a->batch.from; i < a->batch.to && a->batch.phase == ACTION_PHASE_REPLICAS; i++) {
         const struct action_row *row = &a->plan.rows[i];
-        any = any || (row->moving && action_row_needs(&a->plan, row, a->batch.phase));
+        any = any || (row->cancel_first && action_row_needs(&a->plan, row, a->batch.phase));
     }
     return any;
 }
@@ -164,7 +164,7 @@ void batch_apply_results(struct action *a, const bool *failed)
         if (!action_row_needs(&a->plan, row, a->batch.phase)) {
             continue;
         }
-        bool whole = !row->moving; /* Whether this was the row's last request. */
+        bool whole = !row->cancel_first; /* Whether this was the row's last request. */
         for (int phase = (int)a->batch.phase + 1; phase < ACTION_PHASE_COUNT; phase++) {
             whole = whole && !action_row_needs(&a->plan, row, (enum action_phase)phase);
         }
@@ -186,7 +186,7 @@ void batch_abort(struct action *a, bool touched)
 
 static bool order_is(const struct model_partition *p, struct action_brokers want)
 {
-    return !model_is_moving(p) && action_has_target_replicas(p, want);
+    return !model_is_reassigning(p) && action_has_target_replicas(p, want);
 }
 
 /* Returns NULL if the topic was deleted, even if it has been recreated. */
@@ -202,7 +202,7 @@ static bool is_copying(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
         const struct model_partition *p = partition_of(&a->plan.rows[i], m);
-        if (p != NULL && model_is_moving(p)) {
+        if (p != NULL && model_is_reassigning(p)) {
             return true;
         }
     }
@@ -269,8 +269,8 @@ static bool matches_preview(const struct action_row *row, const struct model *m)
     }
     int64_t leader = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
     if ((row->before != row->after && leader != row->before) ||
-        (row->replicas.count > 0 &&
-         (row->moving != model_is_moving(p) || !action_has_target_replicas(p, row->replicas))) ||
+        (row->replicas.count > 0 && (row->cancel_first != model_is_reassigning(p) ||
+                                     !action_has_target_replicas(p, row->replicas))) ||
         batch_removes_needed_replica(row, p)) {
         return false;
     }
@@ -300,7 +300,7 @@ static bool has_increased(int64_t now, int64_t before)
 static int64_t blocked_by_copies(const struct action *a, const struct model *m)
 {
     int64_t count = 0;
-    for (int i = a->batch.from; i < a->batch.to && a->plan.copies; i++) {
+    for (int i = a->batch.from; i < a->batch.to && a->plan.copies_data; i++) {
         const struct model_partition *p = partition_of(&a->plan.rows[i], m);
         int adding = 0;
         for (int k = 0; p != NULL && k < p->replica_count; k++) {
@@ -316,7 +316,7 @@ static bool health_degraded(const struct action *a, const struct model *m, char 
 {
     struct model_counts now = model_count(m);
     int64_t blocked = blocked_by_copies(a, m); /* The preview warned about these partitions. */
-    enum model_verdict status = model_judge(m);
+    enum model_health status = model_evaluate_health(m);
     if (has_increased(now.offline, a->health.offline)) {
         text_add(why, "%lld more partition%s went offline",
                  (long long)(now.offline - a->health.offline),
@@ -325,12 +325,13 @@ static bool health_degraded(const struct action *a, const struct model *m, char 
         text_add(why, "%lld more partition%s fell under min ISR",
                  (long long)(now.under_min_isr - blocked - a->health.under_min_isr),
                  action_plural(now.under_min_isr - blocked - a->health.under_min_isr));
-    } else if (status > a->verdict && a->verdict != MODEL_VERDICT_UNKNOWN && blocked == 0) {
+    } else if (status > a->health_status && a->health_status != MODEL_HEALTH_UNKNOWN &&
+               blocked == 0) {
         struct model_reason reasons[MODEL_MAX_REASONS];
         char text[TEXT_MAX];
         int count = model_reasons(m, reasons); /* The most severe reason comes first. */
-        text_add(why, "cluster health degraded to %s (was %s)%s%s", model_verdict_name(status),
-                 model_verdict_name(a->verdict), count == 0 ? "" : ": ",
+        text_add(why, "cluster health degraded to %s (was %s)%s%s", model_health_name(status),
+                 model_health_name(a->health_status), count == 0 ? "" : ": ",
                  count == 0 ? "" : model_reason_text(&reasons[0], text, sizeof text));
     }
     return why[0] != '\0';
@@ -344,8 +345,8 @@ static bool collect_cancellations(const struct action *a, const struct model *m)
     for (int i = a->batch.from; i < a->batch.to; i++) {
         struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
-        if (row->moving && p != NULL && !model_is_moving(p)) {
-            row->moving = false;
+        if (row->cancel_first && p != NULL && !model_is_reassigning(p)) {
+            row->cancel_first = false;
             any = true;
         }
     }
@@ -358,8 +359,8 @@ static int find_conflicting_row(const struct action *a, const struct model *m)
     for (int i = a->batch.from; i < a->batch.to; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
-        if (row->moving && action_row_needs(&a->plan, row, a->batch.phase) && p != NULL &&
-            model_is_moving(p) && !action_has_target_replicas(p, row->replicas)) {
+        if (row->cancel_first && action_row_needs(&a->plan, row, a->batch.phase) && p != NULL &&
+            model_is_reassigning(p) && !action_has_target_replicas(p, row->replicas)) {
             return i;
         }
     }
@@ -371,7 +372,7 @@ static enum batch_step stop_at(struct action *a, int index, char why[TEXT_MAX])
     char safe[TEXT_MAX];
     struct action_row *row = &a->plan.rows[index];
     row->state = ACTION_ROW_FAILED;
-    text_add(why, "%s-%d changed after it was previewed", text_safe(row->topic, safe),
+    text_add(why, "%s-%d changed after it was previewed", text_sanitize(row->topic, safe),
              (int)row->partition);
     return BATCH_STEP_STOP;
 }
@@ -399,14 +400,14 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         return BATCH_STEP_SEND;
     }
     if (!applied) {
-        if (a->plan.copies && is_copying(a, m)) {
+        if (a->plan.copies_data && is_copying(a, m)) {
             a->copied_ms = m->taken_ms;
         }
-        int64_t since_ms = a->copied_ms > a->answered_ms ? a->copied_ms : a->answered_ms;
+        int64_t since_ms = a->copied_ms > a->response_ms ? a->copied_ms : a->response_ms;
         if (m->taken_ms - since_ms > ACTION_VERIFY_TIMEOUT_MS) {
             text_add(why, "the metadata does not match the plan %d s after %s",
                      ACTION_VERIFY_TIMEOUT_MS / 1000,
-                     since_ms == a->answered_ms ? "the request was accepted"
+                     since_ms == a->response_ms ? "the request was accepted"
                                                 : "the reassignment ended");
             mark_from_snapshot(a, m);
             return BATCH_STEP_STOP;

@@ -88,7 +88,8 @@ int broker_load_choose_target(const struct broker_load *l, struct action_brokers
         if (!to->alive || to->id == replaced || action_brokers_contain(b, to->id)) {
             continue;
         }
-        int rank = (to->silent_ms == 0 ? 2 : 0) + broker_load_is_new_rack(l, b, replaced, to->id);
+        int rank = (to->unresponsive_since_ms == 0 ? 2 : 0) +
+                   broker_load_is_new_rack(l, b, replaced, to->id);
         if (best < 0 || rank > best_rank || (rank == best_rank && broker_load_less(l, i, best))) {
             best = i;
             best_rank = rank;

@@ -6,21 +6,21 @@
 #include "console/actions/action_ops.h"
 #include "console/actions/journal_entry.h"
 
-enum err action_spec_undo_config(struct action_spec *spec, const struct action_record *entry,
+enum err action_spec_undo_config(struct action_spec *spec, const struct journal_entry *entry,
                                  struct err_text *text)
 {
     *spec = (struct action_spec){.id = ACTION_CONFIG, .partition = -1, .broker = entry->broker};
     snprintf(spec->topic, sizeof spec->topic, "%s", entry->topic);
     for (int i = 0; i < entry->row_count; i++) {
         const struct action_row *row = &entry->rows[i];
-        size_t used = strlen(spec->words);
-        if (row->note != NULL) {
+        size_t used = strlen(spec->configs);
+        if (row->skip_reason != NULL) {
             continue; /* The original action did not change this config. */
         }
-        int size = snprintf(spec->words + used, sizeof spec->words - used, "%s%s%s%s",
+        int size = snprintf(spec->configs + used, sizeof spec->configs - used, "%s%s%s%s",
                             used == 0 ? "" : "\n", row->topic, row->from_text == NULL ? "" : "=",
                             row->from_text == NULL ? "" : row->from_text);
-        if (size >= (int)(sizeof spec->words - used)) {
+        if (size >= (int)(sizeof spec->configs - used)) {
             err_set(text, "cannot undo action %s: its previous config values are too long",
                     entry->id);
             return ERR_TOO_LARGE;
@@ -95,14 +95,14 @@ static const char *add_setting(struct action_plan *plan, const struct model_sett
         return "sensitive values cannot be journaled; use kafka-configs.sh";
     }
     if (from == NULL) {
-        row->from_else =
+        row->from_inherited =
             inherited(plan, now->value, now->source == NULL ? "inherited" : now->source);
     }
     if (to == NULL) {
-        row->to_else = inherited(plan, from != NULL ? now->fallback : now->value, "inherited");
+        row->to_inherited = inherited(plan, from != NULL ? now->fallback : now->value, "inherited");
     }
     if ((from == NULL) == (to == NULL) && (from == NULL || strcmp(from, to) == 0)) {
-        row->note = "unchanged";
+        row->skip_reason = "unchanged";
         plan->change_count--;
     } else {
         *loses_data =
@@ -117,10 +117,10 @@ void action_await_settings(struct action_plan *plan, const struct model_settings
     char safe[TEXT_MAX];
     plan->pending = s == NULL || s->error == NULL;
     if (plan->pending) {
-        text_add(plan->verdict, "Waiting for the configs of %s.", resource);
+        text_add(plan->notice, "Waiting for the configs of %s.", resource);
     } else {
-        text_add(plan->verdict, "Cannot read the configs of %s: %s.", resource,
-                 text_safe(s->error, safe));
+        text_add(plan->notice, "Cannot read the configs of %s: %s.", resource,
+                 text_sanitize(s->error, safe));
     }
 }
 
@@ -129,7 +129,7 @@ static bool plan_config(struct action_plan *plan, const struct action_spec *spec
                         struct err_text *text)
 {
     char safe[TEXT_MAX];
-    char words[sizeof spec->words];
+    char words[sizeof spec->configs];
     char *rest = NULL;
     const char *why = NULL;
     bool loses_data = false;
@@ -146,32 +146,32 @@ static bool plan_config(struct action_plan *plan, const struct action_spec *spec
     }
     action_resource_begin(plan, (int)sizeof words);
     text_add(plan->title, "Alter configs of %s %s", topic ? "topic" : "broker",
-             text_safe(name, safe));
+             text_sanitize(name, safe));
     if (s == NULL || s->read_ms == 0) {
         action_await_settings(plan, s, topic ? "the topic" : "the broker");
         return true;
     }
-    snprintf(words, sizeof words, "%s", spec->words);
+    snprintf(words, sizeof words, "%s", spec->configs);
     for (char *word = strtok_r(words, "\n", &rest); word != NULL;
          word = strtok_r(NULL, "\n", &rest)) {
         const char *blocker = add_setting(plan, s, word, &loses_data);
         plan->rows[plan->row_count - 1].topic_id = topic_id;
         if (blocker != NULL) {
-            plan->rows[plan->row_count - 1].note = blocker;
+            plan->rows[plan->row_count - 1].skip_reason = blocker;
             why = blocker;
         }
     }
     if (why != NULL) {
-        text_add(plan->verdict, "Cannot alter configs: %s.", why);
+        text_add(plan->notice, "Cannot alter configs: %s.", why);
     } else if (plan->change_count == 0) {
-        text_add(plan->verdict, "Nothing to do: the configs already have these values.");
-        plan->already = true;
+        text_add(plan->notice, "Nothing to do: the configs already have these values.");
+        plan->already_applied = true;
     } else {
         plan->possible = true;
     }
     if (plan->possible && loses_data) {
-        text_add(plan->verdict, "This change may permanently delete existing records.");
-        snprintf(plan->type_name, sizeof plan->type_name, "%s", name);
+        text_add(plan->notice, "This change may permanently delete existing records.");
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
     }
     return true;
 }
@@ -218,31 +218,32 @@ static void add_value(char out[TEXT_MAX], const char *key, const char *value, co
 {
     char safe[TEXT_MAX];
     value = value == NULL ? otherwise : value;
-    text_add(out, "%s", value == NULL ? "not set" : text_safe(value, safe));
+    text_add(out, "%s", value == NULL ? "not set" : text_sanitize(value, safe));
     add_readable_value(out, key, value == NULL ? "" : value);
 }
 
 static void config_row(const struct action_row *r, char out[TEXT_MAX])
 {
-    add_value(out, r->topic, r->from_text, r->from_else);
+    add_value(out, r->topic, r->from_text, r->from_inherited);
     text_add(out, " -> ");
-    add_value(out, r->topic, r->to_text, r->to_else);
-    text_add(out, "%s%s", r->note == NULL ? "" : ": ", r->note == NULL ? "" : r->note);
+    add_value(out, r->topic, r->to_text, r->to_inherited);
+    text_add(out, "%s%s", r->skip_reason == NULL ? "" : ": ",
+             r->skip_reason == NULL ? "" : r->skip_reason);
 }
 
 static bool verify_config(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    bool topic = a->wish.topic[0] != '\0';
-    const struct model_settings *s = model_find_settings(m, topic ? a->wish.topic : NULL,
-                                                         topic ? MODEL_NO_BROKER : a->wish.broker);
+    bool topic = a->spec.topic[0] != '\0';
+    const struct model_settings *s = model_find_settings(m, topic ? a->spec.topic : NULL,
+                                                         topic ? MODEL_NO_BROKER : a->spec.broker);
     int matching = 0;
     for (int i = 0; s != NULL && i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct model_setting *current = model_find_setting(s, row->topic);
         const char *value = own_value(s, current);
         text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
-                 value == NULL ? "not set" : text_safe(value, safe));
+                 value == NULL ? "not set" : text_sanitize(value, safe));
         matching += (value == NULL) == (row->to_text == NULL) &&
                     (value == NULL || strcmp(value, row->to_text) == 0);
     }

@@ -15,14 +15,14 @@ enum err action_spec_elect(struct action_spec *spec, const char *topic, int32_t 
 static void validate(struct action_plan *plan, const struct model *m,
                      const struct model_partition *p)
 {
-    char *notice = plan->verdict;
-    int to = (int)plan->to;
-    const struct model_broker *b = model_find_broker(m, plan->to);
-    if (plan->to == MODEL_NO_BROKER) {
+    char *notice = plan->notice;
+    int to = (int)plan->new_leader;
+    const struct model_broker *b = model_find_broker(m, plan->new_leader);
+    if (plan->new_leader == MODEL_NO_BROKER) {
         text_add(notice, "Cannot elect: the partition has no replicas.");
     } else if (model_leader_is_preferred(p)) {
         text_add(notice, "Nothing to do: broker %d is the preferred leader and already leads.", to);
-        plan->already = true;
+        plan->already_applied = true;
     } else if (b == NULL || !b->alive) {
         text_add(
             notice,
@@ -57,7 +57,7 @@ static bool plan_election(struct action_plan *plan, const struct action_spec *sp
     char safe[TEXT_MAX];
     char word[TEXT_MAX];
     (void)previewed;
-    text_add(plan->title, "Elect the preferred leader of %s-%d", text_safe(spec->topic, safe),
+    text_add(plan->title, "Elect the preferred leader of %s-%d", text_sanitize(spec->topic, safe),
              (int)spec->partition);
     const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
     if (p == NULL) {
@@ -65,9 +65,9 @@ static bool plan_election(struct action_plan *plan, const struct action_spec *sp
         return false;
     }
     bool any = p->replica_count > 0 && p->replicas[0].broker >= 0;
-    plan->to = any ? p->replicas[0].broker : MODEL_NO_BROKER;
+    plan->new_leader = any ? p->replicas[0].broker : MODEL_NO_BROKER;
     char id[UUID_TEXT_BYTES];
-    text_add(plan->premises, "%s", uuid_format(&p->topic->id, id));
+    text_add(plan->fingerprint, "%s", uuid_format(&p->topic->id, id));
     char *object = action_add_detail(plan, "partition");
     text_add(object, "%s-%d, epoch %s, replicas ", safe, (int)p->partition,
              text_number(p->leader_epoch, word));
@@ -77,20 +77,20 @@ static bool plan_election(struct action_plan *plan, const struct action_spec *sp
     char *from = action_add_detail(plan, "from");
     action_leader_text(m, p, from);
     text_add(from, "%s", p->leader == MODEL_NO_BROKER ? "" : ", the current leader");
-    action_broker_text(m, plan->to, word);
+    action_broker_text(m, plan->new_leader, word);
     text_add(action_add_detail(plan, "to"), "%s%s", any ? word : "none",
              any ? ", the preferred leader (first replica)" : "");
     validate(plan, m, p);
     plan->phases = 1u << ACTION_PHASE_LEADERS;
-    action_add_single_row(plan, p, plan->to);
+    action_add_single_row(plan, p, plan->new_leader);
     return true;
 }
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    text_add(headline, "Elected: broker %d leads %s-%d.", (int)a->plan.to,
-             text_safe(a->wish.topic, safe), (int)a->wish.partition);
+    text_add(headline, "Elected: broker %d leads %s-%d.", (int)a->plan.new_leader,
+             text_sanitize(a->spec.topic, safe), (int)a->spec.partition);
 }
 
 static const char unknown_advice[] =
@@ -119,13 +119,13 @@ const char *action_elect_advice(int16_t code)
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     char word[TEXT_MAX];
-    const struct model_partition *p = model_find_partition(m, a->wish.topic, a->wish.partition);
+    const struct model_partition *p = model_find_partition(m, a->spec.topic, a->spec.partition);
     if (p == NULL) {
         return false;
     }
     action_leader_text(m, p, now);
     text_add(now, ", epoch %s", text_number(p->leader_epoch, word));
-    return p->leader == a->plan.to;
+    return p->leader == a->plan.new_leader;
 }
 
 const struct action_ops action_elect = {

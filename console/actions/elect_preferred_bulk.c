@@ -31,11 +31,11 @@ static void add_row(struct action_plan *plan, const struct model *m,
     struct action_row *row = action_add_partition(plan, p);
     row->after = why == NULL ? p->replicas[0].broker : row->before;
     row->end = p->replicas[0].broker;
-    row->note = why;
+    row->skip_reason = why;
     plan->change_count += why == NULL;
 }
 
-static bool is_in_selection(const struct action_record *selection, const struct model_partition *p)
+static bool is_in_selection(const struct journal_entry *selection, const struct model_partition *p)
 {
     for (int i = 0; selection != NULL && i < selection->row_count; i++) {
         const struct action_row *row = &selection->rows[i];
@@ -54,7 +54,7 @@ static bool is_selected(const struct action_spec *spec, const struct model_parti
     return p->replica_count > 0 && !model_leader_is_preferred(p) &&
            (spec->topic[0] == '\0' || strcmp(spec->topic, p->topic->name) == 0) &&
            (spec->broker == MODEL_NO_BROKER || spec->broker == p->replicas[0].broker) &&
-           is_in_selection(spec->chosen, p);
+           is_in_selection(spec->selection, p);
 }
 
 static void add_rows(struct action_plan *plan, const struct action_spec *spec,
@@ -72,7 +72,7 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
 }
 
 /* Names the first few marked items, because the rows list only partitions that need an election. */
-static void describe_selection(struct action_plan *plan, const struct action_record *selection)
+static void describe_selection(struct action_plan *plan, const struct journal_entry *selection)
 {
     enum { NAMED = 5 };
     char safe[TEXT_MAX];
@@ -80,7 +80,7 @@ static void describe_selection(struct action_plan *plan, const struct action_rec
     const struct action_row *rows = selection->rows;
     for (int i = 0; i < selection->row_count && i < NAMED; i++) {
         text_add(text, "%s%s", i == 0 ? "" : ", ",
-                 rows[i].topic[0] == '\0' ? "broker " : text_safe(rows[i].topic, safe));
+                 rows[i].topic[0] == '\0' ? "broker " : text_sanitize(rows[i].topic, safe));
         if (rows[i].partition >= 0) {
             text_add(text, "%s%d", rows[i].topic[0] == '\0' ? "" : "-", (int)rows[i].partition);
         }
@@ -96,12 +96,12 @@ static bool plan_elections(struct action_plan *plan, const struct action_spec *s
 {
     char safe[TEXT_MAX];
     (void)previewed;
-    if (spec->chosen != NULL) {
+    if (spec->selection != NULL) {
         text_add(plan->title, "Elect the preferred leaders of the marked rows");
-        describe_selection(plan, spec->chosen);
+        describe_selection(plan, spec->selection);
     } else if (spec->topic[0] != '\0') {
         text_add(plan->title, "Elect the preferred leaders of topic %s",
-                 text_safe(spec->topic, safe));
+                 text_sanitize(spec->topic, safe));
         if (model_find_topic(m, spec->topic) == NULL) {
             err_set(text, "topic %.249s does not exist", safe);
             return false;
@@ -122,10 +122,10 @@ static bool plan_elections(struct action_plan *plan, const struct action_spec *s
              "%d not on the preferred leader, %d eligible for election", plan->row_count,
              plan->change_count);
     if (plan->row_count == 0) {
-        text_add(plan->verdict, "Nothing to do: every partition is on its preferred leader.");
-        plan->already = true;
+        text_add(plan->notice, "Nothing to do: every partition is on its preferred leader.");
+        plan->already_applied = true;
     } else if (plan->change_count == 0) {
-        text_add(plan->verdict, "Cannot elect: wait for the preferred leaders to rejoin the ISR.");
+        text_add(plan->notice, "Cannot elect: wait for the preferred leaders to rejoin the ISR.");
     }
     plan->possible = plan->change_count > 0;
     return true;
@@ -135,10 +135,10 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
 {
     char number[TEXT_MAX];
     text_add(out, "leader %s", text_number(r->before, number));
-    if (r->note == NULL) {
+    if (r->skip_reason == NULL) {
         text_add(out, " -> %d", (int)r->after);
     } else {
-        text_add(out, ", skipped: broker %d %s", (int)r->end, r->note);
+        text_add(out, ", skipped: broker %d %s", (int)r->end, r->skip_reason);
     }
 }
 
@@ -157,7 +157,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
-        matching += row->note == NULL && p != NULL && p->leader == row->after;
+        matching += row->skip_reason == NULL && p != NULL && p->leader == row->after;
     }
     text_add(now, "%d of %d partition%s on the preferred leader", matching, a->plan.change_count,
              action_plural(a->plan.change_count));

@@ -34,7 +34,7 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
     char safe[TEXT_MAX];
     const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
     (void)previewed;
-    text_add(plan->title, "Unclean leader election for %s-%d", text_safe(spec->topic, safe),
+    text_add(plan->title, "Unclean leader election for %s-%d", text_sanitize(spec->topic, safe),
              (int)spec->partition);
     if (p == NULL) {
         err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
@@ -47,15 +47,15 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
     text_add(replicas, "; live: ");
     int up = add_alive(replicas, m, p);
     if (p->leader != MODEL_NO_BROKER) {
-        text_add(plan->verdict, "Cannot elect: the partition already has a leader (broker %d).",
+        text_add(plan->notice, "Cannot elect: the partition already has a leader (broker %d).",
                  (int)p->leader);
     } else if (up == 0) {
-        text_add(plan->verdict, "Cannot elect: all replicas are down. Start one of their brokers.");
+        text_add(plan->notice, "Cannot elect: all replicas are down. Start one of their brokers.");
     } else {
         plan->possible = true;
-        text_add(plan->verdict, "Records that the new leader lacks will be lost permanently. If "
-                                "possible, restart an in-sync replica instead.");
-        snprintf(plan->type_name, sizeof plan->type_name, "%s-%d", spec->topic,
+        text_add(plan->notice, "Records that the new leader lacks will be lost permanently. If "
+                               "possible, restart an in-sync replica instead.");
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s-%d", spec->topic,
                  (int)spec->partition);
     }
     action_add_single_row(plan, p, MODEL_UNKNOWN); /* The controller chooses the leader. */
@@ -65,8 +65,8 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    text_add(headline, "Elected: %s-%d has a leader.", text_safe(a->wish.topic, safe),
-             (int)a->wish.partition);
+    text_add(headline, "Elected: %s-%d has a leader.", text_sanitize(a->spec.topic, safe),
+             (int)a->spec.partition);
 }
 
 static const char unknown_advice[] =
@@ -74,7 +74,7 @@ static const char unknown_advice[] =
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct model_partition *p = model_find_partition(m, a->wish.topic, a->wish.partition);
+    const struct model_partition *p = model_find_partition(m, a->spec.topic, a->spec.partition);
     if (p == NULL) {
         return false;
     }

@@ -36,7 +36,7 @@ static bool can_lead(const struct model *m, const struct model_replica *r)
 /* A hung broker stays in the ISR until it is fenced, but could not serve as leader. */
 static bool is_unresponsive(const struct model *m, const struct model_replica *r)
 {
-    return model_find_broker(m, r->broker)->silent_ms != 0;
+    return model_find_broker(m, r->broker)->unresponsive_since_ms != 0;
 }
 
 /* Returns true if `a` is a better leader than `b`. */
@@ -80,12 +80,12 @@ static void add_row(struct action_plan *plan, struct leader_counts *s,
     struct action_row *row = action_add_partition(plan, p);
     row->replicas = action_replicas_of(plan, p);
     row->to_replicas = row->replicas;
-    if (model_is_moving(p)) {
-        row->note = "a reassignment is in progress";
+    if (model_is_reassigning(p)) {
+        row->skip_reason = "a reassignment is in progress";
     } else if (p->replica_count == 1) {
-        row->note = "the replication factor is 1";
+        row->skip_reason = "the replication factor is 1";
     } else if (to == NULL) {
-        row->note = "no other replica is in sync";
+        row->skip_reason = "no other replica is in sync";
     } else {
         row->after = to->broker;
         row->to_replicas = action_reordered(plan, p, to->broker, broker);
@@ -157,7 +157,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
-    plan->follows = true;
+    plan->needs_verification = true;
     action_broker_text(m, spec->broker, word);
     text_add(action_add_detail(plan, "from"), "%s", word);
     add_rows(plan, m, spec->broker);
@@ -166,13 +166,13 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
     plan->possible = plan->change_count > 0;
     if (plan->row_count == 0) {
         text_add(
-            plan->verdict,
+            plan->notice,
             "Nothing to do: the broker is not the current or preferred leader of any partition.");
-        plan->already = true;
+        plan->already_applied = true;
     } else if (plan->change_count == 0) {
-        text_add(plan->verdict, "Cannot evacuate any partition; see the reasons above.");
+        text_add(plan->notice, "Cannot evacuate any partition; see the reasons above.");
     } else if (plan->change_count < plan->row_count) {
-        text_add(plan->verdict, "%d partition%s cannot be evacuated; see the reasons above.",
+        text_add(plan->notice, "%d partition%s cannot be evacuated; see the reasons above.",
                  plan->row_count - plan->change_count,
                  action_plural(plan->row_count - plan->change_count));
     }
@@ -183,8 +183,8 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline,
              "Evacuated: %d partition%s. When broker %d is back, run: barnabas restore %d",
-             action_tally(a).done, action_plural(action_tally(a).done), (int)a->wish.broker,
-             (int)a->wish.broker);
+             action_progress(a).done, action_plural(action_progress(a).done), (int)a->spec.broker,
+             (int)a->spec.broker);
 }
 
 static const char unknown_advice[] =
@@ -193,9 +193,9 @@ static const char unknown_advice[] =
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct model_broker *b = model_find_broker(m, a->wish.broker);
+    const struct model_broker *b = model_find_broker(m, a->spec.broker);
     int64_t leads = b == NULL ? 0 : b->leaders;
-    text_add(now, "broker %d leads %" PRId64 " partition%s", (int)a->wish.broker, leads,
+    text_add(now, "broker %d leads %" PRId64 " partition%s", (int)a->spec.broker, leads,
              action_plural(leads));
     return leads == a->plan.row_count - a->plan.change_count;
 }

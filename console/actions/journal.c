@@ -28,11 +28,11 @@ enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };
 
 struct journal {
     int plan_fd; /* The locked plan file of the running action, or -1. */
-    char id[ACTION_RECORD_ID_BYTES];
-    char undoes[ACTION_RECORD_ID_BYTES]; /* The id of the entry being undone, or empty. */
+    char id[ACTION_ENTRY_ID_BYTES];
+    char undoes[ACTION_ENTRY_ID_BYTES]; /* The id of the entry being undone, or empty. */
     /* The last entry that was closed because nothing was left to do. */
-    char last_closed_id[ACTION_RECORD_ID_BYTES];
-    char root[LEDGER_PATH_BYTES];
+    char last_closed_id[ACTION_ENTRY_ID_BYTES];
+    char root[JOURNAL_PATH_BYTES];
 };
 
 struct journal *journal_new(void)
@@ -92,20 +92,20 @@ static json_t *new_event_line(const char *what, const char *id)
 /* Returns the id of the entry that the action undoes, or NULL. */
 static const char *undone_id(const struct action *a)
 {
-    return a->wish.record != NULL && a->wish.back ? a->wish.record->id : NULL;
+    return a->spec.entry != NULL && a->spec.undo ? a->spec.entry->id : NULL;
 }
 
 /* A resumed action appends to its original plan file. */
 static bool is_resume(const struct action *a)
 {
-    return a->wish.record != NULL && !a->wish.back;
+    return a->spec.entry != NULL && !a->spec.undo;
 }
 
 static json_t *head_of(const struct journal *l, const struct action *a)
 {
     json_t *o = new_event_line("plan", l->id);
     json_t *changes = json_array();
-    const struct action_record *from = a->wish.record;
+    const struct journal_entry *from = a->spec.entry;
     for (int phase = 0; phase < ACTION_PHASE_COUNT; phase++) {
         if ((a->plan.phases >> phase & 1) != 0) {
             json_array_append_new(changes,
@@ -113,15 +113,15 @@ static json_t *head_of(const struct journal *l, const struct action *a)
         }
     }
     journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
-    journal_set(o, "asked_at", json_text_encode(a->where));
+    journal_set(o, "asked_at", json_text_encode(a->bootstrap));
     journal_set(o, "action", json_text_encode(action_name(a)));
     journal_set(o, "what", json_text_encode(a->plan.title));
     journal_set(o, "changes", changes);
     journal_set(o, "reversible", json_boolean(action_reversible(a)));
     journal_set(o, "undoes", json_text_encode(undone_id(a)));
-    journal_set(o, "broker", json_integer(from != NULL ? from->broker : a->wish.broker));
-    journal_set(o, "group", json_text_encode(a->wish.group));
-    journal_set(o, "topic", json_text_encode(a->wish.topic));
+    journal_set(o, "broker", json_integer(from != NULL ? from->broker : a->spec.broker));
+    journal_set(o, "group", json_text_encode(a->spec.group));
+    journal_set(o, "topic", json_text_encode(a->spec.topic));
     journal_set(o, "rows", json_integer(a->plan.row_count));
     return o;
 }
@@ -145,8 +145,8 @@ static json_t *row_of(const struct action *a, int i)
         journal_set(o, "replicas_before", journal_brokers(row->replicas));
         journal_set(o, "replicas_after", journal_brokers(row->to_replicas));
     }
-    if (row->note != NULL) {
-        journal_set(o, "stays", json_text_encode(row->note));
+    if (row->skip_reason != NULL) {
+        journal_set(o, "stays", json_text_encode(row->skip_reason));
     }
     return o;
 }
@@ -182,7 +182,7 @@ static enum err reopen_plan(struct journal *l, const char *id, struct err_text *
 
 static enum err open_plan_file(struct journal *l, struct action *a, struct err_text *text)
 {
-    enum err e = ledger_root(l->root, text);
+    enum err e = journal_root(l->root, text);
     if (e == ERR_NONE) {
         e = journal_create_dirs(l->root, text);
     }
@@ -195,13 +195,13 @@ static enum err open_plan_file(struct journal *l, struct action *a, struct err_t
         return ERR_BUSY;
     }
     if (is_resume(a)) {
-        e = reopen_plan(l, a->wish.record->id, text);
+        e = reopen_plan(l, a->spec.entry->id, text);
     } else {
         snprintf(l->undoes, sizeof l->undoes, "%s", undone_id(a) == NULL ? "" : undone_id(a));
         e = write_plan(l, a, text);
     }
     if (e == ERR_NONE) {
-        snprintf(a->record_id, sizeof a->record_id, "%s", l->id);
+        snprintf(a->entry_id, sizeof a->entry_id, "%s", l->id);
     } else {
         close_plan_file(l);
     }
@@ -211,7 +211,7 @@ static enum err open_plan_file(struct journal *l, struct action *a, struct err_t
 /* Returns true if the open plan file belongs to this action. */
 static bool is_written(const struct journal *l, const struct action *a)
 {
-    return l->plan_fd >= 0 && strcmp(a->record_id, l->id) == 0;
+    return l->plan_fd >= 0 && strcmp(a->entry_id, l->id) == 0;
 }
 
 static json_t *change_of(const struct action *a, const struct action_row *row)
@@ -255,11 +255,11 @@ static json_t *audit_line(const struct journal *l, const struct action *a, const
     json_t *o = new_event_line("id", l->id);
     journal_set(o, "event", json_text_encode(event));
     journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
-    journal_set(o, "asked_at", json_text_encode(a->where));
+    journal_set(o, "asked_at", json_text_encode(a->bootstrap));
     journal_set(o, "action", json_text_encode(action_name(a)));
     journal_set(o, "what", json_text_encode(a->plan.title));
     journal_set(o, "group",
-                a->wish.group[0] == '\0' ? json_null() : json_text_encode(a->wish.group));
+                a->spec.group[0] == '\0' ? json_null() : json_text_encode(a->spec.group));
     journal_set(o, "changes_what", json_text_encode(journal_phase_name(a->batch.phase)));
     journal_set(o, "changes", changes_of(a, failed));
     journal_set(o, "inverse", action_reversible(a) ? json_text_encode(inverse) : json_null());
@@ -268,7 +268,7 @@ static json_t *audit_line(const struct journal *l, const struct action *a, const
 
 static enum err append_audit(const struct journal *l, json_t *line, struct err_text *text)
 {
-    char path[LEDGER_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
     snprintf(path, sizeof path, "%.4000s/audit.jsonl", l->root);
     int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0) {
@@ -290,7 +290,7 @@ static void write_syslog(const struct journal *l, const struct action *a, int le
     char safe[TEXT_MAX];
     syslog(level, "%s: %s (%s, rows %d to %d of %d) on cluster %s by %s%s%s: %s", l->id,
            a->plan.title, journal_phase_name(a->batch.phase), a->batch.from + 1, a->batch.to,
-           a->plan.row_count, text_safe(a->cluster_id, safe), user_name(name),
+           a->plan.row_count, text_sanitize(a->cluster_id, safe), user_name(name),
            ssh == NULL ? "" : " from ", ssh == NULL ? "" : ssh, event);
 }
 
@@ -311,7 +311,7 @@ enum err journal_write_request(struct journal *l, struct action *a, struct err_t
     return e;
 }
 
-static const char *result_of(const struct action_answer *response)
+static const char *result_of(const struct action_response *response)
 {
     if (response->error == ERR_NONE) {
         return response->code == KAFKA_NONE                ? "done"
@@ -323,7 +323,7 @@ static const char *result_of(const struct action_answer *response)
 }
 
 void journal_write_response(struct journal *l, const struct action *a,
-                            const struct action_answer *response)
+                            const struct action_response *response)
 {
     struct err_text text;
     ASSERT(l->plan_fd >= 0);
@@ -353,7 +353,7 @@ void journal_write_response(struct journal *l, const struct action *a,
 static void write_end(const struct journal *l, const struct action *a, const char *status)
 {
     struct err_text text;
-    struct action_tally t = action_tally(a);
+    struct action_progress t = action_progress(a);
     json_t *o = new_event_line("ended", l->id);
     journal_set(o, "end", json_text_encode(status));
     journal_set(o, "done", json_integer(t.done));
@@ -389,12 +389,12 @@ static void end_earlier(struct journal *l, const struct action *a, const char *i
     }
 }
 
-void ledger_follow(struct journal *l, const struct action *a)
+void journal_write_outcome(struct journal *l, const struct action *a)
 {
     bool ended = a->state == ACTION_OUTCOME || a->state == ACTION_CLOSED;
-    const struct action_record *from = a->wish.record;
-    if (a->state == ACTION_PREVIEW && a->plan.already && from != NULL &&
-        from->undone_by[0] == '\0' && (undone_id(a) != NULL || from->ending[0] == '\0') &&
+    const struct journal_entry *from = a->spec.entry;
+    if (a->state == ACTION_PREVIEW && a->plan.already_applied && from != NULL &&
+        from->undone_by[0] == '\0' && (undone_id(a) != NULL || from->status[0] == '\0') &&
         strcmp(l->last_closed_id, from->id) != 0) {
         snprintf(l->last_closed_id, sizeof l->last_closed_id, "%s", from->id);
         end_earlier(l, a, from->id, undone_id(a) != NULL ? "taken back" : "done",
@@ -418,7 +418,7 @@ void ledger_follow(struct journal *l, const struct action *a)
         break;
     case ACTION_PARTIAL:
     case ACTION_UNKNOWN:
-        if (!a->plan.follows) { /* A resumable action gets no final status. */
+        if (!a->plan.needs_verification) { /* A resumable action gets no final status. */
             write_end(l, a, a->result == ACTION_PARTIAL ? "done in part" : "unknown");
         }
         break;
@@ -428,17 +428,17 @@ void ledger_follow(struct journal *l, const struct action *a)
 
 /* Returns the cluster's newest matching entry. Incomplete plan files are skipped, because no
  * request was sent for them. */
-static struct action_record *
+static struct journal_entry *
 find_newest(struct journal *l, const char *cluster_id,
-            bool (*matches)(const struct journal *l, const struct action_record *r, int32_t broker),
+            bool (*matches)(const struct journal *l, const struct journal_entry *r, int32_t broker),
             int32_t broker)
 {
-    struct action_record *found = NULL;
+    struct journal_entry *found = NULL;
     char **ids = NULL;
     struct err_text text;
-    int count = ledger_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
+    int count = journal_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
     for (int i = 0; i < count; i++) {
-        struct action_record *r = NULL;
+        struct journal_entry *r = NULL;
         if (found == NULL && i < MAX_SCANNED_ENTRIES &&
             journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
             if (strcmp(r->cluster_id, cluster_id) == 0 && matches(l, r, broker)) {
@@ -453,24 +453,24 @@ find_newest(struct journal *l, const char *cluster_id,
     return found;
 }
 
-static bool is_interrupted(const struct journal *l, const struct action_record *r, int32_t broker)
+static bool is_interrupted(const struct journal *l, const struct journal_entry *r, int32_t broker)
 {
     (void)broker;
-    return r->ending[0] == '\0' && !journal_is_locked(l->root, r->id);
+    return r->status[0] == '\0' && !journal_is_locked(l->root, r->id);
 }
 
-static bool is_evacuation(const struct journal *l, const struct action_record *r, int32_t broker)
+static bool is_evacuation(const struct journal *l, const struct journal_entry *r, int32_t broker)
 {
     return strcmp(r->kind, "evacuate") == 0 && r->broker == broker && r->undone_by[0] == '\0' &&
-           strcmp(r->ending, JOURNAL_CHANGED_NOTHING) != 0 && !journal_is_locked(l->root, r->id);
+           strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0 && !journal_is_locked(l->root, r->id);
 }
 
-struct action_record *journal_find_unfinished(struct journal *l, const char *cluster_id)
+struct journal_entry *journal_find_unfinished(struct journal *l, const char *cluster_id)
 {
     return find_newest(l, cluster_id, is_interrupted, MODEL_NO_BROKER);
 }
 
-struct action_record *journal_find_evacuation(struct journal *l, const char *cluster_id,
+struct journal_entry *journal_find_evacuation(struct journal *l, const char *cluster_id,
                                               int32_t broker)
 {
     return find_newest(l, cluster_id, is_evacuation, broker);
@@ -478,16 +478,16 @@ struct action_record *journal_find_evacuation(struct journal *l, const char *clu
 
 /* Finds the id of the newest entry that may have changed something. Leaves "last" if there is
  * none. */
-static void find_last(const struct journal *l, char id[ACTION_RECORD_ID_BYTES])
+static void find_last(const struct journal *l, char id[ACTION_ENTRY_ID_BYTES])
 {
     char **ids = NULL;
     bool found = false;
     int count = journal_list(l->root, &ids);
     for (int i = 0; i < count; i++) {
-        struct action_record *r = NULL;
+        struct journal_entry *r = NULL;
         if (!found && journal_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
-            found = strcmp(r->ending, JOURNAL_CHANGED_NOTHING) != 0;
-            snprintf(id, ACTION_RECORD_ID_BYTES, "%s", found ? r->id : "last");
+            found = strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0;
+            snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", found ? r->id : "last");
             journal_entry_free(r);
         }
         mem_free(ids[i]);
@@ -495,11 +495,11 @@ static void find_last(const struct journal *l, char id[ACTION_RECORD_ID_BYTES])
     mem_free(ids);
 }
 
-enum err journal_load(struct journal *l, const char *id, struct action_record **out,
+enum err journal_load(struct journal *l, const char *id, struct journal_entry **out,
                       struct err_text *text)
 {
-    char name[ACTION_RECORD_ID_BYTES];
-    enum err e = ledger_root(l->root, text);
+    char name[ACTION_ENTRY_ID_BYTES];
+    enum err e = journal_root(l->root, text);
     if (e != ERR_NONE) {
         return e;
     }
@@ -512,14 +512,14 @@ enum err journal_load(struct journal *l, const char *id, struct action_record **
 
 enum err journal_forget(struct journal *l, const char *id, struct err_text *text)
 {
-    struct action_record *r = NULL;
+    struct journal_entry *r = NULL;
     int fd = -1;
     enum err e = journal_load(l, id, &r, text);
     if (e != ERR_NONE) {
         return e;
     }
     e = journal_reopen(l->root, r->id, &fd, text);
-    if (e == ERR_NONE && r->ending[0] == '\0') {
+    if (e == ERR_NONE && r->status[0] == '\0') {
         json_t *o = new_event_line("ended", r->id);
         journal_set(o, "end", json_text_encode("given up"));
         e = journal_append(fd, o, r->id, text);
@@ -531,17 +531,17 @@ enum err journal_forget(struct journal *l, const char *id, struct err_text *text
     return e;
 }
 
-static void print_one(const struct journal *l, const struct action_record *r, FILE *to)
+static void print_one(const struct journal *l, const struct journal_entry *r, FILE *to)
 {
     char title[TEXT_MAX];
     char user[TEXT_MAX];
-    const char *status = r->undone_by[0] != '\0' ? r->undone_by : r->ending;
-    if (r->ending[0] == '\0') {
+    const char *status = r->undone_by[0] != '\0' ? r->undone_by : r->status;
+    if (r->status[0] == '\0') {
         status = journal_is_locked(l->root, r->id) ? "running"
                                                    : "interrupted (resume, undo or forget it)";
     }
-    fprintf(to, "%s  %s, by %s: %s%s\n", r->id, text_safe(r->title, title),
-            text_safe(r->user, user), r->undone_by[0] != '\0' ? "undone by " : "",
+    fprintf(to, "%s  %s, by %s: %s%s\n", r->id, text_sanitize(r->title, title),
+            text_sanitize(r->user, user), r->undone_by[0] != '\0' ? "undone by " : "",
             journal_status_text(status));
 }
 
@@ -549,9 +549,9 @@ void journal_print(struct journal *l, FILE *to)
 {
     char **ids = NULL;
     struct err_text text;
-    int count = ledger_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
+    int count = journal_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
     for (int i = 0; i < count; i++) {
-        struct action_record *r = NULL;
+        struct journal_entry *r = NULL;
         if (i < MAX_SCANNED_ENTRIES && journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
             print_one(l, r, to);
             journal_entry_free(r);

@@ -27,20 +27,20 @@ void journal_free(struct journal *l);
 /* Journals the batch of an action in ACTION_READY. The first call also writes the plan and assigns
  * the entry's id. On error, sets `text`; the batch must not be sent. */
 enum err journal_write_request(struct journal *l, struct action *a, struct err_text *text);
-/* Journals a response. Call this before action_answered(). */
+/* Journals a response. Call this before action_on_response(). */
 void journal_write_response(struct journal *l, const struct action *a,
-                            const struct action_answer *response);
+                            const struct action_response *response);
 /* Writes the final status if the action has finished or has nothing left to do. */
-void ledger_follow(struct journal *l, const struct action *a);
+void journal_write_outcome(struct journal *l, const struct action *a);
 
 /* Loads an entry by id. The id "last" means the newest entry that may have changed something.
  * Returns ERR_NOT_FOUND, ERR_IO or ERR_CORRUPT and sets `text` on failure. */
-enum err journal_load(struct journal *l, const char *id, struct action_record **out,
+enum err journal_load(struct journal *l, const char *id, struct journal_entry **out,
                       struct err_text *text);
 /* Returns the cluster's newest interrupted action, or NULL. */
-struct action_record *journal_find_unfinished(struct journal *l, const char *cluster_id);
+struct journal_entry *journal_find_unfinished(struct journal *l, const char *cluster_id);
 /* Returns the broker's newest evacuation that has not been undone, or NULL. */
-struct action_record *journal_find_evacuation(struct journal *l, const char *cluster_id,
+struct journal_entry *journal_find_evacuation(struct journal *l, const char *cluster_id,
                                               int32_t broker);
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
  * Returns ERR_BUSY if the action is still running. */

@@ -4,16 +4,16 @@
 
 #include "common/base/mem.h"
 
-struct action_record *record_new(void)
+struct journal_entry *journal_entry_new(void)
 {
-    struct action_record *r = mem_zalloc(sizeof *r);
-    r->kind = r->title = r->cluster_id = r->user = r->group = r->topic = r->ending = r->undone_by =
+    struct journal_entry *r = mem_zalloc(sizeof *r);
+    r->kind = r->title = r->cluster_id = r->user = r->group = r->topic = r->status = r->undone_by =
         "";
     r->broker = MODEL_NO_BROKER;
     return r;
 }
 
-void journal_entry_free(struct action_record *r)
+void journal_entry_free(struct journal_entry *r)
 {
     if (r != NULL) {
         arena_free(&r->arena);
@@ -21,7 +21,7 @@ void journal_entry_free(struct action_record *r)
     }
 }
 
-bool journal_entry_has_recreated_topic(const struct action_record *r, const struct model *m)
+bool journal_entry_has_recreated_topic(const struct journal_entry *r, const struct model *m)
 {
     for (int i = 0; i < r->row_count; i++) {
         /* In a config change, row->topic is the config name. */

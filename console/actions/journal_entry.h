@@ -7,18 +7,18 @@
 
 #define JOURNAL_CHANGED_NOTHING "nothing was changed" /* A status value stored in the journal. */
 
-struct action_record {
+struct journal_entry {
     struct arena arena; /* Holds all strings and rows of the entry. */
-    char id[ACTION_RECORD_ID_BYTES];
+    char id[ACTION_ENTRY_ID_BYTES];
     const char *kind; /* The action's type, from action_name(). */
     const char *title;
     const char *cluster_id; /* Empty if the cluster had no id. */
     const char *user;
     const char *group;  /* The target group, or empty. */
     const char *topic;  /* The target topic, or empty. */
-    const char *ending; /* The final status; empty if the action was interrupted or is running. */
+    const char *status; /* The final status; empty if the action was interrupted or is running. */
     const char *undone_by; /* The id of the entry that undid this one, or empty. */
-    int64_t began_ms;
+    int64_t started_ms;
     int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
     bool reversible;
     unsigned phases;
@@ -32,9 +32,9 @@ struct action_record {
 /* Returns the display text for a status or `undone_by` value as stored in the journal. */
 const char *journal_status_text(const char *stored);
 
-struct action_record *record_new(void);
-void journal_entry_free(struct action_record *r); /* Accepts NULL. */
+struct journal_entry *journal_entry_new(void);
+void journal_entry_free(struct journal_entry *r); /* Accepts NULL. */
 /* Returns true if a topic in the entry has since been deleted and recreated with a new topic id. */
-bool journal_entry_has_recreated_topic(const struct action_record *r, const struct model *m);
+bool journal_entry_has_recreated_topic(const struct journal_entry *r, const struct model *m);
 
 #endif

@@ -59,18 +59,18 @@ static enum err fail(struct err_text *text, const char *what, const char *path)
     return e;
 }
 
-enum err ledger_root(char out[LEDGER_PATH_BYTES], struct err_text *text)
+enum err journal_root(char out[JOURNAL_PATH_BYTES], struct err_text *text)
 {
     const char *state = getenv("XDG_STATE_HOME");
     const char *home = getenv("HOME");
     int size = -1;
     out[0] = '\0';
     if (state != NULL && state[0] == '/') {
-        size = snprintf(out, LEDGER_PATH_BYTES, "%s/barnabas", state);
+        size = snprintf(out, JOURNAL_PATH_BYTES, "%s/barnabas", state);
     } else if (home != NULL && home[0] == '/') {
-        size = snprintf(out, LEDGER_PATH_BYTES, "%s/.local/state/barnabas", home);
+        size = snprintf(out, JOURNAL_PATH_BYTES, "%s/.local/state/barnabas", home);
     }
-    if (size < 0 || size + 64 > LEDGER_PATH_BYTES) {
+    if (size < 0 || size + 64 > JOURNAL_PATH_BYTES) {
         out[0] = '\0';
         err_set(text,
                 "cannot write the action journal: set XDG_STATE_HOME or HOME to an absolute path");
@@ -81,7 +81,7 @@ enum err ledger_root(char out[LEDGER_PATH_BYTES], struct err_text *text)
 
 enum err journal_create_dirs(const char *root, struct err_text *text)
 {
-    char path[LEDGER_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
     snprintf(path, sizeof path, "%s/plans", root);
     for (char *slash = strchr(path + 1, '/');; slash = strchr(slash + 1, '/')) {
         if (slash != NULL) {
@@ -97,9 +97,9 @@ enum err journal_create_dirs(const char *root, struct err_text *text)
     }
 }
 
-static void plan_path(const char *root, const char *id, char out[LEDGER_PATH_BYTES])
+static void plan_path(const char *root, const char *id, char out[JOURNAL_PATH_BYTES])
 {
-    snprintf(out, LEDGER_PATH_BYTES, "%.4000s/plans/%s.jsonl", root, id);
+    snprintf(out, JOURNAL_PATH_BYTES, "%.4000s/plans/%s.jsonl", root, id);
 }
 
 /* Returns true if the file ends in a partial line, for example after the disk was full. */
@@ -152,7 +152,7 @@ static time_t next_time(const char *newest)
 /* Deletes the oldest plan files and frees `ids`. */
 static void prune(const char *root, char **ids, int count)
 {
-    char path[LEDGER_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
     for (int i = 0; i < count; i++) {
         if (i >= JOURNAL_MAX_PLANS && !journal_is_locked(root, ids[i])) {
             plan_path(root, ids[i], path);
@@ -165,7 +165,7 @@ static void prune(const char *root, char **ids, int count)
 
 static enum err sync_folder(const char *root, struct err_text *text)
 {
-    char path[LEDGER_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
     snprintf(path, sizeof path, "%.4000s/plans", root);
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     enum err e =
@@ -176,10 +176,10 @@ static enum err sync_folder(const char *root, struct err_text *text)
     return e;
 }
 
-enum err journal_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *fd,
+enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *fd,
                         struct err_text *text)
 {
-    char path[LEDGER_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
     char **ids = NULL;
     int count = journal_list(root, &ids);
     time_t seconds = next_time(count == 0 ? "" : ids[0]);
@@ -187,8 +187,8 @@ enum err journal_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *
     gmtime_r(&seconds, &utc);
     prune(root, ids, count);
     for (int i = 0; i < TRIES; i++) {
-        size_t size = strftime(id, ACTION_RECORD_ID_BYTES, "%Y%m%d-%H%M%S", &utc);
-        snprintf(id + size, ACTION_RECORD_ID_BYTES - size, "-%02d", i);
+        size_t size = strftime(id, ACTION_ENTRY_ID_BYTES, "%Y%m%d-%H%M%S", &utc);
+        snprintf(id + size, ACTION_ENTRY_ID_BYTES - size, "-%02d", i);
         plan_path(root, id, path);
         *fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (*fd >= 0) {
@@ -204,7 +204,7 @@ enum err journal_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *
 
 enum err journal_reopen(const char *root, const char *id, int *fd, struct err_text *text)
 {
-    char path[LEDGER_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
     plan_path(root, id, path);
     *fd = open(path, O_RDWR | O_APPEND | O_CLOEXEC);
     if (*fd < 0) {
@@ -221,7 +221,7 @@ enum err journal_reopen(const char *root, const char *id, int *fd, struct err_te
 
 bool journal_is_locked(const char *root, const char *id)
 {
-    char path[LEDGER_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
     plan_path(root, id, path);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     bool locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
@@ -240,7 +240,7 @@ static int newest_first(const void *a, const void *b)
 
 int journal_list(const char *root, char ***ids)
 {
-    char path[LEDGER_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
     size_t count = 0;
     size_t capacity = 0;
     *ids = NULL;
@@ -249,7 +249,7 @@ int journal_list(const char *root, char ***ids)
     struct dirent *entry;
     while (folder != NULL && (entry = readdir(folder)) != NULL) {
         size_t size = strlen(entry->d_name);
-        if (size > 6 && size < ACTION_RECORD_ID_BYTES + 6 &&
+        if (size > 6 && size < ACTION_ENTRY_ID_BYTES + 6 &&
             strcmp(entry->d_name + size - 6, ".jsonl") == 0) {
             char *id = mem_strdup(entry->d_name);
             id[size - 6] = '\0';
@@ -317,7 +317,7 @@ static struct action_brokers brokers_of(struct arena *a, const json_t *o, const 
     return (struct action_brokers){ids, (int)count};
 }
 
-static void read_row(struct action_record *r, const json_t *o)
+static void read_row(struct journal_entry *r, const json_t *o)
 {
     struct action_row *row = &r->rows[r->row_count++];
     *row = (struct action_row){
@@ -327,7 +327,7 @@ static void read_row(struct action_record *r, const json_t *o)
         .after = number_of(o, "after"),
         .from_text = text_or_null(&r->arena, o, "from"),
         .to_text = text_or_null(&r->arena, o, "to"),
-        .note = text_or_null(&r->arena, o, "stays"),
+        .skip_reason = text_or_null(&r->arena, o, "stays"),
         .replicas = brokers_of(&r->arena, o, "replicas_before"),
         .to_replicas = brokers_of(&r->arena, o, "replicas_after"),
     };
@@ -338,7 +338,7 @@ static void read_row(struct action_record *r, const json_t *o)
 }
 
 /* Returns the number of rows that the header declares, or -1 if that number is invalid. */
-static int64_t read_head(struct action_record *r, const json_t *o)
+static int64_t read_head(struct journal_entry *r, const json_t *o)
 {
     r->kind = string_of(&r->arena, o, "action");
     r->title = string_of(&r->arena, o, "what");
@@ -347,7 +347,7 @@ static int64_t read_head(struct action_record *r, const json_t *o)
     r->group = string_of(&r->arena, o, "group");
     r->topic = string_of(&r->arena, o, "topic");
     r->broker = id_of(number_of(o, "broker"));
-    r->began_ms = number_of(o, "time_ms");
+    r->started_ms = number_of(o, "time_ms");
     r->reversible = json_is_true(json_object_get(o, "reversible"));
     const json_t *changes = json_object_get(o, "changes");
     for (size_t i = 0; i < json_array_size(changes); i++) {
@@ -363,7 +363,7 @@ static int64_t read_head(struct action_record *r, const json_t *o)
     return valid ? rows : -1;
 }
 
-static void read_line(struct action_record *r, const json_t *o, int64_t *expected_rows,
+static void read_line(struct journal_entry *r, const json_t *o, int64_t *expected_rows,
                       bool *planned)
 {
     const json_t *end = json_object_get(o, "end");
@@ -375,30 +375,30 @@ static void read_line(struct action_record *r, const json_t *o, int64_t *expecte
     } else if (json_object_get(o, "planned") != NULL) {
         *planned = true;
     } else if (json_is_string(end)) {
-        r->ending = string_of(&r->arena, o, "end");
+        r->status = string_of(&r->arena, o, "end");
     } else if (json_object_get(o, "resumed_ms") != NULL) {
-        r->ending = r->undone_by = ""; /* Resuming reopens the entry, even after an undo. */
+        r->status = r->undone_by = ""; /* Resuming reopens the entry, even after an undo. */
     } else if (json_is_string(by)) {
         r->undone_by = string_of(&r->arena, o, "undone_by");
     }
 }
 
-enum err journal_read(const char *root, const char *id, struct action_record **out,
+enum err journal_read(const char *root, const char *id, struct journal_entry **out,
                       struct err_text *text)
 {
-    char path[LEDGER_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
     size_t size = 0;
     int64_t expected_rows = 0;
     bool planned = false;
     plan_path(root, id, path);
-    char *data = strchr(id, '/') != NULL || strlen(id) >= ACTION_RECORD_ID_BYTES
+    char *data = strchr(id, '/') != NULL || strlen(id) >= ACTION_ENTRY_ID_BYTES
                      ? NULL
                      : read_file(path, &size, text);
     if (data == NULL) {
         err_set(text, "action %.60s is not in the journal; list actions with `barnabas plans`", id);
         return ERR_NOT_FOUND;
     }
-    struct action_record *r = record_new();
+    struct journal_entry *r = journal_entry_new();
     snprintf(r->id, sizeof r->id, "%s", id);
     for (char *line = data, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
         json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);

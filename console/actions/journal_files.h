@@ -7,10 +7,10 @@
 
 #include "console/actions/journal_entry.h"
 
-enum { LEDGER_PATH_BYTES = 4096, JOURNAL_MAX_PLANS = 1000 };
+enum { JOURNAL_PATH_BYTES = 4096, JOURNAL_MAX_PLANS = 1000 };
 
 /* Writes the journal's directory to `out`. Fails if neither XDG_STATE_HOME nor HOME is usable. */
-enum err ledger_root(char out[LEDGER_PATH_BYTES], struct err_text *text);
+enum err journal_root(char out[JOURNAL_PATH_BYTES], struct err_text *text);
 /* Creates root/plans and any missing parent directories. */
 enum err journal_create_dirs(const char *root, struct err_text *text);
 /* Appends one JSON line and syncs the file. Takes ownership of `line`. */
@@ -18,7 +18,7 @@ enum err journal_append(int fd, json_t *line, const char *path, struct err_text 
 /* Like journal_append(), but without the fsync. */
 enum err journal_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text);
 /* Creates and locks a plan file with a unique id. Deletes all but the newest JOURNAL_MAX_PLANS. */
-enum err journal_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *fd,
+enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *fd,
                         struct err_text *text);
 /* Opens and locks an existing plan file. Returns ERR_BUSY if another process holds the lock. */
 enum err journal_reopen(const char *root, const char *id, int *fd, struct err_text *text);
@@ -27,7 +27,7 @@ bool journal_is_locked(const char *root, const char *id);
  * array with mem_free(). */
 int journal_list(const char *root, char ***ids);
 /* Parses a plan file. Returns ERR_NOT_FOUND, or ERR_CORRUPT if the plan is incomplete. */
-enum err journal_read(const char *root, const char *id, struct action_record **out,
+enum err journal_read(const char *root, const char *id, struct journal_entry **out,
                       struct err_text *text);
 
 /* Returns the name under which the phase is stored in the journal. */

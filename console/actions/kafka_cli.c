@@ -12,7 +12,7 @@ static void add_word(char out[TEXT_MAX], const char *word)
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:,/=@%+";
     char safe[TEXT_MAX];
-    text_safe(word, safe);
+    text_sanitize(word, safe);
     if (safe[strspn(safe, plain)] == '\0' && safe[0] != '\0') {
         text_add(out, "%s", safe);
         return;
@@ -29,7 +29,7 @@ static const char *server(const struct action *a, char out[TEXT_MAX])
 {
     out[0] = '\0';
     text_add(out, "--bootstrap-server ");
-    add_word(out, a->where);
+    add_word(out, a->bootstrap);
     if (a->command_config != NULL) {
         text_add(out, " --command-config ");
         add_word(out, a->command_config);
@@ -52,7 +52,7 @@ static void add_reassignment(char out[TEXT_MAX], const struct action *a)
     text_add(out,
              "<(echo '{\"version\":1,\"partitions\":[{\"topic\":\"%s\",\"partition\":%d,"
              "\"replicas\":[",
-             text_safe(row->topic, safe), (int)row->partition);
+             text_sanitize(row->topic, safe), (int)row->partition);
     action_brokers_list(out, row->to_replicas);
     text_add(out, "]}]}')");
 }
@@ -63,10 +63,10 @@ static void add_election(char out[TEXT_MAX], const struct action *a)
     text_add(out, "kafka-leader-election.sh %s --election-type %s ", server(a, safe),
              a->plan.unclean ? "unclean" : "preferred");
     if (a->plan.row_count == 1) {
-        text_add(out, "--topic %s --partition %d", text_safe(a->plan.rows[0].topic, safe),
+        text_add(out, "--topic %s --partition %d", text_sanitize(a->plan.rows[0].topic, safe),
                  (int)a->plan.rows[0].partition);
-    } else if (a->wish.id == ACTION_ELECT_MANY && a->wish.topic[0] == '\0' &&
-               a->wish.broker == MODEL_NO_BROKER && a->wish.chosen == NULL) {
+    } else if (a->spec.id == ACTION_ELECT_MANY && a->spec.topic[0] == '\0' &&
+               a->spec.broker == MODEL_NO_BROKER && a->spec.selection == NULL) {
         text_add(out, "--all-topic-partitions");
     } else {
         text_add(out, "--path-to-json-file FILE");
@@ -75,12 +75,13 @@ static void add_election(char out[TEXT_MAX], const struct action *a)
 
 static void add_reset(char out[TEXT_MAX], const struct action *a)
 {
-    const struct action_spec *spec = &a->wish;
+    const struct action_spec *spec = &a->spec;
     char safe[TEXT_MAX];
     text_add(out, "kafka-consumer-groups.sh %s --group ", server(a, safe));
     add_word(out, spec->group);
-    text_add(out, "%s", spec->to == ACTION_TO_NOTHING ? " --delete-offsets" : " --reset-offsets ");
-    switch (spec->to) {
+    text_add(out, "%s",
+             spec->reset_target == ACTION_TO_NOTHING ? " --delete-offsets" : " --reset-offsets ");
+    switch (spec->reset_target) {
     case ACTION_TO_NOTHING:
         break;
     case ACTION_TO_EARLIEST:
@@ -96,39 +97,39 @@ static void add_reset(char out[TEXT_MAX], const struct action *a)
         text_add(out, "--shift-by %" PRId64, spec->offset);
         break;
     case ACTION_TO_TIME:
-        text_add(out, "--to-datetime %s", moment_utc(spec->offset, safe));
+        text_add(out, "--to-datetime %s", time_format_utc(spec->offset, safe));
         break;
     case ACTION_TO_FILE:
     case ACTION_TO_JOURNAL:
         text_add(out, "--from-file FILE");
         break;
     }
-    if (spec->to != ACTION_TO_FILE && spec->chosen != NULL) {
+    if (spec->reset_target != ACTION_TO_FILE && spec->selection != NULL) {
         text_add(out, " --topic TOPIC:PARTITION ...");
     } else if (spec->topic[0] == '\0') {
         text_add(out, " --all-topics");
     } else {
-        text_add(out, " --topic %s", text_safe(spec->topic, safe));
+        text_add(out, " --topic %s", text_sanitize(spec->topic, safe));
     }
     if (spec->partition >= 0) {
         text_add(out, ":%d", (int)spec->partition);
     }
-    text_add(out, "%s", spec->to == ACTION_TO_NOTHING ? "" : " --execute");
+    text_add(out, "%s", spec->reset_target == ACTION_TO_NOTHING ? "" : " --execute");
 }
 
 static void add_topic(char out[TEXT_MAX], const struct action *a)
 {
     char safe[TEXT_MAX];
-    const char *verb = a->wish.id == ACTION_TOPIC_CREATE ? "--create"
-                       : a->wish.id == ACTION_TOPIC_GROW ? "--alter"
+    const char *verb = a->spec.id == ACTION_TOPIC_CREATE ? "--create"
+                       : a->spec.id == ACTION_TOPIC_GROW ? "--alter"
                                                          : "--delete";
     text_add(out, "kafka-topics.sh %s ", server(a, safe));
-    text_add(out, "%s --topic %s", verb, text_safe(a->wish.topic, safe));
-    if (a->wish.id != ACTION_TOPIC_DELETE) {
-        text_add(out, " --partitions %d", (int)a->wish.count);
+    text_add(out, "%s --topic %s", verb, text_sanitize(a->spec.topic, safe));
+    if (a->spec.id != ACTION_TOPIC_DELETE) {
+        text_add(out, " --partitions %d", (int)a->spec.count);
     }
-    if (a->wish.id == ACTION_TOPIC_CREATE && a->wish.factor > 0) {
-        text_add(out, " --replication-factor %d", (int)a->wish.factor);
+    if (a->spec.id == ACTION_TOPIC_CREATE && a->spec.replication_factor > 0) {
+        text_add(out, " --replication-factor %d", (int)a->spec.replication_factor);
     }
 }
 
@@ -138,7 +139,7 @@ static void add_settings(char out[TEXT_MAX], const struct action *a, bool set, c
     char all[TEXT_MAX] = "";
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
-        if (row->note == NULL && (row->to_text != NULL) == set) {
+        if (row->skip_reason == NULL && (row->to_text != NULL) == set) {
             bool list = set && strchr(row->to_text, ',') != NULL;
             text_add(all, "%s%s", all[0] == '\0' ? "" : ",", row->topic);
             text_add(all, "%s%s%s%s", set ? "=" : "", list ? "[" : "", set ? row->to_text : "",
@@ -155,10 +156,10 @@ static void add_config(char out[TEXT_MAX], const struct action *a)
 {
     char safe[TEXT_MAX];
     text_add(out, "kafka-configs.sh %s --alter --entity-type ", server(a, safe));
-    if (a->wish.topic[0] != '\0') {
-        text_add(out, "topics --entity-name %s", text_safe(a->wish.topic, safe));
+    if (a->spec.topic[0] != '\0') {
+        text_add(out, "topics --entity-name %s", text_sanitize(a->spec.topic, safe));
     } else {
-        text_add(out, "brokers --entity-name %d", (int)a->wish.broker);
+        text_add(out, "brokers --entity-name %d", (int)a->spec.broker);
     }
     add_settings(out, a, true, " --add-config ");
     add_settings(out, a, false, " --delete-config ");
@@ -168,18 +169,18 @@ static void add_group(char out[TEXT_MAX], const struct action *a)
 {
     char safe[TEXT_MAX];
     text_add(out, "kafka-consumer-groups.sh %s --delete --group ", server(a, safe));
-    add_word(out, a->wish.group);
+    add_word(out, a->spec.group);
 }
 
 static void add_unregister(char out[TEXT_MAX], const struct action *a)
 {
     char safe[TEXT_MAX];
-    text_add(out, "kafka-cluster.sh unregister %s --id %d", server(a, safe), (int)a->wish.broker);
+    text_add(out, "kafka-cluster.sh unregister %s --id %d", server(a, safe), (int)a->spec.broker);
 }
 
 static void add_command(char out[TEXT_MAX], const struct action *a)
 {
-    switch (a->wish.id) {
+    switch (a->spec.id) {
     case ACTION_ELECT:
     case ACTION_ELECT_MANY:
     case ACTION_UNCLEAN:
@@ -189,7 +190,7 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
         add_reset(out, a);
         break;
     case ACTION_REASSIGN:
-        if (a->wish.replica_count == 0) {
+        if (a->spec.replica_count == 0) {
             text_add(out, "kafka-reassign-partitions.sh --cancel --reassignment-json-file FILE");
         } else {
             add_reassignment(out, a);
@@ -233,7 +234,7 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
 }
 
 /* A truncated command could do something different, so it is never shown. */
-void action_kafka(const struct action *a, char out[TEXT_MAX])
+void action_format_kafka_cli(const struct action *a, char out[TEXT_MAX])
 {
     enum { WIDEST = 4 }; /* The longest UTF-8 sequence, in bytes. */
     out[0] = '\0';

@@ -21,7 +21,7 @@ static bool read_line(const char *line, char topic[ACTION_TOPIC_BYTES], int32_t 
     return fields == 3 && *partition >= 0 && *offset >= 0;
 }
 
-enum err offsets_csv_read(const char *path, struct action_record **out, struct err_text *text)
+enum err offsets_csv_read(const char *path, struct journal_entry **out, struct err_text *text)
 {
     char line[LINE_BYTES];
     char topic[ACTION_TOPIC_BYTES];
@@ -33,7 +33,7 @@ enum err offsets_csv_read(const char *path, struct action_record **out, struct e
         err_set(text, "read %.300s: %s", path, strerror(errno));
         return ERR_INVALID;
     }
-    struct action_record *r = record_new();
+    struct journal_entry *r = journal_entry_new();
     enum err e = ERR_NONE;
     for (int number = 1; e == ERR_NONE && fgets(line, sizeof line, in) != NULL; number++) {
         int32_t partition = 0;

@@ -25,7 +25,7 @@ static enum err parse_partition_command(struct action_spec *spec, enum command_i
     char topic[ACTION_TOPIC_BYTES];
     int32_t partition = 0;
     int32_t broker = 0;
-    if (!text_partition(name, topic, sizeof topic, &partition)) {
+    if (!text_parse_partition(name, topic, sizeof topic, &partition)) {
         err_set(text, "%.300s: expected TOPIC:PARTITION", name);
         return ERR_INVALID;
     }
@@ -53,7 +53,7 @@ enum err action_spec_parse(struct action_spec *spec, const struct command *c,
     const char *second = count > 2 ? words[2] : "";
     char rest[640];
     int32_t broker = 0;
-    if (count - 1 < c->least || count - 1 > c->most) {
+    if (count - 1 < c->min_args || count - 1 > c->max_args) {
         commands_usage(words[0], first, text);
         return ERR_INVALID;
     }
@@ -70,9 +70,9 @@ enum err action_spec_parse(struct action_spec *spec, const struct command *c,
         return ERR_NONE;
     case COMMAND_THROTTLE:
         return action_spec_throttle(spec, first, text);
-    case COMMAND_PLACE:
+    case COMMAND_REBALANCE:
         return action_spec_rebalance(spec, words, count, text);
-    case COMMAND_OBJECT:
+    case COMMAND_RESOURCE:
         return action_spec_resource(spec, words, count, text);
     default:
         return c->id == COMMAND_ELECT && strchr(first, ':') == NULL

@@ -7,8 +7,8 @@
 
 char *action_add_detail(struct action_plan *plan, const char *label)
 {
-    ASSERT(plan->object_count < ACTION_MAX_DETAILS);
-    struct action_detail *line = &plan->objects[plan->object_count++];
+    ASSERT(plan->detail_count < ACTION_MAX_DETAILS);
+    struct action_detail *line = &plan->details[plan->detail_count++];
     line->label = label;
     return line->text;
 }
@@ -21,7 +21,7 @@ void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX])
     if (b == NULL || b->host == NULL) {
         text_add(out, "%d (address unknown)", (int)id);
     } else {
-        text_add(out, "%d@%s:%d", (int)id, text_safe(b->host, safe), (int)b->port);
+        text_add(out, "%d@%s:%d", (int)id, text_sanitize(b->host, safe), (int)b->port);
     }
 }
 
@@ -39,7 +39,7 @@ struct action_row *action_add_single_row(struct action_plan *plan, const struct 
     plan->rows = arena_array(&plan->arena, 1, sizeof *plan->rows);
     struct action_row *row = action_add_partition(plan, p);
     row->after = after;
-    row->note = plan->possible ? NULL : "the plan cannot be applied";
+    row->skip_reason = plan->possible ? NULL : "the plan cannot be applied";
     plan->change_count = plan->possible;
     return row;
 }
@@ -56,8 +56,8 @@ bool action_cluster_fresh(const struct action_spec *spec, const struct model *m,
 bool action_reassignments_fresh(const struct action_spec *spec, const struct model *m,
                                 int64_t since_ms, char why[TEXT_MAX])
 {
-    const struct model_part *moves = &m->parts[MODEL_MOVES];
-    if (m->parts[MODEL_CLUSTER].read_ms >= since_ms && moves->state == MODEL_REFUSED) {
+    const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
+    if (m->parts[MODEL_CLUSTER].read_ms >= since_ms && moves->state == MODEL_UNAUTHORIZED) {
         text_add(why, "%s", moves->error);
     }
     return action_cluster_fresh(spec, m, since_ms, why) && moves->state == MODEL_READ &&
@@ -190,8 +190,8 @@ void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX])
 {
     char number[TEXT_MAX];
     text_add(out, "leader %s", text_number(r->before, number));
-    if (r->note != NULL) {
-        text_add(out, ", skipped: %s", r->note);
+    if (r->skip_reason != NULL) {
+        text_add(out, ", skipped: %s", r->skip_reason);
         return;
     }
     if (r->before != r->after) {

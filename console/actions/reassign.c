@@ -196,7 +196,7 @@ static void add_warnings(char notice[TEXT_MAX], const struct action_spec *spec,
         text_add(notice, "%sThe partition is offline; copying starts when it has a leader.",
                  notice[0] == '\0' ? "" : " ");
     }
-    if (model_is_moving(p)) {
+    if (model_is_reassigning(p)) {
         text_add(notice, "%sA reassignment is already in progress and will be %s.",
                  notice[0] == '\0' ? "" : " ",
                  needs_cancellation(spec, p) ? "cancelled first" : "replaced");
@@ -206,7 +206,7 @@ static void add_warnings(char notice[TEXT_MAX], const struct action_spec *spec,
 static void validate(struct action_plan *plan, const struct action_spec *spec,
                      const struct model *m, const struct model_partition *p, int adds)
 {
-    char *notice = plan->verdict;
+    char *notice = plan->notice;
     const struct model_replica *leader = model_find_replica(p, p->leader);
     for (int i = 0; i < spec->replica_count; i++) {
         const struct model_broker *b = model_find_broker(m, spec->replicas[i]);
@@ -225,14 +225,14 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
             return;
         }
     }
-    if (spec->replica_count == 0 && !model_is_moving(p)) {
+    if (spec->replica_count == 0 && !model_is_reassigning(p)) {
         text_add(notice, "Nothing to do: the partition is not being reassigned.");
-        plan->already = true;
+        plan->already_applied = true;
     } else if (matches_spec(spec, p)) {
         text_add(notice, "Nothing to do: %s.",
-                 model_is_moving(p) ? "this reassignment is already in progress"
-                                    : "the partition already has these replicas");
-        plan->already = true;
+                 model_is_reassigning(p) ? "this reassignment is already in progress"
+                                         : "the partition already has these replicas");
+        plan->already_applied = true;
     } else {
         plan->possible = true;
         add_warnings(notice, spec, p, adds);
@@ -250,7 +250,7 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec,
         (struct action_brokers){arena_dup(&plan->arena, spec->replicas,
                                           (size_t)spec->replica_count * sizeof *spec->replicas),
                                 spec->replica_count};
-    row->moving = needs_cancellation(spec, p);
+    row->cancel_first = needs_cancellation(spec, p);
 }
 
 static bool plan_reassignment(struct action_plan *plan, const struct action_spec *spec,
@@ -262,13 +262,13 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
     (void)previewed;
     text_add(plan->title, "%s of %s-%d",
              spec->replica_count == 0 ? "Cancel the reassignment" : "Reassign the replicas",
-             text_safe(spec->topic, safe), (int)spec->partition);
+             text_sanitize(spec->topic, safe), (int)spec->partition);
     const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
     if (p == NULL) {
         err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
         return false;
     }
-    text_add(plan->premises, "%s", uuid_format(&p->topic->id, id));
+    text_add(plan->fingerprint, "%s", uuid_format(&p->topic->id, id));
     text_add(action_add_detail(plan, "partition"), "%s-%d", safe, (int)p->partition);
     char *from = action_add_detail(plan, "from");
     add_replicas(from, p);
@@ -284,8 +284,8 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
     text_add(headline, "%s: %s-%d. The partitions view shows its state.",
-             a->wish.replica_count == 0 ? "Reassignment cancelled" : "Reassignment started",
-             text_safe(a->wish.topic, safe), (int)a->wish.partition);
+             a->spec.replica_count == 0 ? "Reassignment cancelled" : "Reassignment started",
+             text_sanitize(a->spec.topic, safe), (int)a->spec.partition);
 }
 
 static const char unknown_advice[] =
@@ -314,14 +314,14 @@ const char *action_reassign_advice(int16_t code)
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct model_partition *p = model_find_partition(m, a->wish.topic, a->wish.partition);
+    const struct model_partition *p = model_find_partition(m, a->spec.topic, a->spec.partition);
     if (p == NULL) {
         return false;
     }
     add_replicas(now, p);
     add_leader(now, p);
-    text_add(now, "%s", model_is_moving(p) ? "; reassignment in progress" : "");
-    return !model_is_moving(p) && (a->wish.replica_count == 0 || matches_spec(&a->wish, p));
+    text_add(now, "%s", model_is_reassigning(p) ? "; reassignment in progress" : "");
+    return !model_is_reassigning(p) && (a->spec.replica_count == 0 || matches_spec(&a->spec, p));
 }
 
 const struct action_ops action_reassign = {

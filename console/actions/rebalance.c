@@ -61,7 +61,7 @@ static void replace(struct broker_load *l, struct action_row *row, int32_t from,
 /* Returns the reason why the partition cannot be reassigned now, or NULL. */
 static const char *skip_reason(const struct model_partition *p)
 {
-    return model_is_moving(p)             ? "a reassignment is in progress"
+    return model_is_reassigning(p)        ? "a reassignment is in progress"
            : p->leader == MODEL_NO_BROKER ? "the partition is offline"
                                           : NULL;
 }
@@ -70,12 +70,12 @@ static void move_replica_off(struct broker_load *l, const struct model_partition
 {
     struct action_row *row = row_for(l, p);
     int to = broker_load_choose_target(l, row->replicas, broker);
-    row->note = skip_reason(p);
-    if (row->note != NULL) {
+    row->skip_reason = skip_reason(p);
+    if (row->skip_reason != NULL) {
         return;
     }
     if (to < 0) {
-        row->note = "every live broker already has a replica";
+        row->skip_reason = "every live broker already has a replica";
     } else {
         replace(l, row, broker, to);
     }
@@ -144,7 +144,7 @@ static void balance_one(struct broker_load *l, const struct model_partition *p, 
         int at = broker_load_index(l, p->replicas[i].broker);
         fullest = at >= 0 && (fullest < 0 || l->bytes[at] > l->bytes[fullest]) ? at : fullest;
     }
-    if (fullest < 0 || !model_known(size) || size == 0 || model_is_moving(p)) {
+    if (fullest < 0 || !model_known(size) || size == 0 || model_is_reassigning(p)) {
         return;
     }
     struct action_brokers now = {NULL, 0};
@@ -172,7 +172,7 @@ static void balance_leader(struct broker_load *l, const struct model_partition *
         bool can = at >= 0 && p->replicas[i].in_sync && l->m->brokers[at].alive;
         to = can && l->leaders[at] < l->leaders[to] ? at : to;
     }
-    if (from < 0 || model_is_moving(p) || l->leaders[from] - l->leaders[to] < 2) {
+    if (from < 0 || model_is_reassigning(p) || l->leaders[from] - l->leaders[to] < 2) {
         return;
     }
     struct action_row *row = row_for(l, p);
@@ -222,16 +222,16 @@ static void resize_one(struct broker_load *l, const struct model_partition *p, i
     int count = l->spec->count;
     (void)broker;
     if (strcmp(p->topic->name, l->spec->topic) != 0 ||
-        (p->replica_count == count && !model_is_moving(p))) {
+        (p->replica_count == count && !model_is_reassigning(p))) {
         return;
     }
     struct action_row *row = row_for(l, p);
-    row->note = skip_reason(p);
-    if (row->note != NULL) {
+    row->skip_reason = skip_reason(p);
+    if (row->skip_reason != NULL) {
         return;
     }
     if (count - p->replica_count > free_brokers(l, row->replicas)) {
-        row->note = "not enough live brokers";
+        row->skip_reason = "not enough live brokers";
         return;
     }
     int32_t *ids = arena_array(&l->plan->arena, (size_t)(p->replica_count + count), sizeof *ids);
@@ -311,7 +311,7 @@ static bool await_sizes(struct action_plan *plan, const struct model *m)
         const struct model_broker *b = &m->brokers[i];
         if (b->alive && !model_known(b->size_bytes)) {
             plan->pending = b->size_bytes != MODEL_DENIED;
-            text_add(plan->verdict,
+            text_add(plan->notice,
                      plan->pending ? "Waiting for broker %d to report its replica sizes."
                                    : "Cannot balance: not authorized to describe the log "
                                      "directories of broker %d.",
@@ -326,17 +326,17 @@ static bool await_sizes(struct action_plan *plan, const struct model *m)
 static void warn_blocked(struct action_plan *plan, const struct model *m)
 {
     int blocked = 0;
-    for (int i = 0; i < plan->row_count && plan->copies; i++) {
+    for (int i = 0; i < plan->row_count && plan->copies_data; i++) {
         const struct action_row *row = &plan->rows[i];
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         blocked += row->to_replicas.count >= row->replicas.count && action_row_changes(plan, row) &&
                    action_copy_blocks_writes(p);
     }
     if (blocked > 0) {
-        text_add(plan->verdict,
+        text_add(plan->notice,
                  "%s%d partition%s will reject acks=all writes until copied, because "
                  "min.insync.replicas exceeds the current replica count.",
-                 plan->verdict[0] == '\0' ? "" : " ", blocked, action_plural(blocked));
+                 plan->notice[0] == '\0' ? "" : " ", blocked, action_plural(blocked));
     }
 }
 
@@ -344,7 +344,7 @@ static void warn_blocked(struct action_plan *plan, const struct model *m)
 static bool fills_disk(struct action_plan *plan, const struct model *m)
 {
     char size[TEXT_MAX];
-    for (int i = 0; i < m->broker_count && plan->copies; i++) {
+    for (int i = 0; i < m->broker_count && plan->copies_data; i++) {
         const struct model_broker *b = &m->brokers[i];
         int64_t bytes = 0;
         for (int k = 0; k < plan->row_count; k++) {
@@ -354,7 +354,7 @@ static bool fills_disk(struct action_plan *plan, const struct model *m)
             bytes += comes && model_known(row->end) ? row->end : 0;
         }
         if (action_lacks_disk_space(b, bytes)) {
-            text_add(plan->verdict,
+            text_add(plan->notice,
                      "Cannot reassign: %s would be copied to broker %d, which does not have enough "
                      "free disk space.",
                      text_size(bytes, size), (int)b->id);
@@ -370,7 +370,7 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
     const struct model_broker *b = model_find_broker(m, spec->broker);
     int64_t moved = m->counted[MODEL_REASON_NOT_PREFERRED];
     if (spec->id == ACTION_BALANCE_LEADERS && plan->change_count > 0 && moved > 0) {
-        text_add(plan->verdict,
+        text_add(plan->notice,
                  "%" PRId64 " partition%s not on the preferred leader: run elect first, or "
                  "automatic leader rebalancing will upset the balance.",
                  moved, action_plural(moved));
@@ -378,7 +378,7 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
         return;
     }
     if (spec->id == ACTION_SPREAD && !b->alive) {
-        text_add(plan->verdict, "Cannot reassign: broker %d is down.", (int)spec->broker);
+        text_add(plan->notice, "Cannot reassign: broker %d is down.", (int)spec->broker);
         return;
     }
     if ((spec->id == ACTION_BALANCE_BYTES && await_sizes(plan, m)) || fills_disk(plan, m)) {
@@ -387,16 +387,16 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
     plan->possible = plan->change_count > 0;
     if (spec->id == ACTION_TOPIC_REPLICAS && plan->possible) {
         const struct model_topic *t = model_find_topic(m, spec->topic);
-        action_warn_replicas(plan->verdict, spec->count, spec->count + 1, t->min_insync);
+        action_warn_replicas(plan->notice, spec->count, spec->count + 1, t->min_insync);
     }
     if (plan->row_count == 0) {
-        text_add(plan->verdict, "Nothing to do: no partition needs to be reassigned.");
-        plan->already = true;
+        text_add(plan->notice, "Nothing to do: no partition needs to be reassigned.");
+        plan->already_applied = true;
     } else if (plan->change_count == 0) {
-        text_add(plan->verdict, "Cannot reassign any partition; see the reasons above.");
+        text_add(plan->notice, "Cannot reassign any partition; see the reasons above.");
     } else if (plan->change_count < plan->row_count) {
-        text_add(plan->verdict, "%s%d partition%s will be skipped; see the reasons above.",
-                 plan->verdict[0] == '\0' ? "" : " ", plan->row_count - plan->change_count,
+        text_add(plan->notice, "%s%d partition%s will be skipped; see the reasons above.",
+                 plan->notice[0] == '\0' ? "" : " ", plan->row_count - plan->change_count,
                  action_plural(plan->row_count - plan->change_count));
     }
     warn_blocked(plan, m);
@@ -433,10 +433,10 @@ static bool reuse_previewed(struct action_plan *plan, const struct model *m,
         }
     }
     struct arena own = plan->arena;
-    struct action_detail cluster = plan->objects[0];
+    struct action_detail cluster = plan->details[0];
     *plan = *previewed;
     plan->arena = own;
-    plan->objects[0] = cluster;
+    plan->details[0] = cluster;
     plan->rows =
         arena_dup(&plan->arena, previewed->rows, (size_t)previewed->row_count * sizeof *plan->rows);
     return true;
@@ -463,7 +463,7 @@ static bool plan_rebalance(struct action_plan *plan, const struct action_spec *s
         }
     } else if (spec->id == ACTION_TOPIC_REPLICAS) {
         text_add(plan->title, "Set the replication factor of topic %s to %d",
-                 text_safe(spec->topic, safe), (int)spec->count);
+                 text_sanitize(spec->topic, safe), (int)spec->count);
         if (model_find_topic(m, spec->topic) == NULL) {
             err_set(text, "topic %.249s does not exist", spec->topic);
             return false;
@@ -472,8 +472,8 @@ static bool plan_rebalance(struct action_plan *plan, const struct action_spec *s
         text_add(plan->title, "Balance the brokers by %s", leaders ? "leaders" : "bytes");
     }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | (leaders ? 1u << ACTION_PHASE_LEADERS : 0);
-    plan->follows = true;
-    plan->copies = !leaders;
+    plan->needs_verification = true;
+    plan->copies_data = !leaders;
     plan->batch_rows = leaders ? 0 : ACTION_BATCH_COPIES;
     add_rows(&l, spec);
     describe_changes(plan, &l);
@@ -487,8 +487,8 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
 {
     char size[TEXT_MAX];
     action_brokers_list(out, r->replicas);
-    if (r->note != NULL) {
-        text_add(out, ", skipped: %s", r->note);
+    if (r->skip_reason != NULL) {
+        text_add(out, ", skipped: %s", r->skip_reason);
         return;
     }
     text_add(out, " -> ");
@@ -503,7 +503,7 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "Done: %d partition%s reassigned. Run elect to restore preferred leaders.",
-             action_tally(a).done, action_plural(action_tally(a).done));
+             action_progress(a).done, action_plural(action_progress(a).done));
 }
 
 static const char unknown_advice[] =
@@ -516,7 +516,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
-        moving += p != NULL && model_is_moving(p);
+        moving += p != NULL && model_is_reassigning(p);
     }
     text_add(now, "%d reassignment%s in progress", moving, action_plural(moving));
     return moving == 0;

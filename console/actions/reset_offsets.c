@@ -13,7 +13,7 @@
 #include "console/model/time_format.h"
 
 #define USAGE                                                                                      \
-    "expected earliest, latest, an offset, +N, -N, " MOMENT_USAGE                                  \
+    "expected earliest, latest, an offset, +N, -N, " TIME_FORMAT_USAGE                             \
     ", @FILE or none; then optionally TOPIC or TOPIC:PARTITION"
 
 static bool parse_number(const char *word, int64_t *out)
@@ -29,19 +29,19 @@ static bool parse_number(const char *word, int64_t *out)
 static bool parse_target(struct action_spec *spec, const char *word, int64_t now_ms)
 {
     if (strcmp(word, "none") == 0) {
-        spec->to = ACTION_TO_NOTHING;
+        spec->reset_target = ACTION_TO_NOTHING;
         return true;
     }
     if (strcmp(word, "earliest") == 0 || strcmp(word, "latest") == 0) {
-        spec->to = word[0] == 'e' ? ACTION_TO_EARLIEST : ACTION_TO_LATEST;
+        spec->reset_target = word[0] == 'e' ? ACTION_TO_EARLIEST : ACTION_TO_LATEST;
         return true;
     }
-    spec->to = word[0] == '+' || word[0] == '-' ? ACTION_TO_SHIFT : ACTION_TO_OFFSET;
+    spec->reset_target = word[0] == '+' || word[0] == '-' ? ACTION_TO_SHIFT : ACTION_TO_OFFSET;
     if (parse_number(word, &spec->offset)) {
         return true;
     }
-    spec->to = ACTION_TO_TIME;
-    return moment_read(word, now_ms, &spec->offset);
+    spec->reset_target = ACTION_TO_TIME;
+    return time_parse(word, now_ms, &spec->offset);
 }
 
 static bool parse_scope(struct action_spec *spec, char *word)
@@ -81,17 +81,17 @@ enum err action_spec_reset(struct action_spec *spec, const char *group, const ch
         err_set(text, "%s", USAGE);
         return ERR_INVALID;
     }
-    spec->to = file ? ACTION_TO_FILE : spec->to;
-    return file ? offsets_csv_read(target + 1, &spec->chosen, text) : ERR_NONE;
+    spec->reset_target = file ? ACTION_TO_FILE : spec->reset_target;
+    return file ? offsets_csv_read(target + 1, &spec->selection, text) : ERR_NONE;
 }
 
 static void target_text(const struct action_spec *spec, char out[TEXT_MAX])
 {
     char when[TEXT_MAX];
     out[0] = '\0';
-    switch (spec->to) {
+    switch (spec->reset_target) {
     case ACTION_TO_TIME:
-        text_add(out, "the first offset at or after %s", moment_text(spec->offset, when));
+        text_add(out, "the first offset at or after %s", time_format_local(spec->offset, when));
         break;
     case ACTION_TO_FILE:
         text_add(out, "the offsets in the file");
@@ -100,7 +100,7 @@ static void target_text(const struct action_spec *spec, char out[TEXT_MAX])
         text_add(out, "none (delete the committed offsets)");
         break;
     case ACTION_TO_JOURNAL:
-        text_add(out, "the offsets from before action %s", spec->record->id);
+        text_add(out, "the offsets from before action %s", spec->entry->id);
         break;
     case ACTION_TO_EARLIEST:
         text_add(out, "the earliest offset");
@@ -120,11 +120,11 @@ static void target_text(const struct action_spec *spec, char out[TEXT_MAX])
 }
 
 /* Returns per-partition targets (in each row's `before`), or NULL if all share one target. */
-static const struct action_record *targets_of(const struct action_spec *spec)
+static const struct journal_entry *targets_of(const struct action_spec *spec)
 {
-    return spec->to == ACTION_TO_JOURNAL ? spec->record
-           : spec->to == ACTION_TO_FILE  ? spec->chosen
-                                         : NULL;
+    return spec->reset_target == ACTION_TO_JOURNAL ? spec->entry
+           : spec->reset_target == ACTION_TO_FILE  ? spec->selection
+                                                   : NULL;
 }
 
 static int64_t clamp(int64_t offset, int64_t start, int64_t end)
@@ -151,13 +151,13 @@ static int64_t target_of(const struct action_spec *spec, const struct model_part
     int64_t committed = o->committed;
     int64_t start = p->log_start_offset;
     int64_t end = p->high_watermark;
-    if (spec->to == ACTION_TO_NOTHING) {
+    if (spec->reset_target == ACTION_TO_NOTHING) {
         return MODEL_NONE;
     }
     if (!model_known(start) || !model_known(end)) {
         return MODEL_UNKNOWN;
     }
-    switch (spec->to) {
+    switch (spec->reset_target) {
     case ACTION_TO_TIME:
         return p->found_for_ms != spec->offset ? MODEL_UNKNOWN
                : p->found_offset == MODEL_NONE ? end
@@ -167,7 +167,7 @@ static int64_t target_of(const struct action_spec *spec, const struct model_part
         return MODEL_NONE;
     case ACTION_TO_FILE:
     case ACTION_TO_JOURNAL: {
-        const struct action_record *from = targets_of(spec);
+        const struct journal_entry *from = targets_of(spec);
         const struct action_row *row = find_row(from->rows, from->row_count, o);
         ASSERT(row != NULL); /* is_selected() checked that the row exists. */
         return row->before == MODEL_NONE ? MODEL_NONE : clamp(row->before, start, end);
@@ -200,13 +200,13 @@ static int64_t stable_target(const struct action_spec *spec, const struct model_
 
 static bool is_selected(const struct action_spec *spec, const struct model_offset *o)
 {
-    const struct action_record *from = targets_of(spec);
+    const struct journal_entry *from = targets_of(spec);
     const struct action_row *row = from == NULL ? NULL : find_row(from->rows, from->row_count, o);
     if (from != NULL && (row == NULL || !model_known(row->before) || row->before == row->after)) {
         return false;
     }
-    if (from == NULL && spec->chosen != NULL &&
-        find_row(spec->chosen->rows, spec->chosen->row_count, o) == NULL) {
+    if (from == NULL && spec->selection != NULL &&
+        find_row(spec->selection->rows, spec->selection->row_count, o) == NULL) {
         return false;
     }
     return spec->topic[0] == '\0' || (strcmp(spec->topic, o->topic) == 0 &&
@@ -249,7 +249,7 @@ static const char *add_rows(struct action_plan *plan, const struct action_spec *
                             const struct model *m, const struct model_group *g,
                             const struct action_plan *previewed)
 {
-    const struct action_record *from = targets_of(spec);
+    const struct journal_entry *from = targets_of(spec);
     int count = from != NULL ? from->row_count : g->offset_count;
     const char *why = NULL;
     plan->rows = arena_array(&plan->arena, (size_t)count + 1, sizeof *plan->rows);
@@ -274,7 +274,7 @@ static const char *add_rows(struct action_plan *plan, const struct action_spec *
 
 static void validate(struct action_plan *plan, const struct model_group *g, const char *why)
 {
-    char *notice = plan->verdict;
+    char *notice = plan->notice;
     char safe[TEXT_MAX];
     bool waits = plan->pending; /* Wait for log offsets only if nothing else blocks the reset. */
     plan->pending = false;
@@ -283,7 +283,8 @@ static void validate(struct action_plan *plan, const struct model_group *g, cons
         text_add(notice, "Waiting for the group's members and offsets.");
     } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
         text_add(notice, "Cannot reset: failed to read the group's members or offsets%s%s.",
-                 g->error == NULL ? "" : ": ", g->error == NULL ? "" : text_safe(g->error, safe));
+                 g->error == NULL ? "" : ": ",
+                 g->error == NULL ? "" : text_sanitize(g->error, safe));
     } else if (g->member_count > 0) {
         text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
@@ -295,14 +296,14 @@ static void validate(struct action_plan *plan, const struct model_group *g, cons
         text_add(notice, "%s", why);
     } else if (plan->change_count == 0) {
         text_add(notice, "Nothing to do: all offsets are already at the target.");
-        plan->already = true;
+        plan->already_applied = true;
     } else {
         plan->possible = true;
     }
 }
 
 /* An undo is a single OffsetCommit, so it cannot delete offsets that the reset created. */
-static void warn_created_offsets(char notice[TEXT_MAX], const struct action_record *from)
+static void warn_created_offsets(char notice[TEXT_MAX], const struct journal_entry *from)
 {
     int created = 0;
     for (int i = 0; i < from->row_count; i++) {
@@ -322,21 +323,21 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
 {
     char safe[TEXT_MAX];
     char word[TEXT_MAX];
-    text_add(plan->title, "Reset the offsets of group %s", text_safe(spec->group, safe));
+    text_add(plan->title, "Reset the offsets of group %s", text_sanitize(spec->group, safe));
     const struct model_group *g = model_find_group(m, spec->group);
     if (g == NULL) {
         action_set_missing_group_error(m, spec->group, text);
         return false;
     }
     text_add(action_add_detail(plan, "group"), "%s, state %s, coordinator %d", safe,
-             g->state == NULL ? "unknown" : text_safe(g->state, word), (int)g->coordinator);
+             g->state == NULL ? "unknown" : text_sanitize(g->state, word), (int)g->coordinator);
     char *what = action_add_detail(plan, "what");
     text_add(what, "%s",
-             targets_of(spec) != NULL ? "the partitions listed below"
-             : spec->chosen != NULL   ? "the marked partitions"
-             : spec->topic[0] == '\0' ? "all committed offsets"
-                                      : "");
-    text_add(what, "%s", spec->topic[0] == '\0' ? "" : text_safe(spec->topic, word));
+             targets_of(spec) != NULL  ? "the partitions listed below"
+             : spec->selection != NULL ? "the marked partitions"
+             : spec->topic[0] == '\0'  ? "all committed offsets"
+                                       : "");
+    text_add(what, "%s", spec->topic[0] == '\0' ? "" : text_sanitize(spec->topic, word));
     if (spec->partition >= 0) {
         text_add(what, "-%d", (int)spec->partition);
     }
@@ -344,8 +345,8 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     text_add(action_add_detail(plan, "to"), "%s", word);
     plan->phases = 1u << ACTION_PHASE_OFFSETS;
     validate(plan, g, add_rows(plan, spec, m, g, previewed));
-    if (spec->to == ACTION_TO_JOURNAL) {
-        warn_created_offsets(plan->verdict, spec->record);
+    if (spec->reset_target == ACTION_TO_JOURNAL) {
+        warn_created_offsets(plan->notice, spec->entry);
     }
     return true;
 }
@@ -355,10 +356,10 @@ void action_set_missing_group_error(const struct model *m, const char *group, st
     char safe[TEXT_MAX];
     const struct model_part *groups = &m->parts[MODEL_GROUPS];
     if (groups->state == MODEL_READ) {
-        err_set(text, "group %.249s does not exist", text_safe(group, safe));
+        err_set(text, "group %.249s does not exist", text_sanitize(group, safe));
     } else {
         err_set(text, "not all groups could be listed%s%.300s", groups->error == NULL ? "" : ": ",
-                groups->error == NULL ? "" : text_safe(groups->error, safe));
+                groups->error == NULL ? "" : text_sanitize(groups->error, safe));
     }
 }
 
@@ -395,7 +396,7 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
     text_add(headline, "Reset: %d offset%s of group %s.", a->plan.change_count,
-             action_plural(a->plan.change_count), text_safe(a->wish.group, safe));
+             action_plural(a->plan.change_count), text_sanitize(a->spec.group, safe));
 }
 
 static const char unknown_advice[] =
@@ -424,7 +425,7 @@ static const char *advice(int16_t code)
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct model_group *g = model_find_group(m, a->wish.group);
+    const struct model_group *g = model_find_group(m, a->spec.group);
     int matching = 0;
     for (int i = 0; g != NULL && i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];

@@ -30,7 +30,7 @@ static bool parse_topic_command(struct action_spec *spec, const char *const word
     if (count < 3 || !copy_name(spec->topic, sizeof spec->topic, words[2])) {
         return false;
     }
-    spec->factor = -1;
+    spec->replication_factor = -1;
     if (strcmp(words[1], "delete") == 0) {
         spec->id = ACTION_TOPIC_DELETE;
         return count == 3;
@@ -47,7 +47,8 @@ static bool parse_topic_command(struct action_spec *spec, const char *const word
     spec->id = ACTION_TOPIC_CREATE;
     return strcmp(words[1], "create") == 0 && (count == 4 || count == 5) &&
            parse_number(words[3], 1000000, &spec->count) && spec->count > 0 &&
-           (count == 4 || (parse_number(words[4], 100, &spec->factor) && spec->factor > 0));
+           (count == 4 || (parse_number(words[4], 100, &spec->replication_factor) &&
+                           spec->replication_factor > 0));
 }
 
 static bool parse_config_command(struct action_spec *spec, const char *const words[], int count)
@@ -57,10 +58,11 @@ static bool parse_config_command(struct action_spec *spec, const char *const wor
         return false;
     }
     for (int i = 3; i < count; i++) {
-        size_t used = strlen(spec->words);
-        int size = snprintf(spec->words + used, sizeof spec->words - used, "%s%s",
+        size_t used = strlen(spec->configs);
+        int size = snprintf(spec->configs + used, sizeof spec->configs - used, "%s%s",
                             used == 0 ? "" : "\n", words[i]);
-        if (words[i][0] == '\0' || words[i][0] == '=' || size >= (int)(sizeof spec->words - used)) {
+        if (words[i][0] == '\0' || words[i][0] == '=' ||
+            size >= (int)(sizeof spec->configs - used)) {
             return false;
         }
     }
@@ -142,22 +144,22 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     (void)previewed;
     (void)text;
     action_resource_begin(plan, 1);
-    text_add(plan->title, "Create topic %s", text_safe(spec->topic, safe));
+    text_add(plan->title, "Create topic %s", text_sanitize(spec->topic, safe));
     text_add(action_add_detail(plan, "partitions"), "%d", (int)spec->count);
     char *replicas = action_add_detail(plan, "replicas");
-    if (spec->factor > 0) {
-        text_add(replicas, "%d per partition", (int)spec->factor);
+    if (spec->replication_factor > 0) {
+        text_add(replicas, "%d per partition", (int)spec->replication_factor);
     } else {
         text_add(replicas, "the cluster's default.replication.factor");
     }
     snprintf(after, sizeof after, "%d partition%s", (int)spec->count, action_plural(spec->count));
     action_resource_row(plan, spec->topic, NULL, after);
     if (!is_legal(spec->topic)) {
-        text_add(plan->verdict, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
+        text_add(plan->notice, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
     } else if (model_find_topic(m, spec->topic) != NULL) {
-        text_add(plan->verdict, "Cannot create the topic: it already exists.");
-    } else if (spec->factor > count_live_brokers(m)) {
-        text_add(plan->verdict,
+        text_add(plan->notice, "Cannot create the topic: it already exists.");
+    } else if (spec->replication_factor > count_live_brokers(m)) {
+        text_add(plan->notice,
                  "Cannot create the topic: the replication factor exceeds the %d live broker%s.",
                  count_live_brokers(m), action_plural(count_live_brokers(m)));
     } else {
@@ -174,7 +176,7 @@ static const struct model_topic *topic_of(const struct action_spec *spec, const 
     if (t == NULL) {
         err_set(text, "topic %.249s does not exist", spec->topic);
     } else {
-        text_add(plan->premises, "%s %d", uuid_format(&t->id, id), t->partition_count);
+        text_add(plan->fingerprint, "%s %d", uuid_format(&t->id, id), t->partition_count);
     }
     return t;
 }
@@ -196,17 +198,18 @@ static bool plan_grow(struct action_plan *plan, const struct action_spec *spec,
              action_plural(t->partition_count));
     snprintf(after, sizeof after, "%d partition%s", (int)spec->count, action_plural(spec->count));
     action_resource_row(plan, t->name, before, after)->topic_id = t->id;
-    text_add(plan->title, "Add partitions to topic %s", text_safe(spec->topic, safe));
+    text_add(plan->title, "Add partitions to topic %s", text_sanitize(spec->topic, safe));
     text_add(action_add_detail(plan, "from"), "%s", before);
     text_add(action_add_detail(plan, "to"), "%s", after);
-    plan->already = spec->count == t->partition_count;
+    plan->already_applied = spec->count == t->partition_count;
     plan->possible = spec->count > t->partition_count;
-    text_add(plan->verdict, "%s",
-             plan->already ? "Nothing to do: the topic already has this many partitions."
+    text_add(plan->notice, "%s",
+             plan->already_applied ? "Nothing to do: the topic already has this many partitions."
              : plan->possible
                  ? "Keys will map to different partitions, and partitions cannot be removed later."
                  : "The partition count of a topic cannot be reduced.");
-    snprintf(plan->type_name, sizeof plan->type_name, "%s", plan->possible ? spec->topic : "");
+    snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
+             plan->possible ? spec->topic : "");
     return true;
 }
 
@@ -225,13 +228,14 @@ static bool plan_delete(struct action_plan *plan, const struct action_spec *spec
     snprintf(before, sizeof before, "%d partition%s", t->partition_count,
              action_plural(t->partition_count));
     action_resource_row(plan, t->name, before, NULL)->topic_id = t->id;
-    text_add(plan->title, "Delete topic %s", text_safe(spec->topic, safe));
+    text_add(plan->title, "Delete topic %s", text_sanitize(spec->topic, safe));
     text_add(action_add_detail(plan, "with"), "%s and all records", before);
     plan->possible = !t->internal;
-    text_add(plan->verdict, "%s",
+    text_add(plan->notice, "%s",
              plan->possible ? "The topic's records will be deleted permanently."
                             : "Cannot delete an internal topic.");
-    snprintf(plan->type_name, sizeof plan->type_name, "%s", plan->possible ? spec->topic : "");
+    snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
+             plan->possible ? spec->topic : "");
     return true;
 }
 
@@ -251,24 +255,25 @@ static bool plan_group(struct action_plan *plan, const struct action_spec *spec,
     snprintf(before, sizeof before, "%d committed offset%s", g->offset_count,
              action_plural(g->offset_count));
     action_resource_row(plan, g->group, before, NULL);
-    text_add(plan->title, "Delete group %s", text_safe(spec->group, safe));
+    text_add(plan->title, "Delete group %s", text_sanitize(spec->group, safe));
     text_add(action_add_detail(plan, "state"), "%s, %d member%s",
-             g->state == NULL ? "unknown" : text_safe(g->state, safe), g->member_count,
+             g->state == NULL ? "unknown" : text_sanitize(g->state, safe), g->member_count,
              action_plural(g->member_count));
     text_add(action_add_detail(plan, "with"), "%s", before);
     if (g->members_state == MODEL_UNREAD) {
         plan->pending = true;
-        text_add(plan->verdict, "Waiting for the members of the group.");
+        text_add(plan->notice, "Waiting for the members of the group.");
     } else if (g->members_state != MODEL_READ) {
-        text_add(plan->verdict, "Cannot delete the group: failed to read its members%s%s.",
-                 g->error == NULL ? "" : ": ", g->error == NULL ? "" : text_safe(g->error, safe));
+        text_add(plan->notice, "Cannot delete the group: failed to read its members%s%s.",
+                 g->error == NULL ? "" : ": ",
+                 g->error == NULL ? "" : text_sanitize(g->error, safe));
     } else if (g->member_count > 0) {
-        text_add(plan->verdict,
+        text_add(plan->notice,
                  "Cannot delete the group: it has active members. Stop its consumers first.");
     } else {
         plan->possible = true;
-        text_add(plan->verdict, "The group's committed offsets will be deleted permanently.");
-        snprintf(plan->type_name, sizeof plan->type_name, "%s", spec->group);
+        text_add(plan->notice, "The group's committed offsets will be deleted permanently.");
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", spec->group);
     }
     return true;
 }
@@ -293,14 +298,14 @@ static bool plan_unregister(struct action_plan *plan, const struct action_spec *
     text_add(action_add_detail(plan, "broker"), "%s", word);
     text_add(action_add_detail(plan, "replicas"), "%" PRId64, b->replicas);
     if (b->alive) {
-        text_add(plan->verdict, "Cannot unregister a running broker. Stop it first.");
+        text_add(plan->notice, "Cannot unregister a running broker. Stop it first.");
     } else if (b->replicas > 0) {
-        text_add(plan->verdict,
+        text_add(plan->notice,
                  "Cannot unregister a broker that still has replicas. Drain it first.");
     } else {
         plan->possible = true;
-        text_add(plan->verdict, "The broker will register again if it is restarted.");
-        snprintf(plan->type_name, sizeof plan->type_name, "%s", id);
+        text_add(plan->notice, "The broker will register again if it is restarted.");
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", id);
     }
     return true;
 }
@@ -332,26 +337,26 @@ const char *action_resource_advice(int16_t code)
 
 static bool verify_topic(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct model_topic *t = model_find_topic(m, a->wish.topic);
+    const struct model_topic *t = model_find_topic(m, a->spec.topic);
     if (t == NULL) {
         text_add(now, "the topic does not exist");
     } else {
         text_add(now, "%d partition%s", t->partition_count, action_plural(t->partition_count));
     }
-    return a->wish.id == ACTION_TOPIC_DELETE ? t == NULL
-                                             : t != NULL && t->partition_count == a->wish.count;
+    return a->spec.id == ACTION_TOPIC_DELETE ? t == NULL
+                                             : t != NULL && t->partition_count == a->spec.count;
 }
 
 static bool verify_group(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    bool exists = model_find_group(m, a->wish.group) != NULL;
+    bool exists = model_find_group(m, a->spec.group) != NULL;
     text_add(now, "%s", exists ? "the group still exists" : "the group no longer exists");
     return !exists;
 }
 
 static bool verify_broker(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    bool exists = model_find_broker(m, a->wish.broker) != NULL;
+    bool exists = model_find_broker(m, a->spec.broker) != NULL;
     text_add(now, "%s", exists ? "the broker is still registered" : "the broker is not registered");
     return !exists;
 }

@@ -19,13 +19,13 @@ static const char skip_modified[] = "the replicas have changed since the action"
 
 /* These actions cannot be resumed: the cluster's state does not show whether an offset or resource
  * change was applied, and an unclean election must never be repeated implicitly. */
-static bool is_one_request(const struct action_record *r)
+static bool is_one_request(const struct journal_entry *r)
 {
     return (r->phases & (1u << ACTION_PHASE_RESOURCE | 1u << ACTION_PHASE_OFFSETS)) != 0 ||
            strcmp(r->kind, action_unclean.name) == 0;
 }
 
-enum err action_spec_replay(struct action_spec *spec, struct action_record *entry, bool undo,
+enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entry, bool undo,
                             struct err_text *text)
 {
     if (undo && !entry->reversible) {
@@ -38,18 +38,18 @@ enum err action_spec_replay(struct action_spec *spec, struct action_record *entr
         return ERR_UNSUPPORTED;
     }
     /* Batched actions need no such check, because the cluster's state shows what was applied. */
-    if (undo && is_one_request(entry) && strcmp(entry->ending, JOURNAL_CHANGED_NOTHING) == 0) {
+    if (undo && is_one_request(entry) && strcmp(entry->status, JOURNAL_CHANGED_NOTHING) == 0) {
         err_set(text, "action %s (%s) changed nothing, so there is nothing to undo", entry->id,
                 entry->title);
         return ERR_UNSUPPORTED;
     }
     *spec = (struct action_spec){.id = ACTION_REPLAY, .partition = -1, .broker = entry->broker};
-    spec->record = entry;
-    spec->back = undo;
+    spec->entry = entry;
+    spec->undo = undo;
     if (undo && strcmp(entry->kind, "config") == 0) {
         enum err e = action_spec_undo_config(spec, entry, text);
-        spec->record = e == ERR_NONE ? entry : NULL;
-        spec->back = true;
+        spec->entry = e == ERR_NONE ? entry : NULL;
+        spec->undo = true;
         return e;
     }
     if (!undo && is_one_request(entry)) {
@@ -61,7 +61,7 @@ enum err action_spec_replay(struct action_spec *spec, struct action_record *entr
     }
     if ((entry->phases & MOVES) == 0 && entry->group[0] != '\0') {
         spec->id = ACTION_RESET;
-        spec->to = ACTION_TO_JOURNAL;
+        spec->reset_target = ACTION_TO_JOURNAL;
         snprintf(spec->group, sizeof spec->group, "%s", entry->group);
     }
     return ERR_NONE;
@@ -85,7 +85,7 @@ static const char *blocker(const struct model_partition *p, const struct action_
                            const struct action_row *original, struct action_brokers source,
                            struct action_brokers order, int64_t leader)
 {
-    const struct action_record *entry = spec->record;
+    const struct journal_entry *entry = spec->entry;
     if (p == NULL) {
         return skip_deleted;
     }
@@ -95,7 +95,7 @@ static const char *blocker(const struct model_partition *p, const struct action_
     if ((entry->phases & MOVES) != 0 && (order.count == 0 || source.count == 0)) {
         return "a cancelled reassignment cannot be restored";
     }
-    if (model_is_moving(p) && !(spec->back && action_has_target_replicas(p, source))) {
+    if (model_is_reassigning(p) && !(spec->undo && action_has_target_replicas(p, source))) {
         return "a reassignment is in progress";
     }
     bool expected = (entry->phases & MOVES) != 0 ? action_has_target_replicas(p, source) ||
@@ -123,13 +123,13 @@ static bool adds_replica(const struct model_partition *p, struct action_brokers 
 static void add_row(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                     const struct action_row *original)
 {
-    const struct action_record *entry = spec->record;
+    const struct journal_entry *entry = spec->entry;
     const struct model_partition *p = model_find_partition(m, original->topic, original->partition);
-    struct action_brokers source = spec->back ? original->to_replicas : original->replicas;
-    struct action_brokers order = spec->back ? original->replicas : original->to_replicas;
+    struct action_brokers source = spec->undo ? original->to_replicas : original->replicas;
+    struct action_brokers order = spec->undo ? original->replicas : original->to_replicas;
     int64_t leader = p == NULL || p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
     bool elects = (entry->phases >> ACTION_PHASE_LEADERS & 1) != 0;
-    int64_t wanted = spec->back ? original->before : original->after;
+    int64_t wanted = spec->undo ? original->before : original->after;
     int64_t to = elects ? target_leader(order, wanted, leader) : leader;
     if ((entry->phases & MOVES) == 0 && p != NULL && p->replica_count > 0) {
         order = action_replicas_of(plan, p); /* An election leaves the replicas unchanged. */
@@ -144,21 +144,21 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
         .after = to,
         .replicas = p == NULL ? source : action_target_replicas(plan, p),
         .to_replicas = order,
-        .moving = p != NULL && model_is_moving(p),
-        .note = blocker(p, spec, original, source, order, to),
+        .cancel_first = p != NULL && model_is_reassigning(p),
+        .skip_reason = blocker(p, spec, original, source, order, to),
     };
-    if (original->note != NULL) {
-        row->note = skip_unchanged;
-    } else if (row->note == NULL && !action_row_changes(plan, row)) {
-        row->note = "already done";
+    if (original->skip_reason != NULL) {
+        row->skip_reason = skip_unchanged;
+    } else if (row->skip_reason == NULL && !action_row_changes(plan, row)) {
+        row->skip_reason = "already done";
         row->end = 1;
     }
-    bool copied = row->note == NULL && adds_replica(p, order);
+    bool copied = row->skip_reason == NULL && adds_replica(p, order);
     if (copied && leader == MODEL_NONE) {
-        row->note = "the partition is offline";
+        row->skip_reason = "the partition is offline";
     }
-    plan->change_count += row->note == NULL;
-    plan->copies = plan->copies || copied;
+    plan->change_count += row->skip_reason == NULL;
+    plan->copies_data = plan->copies_data || copied;
 }
 
 /* Returns true if every row is either already applied or permanently skipped. */
@@ -166,7 +166,7 @@ static bool is_obsolete(const struct action_plan *plan)
 {
     bool all = true;
     for (int i = 0; i < plan->row_count; i++) {
-        const char *note = plan->rows[i].note;
+        const char *note = plan->rows[i].skip_reason;
         all = all && note != NULL &&
               (plan->rows[i].end == 1 || note == skip_unchanged || note == skip_deleted ||
                note == skip_recreated || note == skip_modified);
@@ -180,14 +180,14 @@ static void validate(struct action_plan *plan, int matching)
     text_add(action_add_detail(plan, "partitions"), "%d: %d to change, %d already done, %d skipped",
              plan->row_count, plan->change_count, matching, skipped);
     plan->possible = plan->change_count > 0;
-    plan->already = plan->change_count == 0 && skipped == 0;
-    plan->futile = !plan->already && is_obsolete(plan);
-    if (plan->already) {
-        text_add(plan->verdict, "Nothing to do: all partitions already match the plan.");
+    plan->already_applied = plan->change_count == 0 && skipped == 0;
+    plan->obsolete = !plan->already_applied && is_obsolete(plan);
+    if (plan->already_applied) {
+        text_add(plan->notice, "Nothing to do: all partitions already match the plan.");
     } else if (plan->change_count == 0) {
-        text_add(plan->verdict, "Cannot change any partition; see the reasons above.");
+        text_add(plan->notice, "Cannot change any partition; see the reasons above.");
     } else if (skipped > 0) {
-        text_add(plan->verdict, "%d partition%s will be skipped; see the reasons above.", skipped,
+        text_add(plan->notice, "%d partition%s will be skipped; see the reasons above.", skipped,
                  action_plural(skipped));
     }
 }
@@ -197,30 +197,32 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
                         struct err_text *text)
 {
     char safe[TEXT_MAX];
-    const struct action_record *entry = spec->record;
+    const struct journal_entry *entry = spec->entry;
     (void)previewed;
     (void)text;
-    text_add(plan->title, "%s: %s", spec->back ? "Undo" : "Resume", text_safe(entry->title, safe));
+    text_add(plan->title, "%s: %s", spec->undo ? "Undo" : "Resume",
+             text_sanitize(entry->title, safe));
     plan->phases = entry->phases;
-    plan->follows = true;
+    plan->needs_verification = true;
     text_add(action_add_detail(plan, "written"), "%s, by %s%s%s", entry->id,
-             text_safe(entry->user, safe), entry->ending[0] == '\0' ? ", unfinished" : ", status: ",
-             journal_status_text(entry->ending));
+             text_sanitize(entry->user, safe),
+             entry->status[0] == '\0' ? ", unfinished" : ", status: ",
+             journal_status_text(entry->status));
     plan->rows = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->rows);
     int matching = 0;
     for (int i = 0; i < entry->row_count; i++) {
         add_row(plan, spec, m, &entry->rows[i]);
-        matching += plan->rows[i].note != NULL && plan->rows[i].end == 1;
+        matching += plan->rows[i].skip_reason != NULL && plan->rows[i].end == 1;
     }
-    plan->batch_rows = plan->copies ? ACTION_BATCH_COPIES : 0;
+    plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
     validate(plan, matching);
     return true;
 }
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline, "%s: %d partition%s.", a->wish.back ? "Undone" : "Completed",
-             action_tally(a).done, action_plural(action_tally(a).done));
+    text_add(headline, "%s: %d partition%s.", a->spec.undo ? "Undone" : "Completed",
+             action_progress(a).done, action_plural(action_progress(a).done));
 }
 
 static const char unknown_advice[] =
@@ -233,7 +235,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
-        matching += row->note == NULL && p != NULL && !model_is_moving(p) &&
+        matching += row->skip_reason == NULL && p != NULL && !model_is_reassigning(p) &&
                     action_has_target_replicas(p, row->to_replicas) &&
                     (p->leader == row->after || row->before == row->after);
     }

@@ -17,7 +17,7 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
 {
     const struct model_replica *r = model_find_replica(p, spec->broker);
     const struct model_broker *b = model_find_broker(m, spec->broker);
-    char *notice = plan->verdict;
+    char *notice = plan->notice;
     int id = (int)spec->broker;
     if (r == NULL) {
         text_add(notice, "Cannot change the leader: broker %d has no replica of this partition.",
@@ -26,11 +26,11 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
         text_add(notice, "Cannot change the leader: broker %d is down.", id);
     } else if (!r->in_sync) {
         text_add(notice, "Cannot change the leader: broker %d is not in the ISR.", id);
-    } else if (model_is_moving(p)) {
+    } else if (model_is_reassigning(p)) {
         text_add(notice, "Cannot change the leader during a reassignment. Wait for it to finish.");
     } else if (p->leader == spec->broker && p->replicas[0].broker == spec->broker) {
         text_add(notice, "Nothing to do: the broker is already the current and preferred leader.");
-        plan->already = true;
+        plan->already_applied = true;
     } else {
         plan->possible = true;
         text_add(notice, "%s",
@@ -50,14 +50,14 @@ static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
     const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
     (void)previewed;
     text_add(plan->title, "Make broker %d the leader of %s-%d", (int)spec->broker,
-             text_safe(spec->topic, safe), (int)spec->partition);
+             text_sanitize(spec->topic, safe), (int)spec->partition);
     if (p == NULL) {
         err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
-    plan->follows = true;
-    plan->to = spec->broker;
+    plan->needs_verification = true;
+    plan->new_leader = spec->broker;
     validate(plan, spec, m, p);
     struct action_row *row = action_add_single_row(plan, p, spec->broker);
     row->replicas = action_replicas_of(plan, p);
@@ -78,8 +78,8 @@ static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    text_add(headline, "Broker %d leads %s-%d.", (int)a->wish.broker,
-             text_safe(a->wish.topic, safe), (int)a->wish.partition);
+    text_add(headline, "Broker %d leads %s-%d.", (int)a->spec.broker,
+             text_sanitize(a->spec.topic, safe), (int)a->spec.partition);
 }
 
 static const char unknown_advice[] =
@@ -88,12 +88,12 @@ static const char unknown_advice[] =
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct model_partition *p = model_find_partition(m, a->wish.topic, a->wish.partition);
+    const struct model_partition *p = model_find_partition(m, a->spec.topic, a->spec.partition);
     if (p == NULL) {
         return false;
     }
     action_leader_text(m, p, now);
-    return p->leader == a->wish.broker;
+    return p->leader == a->spec.broker;
 }
 
 const struct action_ops action_set_leader = {

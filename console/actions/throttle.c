@@ -78,15 +78,15 @@ static void warn_down_brokers(struct action_plan *plan, const struct model *m)
     int count = 0;
     for (int i = 0; i < m->broker_count; i++) {
         if (!m->brokers[i].alive) {
-            text_add(plan->verdict, "%s%d",
+            text_add(plan->notice, "%s%d",
                      count++ > 0 ? ","
-                     : plan->verdict[0] == '\0'
+                     : plan->notice[0] == '\0'
                          ? "Brokers that are down keep their current throttle: "
                          : " Brokers that are down keep their current throttle: ",
                      (int)m->brokers[i].id);
         }
     }
-    text_add(plan->verdict, "%s", count > 0 ? "." : "");
+    text_add(plan->notice, "%s", count > 0 ? "." : "");
 }
 
 static bool plan_throttle(struct action_plan *plan, const struct action_spec *spec,
@@ -114,9 +114,9 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
         add_row(plan, t->name, false, t->throttled ? "*" : NULL, off ? NULL : "*");
     }
     plan->possible = read && plan->change_count > 0;
-    plan->already = read && plan->change_count == 0;
-    text_add(plan->verdict, "%s",
-             plan->already ? "Nothing to do: the throttles already match." : "");
+    plan->already_applied = read && plan->change_count == 0;
+    text_add(plan->notice, "%s",
+             plan->already_applied ? "Nothing to do: the throttles already match." : "");
     if (read) {
         warn_down_brokers(plan, m);
     }
@@ -149,7 +149,7 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "%s: updated %d broker or topic resource%s.",
-             a->wish.offset == 0 ? "Throttles removed" : "Throttle set", a->plan.change_count,
+             a->spec.offset == 0 ? "Throttles removed" : "Throttle set", a->plan.change_count,
              action_plural(a->plan.change_count));
 }
 
@@ -176,7 +176,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     }
     text_add(now, "%d broker%s and %d topic%s are throttled", brokers, action_plural(brokers),
              topics, action_plural(topics));
-    return a->wish.offset == 0 ? brokers + topics == 0 : brokers > 0 && topics == m->topic_count;
+    return a->spec.offset == 0 ? brokers + topics == 0 : brokers > 0 && topics == m->topic_count;
 }
 
 const struct action_ops action_throttle = {

@@ -47,7 +47,7 @@ struct app {
     struct ui ui;
     /* A separate client for actions and record fetches. A broker handles each connection's requests
      * in order, so a slow request on the poller's connection would delay polling. */
-    struct asker *admin;
+    struct admin_client *admin;
     struct executor executor; /* Executes the current action. */
     struct record_loader loader;
     struct context_monitor *contexts; /* NULL until the contexts view is first opened. */
@@ -62,7 +62,7 @@ struct app {
     struct journal *journal;
     bool resume_offered; /* The journal has been checked for an interrupted change to resume. */
     bool title_set;      /* The window title currently shows title_health. */
-    enum model_verdict title_health;
+    enum model_health title_health;
     bool dirty;
     bool shutting_down;
     int status;
@@ -82,7 +82,7 @@ static void begin_shutdown(struct app *app, int status)
         return;
     }
     app->shutting_down = true;
-    order_end(&app->executor);
+    executor_stop(&app->executor);
     app->status = status;
     uv_stop(&app->loop);
 }
@@ -91,11 +91,11 @@ static void process_ui_output(struct app *app);
 
 static void update_poll_scope(struct app *app)
 {
-    struct poll_want scope = poll_scope_for_ui(&app->ui, screen_rows(app->screen));
-    poll_set_want(app->poll, &scope);
+    struct poll_scope scope = poll_scope_for_ui(&app->ui, screen_rows(app->screen));
+    poll_set_scope(app->poll, &scope);
 }
 
-static void on_action_response(void *ctx, const struct action_answer *response)
+static void on_action_response(void *ctx, const struct action_response *response)
 {
     struct app *app = ctx;
     app->ui.now_ms = clock_ms();
@@ -128,7 +128,7 @@ static void process_ui_output(struct app *app)
     /* During shutdown, send no more requests but still journal an action's result. */
     if (app->shutting_down) {
         if (app->journal != NULL) {
-            ledger_follow(app->journal, &app->ui.action);
+            journal_write_outcome(app->journal, &app->ui.action);
         }
         return;
     }
@@ -142,9 +142,9 @@ static void process_ui_output(struct app *app)
         schedule_replay(app);
         return;
     }
-    recall_follow(&app->ui, app->journal);
+    journal_lookup_run(&app->ui, app->journal);
     update_poll_scope(app);
-    order_follow(&app->executor);
+    executor_advance(&app->executor);
     record_loader_update(&app->loader);
     update_context_monitor(app);
     poll_set_interval(app->poll, app->ui.interval_ms);
@@ -181,7 +181,8 @@ static void on_snapshot(void *ctx, const struct model *m)
     app->ui.now_ms = clock_ms();
     ui_show(&app->ui, m);
     process_ui_output(app); /* Journal a completed action before looking for interrupted ones. */
-    app->resume_offered = app->resume_offered || recall_offer(&app->ui, app->journal);
+    app->resume_offered =
+        app->resume_offered || journal_lookup_offer_resume(&app->ui, app->journal);
 }
 
 static void on_poll_ended(void *ctx, const char *why)
@@ -274,7 +275,7 @@ static void record_snapshot(struct app *app)
     struct err_text text = {""};
     if (app->recorder != NULL && app->ui.model != NULL &&
         recorder_add(app->recorder, app->ui.model, &text) != ERR_NONE) {
-        ui_say(&app->ui, STYLE_WARNING, "%s", text.text);
+        ui_set_message(&app->ui, STYLE_WARNING, "%s", text.text);
     }
 }
 
@@ -291,12 +292,13 @@ static void update_title_and_bell(struct app *app)
     char title[TEXT_MAX] = "";
     char safe[TEXT_MAX];
     const struct model *m = app->ui.model;
-    enum model_verdict health = m == NULL ? MODEL_VERDICT_UNKNOWN : model_judge(m);
+    enum model_health health = m == NULL ? MODEL_HEALTH_UNKNOWN : model_evaluate_health(m);
     const char *cluster = app->ui.context != NULL              ? app->ui.context
                           : m == NULL || m->cluster_id == NULL ? app->bootstrap
                                                                : m->cluster_id;
     if (health != app->title_health || !app->title_set) {
-        text_add(title, "barnabas: %s, %s", model_verdict_name(health), text_safe(cluster, safe));
+        text_add(title, "barnabas: %s, %s", model_health_name(health),
+                 text_sanitize(cluster, safe));
         screen_title(app->screen, title);
         app->title_health = health;
         app->title_set = true;
@@ -310,7 +312,7 @@ static void update_title_and_bell(struct app *app)
 static bool is_idle(const struct app *app)
 {
     enum action_state state = app->ui.action.state;
-    return app->poll == NULL || (poll_is_quiet(app->poll) && record_loader_is_idle(&app->loader) &&
+    return app->poll == NULL || (poll_is_idle(app->poll) && record_loader_is_idle(&app->loader) &&
                                  (state < ACTION_CHECKING || state == ACTION_OUTCOME));
 }
 
@@ -404,14 +406,14 @@ static enum theme_palette palette(void)
 static enum err open_cluster(struct app *app, const struct options *o, struct err_text *text)
 {
     static const struct poll_events events = {on_snapshot, on_poll_ended};
-    struct way *way = o->mock == NULL ? o->target.way : NULL;
+    struct connection_options *connection = o->mock == NULL ? o->target.connection : NULL;
     app->bootstrap = o->target.bootstrap;
     if (o->replay != NULL) {
         return ERR_NONE;
     }
     if (o->mock != NULL) {
         if (o->script != NULL) {
-            clock_hold(script_begins_ms);
+            clock_freeze(script_begins_ms);
         }
         enum err mock_error =
             mock_start(&app->loop, o->mock, 0, &app->mock, app->mock_bootstrap, text);
@@ -422,20 +424,20 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
     }
     bool scripted = o->script != NULL;
     enum err e =
-        poll_new(&app->loop, app->bootstrap, way, scripted ? SCRIPT_STAGE_MS : POLL_STAGE_MS,
+        poll_new(&app->loop, app->bootstrap, connection, scripted ? SCRIPT_STAGE_MS : POLL_STAGE_MS,
                  scripted ? SCRIPT_STAGE_MS : POLL_REQUEST_MS, &events, app, &app->poll, text);
     if (e == ERR_NONE) {
-        if (clock_is_held()) {
+        if (clock_is_frozen()) {
             poll_on_demand(app->poll);
         }
-        e = asker_new(&app->loop, app->bootstrap, way, &app->admin, text);
+        e = admin_client_new(&app->loop, app->bootstrap, connection, &app->admin, text);
         ASSERT(e == ERR_NONE); /* The poller has already validated these addresses. */
         if (o->target.read_only) {
-            asker_set_read_only(app->admin);
+            admin_client_set_read_only(app->admin);
         }
         app->journal = journal_new();
-        order_init(&app->executor, app->journal, app->admin, &app->ui.action, on_action_response,
-                   app);
+        executor_init(&app->executor, app->journal, app->admin, &app->ui.action, on_action_response,
+                      app);
         record_loader_init(&app->loader, &app->ui, app->admin, on_read, app);
         if (app->playback.folder != NULL && !o->no_history && o->mock == NULL) {
             app->recorder = recorder_new(app->playback.folder, o->redact);
@@ -450,8 +452,8 @@ static void close_cluster(struct app *app)
     mock_free(app->mock);
     if (app->poll != NULL) {
         poll_free(app->poll);
-        asker_free(app->admin);
-        order_free(&app->executor);
+        admin_client_free(app->admin);
+        executor_free(&app->executor);
         record_loader_free(&app->loader);
         journal_free(app->journal);
     }
@@ -462,7 +464,7 @@ static void load_context_names(struct ui *ui)
     char names[CONTEXT_MONITOR_MAX][CONTEXT_NAME_BYTES];
     int count = context_names(names, CONTEXT_MONITOR_MAX);
     for (int i = 0; i < count; i++) {
-        text_add(ui->named, "%s%s", i == 0 ? "" : ", ", names[i]);
+        text_add(ui->context_names, "%s%s", i == 0 ? "" : ", ", names[i]);
     }
 }
 
@@ -475,13 +477,14 @@ static void run(struct app *app, const struct options *o, const char *notice,
     app->ui.context = o->target.context;
     app->ui.read_only = o->target.read_only;
     app->ui.command_config = o->target.command_config;
-    app->ui.protect = o->target.is_protected ? o->target.context : NULL;
+    app->ui.protected_name = o->target.is_protected ? o->target.context : NULL;
     if (o->replay != NULL &&
         playback_replay(&app->playback, o->replay, &app->ui, &text) != ERR_NONE) {
         app->shutting_down = true;
         app->status = 2;
     } else {
-        ui_say(&app->ui, STYLE_WARNING, "%s", notice[0] != '\0' ? notice : o->target.notice);
+        ui_set_message(&app->ui, STYLE_WARNING, "%s",
+                       notice[0] != '\0' ? notice : o->target.notice);
         start_handles(app);
         process_ui_output(app);
         uv_run(&app->loop, UV_RUN_DEFAULT);

@@ -18,10 +18,10 @@ struct monitored_cluster {
     char name[CONTEXT_NAME_BYTES];
     struct target target;
     struct context context;
-    struct way *way;
+    struct connection_options *way;
     struct poll *poll; /* NULL if the connection could not be configured. */
     struct health_summary {
-        enum model_verdict verdict;
+        enum model_health verdict;
         int64_t taken_ms;
         char top_problem[MESSAGE_BYTES]; /* The most severe health problem. */
     } newest, completed;     /* From the latest snapshot, and from the last completed poll. */
@@ -43,7 +43,8 @@ static void on_snapshot(void *ctx, const struct model *m)
     struct monitored_cluster *w = ctx;
     struct model_reason reasons[MODEL_MAX_REASONS];
     int count = model_reasons(m, reasons);
-    w->newest = (struct health_summary){.verdict = model_judge(m), .taken_ms = m->taken_ms};
+    w->newest =
+        (struct health_summary){.verdict = model_evaluate_health(m), .taken_ms = m->taken_ms};
     if (count > 0) {
         model_reason_text(&reasons[0], w->newest.top_problem, sizeof w->newest.top_problem);
     }
@@ -78,7 +79,7 @@ static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
         e = ERR_ACCESS;
     }
     if (e == ERR_NONE) {
-        e = way_new(w->context.settings, &w->way, &text);
+        e = connection_options_new(w->context.settings, &w->way, &text);
     }
     if (e == ERR_NONE) {
         e = poll_new(loop, w->target.bootstrap, w->way, POLL_STAGE_MS, POLL_REQUEST_MS, &events, w,
@@ -88,9 +89,9 @@ static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
         snprintf(w->why, sizeof w->why, "%.299s", text.text);
         return;
     }
-    struct poll_want scope = {.parts = MODEL_VERDICT_PARTS};
+    struct poll_scope scope = {.parts = MODEL_HEALTH_PARTS};
     poll_set_interval(w->poll, CONTEXT_MONITOR_INTERVAL_MS);
-    poll_set_want(w->poll, &scope);
+    poll_set_scope(w->poll, &scope);
 }
 
 static void refresh(struct context_monitor *c)
@@ -99,12 +100,12 @@ static void refresh(struct context_monitor *c)
         const struct monitored_cluster *w = &c->clusters[i];
         c->rows[i] = (struct view_context){
             .name = w->name,
-            .where = w->target.bootstrap == NULL ? "" : w->target.bootstrap,
-            .verdict = w->completed.verdict,
+            .bootstrap = w->target.bootstrap == NULL ? "" : w->target.bootstrap,
+            .health = w->completed.verdict,
             .age_ms =
                 w->completed.taken_ms == 0 ? MODEL_UNKNOWN : clock_ms() - w->completed.taken_ms,
-            .why = w->why[0] != '\0' ? w->why : w->completed.top_problem,
-            .silent = w->why[0] != '\0',
+            .problem = w->why[0] != '\0' ? w->why : w->completed.top_problem,
+            .unreachable = w->why[0] != '\0',
         };
     }
 }
@@ -182,7 +183,7 @@ void context_monitor_stop(struct context_monitor *c)
 void context_monitor_free(struct context_monitor *c)
 {
     for (int i = 0; c != NULL && i < c->count; i++) {
-        way_free(c->clusters[i].way);
+        connection_options_free(c->clusters[i].way);
         context_free(&c->clusters[i].context);
     }
     if (c != NULL) {

@@ -31,7 +31,7 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
                                      .topic = v->scope.topic,
                                      .group = v->scope.group,
                                      .broker = v->scope.broker};
-        json_print(ui_shown(ui), &target, to);
+        json_print(ui_displayed_model(ui), &target, to);
     } else {
         table_print(&v->table, to);
     }
@@ -44,9 +44,9 @@ static void write_rows(struct ui *ui, const char *path)
     const struct view *v = ui_view(ui);
     bool unread = v->id == VIEW_CONTEXTS  ? v->contexts == NULL
                   : v->ops->shows_records ? v->messages == NULL
-                                          : ui_shown(ui) == NULL;
+                                          : ui_displayed_model(ui) == NULL;
     if (json && (v->id == VIEW_HELP || unread)) {
-        ui_say(ui, STYLE_NORMAL, "this screen has no data to export as JSON");
+        ui_set_message(ui, STYLE_NORMAL, "this screen has no data to export as JSON");
         return;
     }
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
@@ -58,9 +58,10 @@ static void write_rows(struct ui *ui, const char *path)
         written = fclose(to) == 0 && written;
     }
     if (written) {
-        ui_say(ui, STYLE_GOOD, "exported to %s%s", path, json ? " (all fields, unfiltered)" : "");
+        ui_set_message(ui, STYLE_GOOD, "exported to %s%s", path,
+                       json ? " (all fields, unfiltered)" : "");
     } else {
-        ui_say(ui, STYLE_WARNING, "cannot write %s: %s", path, strerror(errno));
+        ui_set_message(ui, STYLE_WARNING, "cannot write %s: %s", path, strerror(errno));
     }
 }
 
@@ -68,8 +69,8 @@ void export_run_pending(struct ui *ui, struct screen *screen)
 {
     if (ui->copy != NULL) {
         if (!screen_copy(screen, ui->copy)) {
-            ui_say(ui, STYLE_WARNING,
-                   "this terminal has no clipboard; press w to export to a file");
+            ui_set_message(ui, STYLE_WARNING,
+                           "this terminal has no clipboard; press w to export to a file");
         }
         mem_free(ui->copy);
         ui->copy = NULL;

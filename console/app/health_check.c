@@ -7,26 +7,26 @@
 enum { RECHECK_TIMEOUT_MS = 1500, RECHECK_INTERVAL_MS = 250 };
 
 /* Data that could not be read might hide a problem, so it makes any result but critical unknown. */
-static enum model_verdict evaluate_health(const struct model *m)
+static enum model_health evaluate_health(const struct model *m)
 {
     struct model_reason reasons[MODEL_MAX_REASONS];
-    enum model_verdict health = model_judge(m);
+    enum model_health health = model_evaluate_health(m);
     int count = model_reasons(m, reasons);
-    bool unread = count > 0 && reasons[count - 1].severity == MODEL_VERDICT_UNKNOWN;
-    return unread && health != MODEL_VERDICT_CRITICAL ? MODEL_VERDICT_UNKNOWN : health;
+    bool unread = count > 0 && reasons[count - 1].severity == MODEL_HEALTH_UNKNOWN;
+    return unread && health != MODEL_HEALTH_CRITICAL ? MODEL_HEALTH_UNKNOWN : health;
 }
 
 /* Maps a snapshot's health to an exit status. */
 static int status_of(const struct model *m)
 {
     switch (evaluate_health(m)) {
-    case MODEL_VERDICT_OK:
+    case MODEL_HEALTH_OK:
         return CHECK_OK;
-    case MODEL_VERDICT_WARNING:
+    case MODEL_HEALTH_WARNING:
         return CHECK_WARNING;
-    case MODEL_VERDICT_CRITICAL:
+    case MODEL_HEALTH_CRITICAL:
         return CHECK_CRITICAL;
-    case MODEL_VERDICT_UNKNOWN:
+    case MODEL_HEALTH_UNKNOWN:
         break;
     }
     return CHECK_UNKNOWN;
@@ -42,12 +42,12 @@ static void print_check(const struct model *m, enum output_format format, FILE *
         json_print_check(m, evaluate_health(m), to);
         return;
     }
-    fprintf(to, "%-8s  cluster %s\n", model_verdict_name(evaluate_health(m)),
-            m->cluster_id == NULL ? glyph(GLYPH_MISSING) : text_safe(m->cluster_id, safe));
+    fprintf(to, "%-8s  cluster %s\n", model_health_name(evaluate_health(m)),
+            m->cluster_id == NULL ? glyph(GLYPH_MISSING) : text_sanitize(m->cluster_id, safe));
     for (int i = 0; i < count; i++) {
         const struct model_reason *r = &reasons[i];
         fprintf(to, "%-8s  %s", model_severity_name(r->severity),
-                text_safe(model_reason_text(r, text, sizeof text), safe));
+                text_sanitize(model_reason_text(r, text, sizeof text), safe));
         fprintf(to, "%s%s", r->cause[0] == '\0' ? "" : "; ", r->cause);
         fprintf(to, "%s%s\n", r->advice[0] == '\0' ? "" : ": ", r->advice);
     }
@@ -61,7 +61,7 @@ static bool is_healthy(const struct model *m)
 static int fetch_snapshot(const struct options *o, bool (*is_sufficient)(const struct model *m),
                           const struct model **m, char why[ONCE_ERROR_BYTES])
 {
-    struct poll_want scope = {.everything = true, .parts = MODEL_VERDICT_PARTS};
+    struct poll_scope scope = {.everything = true, .parts = MODEL_HEALTH_PARTS};
     return poll_snapshot_once(o, &scope, is_sufficient, m, why);
 }
 

@@ -6,9 +6,9 @@
 #include "console/ui/ui.h"
 
 /* Runs and clears the UI's pending journal lookup. Errors are shown in the status line. */
-void recall_follow(struct ui *ui, struct journal *journal);
+void journal_lookup_run(struct ui *ui, struct journal *journal);
 /* Offers to resume the cluster's interrupted action, if there is one. Returns false without
  * checking if the cluster id is unknown, the console is read-only or a prompt is open. */
-bool recall_offer(struct ui *ui, struct journal *journal);
+bool journal_lookup_offer_resume(struct ui *ui, struct journal *journal);
 
 #endif

@@ -52,7 +52,7 @@ static json_t *overview(const struct model *m, const struct view_target *target)
     struct model_counts n = model_count(m);
     json_t *o = json_object();
     set(o, "cluster_id", json_text_encode(m->cluster_id));
-    set(o, "verdict", json_text_encode(model_verdict_name(model_judge(m))));
+    set(o, "verdict", json_text_encode(model_health_name(model_evaluate_health(m))));
     set(o, "reasons", reasons_of(m));
     set(o, "quorum_leader", broker_of(m->quorum.leader));
     set(o, "brokers", number_of(n.brokers));
@@ -166,10 +166,10 @@ static json_t *replicas_of(const struct model_partition *p)
         set(o, "lag", number_of(lag.records));
         set(o, "lag_taken_ms", time_of(lag.taken_ms));
         set(o, "lag_noise", number_of(lag.noise));
-        set(o, "lag_ms", number_of(model_pace_of(r)->lag_ms));
+        set(o, "lag_ms", number_of(model_replica_progress_of(r)->lag_ms));
         set(o, "eligible", json_boolean(r->eligible));
         set(o, "size_bytes", number_of(r->size_bytes));
-        set(o, "arriving_bytes_per_second", number_of(model_pace_of(r)->size_rate));
+        set(o, "arriving_bytes_per_second", number_of(model_replica_progress_of(r)->size_rate));
         json_array_append_new(list, o);
     }
     return list;
@@ -309,7 +309,7 @@ static json_t *events(const struct model *m, const struct view_target *target)
         const struct model_event *e = &m->events[i];
         json_t *o = json_object();
         set(o, "at_ms", json_integer(e->at_ms));
-        set(o, "severity", json_text_encode(model_verdict_name(e->severity)));
+        set(o, "severity", json_text_encode(model_health_name(e->severity)));
         set(o, "object", json_text_encode(e->object));
         set(o, "what", json_text_encode(e->what));
         json_array_append_new(list, o);
@@ -335,7 +335,7 @@ static json_t *reassignments(const struct model *m, const struct view_target *ta
     for (int i = 0; i < m->topic_count; i++) {
         for (int j = 0; j < m->topics[i].partition_count; j++) {
             const struct model_partition *p = &m->topics[i].partitions[j];
-            if (model_is_moving(p)) {
+            if (model_is_reassigning(p)) {
                 json_t *o = json_object();
                 set(o, "topic", json_text_encode(m->topics[i].name));
                 set(o, "partition", json_integer(p->partition));
@@ -429,13 +429,13 @@ static void set_part(json_t *o, const char *name, struct message_part part)
 {
     char other[32];
     snprintf(other, sizeof other, "%s_hex", name);
-    bool is_text = part.size >= 0 && messages_is_text(part);
+    bool is_text = part.size >= 0 && record_page_is_text(part);
     json_t *text = is_text ? json_stringn((const char *)part.data, (size_t)part.size) : NULL;
     set(o, name, text == NULL ? json_null() : text);
     if (text == NULL && part.size >= 0) {
         size_t size = (size_t)part.size * 2 + 8;
         char *hex = mem_alloc(size);
-        messages_line(part, MESSAGES_HEX, hex, size);
+        record_page_format_line(part, RECORD_PAGE_HEX, hex, size);
         set(o, other, json_text_encode(hex));
         mem_free(hex);
     }
@@ -449,17 +449,16 @@ void json_print_contexts(const struct view_contexts *c, FILE *to)
         bool has_data = model_known(x->age_ms);
         json_t *o = json_object();
         set(o, "context", json_text_encode(x->name));
-        set(o, "verdict",
-            has_data ? json_text_encode(model_verdict_name(x->verdict)) : json_null());
-        set(o, "answers", json_boolean(!x->silent));
-        set(o, "why", json_text_encode(x->why));
-        set(o, "asked_at", json_text_encode(x->where));
+        set(o, "verdict", has_data ? json_text_encode(model_health_name(x->health)) : json_null());
+        set(o, "answers", json_boolean(!x->unreachable));
+        set(o, "why", json_text_encode(x->problem));
+        set(o, "asked_at", json_text_encode(x->bootstrap));
         json_array_append_new(list, o);
     }
     print(list, to);
 }
 
-void json_print_messages(const struct messages *m, FILE *to)
+void json_print_messages(const struct record_page *m, FILE *to)
 {
     json_t *list = json_array();
     for (size_t i = 0; i < m->count; i++) {
@@ -479,18 +478,18 @@ void json_print_messages(const struct messages *m, FILE *to)
         set_part(o, "key", from->key);
         set_part(o, "value", from->value);
         set(o, "value_bytes",
-            from->value.whole < 0 ? json_null() : json_integer(from->value.whole));
+            from->value.full_size < 0 ? json_null() : json_integer(from->value.full_size));
         set(o, "headers", headers);
         json_array_append_new(list, o);
     }
     print(list, to);
 }
 
-void json_print_check(const struct model *m, enum model_verdict verdict, FILE *to)
+void json_print_check(const struct model *m, enum model_health verdict, FILE *to)
 {
     json_t *o = json_object();
     set(o, "cluster_id", json_text_encode(m->cluster_id));
-    set(o, "verdict", json_text_encode(model_verdict_name(verdict)));
+    set(o, "verdict", json_text_encode(model_health_name(verdict)));
     set(o, "reasons", reasons_of(m));
     set(o, "taken_ms", time_of(m->taken_ms));
     print(o, to);
@@ -512,7 +511,7 @@ static json_t *object_of(const struct action_row *row)
     set(o, "name", json_text_encode(row->topic));
     set(o, "old", json_text_encode(row->from_text));
     set(o, "new", json_text_encode(row->to_text));
-    set(o, "stays", json_text_encode(row->note));
+    set(o, "stays", json_text_encode(row->skip_reason));
     return o;
 }
 
@@ -544,7 +543,7 @@ static json_t *changes_of(const struct action_plan *plan)
             set(o, "replicas_before", brokers_of(plan->rows[i].replicas));
             set(o, "replicas_after", brokers_of(plan->rows[i].to_replicas));
         }
-        set(o, "stays", json_text_encode(plan->rows[i].note));
+        set(o, "stays", json_text_encode(plan->rows[i].skip_reason));
         json_array_append_new(list, o);
     }
     return list;
@@ -560,25 +559,25 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     json_t *plan = json_object();
     char kafka[TEXT_MAX];
     if (planned) {
-        action_kafka(a, kafka);
+        action_format_kafka_cli(a, kafka);
     }
-    for (int i = 0; i < a->plan.object_count; i++) {
-        set(plan, a->plan.objects[i].label, json_text_encode(a->plan.objects[i].text));
+    for (int i = 0; i < a->plan.detail_count; i++) {
+        set(plan, a->plan.details[i].label, json_text_encode(a->plan.details[i].text));
     }
     set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
     set(o, "plan", plan);
     set(o, "changes", changes_of(&a->plan));
     set(o, "possible", json_boolean(a->plan.possible));
-    set(o, "verdict", json_text_encode(a->plan.verdict));
+    set(o, "verdict", json_text_encode(a->plan.notice));
     set(o, "kafka", json_text_encode(planned ? kafka : NULL));
     set(o, "result", json_text_encode(results[status]));
     set(o, "said", json_text_encode(ended ? a->headline : ending));
     set(o, "advice", json_text_encode(ended ? a->advice : ""));
-    set(o, "now", json_text_encode(ended ? a->now : ""));
-    struct action_tally t = action_tally(a);
+    set(o, "now", json_text_encode(ended ? a->observed : ""));
+    struct action_progress t = action_progress(a);
     set(o, "done", json_integer(t.done));
     set(o, "failed", json_integer(t.failed));
     set(o, "not_tried", json_integer(t.left));
-    set(o, "id", json_text_encode(a->record_id[0] == '\0' ? NULL : a->record_id));
+    set(o, "id", json_text_encode(a->entry_id[0] == '\0' ? NULL : a->entry_id));
     print(o, to);
 }

@@ -16,10 +16,10 @@ struct json_t;
 struct json_t *json_document(const struct model *m, const struct view_target *target);
 /* Each of these prints one JSON document followed by a newline. */
 void json_print(const struct model *m, const struct view_target *target, FILE *to);
-void json_print_messages(const struct messages *m, FILE *to);
+void json_print_messages(const struct record_page *m, FILE *to);
 void json_print_contexts(const struct view_contexts *c, FILE *to);
 /* Prints the result of --check. */
-void json_print_check(const struct model *m, enum model_verdict verdict, FILE *to);
+void json_print_check(const struct model *m, enum model_health verdict, FILE *to);
 
 /* Prints a command's plan and result. `status` is its exit status (0 to 3). `ending` is the message
  * to report if the action itself has no outcome. */

@@ -147,7 +147,7 @@ enum { OPTION_COUNT = sizeof rows / sizeof *rows, FIRST_LONG_OPTION = 256 };
 
 static const struct setting_def *setting_of(const struct option_row *row)
 {
-    const struct setting_def *def = way_rows;
+    const struct setting_def *def = client_config_defs;
     while (strcmp(def->name, row->setting) != 0) {
         def++;
     }
@@ -165,7 +165,7 @@ static const char *store_setting(struct options *o, const struct option_row *row
     if (o->target.set_count == TARGET_MAX_SET) {
         return "fewer connection options";
     }
-    o->target.set[o->target.set_count++] = (struct target_set){row->name, row->setting, value};
+    o->target.set[o->target.set_count++] = (struct target_option){row->name, row->setting, value};
     return value[0] == '\0' ? row->value : NULL;
 }
 
@@ -267,7 +267,7 @@ static enum err parse_operands(struct options *o, char **words, int count, struc
         report_unknown_command(words[0], text);
         return ERR_INVALID;
     }
-    if (c == NULL || count - 1 < c->least || count - 1 > c->most) {
+    if (c == NULL || count - 1 < c->min_args || count - 1 > c->max_args) {
         commands_usage(words[0], next, text);
         return ERR_INVALID;
     }
@@ -377,7 +377,7 @@ void options_help(FILE *to)
     fprintf(to, "\nCommands:\n  %s\n\n", commands_intro);
     for (int i = 0; i < count; i++) {
         if (commands_in_shell(&commands[i])) {
-            snprintf(left, sizeof left, "%s%s", commands[i].name, commands[i].words);
+            snprintf(left, sizeof left, "%s%s", commands[i].name, commands[i].synopsis);
             print_help_entry(to, left, help_of_command(&commands[i], help));
         }
     }
@@ -420,7 +420,7 @@ static void man_settings(struct bytes *to)
         to, "These connection settings go in a section of console.ini. Those that are Kafka client "
             "properties may also go in the file given by --command-config. If the settings contain "
             "no password, it is read from --password-file or BARNABAS_PASSWORD, or prompted for.");
-    for (const struct setting_def *def = way_rows; def->name != NULL; def++) {
+    for (const struct setting_def *def = client_config_defs; def->name != NULL; def++) {
         if (def->effect == EFFECT_IMPLEMENTED) {
             man_term(to, def->name, def->doc);
         }
@@ -453,7 +453,7 @@ static void man_commands(struct bytes *to, bool in_shell)
     const struct command *commands = commands_table(&count);
     for (int i = 0; i < count; i++) {
         if (commands_in_shell(&commands[i]) == in_shell) {
-            snprintf(left, sizeof left, "%s%s", commands[i].name, commands[i].words);
+            snprintf(left, sizeof left, "%s%s", commands[i].name, commands[i].synopsis);
             man_term(to, left, help_of_command(&commands[i], help));
         }
     }

@@ -12,9 +12,9 @@ enum { MAX_GAP_MS = 5000, MIN_GAP_MS = 100 };
 
 char *playback_folder(void)
 {
-    char root[LEDGER_PATH_BYTES];
-    char path[LEDGER_PATH_BYTES + sizeof "/history"];
-    if (ledger_root(root, NULL) != ERR_NONE) {
+    char root[JOURNAL_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES + sizeof "/history"];
+    if (journal_root(root, NULL) != ERR_NONE) {
         return NULL;
     }
     snprintf(path, sizeof path, "%s/history", root);
@@ -28,7 +28,7 @@ char *playback_path(const char *folder, const char *source)
         return mem_strdup(source);
     }
     if (folder != NULL) {
-        tape_newest(folder, newest, sizeof newest);
+        recording_find_newest(folder, newest, sizeof newest);
     }
     return newest[0] == '\0' ? NULL : mem_strdup(newest);
 }
@@ -41,7 +41,7 @@ void playback_init(struct playback *r, const char *folder)
 
 void playback_free(struct playback *r)
 {
-    tape_close(r->recording);
+    recording_close(r->recording);
     mem_free(r->folder);
     memset(r, 0, sizeof *r);
 }
@@ -50,12 +50,12 @@ static bool show_snapshot(struct playback *r, struct ui *ui, int index)
 {
     const struct model *m = NULL;
     struct err_text text;
-    if (tape_load(r->recording, index, &m, &text) != ERR_NONE) {
-        ui_say(ui, STYLE_WARNING, "%s", text.text);
+    if (recording_load(r->recording, index, &m, &text) != ERR_NONE) {
+        ui_set_message(ui, STYLE_WARNING, "%s", text.text);
         return false;
     }
     r->index = index;
-    ui_show_recorded(ui, m, index + 1, tape_count(r->recording));
+    ui_show_recorded(ui, m, index + 1, recording_count(r->recording));
     model_unref(m);
     return true;
 }
@@ -69,7 +69,7 @@ enum err playback_replay(struct playback *r, const char *source, struct ui *ui,
                 r->folder == NULL ? "the state directory" : r->folder);
         return ERR_NOT_FOUND;
     }
-    enum err e = tape_open(path, &r->recording, text);
+    enum err e = recording_open(path, &r->recording, text);
     mem_free(path);
     if (e != ERR_NONE) {
         return e;
@@ -84,11 +84,11 @@ enum err playback_replay(struct playback *r, const char *source, struct ui *ui,
 
 static void return_to_live(struct playback *r, struct ui *ui)
 {
-    tape_close(r->recording);
+    recording_close(r->recording);
     r->recording = NULL;
-    if (ui->past != NULL) {
+    if (ui->recorded != NULL) {
         ui_show_recorded(ui, NULL, 0, 0);
-        ui_say(ui, STYLE_NORMAL, "showing live data");
+        ui_set_message(ui, STYLE_NORMAL, "showing live data");
     }
 }
 
@@ -99,17 +99,17 @@ static bool open_recording(struct playback *r, struct ui *ui)
     char path[4096];
     const struct model *m = ui->model;
     if (r->folder == NULL || m == NULL || m->cluster_id == NULL) {
-        ui_say(ui, STYLE_NORMAL, "no recording is available");
+        ui_set_message(ui, STYLE_NORMAL, "no recording is available");
         return false;
     }
     snprintf(path, sizeof path, "%s/%s", r->folder, m->cluster_id);
-    if (tape_open(path, &r->recording, &text) != ERR_NONE) {
-        ui_say(ui, STYLE_WARNING, "%s", text.text);
+    if (recording_open(path, &r->recording, &text) != ERR_NONE) {
+        ui_set_message(ui, STYLE_WARNING, "%s", text.text);
         return false;
     }
-    r->index = tape_before(r->recording, m->taken_ms) + 1;
+    r->index = recording_index_before(r->recording, m->taken_ms) + 1;
     if (r->index == 0) {
-        ui_say(ui, STYLE_NORMAL, "no earlier snapshot was recorded");
+        ui_set_message(ui, STYLE_NORMAL, "no earlier snapshot was recorded");
         return_to_live(r, ui);
     }
     return r->index > 0;
@@ -120,11 +120,11 @@ static bool open_recording(struct playback *r, struct ui *ui)
 static bool parse_seek_time(const struct playback *r, struct ui *ui, const char *word,
                             int64_t *at_ms)
 {
-    int64_t now_ms =
-        r->replay ? tape_taken_ms(r->recording, tape_count(r->recording) - 1) : ui->now_ms;
-    bool good = moment_read(word, now_ms, at_ms);
+    int64_t now_ms = r->replay ? recording_taken_ms(r->recording, recording_count(r->recording) - 1)
+                               : ui->now_ms;
+    bool good = time_parse(word, now_ms, at_ms);
     if (!good) {
-        ui_say(ui, STYLE_WARNING, ":at expects a time such as %s", MOMENT_USAGE);
+        ui_set_message(ui, STYLE_WARNING, ":at expects a time such as %s", TIME_FORMAT_USAGE);
     }
     return good;
 }
@@ -133,25 +133,25 @@ static bool parse_seek_time(const struct playback *r, struct ui *ui, const char 
  * one. */
 static int index_by_minutes(const struct playback *r, const struct ui *ui, int minutes)
 {
-    int64_t at_ms = ui_shown(ui)->taken_ms + INT64_C(60000) * minutes;
-    return minutes < 0 ? tape_before(r->recording, at_ms + 1)
-                       : tape_before(r->recording, at_ms) + 1;
+    int64_t at_ms = ui_displayed_model(ui)->taken_ms + INT64_C(60000) * minutes;
+    return minutes < 0 ? recording_index_before(r->recording, at_ms + 1)
+                       : recording_index_before(r->recording, at_ms) + 1;
 }
 
 static void go_to(struct playback *r, struct ui *ui, int to)
 {
-    int last = tape_count(r->recording) - 1;
+    int last = recording_count(r->recording) - 1;
     if (to > last && !r->replay) {
         return_to_live(r, ui);
         return;
     }
     int clamped = to < 0 ? 0 : to > last ? last : to;
-    if ((clamped != r->index || ui->past == NULL) && !show_snapshot(r, ui, clamped)) {
+    if ((clamped != r->index || ui->recorded == NULL) && !show_snapshot(r, ui, clamped)) {
         return;
     }
     if (to != clamped) {
-        ui_say(ui, STYLE_NORMAL, "%s",
-               to < 0 ? "no earlier snapshot was recorded" : "the recording ends here");
+        ui_set_message(ui, STYLE_NORMAL, "%s",
+                       to < 0 ? "no earlier snapshot was recorded" : "the recording ends here");
     }
 }
 
@@ -165,7 +165,7 @@ void playback_update(struct playback *r, struct ui *ui)
     ui->step = 0;
     ui->minutes = 0;
     ui->at[0] = '\0';
-    if (!r->replay && r->recording != NULL && ui->past == NULL) {
+    if (!r->replay && r->recording != NULL && ui->recorded == NULL) {
         return_to_live(r, ui); /* The user left playback with Esc. */
     }
     if ((at[0] != '\0' && !parse_seek_time(r, ui, at, &at_ms)) ||
@@ -173,7 +173,7 @@ void playback_update(struct playback *r, struct ui *ui)
         (r->recording == NULL && !open_recording(r, ui))) {
         return;
     }
-    int to = at[0] != '\0'  ? tape_before(r->recording, at_ms + 1)
+    int to = at[0] != '\0'  ? recording_index_before(r->recording, at_ms + 1)
              : minutes != 0 ? index_by_minutes(r, ui, minutes)
                             : r->index;
     go_to(r, ui, to + step);
@@ -182,9 +182,10 @@ void playback_update(struct playback *r, struct ui *ui)
 int64_t playback_gap_ms(const struct playback *r)
 {
     ASSERT(r->replay);
-    if (r->index + 1 >= tape_count(r->recording)) {
+    if (r->index + 1 >= recording_count(r->recording)) {
         return -1;
     }
-    int64_t gap = tape_taken_ms(r->recording, r->index + 1) - tape_taken_ms(r->recording, r->index);
+    int64_t gap =
+        recording_taken_ms(r->recording, r->index + 1) - recording_taken_ms(r->recording, r->index);
     return gap < MIN_GAP_MS ? MIN_GAP_MS : gap > MAX_GAP_MS ? MAX_GAP_MS : gap;
 }

@@ -6,10 +6,10 @@
 #include "console/ui/ui.h"
 
 struct playback {
-    char *folder;           /* The history directory, or NULL if there is none. */
-    struct tape *recording; /* The open recording; NULL while live data is shown. */
-    int index;              /* Index of the displayed snapshot. */
-    bool replay;            /* Started with --replay, so there is no live data. */
+    char *folder;                /* The history directory, or NULL if there is none. */
+    struct recording *recording; /* The open recording; NULL while live data is shown. */
+    int index;                   /* Index of the displayed snapshot. */
+    bool replay;                 /* Started with --replay, so there is no live data. */
 };
 
 /* Copies `folder`, the history directory, which may be NULL. */

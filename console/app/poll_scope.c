@@ -5,18 +5,18 @@
 enum { MAX_PARTITIONS = 500 }; /* Limit on partitions polled for the topics view. */
 
 /* Adds a topic's settings and partitions, for its overrides and follower lag columns. */
-static void add_topic(const struct ui *ui, const char *name, struct poll_want *scope)
+static void add_topic(const struct ui *ui, const char *name, struct poll_scope *scope)
 {
     const struct model_topic *t = ui->model == NULL ? NULL : model_find_topic(ui->model, name);
-    poll_want_add_settings(scope, name, MODEL_NO_BROKER);
+    poll_scope_add_settings(scope, name, MODEL_NO_BROKER);
     for (int i = 0; t != NULL && i < t->partition_count; i++) {
         if (scope->partition_count < MAX_PARTITIONS) {
-            poll_want_add_partition(scope, name, t->partitions[i].partition);
+            poll_scope_add_partition(scope, name, t->partitions[i].partition);
         }
     }
 }
 
-static void add_rows(const struct ui *ui, int rows, struct poll_want *scope)
+static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)
 {
     const struct view *v = ui_view(ui);
     size_t first = 0;
@@ -24,60 +24,60 @@ static void add_rows(const struct ui *ui, int rows, struct poll_want *scope)
     for (size_t i = first; i < last; i++) {
         const struct row_id *id = &v->table.rows[v->table.shown[i]].id;
         if (v->ops->row_partitions) {
-            poll_want_add_partition(scope, id->name, (int32_t)id->number);
+            poll_scope_add_partition(scope, id->name, (int32_t)id->number);
         } else if (v->ops->row_groups) {
-            poll_want_add_group(scope, id->name);
+            poll_scope_add_group(scope, id->name);
         } else if (v->id == VIEW_TOPICS) {
             add_topic(ui, id->name, scope);
         }
     }
 }
 
-void wants_add_rows(const struct action_record *r, struct poll_want *scope)
+void poll_scope_add_entry(const struct journal_entry *r, struct poll_scope *scope)
 {
     for (int i = 0; r != NULL && i < r->row_count; i++) {
         if (r->rows[i].partition >= 0) {
             scope->parts |= 1u << MODEL_OFFSETS;
-            poll_want_add_partition(scope, r->rows[i].topic, r->rows[i].partition);
+            poll_scope_add_partition(scope, r->rows[i].topic, r->rows[i].partition);
         }
     }
 }
 
 /* Adds the data that the open action needs, whichever view it was started from. */
-static void add_action(const struct action *a, struct poll_want *scope)
+static void add_action(const struct action *a, struct poll_scope *scope)
 {
     if (a->state == ACTION_CLOSED) {
         return;
     }
-    if (a->wish.id == ACTION_THROTTLE) {
+    if (a->spec.id == ACTION_THROTTLE) {
         scope->parts |= 1u << MODEL_SETTINGS;
         scope->broker_settings = true;
     }
-    if (a->wish.id == ACTION_CONFIG) {
+    if (a->spec.id == ACTION_CONFIG) {
         scope->parts |= 1u << MODEL_SETTINGS;
-        poll_want_add_settings(scope, a->wish.topic, a->wish.broker);
+        poll_scope_add_settings(scope, a->spec.topic, a->spec.broker);
     }
-    if (a->wish.group[0] != '\0') {
+    if (a->spec.group[0] != '\0') {
         scope->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
-        poll_want_add_group(scope, a->wish.group);
-        wants_add_rows(a->wish.chosen, scope);
-        wants_add_rows(a->wish.record, scope);
-        scope->at_ms = a->wish.to == ACTION_TO_TIME ? a->wish.offset : 0;
+        poll_scope_add_group(scope, a->spec.group);
+        poll_scope_add_entry(a->spec.selection, scope);
+        poll_scope_add_entry(a->spec.entry, scope);
+        scope->at_ms = a->spec.reset_target == ACTION_TO_TIME ? a->spec.offset : 0;
     }
 }
 
-struct poll_want poll_scope_for_ui(const struct ui *ui, int rows)
+struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
 {
     const struct view *v = ui_view(ui);
     /* Every screen shows the cluster's health in its status line. */
-    struct poll_want scope = {.parts = v->ops->parts | MODEL_VERDICT_PARTS};
+    struct poll_scope scope = {.parts = v->ops->parts | MODEL_HEALTH_PARTS};
     bool scoped = v->scope.topic != NULL || v->scope.broker != MODEL_NO_BROKER;
     add_rows(ui, rows, &scope);
     if (v->scope.group != NULL) {
-        poll_want_add_group(&scope, v->scope.group);
+        poll_scope_add_group(&scope, v->scope.group);
     }
     if (v->id == VIEW_CONFIGS && scoped) {
-        poll_want_add_settings(&scope, v->scope.topic, v->scope.broker);
+        poll_scope_add_settings(&scope, v->scope.topic, v->scope.broker);
     }
     scope.broker_settings = v->id == VIEW_REASSIGNMENTS || (v->id == VIEW_CONFIGS && !scoped);
     add_action(&ui->action, &scope);

@@ -6,9 +6,9 @@
 #include "console/ui/ui.h"
 
 /* Returns the poll scope for the rows visible on a screen of `rows` lines. The caller must free it
- * or pass it to poll_set_want. */
-struct poll_want poll_scope_for_ui(const struct ui *ui, int rows);
+ * or pass it to poll_set_scope. */
+struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows);
 /* Adds the log offsets of a journal entry's partitions to the scope. `r` may be NULL. */
-void wants_add_rows(const struct action_record *r, struct poll_want *scope);
+void poll_scope_add_entry(const struct journal_entry *r, struct poll_scope *scope);
 
 #endif

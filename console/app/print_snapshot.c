@@ -41,7 +41,7 @@ static void print_view(const struct model *m, const struct view_target *target, 
     struct cell line = {.style = STYLE_NORMAL};
     view_show(v, m);
     for (int i = 0; v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
-        fprintf(out, "%s\n", text_safe(line.text, safe));
+        fprintf(out, "%s\n", text_sanitize(line.text, safe));
         line.text[0] = '\0';
     }
     table_print(&v->table, out);
@@ -53,7 +53,7 @@ static void print_errors(const struct model *m, unsigned parts, FILE *out)
     char safe[TEXT_MAX];
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         if ((parts >> i & 1) != 0 && m->parts[i].error != NULL) {
-            fprintf(out, "barnabas: %s\n", text_safe(m->parts[i].error, safe));
+            fprintf(out, "barnabas: %s\n", text_sanitize(m->parts[i].error, safe));
         }
     }
 }
@@ -77,13 +77,13 @@ static void print_model(const struct model *m, const struct view_target *target,
     }
     if (target->id == VIEW_OVERVIEW) {
         fprintf(to, "cluster  %s\n",
-                m->cluster_id == NULL ? glyph(GLYPH_MISSING) : text_safe(m->cluster_id, safe));
+                m->cluster_id == NULL ? glyph(GLYPH_MISSING) : text_sanitize(m->cluster_id, safe));
     }
     print_view(m, target, to);
     for (int i = 0; target->id == VIEW_GROUPS && i < m->group_count; i++) {
         struct view_target group = {
             .id = VIEW_GROUP, .group = m->groups[i].group, .broker = MODEL_NO_BROKER};
-        fprintf(to, "\ngroup %s\n", text_safe(m->groups[i].group, safe));
+        fprintf(to, "\ngroup %s\n", text_sanitize(m->groups[i].group, safe));
         print_view(m, &group, to);
     }
 }
@@ -103,7 +103,7 @@ static void on_poll_ended(void *ctx, const char *why)
         (o->is_sufficient == NULL || o->is_sufficient(o->model))) {
         uv_stop(&o->loop);
     }
-    if (why[0] != '\0' && poll_is_refused(o->poll)) {
+    if (why[0] != '\0' && poll_auth_failed(o->poll)) {
         o->rejected = true;
         uv_stop(&o->loop);
     }
@@ -121,15 +121,15 @@ static void format_poll_error(const struct once *o, const struct options *option
     char none[600];
     char safe[TEXT_MAX];
     if (o->rejected) {
-        snprintf(why, ONCE_ERROR_BYTES, "%s", text_safe(o->why, safe));
+        snprintf(why, ONCE_ERROR_BYTES, "%s", text_sanitize(o->why, safe));
         return;
     }
     snprintf(none, sizeof none, "no response from any broker at %s", options->target.bootstrap);
     snprintf(why, ONCE_ERROR_BYTES, "gave up after %g s: %s", (double)options->timeout_ms / 1000.0,
-             text_safe(o->why[0] == '\0' ? none : o->why, safe));
+             text_sanitize(o->why[0] == '\0' ? none : o->why, safe));
 }
 
-int poll_snapshot_once(const struct options *options, struct poll_want *scope,
+int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
                        bool (*is_sufficient)(const struct model *m), const struct model **m,
                        char why[ONCE_ERROR_BYTES])
 {
@@ -140,11 +140,11 @@ int poll_snapshot_once(const struct options *options, struct poll_want *scope,
     /* Limit each poll stage to a quarter of the timeout, so that one slow broker cannot prevent the
      * other brokers' data from being printed. */
     int64_t stage_ms = options->timeout_ms / 4;
-    if (poll_new(&o.loop, options->target.bootstrap, options->target.way,
+    if (poll_new(&o.loop, options->target.bootstrap, options->target.connection,
                  stage_ms < POLL_STAGE_MS ? stage_ms : POLL_STAGE_MS, options->timeout_ms, &events,
                  &o, &o.poll, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
-        poll_want_free(scope);
+        poll_scope_free(scope);
         uv_loop_close(&o.loop);
         return 2;
     }
@@ -152,7 +152,7 @@ int poll_snapshot_once(const struct options *options, struct poll_want *scope,
     o.timer.data = &o;
     uv_timer_start(&o.timer, on_timeout, (uint64_t)options->timeout_ms, 0);
     poll_set_interval(o.poll, POLL_MIN_GAP_MS);
-    poll_set_want(o.poll, scope);
+    poll_set_scope(o.poll, scope);
     uv_run(&o.loop, UV_RUN_DEFAULT);
     poll_free(o.poll);
     uv_close((uv_handle_t *)&o.timer, NULL);
@@ -167,17 +167,17 @@ int poll_snapshot_once(const struct options *options, struct poll_want *scope,
 static int load_last_snapshot(const struct options *options, const struct model **m)
 {
     struct err_text text;
-    struct tape *recording = NULL;
+    struct recording *recording = NULL;
     char *folder = playback_folder();
     char *path = playback_path(folder, options->replay);
     err_set(&text, "no recording found");
-    if (path != NULL && tape_open(path, &recording, &text) == ERR_NONE) {
-        tape_load(recording, tape_count(recording) - 1, m, &text);
+    if (path != NULL && recording_open(path, &recording, &text) == ERR_NONE) {
+        recording_load(recording, recording_count(recording) - 1, m, &text);
     }
     if (*m == NULL) {
         fprintf(stderr, "barnabas: %s\n", text.text);
     }
-    tape_close(recording);
+    recording_close(recording);
     mem_free(path);
     mem_free(folder);
     return *m == NULL ? 2 : 0;
@@ -192,11 +192,12 @@ static bool parse_target(const struct options *o, struct view_target *target,
     char *end = NULL;
     *target = (struct view_target){.id = o->view, .broker = MODEL_NO_BROKER};
     if (o->view == VIEW_MESSAGES) {
-        err_set(text, "usage: --once messages TOPIC:PARTITION [FROM]; FROM is %s", MESSAGES_USAGE);
+        err_set(text, "usage: --once messages TOPIC:PARTITION [FROM]; FROM is %s",
+                RECORD_PAGE_USAGE);
         target->topic = topic;
         return word != NULL && o->word_count <= 2 &&
-               text_partition(word, topic, ONCE_TOPIC_BYTES, &target->partition) &&
-               messages_read_from(o->words[1], clock_ms(), &target->from);
+               text_parse_partition(word, topic, ONCE_TOPIC_BYTES, &target->partition) &&
+               record_page_parse_start(o->words[1], clock_ms(), &target->from);
     }
     if (o->view == VIEW_GROUP) {
         err_set(text, "usage: --once group NAME");
@@ -217,24 +218,25 @@ static bool parse_target(const struct options *o, struct view_target *target,
 
 struct record_read {
     uv_loop_t loop;
-    const struct messages *messages;
+    const struct record_page *messages;
 };
 
-static void on_messages(void *ctx, const struct messages *m)
+static void on_messages(void *ctx, const struct record_page *m)
 {
     struct record_read *r = ctx;
-    r->messages = messages_ref(m);
+    r->messages = record_page_ref(m);
     uv_stop(&r->loop);
 }
 
 /* Fetches records from the partition leader. Returns a new reference, or NULL with an error in
  * `text`. */
-static const struct messages *read_messages(const struct options *o, const struct model *m,
-                                            const struct view_target *target, struct err_text *text)
+static const struct record_page *read_messages(const struct options *o, const struct model *m,
+                                               const struct view_target *target,
+                                               struct err_text *text)
 {
     struct record_read r = {.messages = NULL};
-    struct asker *admin = NULL;
-    struct peek peek = {0};
+    struct admin_client *admin = NULL;
+    struct record_fetcher peek = {0};
     const struct model_partition *p = model_find_partition(m, target->topic, target->partition);
     if (p == NULL || p->leader == MODEL_NO_BROKER) {
         err_set(text, "%.249s-%d %s", target->topic, (int)target->partition,
@@ -242,19 +244,19 @@ static const struct messages *read_messages(const struct options *o, const struc
         return NULL;
     }
     uv_loop_init(&r.loop);
-    enum err e = asker_new(&r.loop, o->target.bootstrap, o->target.way, &admin, text);
+    enum err e = admin_client_new(&r.loop, o->target.bootstrap, o->target.connection, &admin, text);
     ASSERT(e == ERR_NONE); /* The poller has already validated these addresses. */
-    asker_set_read_only(admin);
-    peek_start(&peek, admin, target->topic, target->partition, p->leader, target->from, on_messages,
-               &r);
+    admin_client_set_read_only(admin);
+    record_fetcher_start(&peek, admin, target->topic, target->partition, p->leader, target->from,
+                         on_messages, &r);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    asker_free(admin);
-    peek_free(&peek);
+    admin_client_free(admin);
+    record_fetcher_free(&peek);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     uv_loop_close(&r.loop);
     if (r.messages->error != NULL && r.messages->count == 0) {
         err_set(text, "%s", r.messages->error);
-        messages_unref(r.messages);
+        record_page_unref(r.messages);
         return NULL;
     }
     return r.messages;
@@ -294,11 +296,11 @@ static int print_snapshot(const struct options *o, const struct model *m,
     }
     if (!good) {
         char safe[TEXT_MAX];
-        fprintf(stderr, "barnabas: %s\n", text_safe(text.text, safe));
+        fprintf(stderr, "barnabas: %s\n", text_sanitize(text.text, safe));
         return 3;
     }
     print_model(m, target, o->format, stdout);
-    messages_unref(target->messages);
+    record_page_unref(target->messages);
     return fflush(stdout) == 0 ? 0 : 1;
 }
 
@@ -372,11 +374,11 @@ int print_snapshot_run(const struct options *options)
         fprintf(stderr, "barnabas: %s\n", text.text);
         return 2;
     }
-    struct poll_want scope = {.everything = target.id != VIEW_MESSAGES, .parts = parts};
+    struct poll_scope scope = {.everything = target.id != VIEW_MESSAGES, .parts = parts};
     scope.topic_settings = target.id == VIEW_TOPICS;
     scope.broker_settings = target.id == VIEW_REASSIGNMENTS;
     if (target.id == VIEW_CONFIGS && options->word_count > 0) {
-        poll_want_add_settings(&scope, target.topic, target.broker);
+        poll_scope_add_settings(&scope, target.topic, target.broker);
     } else if (target.id == VIEW_CONFIGS) {
         scope.broker_settings = true;
     }

@@ -17,7 +17,7 @@ int print_snapshot_run(const struct options *o);
  * Returns 0 and sets *m to the latest snapshot, which the caller must release, or to NULL with an
  * error message in `why`. Returns 2 after printing an error if the bootstrap addresses are
  * invalid. */
-int poll_snapshot_once(const struct options *o, struct poll_want *scope,
+int poll_snapshot_once(const struct options *o, struct poll_scope *scope,
                        bool (*is_sufficient)(const struct model *m), const struct model **m,
                        char why[ONCE_ERROR_BYTES]);
 

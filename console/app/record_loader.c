@@ -2,13 +2,13 @@
 
 #include <string.h>
 
-void record_loader_init(struct record_loader *r, struct ui *ui, struct asker *admin,
+void record_loader_init(struct record_loader *r, struct ui *ui, struct admin_client *admin,
                         void (*changed)(void *ctx), void *ctx)
 {
     *r = (struct record_loader){.ui = ui, .admin = admin, .changed = changed, .ctx = ctx};
 }
 
-static void on_messages(void *ctx, const struct messages *m)
+static void on_messages(void *ctx, const struct record_page *m)
 {
     struct record_loader *r = ctx;
     view_set_messages(ui_view(r->ui), m);
@@ -18,10 +18,10 @@ static void on_messages(void *ctx, const struct messages *m)
 /* Shows an error in place of the records when no fetch can be sent. */
 static void show_error(struct view *v, const char *why)
 {
-    struct messages *m = messages_new(v->scope.topic, v->scope.partition, v->from);
+    struct record_page *m = record_page_new(v->scope.topic, v->scope.partition, v->from);
     m->error = why;
     view_set_messages(v, m);
-    messages_unref(m);
+    record_page_unref(m);
 }
 
 void record_loader_update(struct record_loader *r)
@@ -38,15 +38,15 @@ void record_loader_update(struct record_loader *r)
     } else if (p->leader == MODEL_NO_BROKER) {
         show_error(v, "cannot read records: the partition has no leader");
     } else {
-        peek_start(&r->peek, r->admin, v->scope.topic, v->scope.partition, p->leader, v->from,
-                   on_messages, r);
+        record_fetcher_start(&r->peek, r->admin, v->scope.topic, v->scope.partition, p->leader,
+                             v->from, on_messages, r);
     }
 }
 
 void record_loader_tick(struct record_loader *r)
 {
     struct view *v = ui_view(r->ui);
-    if (v->id == VIEW_MESSAGES && v->from.kind == MESSAGES_TAIL && !r->ui->paused) {
+    if (v->id == VIEW_MESSAGES && v->from.kind == RECORD_PAGE_TAIL && !r->ui->paused) {
         v->wants_messages = true;
     }
 }
@@ -58,5 +58,5 @@ bool record_loader_is_idle(const struct record_loader *r)
 
 void record_loader_free(struct record_loader *r)
 {
-    peek_free(&r->peek);
+    record_fetcher_free(&r->peek);
 }

@@ -6,15 +6,15 @@
 #include "console/ui/ui.h"
 
 struct record_loader {
-    struct peek peek;
+    struct record_fetcher peek;
     struct ui *ui;
-    struct asker *admin;
+    struct admin_client *admin;
     void (*changed)(void *ctx); /* Called after new records reach the view. */
     void *ctx;
 };
 
 /* All arguments are borrowed. `r` must stay at the same address until it is freed. */
-void record_loader_init(struct record_loader *r, struct ui *ui, struct asker *admin,
+void record_loader_init(struct record_loader *r, struct ui *ui, struct admin_client *admin,
                         void (*changed)(void *ctx), void *ctx);
 /* Starts a fetch if the current view needs records. Call it after every UI event. */
 void record_loader_update(struct record_loader *r);

@@ -28,7 +28,7 @@ struct action_run {
     bool interrupted; /* SIGINT was received. */
     bool finished;    /* The result is final, and nothing more is sent. */
     struct poll *poll;
-    struct asker *client;
+    struct admin_client *client;
     struct journal *journal;
     struct executor executor;
     struct action action;
@@ -61,26 +61,26 @@ static enum err parse_spec(const struct options *o, struct action_spec *spec, st
 }
 
 static void build_poll_scope(const struct options *o, const struct action_spec *spec,
-                             struct poll_want *want)
+                             struct poll_scope *want)
 {
-    *want = (struct poll_want){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS};
+    *want = (struct poll_scope){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS};
     if (o->command == COMMAND_RESET) {
         want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
-        poll_want_add_group(want, o->words[0]);
-        wants_add_rows(spec->chosen, want);
-        want->at_ms = spec->to == ACTION_TO_TIME ? spec->offset : 0;
+        poll_scope_add_group(want, o->words[0]);
+        poll_scope_add_entry(spec->selection, want);
+        want->at_ms = spec->reset_target == ACTION_TO_TIME ? spec->offset : 0;
     } else if (spec->id == ACTION_THROTTLE) {
         want->parts |= 1u << MODEL_SETTINGS;
         want->broker_settings = true;
     } else if (spec->id == ACTION_CONFIG) {
         want->parts |= 1u << MODEL_SETTINGS;
-        poll_want_add_settings(want, spec->topic, spec->broker);
+        poll_scope_add_settings(want, spec->topic, spec->broker);
     } else if (spec->id == ACTION_GROUP_DELETE ||
                (o->command == COMMAND_UNDO && spec->id == ACTION_RESET)) {
         want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
-        poll_want_add_group(want, spec->group);
-        wants_add_rows(spec->record, want);
-    } else if (o->command == COMMAND_REASSIGN || o->command == COMMAND_PLACE ||
+        poll_scope_add_group(want, spec->group);
+        poll_scope_add_entry(spec->entry, want);
+    } else if (o->command == COMMAND_REASSIGN || o->command == COMMAND_REBALANCE ||
                spec->id == ACTION_TOPIC_REPLICAS) {
         want->parts |= 1u << MODEL_LOG_DIRS;
     }
@@ -89,7 +89,7 @@ static void build_poll_scope(const struct options *o, const struct action_spec *
 /* Loads the journal entry to undo or resume. */
 static enum err load_entry(struct action_run *p, struct err_text *text)
 {
-    struct action_record *entry = NULL;
+    struct journal_entry *entry = NULL;
     enum err e = journal_load(p->journal, p->options->words[0], &entry, text);
     if (e == ERR_NONE) {
         e = action_spec_replay(&p->spec, entry, p->options->command == COMMAND_UNDO, text);
@@ -105,7 +105,7 @@ static enum err find_evacuation(struct action_run *p, struct err_text *text)
 {
     const char *id = p->model->cluster_id == NULL ? "" : p->model->cluster_id;
     int32_t broker = p->spec.broker;
-    struct action_record *entry = journal_find_evacuation(p->journal, id, broker);
+    struct journal_entry *entry = journal_find_evacuation(p->journal, id, broker);
     if (entry == NULL) {
         err_set(text,
                 "no active evacuation of broker %d is recorded on this machine; try: barnabas "
@@ -124,17 +124,17 @@ static void print_plan(const struct action *a, FILE *to)
 {
     char text[TEXT_MAX];
     fprintf(to, "%s\n", a->plan.title);
-    for (int i = 0; i < a->plan.object_count; i++) {
-        fprintf(to, "%-11s%s\n", a->plan.objects[i].label, a->plan.objects[i].text);
+    for (int i = 0; i < a->plan.detail_count; i++) {
+        fprintf(to, "%-11s%s\n", a->plan.details[i].label, a->plan.details[i].text);
     }
     for (int i = 0; i < a->plan.row_count && action_has_rows(a); i++) {
         fprintf(to, "  %s\n", action_row_text(a, i, text));
     }
-    if (a->plan.verdict[0] != '\0') {
-        fprintf(to, "%s\n", a->plan.verdict);
+    if (a->plan.notice[0] != '\0') {
+        fprintf(to, "%s\n", a->plan.notice);
     }
     if (a->plan.possible) {
-        action_kafka(a, text);
+        action_format_kafka_cli(a, text);
         fprintf(to, "%-11s%s\n", "Kafka CLI", text);
     }
 }
@@ -142,7 +142,7 @@ static void print_plan(const struct action *a, FILE *to)
 static void finish(struct action_run *p)
 {
     p->finished = true;
-    order_end(&p->executor);
+    executor_stop(&p->executor);
     uv_stop(&p->loop); /* Callbacks of the current loop iteration still run. */
 }
 
@@ -159,11 +159,11 @@ static void on_interrupt(uv_signal_t *signal, int number)
     finish(p);
 }
 
-static void on_response(void *ctx, const struct action_answer *response)
+static void on_response(void *ctx, const struct action_response *response)
 {
     struct action_run *p = ctx;
-    action_answered(&p->action, response, clock_ms());
-    order_follow(&p->executor);
+    action_on_response(&p->action, response, clock_ms());
+    executor_advance(&p->executor);
     if (action_wants_snapshot(&p->action, clock_ms())) {
         bool ended = p->action.state == ACTION_OUTCOME;
         uv_timer_start(&p->timeout, on_timeout,
@@ -192,11 +192,11 @@ static bool submit_names(struct action_run *p)
 /* Discards a plan that lacks data, so that it is rebuilt after the next poll. */
 static void close_pending(struct action_run *p)
 {
-    snprintf(p->why, sizeof p->why, "%s", p->action.plan.verdict);
+    snprintf(p->why, sizeof p->why, "%s", p->action.plan.notice);
     p->pending = true;
-    p->spec = p->action.wish;
-    p->action.wish.record = NULL;
-    p->action.wish.chosen = NULL;
+    p->spec = p->action.spec;
+    p->action.spec.entry = NULL;
+    p->action.spec.selection = NULL;
     action_free(&p->action);
     p->opened = false;
 }
@@ -204,7 +204,7 @@ static void close_pending(struct action_run *p)
 /* Builds and confirms the plan after a complete poll. */
 static void open_action(struct action_run *p)
 {
-    bool finds = p->options->command == COMMAND_RESTORE && p->spec.record == NULL;
+    bool finds = p->options->command == COMMAND_RESTORE && p->spec.entry == NULL;
     p->opened = true;
     if (finds && find_evacuation(p, &p->start_error) != ERR_NONE) {
         finish(p);
@@ -212,8 +212,8 @@ static void open_action(struct action_run *p)
     }
     if (action_open(&p->action, p->model, p->options->target.bootstrap, &p->spec,
                     &p->start_error) != ERR_NONE) {
-        journal_entry_free(p->spec.record);
-        journal_entry_free(p->spec.chosen);
+        journal_entry_free(p->spec.entry);
+        journal_entry_free(p->spec.selection);
         finish(p);
         return;
     }
@@ -222,9 +222,9 @@ static void open_action(struct action_run *p)
         return;
     }
     p->action.command_config = p->options->target.command_config;
-    p->action.protect = p->options->target.is_protected ? p->options->target.context : NULL;
+    p->action.protected_name = p->options->target.is_protected ? p->options->target.context : NULL;
     if (!p->options->dry_run) {
-        order_follow(&p->executor);
+        executor_advance(&p->executor);
     }
     if (!p->action.plan.possible || p->options->dry_run) {
         finish(p);
@@ -246,7 +246,7 @@ static void open_action(struct action_run *p)
 /* Prints progress to stderr after each batch. */
 static void print_progress(struct action_run *p)
 {
-    struct action_tally t = action_tally(&p->action);
+    struct action_progress t = action_progress(&p->action);
     if (p->action.state >= ACTION_READY && t.done != p->reported_count && t.left > 0) {
         p->reported_count = t.done;
         fprintf(stderr, "barnabas: %d of %d done\n", t.done, t.done + t.failed + t.left);
@@ -259,7 +259,7 @@ static void advance(struct action_run *p)
     if (p->action.state == ACTION_READY) {
         uv_timer_stop(&p->timeout); /* The request has its own timeout. */
     }
-    order_follow(&p->executor);
+    executor_advance(&p->executor);
     switch (p->action.state) {
     case ACTION_READY:
     case ACTION_VERIFYING:
@@ -289,11 +289,11 @@ static void on_snapshot(void *ctx, const struct model *m)
     }
     model_unref(p->model);
     p->model = model_ref(m);
-    if (p->opened && m->unanswered_ms == 0) {
+    if (p->opened && m->unreachable_ms == 0) {
         if (p->action.state == ACTION_VERIFYING) { /* Keep waiting while the cluster responds. */
             uv_timer_start(&p->timeout, on_timeout, (uint64_t)p->options->timeout_ms, 0);
         }
-        action_show(&p->action, m);
+        action_on_snapshot(&p->action, m);
         advance(p);
     }
 }
@@ -312,7 +312,7 @@ static void on_poll_end(void *ctx, const char *why)
         /* Controllers do not serve Metadata. */
         snprintf(p->why, sizeof p->why, "%s", cluster->error);
         finish(p);
-    } else if (why[0] != '\0' && !p->opened && poll_is_refused(p->poll)) {
+    } else if (why[0] != '\0' && !p->opened && poll_auth_failed(p->poll)) {
         p->access_denied = true;
         finish(p);
     } else if (why[0] == '\0' && p->model != NULL && !p->opened) {
@@ -328,10 +328,11 @@ static int status_of(const struct action_run *p)
     if (!p->opened) {
         return RUN_ACTION_UNKNOWN;
     }
-    if (p->start_error.text[0] != '\0' || (!a->plan.possible && !a->plan.already) || a->anew) {
+    if (p->start_error.text[0] != '\0' || (!a->plan.possible && !a->plan.already_applied) ||
+        a->replanned) {
         return RUN_ACTION_FAILED;
     }
-    if (p->options->dry_run || a->plan.already) {
+    if (p->options->dry_run || a->plan.already_applied) {
         return RUN_ACTION_DONE;
     }
     if (a->state != ACTION_OUTCOME || a->result == ACTION_UNKNOWN) {
@@ -347,7 +348,7 @@ static const char *final_message(const struct action_run *p)
     if (p->start_error.text[0] != '\0') {
         return p->start_error.text;
     }
-    if (a->anew) {
+    if (a->replanned) {
         return "Nothing was sent: the cluster changed while the plan was being checked. Review the "
                "updated plan and run the command again.";
     }
@@ -377,11 +378,11 @@ static void print_outcome(const struct action_run *p, FILE *to)
     if (a->state == ACTION_OUTCOME) {
         fprintf(to, "%s\n", a->headline);
         fprintf(to, "%s%s", a->advice, a->advice[0] == '\0' ? "" : "\n");
-        fprintf(to, "%s%s%s", a->now[0] == '\0' ? "" : "Current state: ", a->now,
-                a->now[0] == '\0' ? "" : "\n");
-        if (a->record_id[0] != '\0' && action_reversible(a) &&
+        fprintf(to, "%s%s%s", a->observed[0] == '\0' ? "" : "Current state: ", a->observed,
+                a->observed[0] == '\0' ? "" : "\n");
+        if (a->entry_id[0] != '\0' && action_reversible(a) &&
             (a->result == ACTION_DONE || a->result == ACTION_PARTIAL)) {
-            fprintf(to, "To undo: barnabas undo %s\n", a->record_id);
+            fprintf(to, "To undo: barnabas undo %s\n", a->entry_id);
         }
     } else {
         fprintf(to, "%s\n", final_message(p));
@@ -393,7 +394,7 @@ static int report(const struct action_run *p)
     char safe[TEXT_MAX];
     int status = status_of(p);
     if (p->access_denied) {
-        fprintf(stderr, "barnabas: nothing was sent: %s\n", text_safe(p->why, safe));
+        fprintf(stderr, "barnabas: nothing was sent: %s\n", text_sanitize(p->why, safe));
         return status;
     }
     if (!p->opened && p->interrupted) {
@@ -404,7 +405,7 @@ static int report(const struct action_run *p)
         fprintf(stderr, "barnabas: timed out after %g s, nothing was sent: %s\n",
                 (double)p->options->timeout_ms / 1000.0,
                 p->why[0] == '\0' ? "no complete response from the cluster"
-                                  : text_safe(p->why, safe));
+                                  : text_sanitize(p->why, safe));
         return status;
     }
     if (p->options->format == FORMAT_CSV && status == RUN_ACTION_DONE) {
@@ -415,9 +416,9 @@ static int report(const struct action_run *p)
         if (p->action.state != ACTION_CLOSED) {
             print_plan(&p->action, stdout);
         }
-        fprintf(stderr, "barnabas: %s\n", text_safe(p->start_error.text, safe));
+        fprintf(stderr, "barnabas: %s\n", text_sanitize(p->start_error.text, safe));
     } else {
-        if (!p->printed || p->action.anew) {
+        if (!p->printed || p->action.replanned) {
             print_plan(&p->action, stdout);
         }
         print_outcome(p, stdout);
@@ -442,21 +443,21 @@ static int run_journal_command(const struct options *o, struct journal *journal)
 
 static void run_loop(struct action_run *p)
 {
-    struct poll_want want;
+    struct poll_scope want;
     uv_timer_init(&p->loop, &p->timeout);
     p->timeout.data = p;
     uv_timer_start(&p->timeout, on_timeout, (uint64_t)p->options->timeout_ms, 0);
     uv_signal_init(&p->loop, &p->interrupt);
     p->interrupt.data = p;
     uv_signal_start(&p->interrupt, on_interrupt, SIGINT);
-    order_init(&p->executor, p->journal, p->client, &p->action, on_response, p);
+    executor_init(&p->executor, p->journal, p->client, &p->action, on_response, p);
     build_poll_scope(p->options, &p->spec, &want);
     poll_set_interval(p->poll, POLL_MIN_GAP_MS);
-    poll_set_want(p->poll, &want);
+    poll_set_scope(p->poll, &want);
     uv_run(&p->loop, UV_RUN_DEFAULT);
     poll_free(p->poll);
-    asker_free(p->client);
-    order_free(&p->executor);
+    admin_client_free(p->client);
+    executor_free(&p->executor);
     uv_close((uv_handle_t *)&p->timeout, NULL);
     uv_close((uv_handle_t *)&p->interrupt, NULL);
     uv_run(&p->loop, UV_RUN_DEFAULT);
@@ -481,24 +482,25 @@ static int run(struct action_run *p)
         return RUN_ACTION_FAILED;
     }
     uv_loop_init(&p->loop);
-    if (poll_new(&p->loop, o->target.bootstrap, o->target.way, POLL_STAGE_MS, o->timeout_ms,
+    if (poll_new(&p->loop, o->target.bootstrap, o->target.connection, POLL_STAGE_MS, o->timeout_ms,
                  &events, p, &p->poll, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
-        journal_entry_free(p->spec.record);
-        journal_entry_free(p->spec.chosen);
+        journal_entry_free(p->spec.entry);
+        journal_entry_free(p->spec.selection);
         uv_loop_close(&p->loop);
         return RUN_ACTION_USAGE;
     }
-    enum err e = asker_new(&p->loop, o->target.bootstrap, o->target.way, &p->client, &text);
+    enum err e =
+        admin_client_new(&p->loop, o->target.bootstrap, o->target.connection, &p->client, &text);
     ASSERT(e == ERR_NONE); /* The poller has just parsed the same addresses. */
     if (o->target.read_only) {
-        asker_set_read_only(p->client);
+        admin_client_set_read_only(p->client);
     }
     run_loop(p);
     int status = report(p);
     if (!p->opened) {
-        journal_entry_free(p->spec.record);
-        journal_entry_free(p->spec.chosen);
+        journal_entry_free(p->spec.entry);
+        journal_entry_free(p->spec.selection);
     }
     action_free(&p->action);
     model_unref(p->model);
@@ -506,7 +508,7 @@ static int run(struct action_run *p)
     return status;
 }
 
-int perform_run(const struct options *o)
+int run_action(const struct options *o)
 {
     struct action_run p;
     memset(&p, 0, sizeof p);

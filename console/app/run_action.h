@@ -1,5 +1,5 @@
 /* Runs one action from the command line, with the same validation as the interactive console.
- * perform_run() returns one of the exit codes below. */
+ * run_action() returns one of the exit codes below. */
 #ifndef CONSOLE_APP_RUN_ACTION_H
 #define CONSOLE_APP_RUN_ACTION_H
 
@@ -12,6 +12,6 @@ enum {
     RUN_ACTION_UNKNOWN = 3 /* The cluster did not respond, or the outcome is unknown. */
 };
 
-int perform_run(const struct options *o);
+int run_action(const struct options *o);
 
 #endif

@@ -204,7 +204,7 @@ static bool condition_holds(const struct model *m, const char *args)
 
 static enum script_state do_wait(struct script *s, const char *args)
 {
-    if (ui_shown(s->ui) != NULL && condition_holds(ui_shown(s->ui), args)) {
+    if (ui_displayed_model(s->ui) != NULL && condition_holds(ui_displayed_model(s->ui), args)) {
         s->since_ms = 0;
         s->current++;
         return SCRIPT_RUNNING;
@@ -213,10 +213,10 @@ static enum script_state do_wait(struct script *s, const char *args)
     if (clock_ms() - s->since_ms > WAIT_TIMEOUT_MS) {
         return fail(s, "the wait condition was not met within 60 s");
     }
-    if (!clock_is_held()) {
+    if (!clock_is_frozen()) {
         return SCRIPT_WAITING;
     }
-    clock_pass(s->ui->interval_ms);
+    clock_advance(s->ui->interval_ms);
     s->ui->refresh = true;
     return SCRIPT_RUNNING;
 }
@@ -232,12 +232,12 @@ static const char *check_pass(const char *args)
 
 static enum script_state do_pass(struct script *s, const char *args)
 {
-    if (!clock_is_held()) {
+    if (!clock_is_frozen()) {
         return fail(s, "pass requires --mock");
     }
     s->left_ms = s->left_ms == 0 ? strtol(args, NULL, 10) * 1000 : s->left_ms;
     int64_t part_ms = s->left_ms < s->ui->interval_ms ? s->left_ms : s->ui->interval_ms;
-    clock_pass(part_ms);
+    clock_advance(part_ms);
     s->ui->refresh = true;
     s->left_ms -= part_ms;
     s->current += s->left_ms == 0;
@@ -290,7 +290,7 @@ static void print_styles(void *source, FILE *to)
 
 static void print_model(void *source, FILE *to)
 {
-    write_model(ui_shown(source), to);
+    write_model(ui_displayed_model(source), to);
 }
 
 static enum script_state save_screen(struct script *s, const char *args)
@@ -305,8 +305,8 @@ static enum script_state save_styles(struct script *s, const char *args)
 
 static enum script_state save_model(struct script *s, const char *args)
 {
-    return ui_shown(s->ui) == NULL ? fail(s, "no snapshot has been received yet")
-                                   : save(s, args, print_model, s->ui);
+    return ui_displayed_model(s->ui) == NULL ? fail(s, "no snapshot has been received yet")
+                                             : save(s, args, print_model, s->ui);
 }
 
 static const struct script_verb verbs[] = {

@@ -13,7 +13,7 @@
 /* A Metadata response for 100,000 partitions is smaller than 20 MB. */
 enum { MAX_FRAME_BYTES = 64 << 20 };
 
-struct asker {
+struct admin_client {
     uv_loop_t *loop;
     uv_timer_t timer;
     struct net *net;
@@ -22,7 +22,7 @@ struct asker {
     struct cluster *forwarded;
     bool had_timeout; /* The client has closed a connection, usually after a timeout. */
     char *bootstrap;
-    struct way *connection;
+    struct connection_options *connection;
     bool read_only;
     uv_timer_t rejection_timer;
     struct list rejections; /* Rejected requests whose callbacks are still pending. */
@@ -32,18 +32,18 @@ struct asker {
 struct rejection {
     struct list link;
     char why[120];
-    void (*done)(void *ctx, const struct client_answer *result);
+    void (*done)(void *ctx, const struct client_result *result);
     void *ctx;
 };
 
-static int64_t now_ms(const struct asker *a)
+static int64_t now_ms(const struct admin_client *a)
 {
     return (int64_t)uv_now(a->loop);
 }
 
 static void on_timer(uv_timer_t *timer);
 
-static void arm_timer(struct asker *a)
+static void arm_timer(struct admin_client *a)
 {
     int64_t due = cluster_next_deadline(a->cluster);
     int64_t forwarded_due = a->forwarded == NULL ? INT64_MAX : cluster_next_deadline(a->forwarded);
@@ -58,7 +58,7 @@ static void arm_timer(struct asker *a)
 
 static void on_timer(uv_timer_t *timer)
 {
-    struct asker *a = timer->data;
+    struct admin_client *a = timer->data;
     cluster_tick(a->cluster, now_ms(a));
     if (a->forwarded != NULL) {
         cluster_tick(a->forwarded, now_ms(a));
@@ -69,7 +69,7 @@ static void on_timer(uv_timer_t *timer)
 static void on_connected(void *ctx, struct net_conn *conn)
 {
     struct cluster_link *link = ctx;
-    struct asker *a = cluster_link_ctx(link);
+    struct admin_client *a = cluster_link_ctx(link);
     (void)conn;
     cluster_link_connected(link, now_ms(a));
     arm_timer(a);
@@ -78,7 +78,7 @@ static void on_connected(void *ctx, struct net_conn *conn)
 static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
 {
     struct cluster_link *link = ctx;
-    struct asker *a = cluster_link_ctx(link);
+    struct admin_client *a = cluster_link_ctx(link);
     (void)conn;
     cluster_link_frame(link, frame, now_ms(a));
     arm_timer(a);
@@ -87,7 +87,7 @@ static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
 static void on_closed(void *ctx, struct net_conn *conn, enum err reason, const char *why)
 {
     struct cluster_link *link = ctx;
-    struct asker *a = cluster_link_ctx(link);
+    struct admin_client *a = cluster_link_ctx(link);
     (void)conn;
     cluster_link_closed(link, reason, why, now_ms(a));
     arm_timer(a);
@@ -101,8 +101,9 @@ static const struct net_conn_events net_events = {
 
 static void *open_link(void *ctx, const char *host, uint16_t port, struct cluster_link *link)
 {
-    struct asker *a = ctx;
-    return way_dial(a->connection, a->net, host, port, MAX_FRAME_BYTES, &net_events, link);
+    struct admin_client *a = ctx;
+    return connection_options_connect(a->connection, a->net, host, port, MAX_FRAME_BYTES,
+                                      &net_events, link);
 }
 
 static void send_frame(void *ctx, void *handle, struct buf *frame)
@@ -115,27 +116,28 @@ static void send_frame(void *ctx, void *handle, struct buf *frame)
 /* Closes a connection from the client side, usually because a request timed out. */
 static void close_link(void *ctx, void *handle)
 {
-    struct asker *a = ctx;
+    struct admin_client *a = ctx;
     a->had_timeout = true;
     net_close(handle, false);
 }
 
 static const struct cluster_transport transport = {open_link, send_frame, close_link};
 
-static enum err new_cluster(struct asker *a, const char *bootstrap, struct cluster **out,
+static enum err new_cluster(struct admin_client *a, const char *bootstrap, struct cluster **out,
                             struct err_text *text)
 {
     struct cluster_options options = cluster_options_default();
     options.client_id = "barnabas";
-    options.detour = "check the broker's advertised.listeners, or use --map or --socks5";
-    way_apply(a->connection, &options);
+    options.unreachable_hint = "check the broker's advertised.listeners, or use --map or --socks5";
+    connection_options_apply(a->connection, &options);
     return cluster_new(bootstrap, &options, &transport, a, out, text);
 }
 
-enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct way *connection,
-                   struct asker **out, struct err_text *text)
+enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
+                          struct connection_options *connection, struct admin_client **out,
+                          struct err_text *text)
 {
-    struct asker *a = mem_zalloc(sizeof *a);
+    struct admin_client *a = mem_zalloc(sizeof *a);
     a->connection = connection;
     enum err e = new_cluster(a, bootstrap, &a->cluster, text);
     if (e != ERR_NONE) {
@@ -157,13 +159,13 @@ enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct way *co
 
 static void on_closed_handle(uv_handle_t *handle)
 {
-    struct asker *a = handle->data;
+    struct admin_client *a = handle->data;
     if (--a->open_handles == 0) {
         mem_free(a);
     }
 }
 
-void asker_free(struct asker *a)
+void admin_client_free(struct admin_client *a)
 {
     cluster_free(a->cluster);
     if (a->forwarded != NULL) {
@@ -178,7 +180,7 @@ void asker_free(struct asker *a)
     uv_close((uv_handle_t *)&a->rejection_timer, on_closed_handle);
 }
 
-void asker_set_read_only(struct asker *a)
+void admin_client_set_read_only(struct admin_client *a)
 {
     a->read_only = true;
 }
@@ -212,18 +214,18 @@ static bool is_read_only_api(int16_t api_key)
 
 static void on_rejection_timer(uv_timer_t *timer)
 {
-    struct asker *a = timer->data;
+    struct admin_client *a = timer->data;
     LIST_FOREACH(node, &a->rejections) {
         struct rejection *r = CONTAINER_OF(node, struct rejection, link);
         list_remove(&r->link);
-        r->done(r->ctx,
-                &(struct client_answer){.error = ERR_ACCESS, .why = r->why, .not_sent = true});
+        r->done(r->ctx, &(struct client_result){
+                            .error = ERR_ACCESS, .error_message = r->why, .not_sent = true});
         mem_free(r);
     }
 }
 
 /* Rejects a request in read-only mode. A timer keeps the callback asynchronous. */
-static void reject(struct asker *a, const struct client_request *request)
+static void reject(struct admin_client *a, const struct client_request *request)
 {
     struct rejection *r = mem_zalloc(sizeof *r);
     snprintf(r->why, sizeof r->why,
@@ -243,7 +245,8 @@ static bool is_forwarded(struct cluster_target target, int16_t api_key)
            (api_key == WIRE_LIST_PARTITION_REASSIGNMENTS || api_key == WIRE_DESCRIBE_QUORUM);
 }
 
-static struct cluster *cluster_for(struct asker *a, struct cluster_target target, int16_t api_key)
+static struct cluster *cluster_for(struct admin_client *a, struct cluster_target target,
+                                   int16_t api_key)
 {
     struct err_text text;
     if (!a->had_timeout || !is_forwarded(target, api_key)) {
@@ -251,12 +254,13 @@ static struct cluster *cluster_for(struct asker *a, struct cluster_target target
     }
     if (a->forwarded == NULL) {
         enum err e = new_cluster(a, a->bootstrap, &a->forwarded, &text);
-        ASSERT(e == ERR_NONE); /* asker_new() already validated the addresses. */
+        ASSERT(e == ERR_NONE); /* admin_client_new() already validated the addresses. */
     }
     return a->forwarded;
 }
 
-void asker_send(struct asker *a, struct cluster_target target, const struct client_request *request)
+void admin_client_send(struct admin_client *a, struct cluster_target target,
+                       const struct client_request *request)
 {
     ASSERT(request->timeout_ms > 0);
     if (a->read_only && !is_read_only_api(request->api_key)) {
@@ -270,23 +274,23 @@ void asker_send(struct asker *a, struct cluster_target target, const struct clie
     arm_timer(a);
 }
 
-bool asker_at_controllers(const struct asker *a, int32_t *active)
+bool admin_client_uses_controllers(const struct admin_client *a, int32_t *active)
 {
     *active = cluster_controller_id(a->cluster);
-    return cluster_at_controllers(a->cluster);
+    return cluster_uses_controller_endpoints(a->cluster);
 }
 
-bool asker_connected(const struct asker *a, int32_t broker)
+bool admin_client_is_connected(const struct admin_client *a, int32_t broker)
 {
     return cluster_conn(a->cluster, broker) != NULL;
 }
 
-bool asker_unreachable(const struct asker *a, struct err_text *text)
+bool admin_client_is_unreachable(const struct admin_client *a, struct err_text *text)
 {
     return cluster_unreachable(a->cluster, text);
 }
 
-bool asker_refused(const struct asker *a)
+bool admin_client_auth_failed(const struct admin_client *a)
 {
-    return cluster_refused(a->cluster);
+    return cluster_auth_failed(a->cluster);
 }

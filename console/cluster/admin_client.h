@@ -8,31 +8,32 @@
 #include "common/client/cluster.h"
 
 struct uv_loop_s;
-struct asker;
-struct way;
+struct admin_client;
+struct connection_options;
 
 /* Creates a client. `bootstrap` is a comma-separated address list; a malformed list returns
  * ERR_INVALID and sets `text`. `connection` may be NULL, and must otherwise outlive the client. */
-enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct way *connection,
-                   struct asker **out, struct err_text *text);
+enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
+                          struct connection_options *connection, struct admin_client **out,
+                          struct err_text *text);
 /* Frees the client and drops pending callbacks. Do not call it from a callback. The loop must run
  * afterwards to close the handles. */
-void asker_free(struct asker *a);
+void admin_client_free(struct admin_client *a);
 /* Sends a request as cluster_send() does: `done` runs exactly once, asynchronously. A group's
  * coordinator is looked up for every request, because it may have moved. After a timeout, queries
  * that brokers forward to the controller use separate connections. */
-void asker_send(struct asker *a, struct cluster_target target,
-                const struct client_request *request);
+void admin_client_send(struct admin_client *a, struct cluster_target target,
+                       const struct client_request *request);
 /* Makes the client reject, with ERR_ACCESS, every API that is not known to be read-only. */
-void asker_set_read_only(struct asker *a);
+void admin_client_set_read_only(struct admin_client *a);
 /* Returns true if the client is bootstrapped from controllers (KIP-919). Sets *active to the active
  * controller's id, or -1. */
-bool asker_at_controllers(const struct asker *a, int32_t *active);
+bool admin_client_uses_controllers(const struct admin_client *a, int32_t *active);
 /* Returns true if a connection to `broker` is ready. */
-bool asker_connected(const struct asker *a, int32_t broker);
+bool admin_client_is_connected(const struct admin_client *a, int32_t broker);
 /* Returns true if no address is reachable. `text` then lists each address with its error. */
-bool asker_unreachable(const struct asker *a, struct err_text *text);
+bool admin_client_is_unreachable(const struct admin_client *a, struct err_text *text);
 /* Returns true if SASL or TLS authentication failed at every address. */
-bool asker_refused(const struct asker *a);
+bool admin_client_auth_failed(const struct admin_client *a);
 
 #endif

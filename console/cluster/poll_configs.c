@@ -157,7 +157,8 @@ void poll_request_log_dirs(struct poll *p)
         const struct model_broker *b = &p->draft->brokers[i];
         int32_t id = b->id;
         /* The request doubles as a liveness probe, so send it early if the broker may be down. */
-        bool maybe_down = b->silent_ms != 0 || !asker_connected(p->client, id);
+        bool maybe_down =
+            b->unresponsive_since_ms != 0 || !admin_client_is_connected(p->client, id);
         if (b->alive && (due || maybe_down) && !poll_has_overdue_call(p, id)) {
             struct call *c =
                 poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, on_log_dirs);

@@ -58,7 +58,7 @@ static void add_reassigning(const struct model *m, struct arena *arena,
         int32_t *moving = NULL;
         int32_t count = 0;
         for (int j = 0; j < t->partition_count; j++) {
-            if (model_is_moving(&t->partitions[j])) {
+            if (model_is_reassigning(&t->partitions[j])) {
                 if (moving == NULL) {
                     moving = arena_array(arena, (size_t)t->partition_count, sizeof *moving);
                 }
@@ -79,7 +79,7 @@ static bool any_reassigning(const struct model *m)
 {
     for (int i = 0; i < m->topic_count; i++) {
         for (int j = 0; j < m->topics[i].partition_count; j++) {
-            if (model_is_moving(&m->topics[i].partitions[j])) {
+            if (model_is_reassigning(&m->topics[i].partitions[j])) {
                 return true;
             }
         }

@@ -50,7 +50,7 @@ void poll_request_controllers(struct poll *p)
 static void request_cluster(struct poll *p)
 {
     int32_t active;
-    if (asker_at_controllers(p->client, &active)) {
+    if (admin_client_uses_controllers(p->client, &active)) {
         poll_request_controllers(p);
         return;
     }
@@ -224,7 +224,8 @@ static void on_quorum(struct call *c, const void *response)
 static void request_quorum(struct poll *p)
 {
     int32_t leader; /* Brokers forward DescribeQuorum to the leader; controllers do not. */
-    int32_t target = asker_at_controllers(p->client, &leader) && leader >= 0 ? leader : ANY_BROKER;
+    int32_t target =
+        admin_client_uses_controllers(p->client, &leader) && leader >= 0 ? leader : ANY_BROKER;
     struct call *c = poll_call_new(p, target, WIRE_DESCRIBE_QUORUM, MODEL_QUORUM, on_quorum);
     struct describe_quorum_request *r = c->request;
     r->topics.items = arena_array(&c->arena, 1, sizeof *r->topics.items);
@@ -243,8 +244,8 @@ static void on_reassignments(struct call *c, const void *response)
 
 static void request_reassignments(struct poll *p)
 {
-    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_LIST_PARTITION_REASSIGNMENTS, MODEL_MOVES,
-                                   on_reassignments);
+    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_LIST_PARTITION_REASSIGNMENTS,
+                                   MODEL_REASSIGNMENTS, on_reassignments);
     struct list_partition_reassignments_request *r = c->request;
     r->topics.count = -1; /* A null array requests all topics. */
     c->optional = true;
@@ -491,7 +492,8 @@ static void request_group_ends(struct poll *p)
 static void begin_followers(struct poll *p)
 {
     int32_t active;
-    if (poll_part_in_scope(p, MODEL_CLUSTER) && !asker_at_controllers(p->client, &active)) {
+    if (poll_part_in_scope(p, MODEL_CLUSTER) &&
+        !admin_client_uses_controllers(p->client, &active)) {
         request_fenced(p);
         if (p->metadata_sent_ms == p->round_began_ms) {
             request_reassignments(

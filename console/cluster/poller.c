@@ -22,17 +22,17 @@ static void add_name(struct poll_name **names, int *count, const char *name, int
     (*names)[(*count)++] = (struct poll_name){mem_strdup(name), number};
 }
 
-void poll_want_add_partition(struct poll_want *w, const char *topic, int32_t partition)
+void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition)
 {
     add_name(&w->partitions, &w->partition_count, topic, partition);
 }
 
-void poll_want_add_group(struct poll_want *w, const char *group)
+void poll_scope_add_group(struct poll_scope *w, const char *group)
 {
     add_name(&w->groups, &w->group_count, group, 0);
 }
 
-void poll_want_add_settings(struct poll_want *w, const char *topic, int32_t broker)
+void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t broker)
 {
     const char *name = topic == NULL ? "" : topic;
     /* Skip duplicates: brokers reject a request that names a resource twice. */
@@ -52,7 +52,7 @@ static void free_names(struct poll_name *names, int count)
     mem_free(names);
 }
 
-void poll_want_free(struct poll_want *w)
+void poll_scope_free(struct poll_scope *w)
 {
     free_names(w->settings, w->setting_count);
     free_names(w->partitions, w->partition_count);
@@ -113,7 +113,7 @@ static void mark_late_brokers(struct poll *p)
         if (!poll_call_is_current(c)) {
             continue;
         }
-        bool connected = c->broker == ANY_BROKER || asker_connected(p->client, c->broker);
+        bool connected = c->broker == ANY_BROKER || admin_client_is_connected(p->client, c->broker);
         if (c->broker != ANY_BROKER && !broker_is_late(p, c->broker)) {
             *MEM_PUSH(p->late, p->late_count, p->late_capacity) = c->broker;
             if (!connected) { /* A broker that is still connected may only be slow. */
@@ -132,7 +132,7 @@ void poll_keep_error(const struct call *c)
     const struct model_part *part = &p->draft->parts[c->part];
     if (c->round == p->round && part->state != MODEL_READ && p->part_errors[c->part] == NULL) {
         p->part_errors[c->part] = mem_strdup(part->error);
-        p->denied_parts |= (unsigned)(part->state == MODEL_REFUSED) << c->part;
+        p->denied_parts |= (unsigned)(part->state == MODEL_UNAUTHORIZED) << c->part;
     }
 }
 
@@ -160,7 +160,7 @@ bool poll_has_overdue_call(const struct poll *p, int32_t broker)
 static void record_late_failure(const struct call *c, const char *why)
 {
     struct model_part *part = &c->poll->draft->parts[c->part];
-    if (part->read_ms < c->sent_ms && part->state != MODEL_REFUSED) {
+    if (part->read_ms < c->sent_ms && part->state != MODEL_UNAUTHORIZED) {
         part->state = MODEL_FAILED;
         part->error = arena_strdup(&c->poll->draft->arena, why);
     }
@@ -223,8 +223,8 @@ static void publish(struct poll *p)
         if (p->part_errors[i] != NULL) {
             p->draft->parts[i].error = arena_strdup(&p->draft->arena, p->part_errors[i]);
             bool denied =
-                (p->denied_parts >> i & 1) != 0 || p->draft->parts[i].state == MODEL_REFUSED;
-            p->draft->parts[i].state = denied ? MODEL_REFUSED : MODEL_FAILED;
+                (p->denied_parts >> i & 1) != 0 || p->draft->parts[i].state == MODEL_UNAUTHORIZED;
+            p->draft->parts[i].state = denied ? MODEL_UNAUTHORIZED : MODEL_FAILED;
         }
     }
     struct model *done = p->draft;
@@ -250,8 +250,8 @@ static void handle_unreachable(struct poll *p)
     bool took_long = uv_now(p->loop) - p->round_began_ms >= POLL_REQUEST_MS;
     p->failed_rounds++;
     if (p->draft->taken_ms != 0 && (p->failed_rounds > 1 || took_long)) {
-        p->draft->unanswered_ms = clock_ms();
-        p->draft->unanswered = arena_strdup(&p->draft->arena, p->round_error);
+        p->draft->unreachable_ms = clock_ms();
+        p->draft->unreachable_error = arena_strdup(&p->draft->arena, p->round_error);
         publish(p);
     }
 }
@@ -287,8 +287,8 @@ static void on_stage_timer(uv_timer_t *timer)
 static bool controller_responded(const struct poll *p)
 {
     int32_t active;
-    return asker_at_controllers(p->client, &active) && p->part_errors[MODEL_CLUSTER] == NULL &&
-           p->draft->parts[MODEL_CLUSTER].error != NULL;
+    return admin_client_uses_controllers(p->client, &active) &&
+           p->part_errors[MODEL_CLUSTER] == NULL && p->draft->parts[MODEL_CLUSTER].error != NULL;
 }
 
 static bool cluster_was_read(const struct poll *p)
@@ -302,7 +302,7 @@ static void next_stage(struct poll *p)
     uv_timer_stop(&p->stage_timer);
     if (p->stage == STAGE_CLUSTER && !cluster_was_read(p) && !controller_responded(p)) {
         struct err_text errors;
-        if (asker_unreachable(p->client, &errors)) {
+        if (admin_client_is_unreachable(p->client, &errors)) {
             snprintf(p->round_error, sizeof p->round_error, "%s", errors.text);
         } else if (p->round_error[0] == '\0') {
             const char *why = p->draft->parts[MODEL_CLUSTER].error;
@@ -335,7 +335,7 @@ static void next_stage(struct poll *p)
     end_round(p);
 }
 
-static bool same_settings(const struct poll_want *a, const struct poll_want *b)
+static bool same_settings(const struct poll_scope *a, const struct poll_scope *b)
 {
     if (a->setting_count != b->setting_count || a->broker_settings != b->broker_settings ||
         a->topic_settings != b->topic_settings) {
@@ -370,7 +370,7 @@ static void start_round(struct poll *p)
         if (!same_settings(&p->scope, &p->next_scope)) {
             p->settings_read_ms = 0; /* Different configs are in scope, so read them now. */
         }
-        poll_want_free(&p->scope);
+        poll_scope_free(&p->scope);
         p->scope = p->next_scope;
         memset(&p->next_scope, 0, sizeof p->next_scope);
         p->has_next_scope = false;
@@ -381,15 +381,15 @@ static void start_round(struct poll *p)
     }
     p->denied_parts = 0;
     p->round_error[0] = '\0';
-    p->draft->unanswered_ms = 0;
-    p->draft->unanswered = NULL;
+    p->draft->unreachable_ms = 0;
+    p->draft->unreachable_error = NULL;
     p->is_refresh = p->refresh_requested;
     p->refresh_requested = false;
     p->listed_count = 0;
     group_listing_free(&p->listing);
     uint64_t now = uv_now(p->loop);
-    if (p->round > 0 && now > p->round_began_ms && !clock_is_held()) {
-        p->draft->asked_milli = p->sent * 1000000 / (int64_t)(now - p->round_began_ms);
+    if (p->round > 0 && now > p->round_began_ms && !clock_is_frozen()) {
+        p->draft->request_rate_milli = p->sent * 1000000 / (int64_t)(now - p->round_began_ms);
     }
     p->sent = 0;
     p->sent_to_count = 0;
@@ -459,7 +459,7 @@ static void record_failure(struct call *c, const char *why)
     }
 }
 
-static void on_response(void *ctx, const struct client_answer *result)
+static void on_response(void *ctx, const struct client_result *result)
 {
     struct call *c = ctx;
     struct poll *p = c->poll;
@@ -471,16 +471,16 @@ static void on_response(void *ctx, const struct client_answer *result)
         clear_late(p, c->broker);
         c->handler(c, result->response);
     } else if (is_awaited && p->stage == STAGE_CLUSTER && result->error == ERR_UNSUPPORTED &&
-               asker_at_controllers(p->client, &active)) {
+               admin_client_uses_controllers(p->client, &active)) {
         poll_request_controllers(p); /* The endpoint turned out to be a controller. */
     } else if (result->error == ERR_UNSUPPORTED &&
-               (c->part == MODEL_QUORUM || c->part == MODEL_MOVES)) {
+               (c->part == MODEL_QUORUM || c->part == MODEL_REASSIGNMENTS)) {
         /* Older clusters lack these APIs. That is not a failure and does not affect the health
          * status. */
         p->draft->parts[c->part].error =
-            arena_printf(&p->draft->arena, "%s: %s", c->api->name, result->why);
+            arena_printf(&p->draft->arena, "%s: %s", c->api->name, result->error_message);
     } else {
-        record_failure(c, result->why);
+        record_failure(c, result->error_message);
     }
     call_free(c);
     ASSERT(!is_awaited || p->outstanding > 0);
@@ -498,21 +498,22 @@ void poll_call_send(struct call *c, int16_t min_version)
     c->awaited = !broker_is_late(c->poll, c->broker);
     c->poll->outstanding += c->awaited;
     count_request(c->poll, c->broker);
-    asker_send(c->poll->client, c->broker == ANY_BROKER ? cluster_any() : cluster_broker(c->broker),
-               &r);
+    admin_client_send(c->poll->client,
+                      c->broker == ANY_BROKER ? cluster_any() : cluster_broker(c->broker), &r);
 }
 
-enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct way *connection,
-                  int64_t stage_ms, int64_t request_ms, const struct poll_events *events, void *ctx,
-                  struct poll **out, struct err_text *text)
+enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
+                  struct connection_options *connection, int64_t stage_ms, int64_t request_ms,
+                  const struct poll_events *events, void *ctx, struct poll **out,
+                  struct err_text *text)
 {
-    struct asker *client = NULL;
-    enum err e = asker_new(loop, bootstrap, connection, &client, text);
+    struct admin_client *client = NULL;
+    enum err e = admin_client_new(loop, bootstrap, connection, &client, text);
     if (e != ERR_NONE) {
         return e;
     }
     struct poll *p = mem_zalloc(sizeof *p);
-    asker_set_read_only(client); /* Polling must never modify the cluster. */
+    admin_client_set_read_only(client); /* Polling must never modify the cluster. */
     p->loop = loop;
     p->client = client;
     p->events = events;
@@ -542,12 +543,12 @@ static void on_closed(uv_handle_t *handle)
 
 void poll_free(struct poll *p)
 {
-    asker_free(p->client);
+    admin_client_free(p->client);
     LIST_FOREACH(node, &p->calls) {
         call_free(CONTAINER_OF(node, struct call, link));
     }
-    poll_want_free(&p->scope);
-    poll_want_free(&p->next_scope);
+    poll_scope_free(&p->scope);
+    poll_scope_free(&p->next_scope);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         mem_free(p->part_errors[i]);
     }
@@ -572,7 +573,7 @@ static bool contains(const struct poll_name *names, int count, const struct poll
 }
 
 /* Returns true if the new scope adds an object that has no data yet. */
-static bool scope_has_unread(const struct poll *p, const struct poll_want *scope)
+static bool scope_has_unread(const struct poll *p, const struct poll_scope *scope)
 {
     for (int i = 0; i < scope->partition_count; i++) {
         const struct poll_name *n = &scope->partitions[i];
@@ -602,12 +603,12 @@ static bool scope_has_unread(const struct poll *p, const struct poll_want *scope
     return false;
 }
 
-void poll_set_want(struct poll *p, struct poll_want *scope)
+void poll_set_scope(struct poll *p, struct poll_scope *scope)
 {
     if (!p->paused && scope_has_unread(p, scope)) {
         poll_now(p);
     }
-    poll_want_free(&p->next_scope);
+    poll_scope_free(&p->next_scope);
     p->next_scope = *scope;
     memset(scope, 0, sizeof *scope);
     p->has_next_scope = true;
@@ -648,12 +649,12 @@ void poll_on_demand(struct poll *p)
     p->on_demand = true;
 }
 
-bool poll_is_quiet(const struct poll *p)
+bool poll_is_idle(const struct poll *p)
 {
     return p->round > 0 && p->stage == STAGE_IDLE && !p->refresh_requested;
 }
 
-bool poll_is_refused(const struct poll *p)
+bool poll_auth_failed(const struct poll *p)
 {
-    return asker_refused(p->client);
+    return admin_client_auth_failed(p->client);
 }

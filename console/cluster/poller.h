@@ -8,7 +8,7 @@
  * Followers are sampled before leaders, so concurrent writes can overstate lag but never hide it.
  * Log end offsets are read with Kafka's DEBUGGING_REPLICA_ID (-2), which any replica serves.
  *
- * Scope: every round covers the objects on screen (struct poll_want). It also covers a rotating
+ * Scope: every round covers the objects on screen (struct poll_scope). It also covers a rotating
  * slice of the other partitions and groups, so that their rates are ready when displayed.
  *
  * Load: rounds never overlap, start at least POLL_MIN_GAP_MS apart, and are rate-limited per
@@ -29,7 +29,7 @@
 
 struct uv_loop_s;
 struct poll;
-struct way;
+struct connection_options;
 
 enum {
     POLL_MIN_GAP_MS = 500,
@@ -53,7 +53,7 @@ struct poll_name {
 };
 
 /* The data to poll, usually what is on screen. Zero-initialize it; the add functions copy names. */
-struct poll_want {
+struct poll_scope {
     unsigned parts;  /* A bit mask of 1u << model_part_id. */
     bool everything; /* Poll all partitions and groups, not only those listed below. */
     struct poll_name *partitions;
@@ -66,10 +66,10 @@ struct poll_want {
     bool broker_settings; /* Poll the configs of every broker. */
     bool topic_settings;  /* Poll the configs of every topic. */
 };
-void poll_want_add_partition(struct poll_want *w, const char *topic, int32_t partition);
-void poll_want_add_group(struct poll_want *w, const char *group);
-void poll_want_add_settings(struct poll_want *w, const char *topic, int32_t broker);
-void poll_want_free(struct poll_want *w);
+void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);
+void poll_scope_add_group(struct poll_scope *w, const char *group);
+void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t broker);
+void poll_scope_free(struct poll_scope *w);
 
 struct poll_events {
     /* Delivers a new snapshot. Call model_ref() to keep it. */
@@ -78,17 +78,18 @@ struct poll_events {
     void (*ended)(void *ctx, const char *why);
 };
 
-/* Creates a poller, which starts at the first poll_set_want(). `stage_ms` and `request_ms` are
- * timeouts. See asker_new() for `bootstrap`, `connection` and errors. */
-enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct way *connection,
-                  int64_t stage_ms, int64_t request_ms, const struct poll_events *events, void *ctx,
-                  struct poll **out, struct err_text *text);
+/* Creates a poller, which starts at the first poll_set_scope(). `stage_ms` and `request_ms` are
+ * timeouts. See admin_client_new() for `bootstrap`, `connection` and errors. */
+enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
+                  struct connection_options *connection, int64_t stage_ms, int64_t request_ms,
+                  const struct poll_events *events, void *ctx, struct poll **out,
+                  struct err_text *text);
 /* Frees the poller; no further callbacks run. Do not call it from a callback. The loop must run
  * afterwards to close the handles. */
 void poll_free(struct poll *p);
 /* Sets the scope of the next round and takes ownership of the contents of `scope`. The round starts
  * early if the scope adds an object that has no data yet. */
-void poll_set_want(struct poll *p, struct poll_want *scope);
+void poll_set_scope(struct poll *p, struct poll_scope *scope);
 void poll_set_interval(struct poll *p, int64_t interval_ms);
 void poll_set_paused(struct poll *p, bool paused);
 /* Starts a round as soon as possible, even while paused. That round publishes the metadata as soon
@@ -98,8 +99,8 @@ void poll_now(struct poll *p);
  * scope. */
 void poll_on_demand(struct poll *p);
 /* Returns true if the first round has ended and no round is running or requested. */
-bool poll_is_quiet(const struct poll *p);
+bool poll_is_idle(const struct poll *p);
 /* Returns true if SASL or TLS authentication failed at every broker, so retrying is pointless. */
-bool poll_is_refused(const struct poll *p);
+bool poll_auth_failed(const struct poll *p);
 
 #endif

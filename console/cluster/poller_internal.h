@@ -26,11 +26,11 @@ struct poll {
     uv_timer_t round_timer;
     uv_timer_t stage_timer;
     int open_handles; /* Timers not yet closed. The last close callback frees the poller. */
-    struct asker *client;
+    struct admin_client *client;
     const struct poll_events *events;
     void *ctx;
-    struct poll_want scope;
-    struct poll_want next_scope; /* Becomes the scope when the next round starts. */
+    struct poll_scope scope;
+    struct poll_scope next_scope; /* Becomes the scope when the next round starts. */
     bool has_next_scope;
     int64_t interval_ms;
     int64_t stage_ms;

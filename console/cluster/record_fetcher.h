@@ -9,30 +9,34 @@
 #include "common/base/arena.h"
 #include "console/cluster/record_page.h"
 
-struct asker;
+struct admin_client;
 
-enum { PEEK_TIMEOUT_MS = 5000, PEEK_FETCH_BYTES = 1 << 20, PEEK_MOST_FETCHES = 50 };
+enum {
+    RECORD_FETCHER_TIMEOUT_MS = 5000,
+    RECORD_FETCHER_FETCH_BYTES = 1 << 20,
+    RECORD_FETCHER_MAX_FETCHES = 50
+};
 
-struct peek {
+struct record_fetcher {
     bool busy;
-    struct asker *client;
-    struct messages *page; /* The page being filled; NULL unless busy. */
+    struct admin_client *client;
+    struct record_page *page; /* The page being filled; NULL unless busy. */
     int32_t leader;
     int64_t next; /* The next offset to fetch. */
     int fetches;
     bool out_of_range;  /* A fetch has already returned OFFSET_OUT_OF_RANGE. */
     struct arena arena; /* Holds the request in flight. */
-    void (*done)(void *ctx, const struct messages *m);
+    void (*done)(void *ctx, const struct record_page *m);
     void *ctx;
 };
 
 /* Starts reading; the fetcher must not be busy. `done` runs once, asynchronously, and must take a
  * reference to keep the page. On failure the page's `error` is set. `p` must stay at the same
  * address until `done` runs or the client is freed, which cancels the callback. */
-void peek_start(struct peek *p, struct asker *client, const char *topic, int32_t partition,
-                int32_t leader, struct messages_from from,
-                void (*done)(void *ctx, const struct messages *m), void *ctx);
+void record_fetcher_start(struct record_fetcher *p, struct admin_client *client, const char *topic,
+                          int32_t partition, int32_t leader, struct record_page_start from,
+                          void (*done)(void *ctx, const struct record_page *m), void *ctx);
 /* Frees the fetcher's memory. Free the admin client first, so that no callback is pending. */
-void peek_free(struct peek *p);
+void record_fetcher_free(struct record_fetcher *p);
 
 #endif

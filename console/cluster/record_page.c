@@ -13,31 +13,32 @@
 #include "common/base/utf8.h"
 #include "common/wire/string_codec.h"
 
-bool messages_read_from(const char *word, int64_t now_ms, struct messages_from *out)
+bool record_page_parse_start(const char *word, int64_t now_ms, struct record_page_start *out)
 {
     char *end = NULL;
     if (word[0] == '\0' || strcmp(word, "latest") == 0) {
-        *out = (struct messages_from){MESSAGES_TAIL, MESSAGES_MOST / 2};
+        *out = (struct record_page_start){RECORD_PAGE_TAIL, RECORD_PAGE_MAX_RECORDS / 2};
         return true;
     }
     if (strcmp(word, "earliest") == 0) {
-        *out = (struct messages_from){MESSAGES_EARLIEST, 0};
+        *out = (struct record_page_start){RECORD_PAGE_EARLIEST, 0};
         return true;
     }
     bool tail = word[0] == '-';
     long long n = strtoll(word + tail, &end, 10);
     if (word[tail] >= '0' && word[tail] <= '9' && *end == '\0' && strlen(word) <= 19) {
-        n = tail && n > MESSAGES_MOST ? MESSAGES_MOST : n;
-        *out = (struct messages_from){tail ? MESSAGES_TAIL : MESSAGES_OFFSET, n};
+        n = tail && n > RECORD_PAGE_MAX_RECORDS ? RECORD_PAGE_MAX_RECORDS : n;
+        *out = (struct record_page_start){tail ? RECORD_PAGE_TAIL : RECORD_PAGE_OFFSET, n};
         return !tail || n > 0;
     }
-    out->kind = MESSAGES_TIME;
-    return moment_read(word, now_ms, &out->value);
+    out->kind = RECORD_PAGE_TIME;
+    return time_parse(word, now_ms, &out->value);
 }
 
-struct messages *messages_new(const char *topic, int32_t partition, struct messages_from from)
+struct record_page *record_page_new(const char *topic, int32_t partition,
+                                    struct record_page_start from)
 {
-    struct messages *m = mem_zalloc(sizeof *m);
+    struct record_page *m = mem_zalloc(sizeof *m);
     m->refs = 1;
     m->topic = arena_strdup(&m->arena, topic);
     m->partition = partition;
@@ -47,21 +48,21 @@ struct messages *messages_new(const char *topic, int32_t partition, struct messa
     return m;
 }
 
-const struct messages *messages_ref(const struct messages *m)
+const struct record_page *record_page_ref(const struct record_page *m)
 {
     union {
-        const struct messages *shared;
-        struct messages *own;
+        const struct record_page *shared;
+        struct record_page *own;
     } u = {.shared = m}; /* The reference count is the only mutable field of a shared page. */
     u.own->refs++;
     return m;
 }
 
-void messages_unref(const struct messages *m)
+void record_page_unref(const struct record_page *m)
 {
     union {
-        const struct messages *shared;
-        struct messages *own;
+        const struct record_page *shared;
+        struct record_page *own;
     } u = {.shared = m};
     if (m == NULL || --u.own->refs > 0) {
         return;
@@ -71,13 +72,13 @@ void messages_unref(const struct messages *m)
     mem_free(u.own);
 }
 
-static struct message_part copy_field(struct messages *m, struct wire_bytes bytes)
+static struct message_part copy_field(struct record_page *m, struct wire_bytes bytes)
 {
-    int32_t size = bytes.size > MESSAGES_MAX_BYTES ? MESSAGES_MAX_BYTES : bytes.size;
+    int32_t size = bytes.size > RECORD_PAGE_FIELD_BYTES ? RECORD_PAGE_FIELD_BYTES : bytes.size;
     return (struct message_part){
         .data = bytes.size < 0 ? NULL : arena_dup(&m->arena, bytes.data, (size_t)size),
         .size = size,
-        .whole = bytes.size,
+        .full_size = bytes.size,
     };
 }
 
@@ -93,7 +94,7 @@ static const char *marker_name(struct wire_bytes key)
     }
 }
 
-static void add_headers(struct messages *m, struct message *to, struct record *r)
+static void add_headers(struct record_page *m, struct message *to, struct record *r)
 {
     struct record_header header;
     to->headers = arena_array(&m->arena, (size_t)r->header_count + 1, sizeof *to->headers);
@@ -113,12 +114,12 @@ static const char *codec_name(enum batch_codec codec)
     return (size_t)codec < sizeof names / sizeof *names ? names[codec] : "unknown";
 }
 
-bool messages_full(const struct messages *m)
+bool record_page_is_full(const struct record_page *m)
 {
-    return m->count >= MESSAGES_MOST || m->arena.used_bytes >= MESSAGES_ALL_BYTES;
+    return m->count >= RECORD_PAGE_MAX_RECORDS || m->arena.used_bytes >= RECORD_PAGE_TOTAL_BYTES;
 }
 
-static struct message *add_item(struct messages *m, int64_t offset, int64_t timestamp_ms)
+static struct message *add_item(struct record_page *m, int64_t offset, int64_t timestamp_ms)
 {
     struct message *to = MEM_PUSH(m->items, m->count, m->capacity);
     *to = (struct message){.offset = offset,
@@ -129,20 +130,21 @@ static struct message *add_item(struct messages *m, int64_t offset, int64_t time
 }
 
 /* Returns the offset after the last record that was added or skipped. */
-static int64_t add_batch(struct messages *m, const uint8_t *data, const struct batch *b,
+static int64_t add_batch(struct record_page *m, const uint8_t *data, const struct batch *b,
                          int64_t next)
 {
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record r;
     struct err_text why;
     bool crc_ok = batch_crc_ok(data, b);
     err_set(&why, "CRC mismatch");
-    if (!crc_ok || record_walk_init(&walk, data, b->size, MESSAGES_BATCH_BYTES, &why) != ERR_NONE) {
+    if (!crc_ok ||
+        record_iterator_init(&walk, data, b->size, RECORD_PAGE_BATCH_BYTES, &why) != ERR_NONE) {
         add_item(m, b->base_offset, b->max_timestamp)->marker =
             arena_printf(&m->arena, "unreadable batch: %s", why.text);
         return batch_next_offset(b);
     }
-    while (!messages_full(m) && record_walk_next(&walk, &r)) {
+    while (!record_page_is_full(m) && record_iterator_next(&walk, &r)) {
         if (r.offset < next) {
             continue;
         }
@@ -157,15 +159,15 @@ static int64_t add_batch(struct messages *m, const uint8_t *data, const struct b
     if (walk.in.error != ERR_NONE) {
         add_item(m, next, b->max_timestamp)->marker = "unreadable record";
     }
-    record_walk_free(&walk);
-    return messages_full(m) ? next : batch_next_offset(b);
+    record_iterator_free(&walk);
+    return record_page_is_full(m) ? next : batch_next_offset(b);
 }
 
-int64_t messages_add(struct messages *m, const void *batches, size_t size, int64_t next)
+int64_t record_page_add(struct record_page *m, const void *batches, size_t size, int64_t next)
 {
     const uint8_t *at = batches;
     struct batch b;
-    while (!messages_full(m) && size > 0) {
+    while (!record_page_is_full(m) && size > 0) {
         struct err_text why;
         enum err e = batch_parse(at, size, &b, &why);
         if (e == ERR_TRUNCATED) {
@@ -182,10 +184,10 @@ int64_t messages_add(struct messages *m, const void *batches, size_t size, int64
     return next;
 }
 
-const char *messages_format_name(enum messages_format format)
+const char *record_page_format_name(enum record_page_format format)
 {
-    static const char *const names[MESSAGES_FORMATS] = {"auto", "text", "JSON", "hex"};
-    ASSERT((int)format >= 0 && format < MESSAGES_FORMATS);
+    static const char *const names[RECORD_PAGE_FORMATS] = {"auto", "text", "JSON", "hex"};
+    ASSERT((int)format >= 0 && format < RECORD_PAGE_FORMATS);
     return names[format];
 }
 
@@ -197,13 +199,13 @@ static int32_t character_size(const uint8_t *s, int32_t left)
     return code == UTF8_MALFORMED ? 0 : (int32_t)size;
 }
 
-bool messages_is_text(struct message_part part)
+bool record_page_is_text(struct message_part part)
 {
     for (int32_t i = 0, used = 0; i < part.size; i += used) {
         uint8_t byte = part.data[i];
         used = character_size(part.data + i, part.size - i);
         /* Truncation may have split the last character. */
-        bool truncated = part.whole > part.size && part.size - i < 4;
+        bool truncated = part.full_size > part.size && part.size - i < 4;
         if ((used == 0 && !truncated) ||
             (byte < ' ' && byte != '\t' && byte != '\n' && byte != '\r')) {
             return false;
@@ -272,7 +274,7 @@ static bool is_json(struct message_part part)
             used = c == '"' ? json_string_size(part.data + i, part.size - i)
                             : json_literal_size(part.data + i, part.size - i);
             /* Truncation may have split the last literal. */
-            bool truncated = part.whole > part.size && part.size - i < 6;
+            bool truncated = part.full_size > part.size && part.size - i < 6;
             if (after_value || (used == 0 && !truncated)) {
                 return false;
             }
@@ -280,23 +282,27 @@ static bool is_json(struct message_part part)
             after_value = true;
         }
     }
-    return (depth > 0 ? part.whole > part.size : after_value) && messages_is_text(part);
+    return (depth > 0 ? part.full_size > part.size : after_value) && record_page_is_text(part);
 }
 
 /* Picks the display format. Data that is not JSON falls back to text or hex. */
-static enum messages_format resolve_format(struct message_part part, enum messages_format format)
+static enum record_page_format resolve_format(struct message_part part,
+                                              enum record_page_format format)
 {
-    if (format == MESSAGES_TEXT || format == MESSAGES_HEX) {
+    if (format == RECORD_PAGE_TEXT || format == RECORD_PAGE_HEX) {
         return format;
     }
-    return is_json(part) ? MESSAGES_JSON : messages_is_text(part) ? MESSAGES_TEXT : MESSAGES_HEX;
+    return is_json(part)               ? RECORD_PAGE_JSON
+           : record_page_is_text(part) ? RECORD_PAGE_TEXT
+                                       : RECORD_PAGE_HEX;
 }
 
-void messages_line(struct message_part part, enum messages_format format, char *out, size_t size)
+void record_page_format_line(struct message_part part, enum record_page_format format, char *out,
+                             size_t size)
 {
     ASSERT(size > 4);
     size_t at = 0;
-    bool hex = resolve_format(part, format) == MESSAGES_HEX;
+    bool hex = resolve_format(part, format) == RECORD_PAGE_HEX;
     for (int32_t i = 0; i < part.size && at + 4 < size; i++) {
         uint8_t byte = part.data[i];
         if (hex) {
@@ -375,13 +381,14 @@ static void add_json(struct message_part part, struct bytes *out)
     }
 }
 
-void messages_lines(struct message_part part, enum messages_format format, struct bytes *out)
+void record_page_format_full(struct message_part part, enum record_page_format format,
+                             struct bytes *out)
 {
     switch (resolve_format(part, format)) {
-    case MESSAGES_HEX:
+    case RECORD_PAGE_HEX:
         add_hex(part, out);
         break;
-    case MESSAGES_JSON: {
+    case RECORD_PAGE_JSON: {
         struct bytes formatted = {0};
         add_json(part, &formatted);
         bytes_append(out, formatted.data, formatted.size);

@@ -13,26 +13,32 @@
 #include "common/wire/wire.h"
 
 enum {
-    MESSAGES_MOST = 200,             /* Records per page. */
-    MESSAGES_MAX_BYTES = 256 << 10,  /* Longer keys and values are truncated. */
-    MESSAGES_BATCH_BYTES = 64 << 20, /* Limit on a batch's decompressed size. */
-    MESSAGES_ALL_BYTES = 16 << 20    /* A page is full once it uses this much memory. */
+    RECORD_PAGE_MAX_RECORDS = 200,       /* Records per page. */
+    RECORD_PAGE_FIELD_BYTES = 256 << 10, /* Longer keys and values are truncated. */
+    RECORD_PAGE_BATCH_BYTES = 64 << 20,  /* Limit on a batch's decompressed size. */
+    RECORD_PAGE_TOTAL_BYTES = 16 << 20   /* A page is full once it uses this much memory. */
 };
 
-#define MESSAGES_USAGE "earliest, latest, an offset, -N for the last N, or a time: 2h (ago), 14:30"
+#define RECORD_PAGE_USAGE                                                                          \
+    "earliest, latest, an offset, -N for the last N, or a time: 2h (ago), 14:30"
 
-enum messages_kind { MESSAGES_TAIL, MESSAGES_EARLIEST, MESSAGES_OFFSET, MESSAGES_TIME };
+enum record_page_start_kind {
+    RECORD_PAGE_TAIL,
+    RECORD_PAGE_EARLIEST,
+    RECORD_PAGE_OFFSET,
+    RECORD_PAGE_TIME
+};
 
 /* The position at which to start reading. */
-struct messages_from {
-    enum messages_kind kind;
+struct record_page_start {
+    enum record_page_start_kind kind;
     int64_t value; /* A record count, an offset or Unix time in ms, depending on `kind`. */
 };
 
 struct message_part {
     const uint8_t *data; /* NULL for a null key or value. */
     int32_t size;        /* Bytes in `data`, or -1 for null. */
-    int32_t whole;       /* The size before truncation. */
+    int32_t full_size;   /* The size before truncation. */
 };
 
 struct message_header {
@@ -51,12 +57,12 @@ struct message {
     int header_count;
 };
 
-struct messages {
+struct record_page {
     uint32_t refs;
     struct arena arena;
     const char *topic;
     int32_t partition;
-    struct messages_from from;
+    struct record_page_start from;
     int64_t log_start; /* Both offsets are MODEL_UNKNOWN until a broker reports them. */
     int64_t log_end;
     const char *error; /* Why reading stopped early, or NULL. */
@@ -65,32 +71,36 @@ struct messages {
     size_t capacity;
 };
 
-/* Parses a start position (see MESSAGES_USAGE); "" means latest. Returns false if it is invalid. */
-bool messages_read_from(const char *word, int64_t now_ms, struct messages_from *out);
+/* Parses a start position (see RECORD_PAGE_USAGE); "" means latest. Returns false if it is invalid.
+ */
+bool record_page_parse_start(const char *word, int64_t now_ms, struct record_page_start *out);
 
-struct messages *messages_new(const char *topic, int32_t partition, struct messages_from from);
-const struct messages *messages_ref(const struct messages *m);
-void messages_unref(const struct messages *m); /* Accepts NULL. */
+struct record_page *record_page_new(const char *topic, int32_t partition,
+                                    struct record_page_start from);
+const struct record_page *record_page_ref(const struct record_page *m);
+void record_page_unref(const struct record_page *m); /* Accepts NULL. */
 
 /* Adds the records at or after offset `next` and returns the next offset to fetch. A partial batch
  * at the end is ignored. An unreadable batch or record becomes a placeholder item. */
-int64_t messages_add(struct messages *m, const void *batches, size_t size, int64_t next);
-bool messages_full(const struct messages *m);
+int64_t record_page_add(struct record_page *m, const void *batches, size_t size, int64_t next);
+bool record_page_is_full(const struct record_page *m);
 
-enum messages_format {
-    MESSAGES_AUTO,
-    MESSAGES_TEXT,
-    MESSAGES_JSON,
-    MESSAGES_HEX,
-    MESSAGES_FORMATS
+enum record_page_format {
+    RECORD_PAGE_AUTO,
+    RECORD_PAGE_TEXT,
+    RECORD_PAGE_JSON,
+    RECORD_PAGE_HEX,
+    RECORD_PAGE_FORMATS
 };
-const char *messages_format_name(enum messages_format format);
+const char *record_page_format_name(enum record_page_format format);
 
 /* Returns true for valid UTF-8 with no control characters other than tabs and line breaks. */
-bool messages_is_text(struct message_part part);
+bool record_page_is_text(struct message_part part);
 /* Formats a key or value as one line, truncated to fit in `size` bytes. */
-void messages_line(struct message_part part, enum messages_format format, char *out, size_t size);
+void record_page_format_line(struct message_part part, enum record_page_format format, char *out,
+                             size_t size);
 /* Appends a whole key or value to `out` as text, pretty-printed JSON or a hex dump. */
-void messages_lines(struct message_part part, enum messages_format format, struct bytes *out);
+void record_page_format_full(struct message_part part, enum record_page_format format,
+                             struct bytes *out);
 
 #endif

@@ -18,7 +18,7 @@ static int64_t lag_behind(int64_t end, int64_t own)
 static void count_shutdown_impact(const struct model_partition *p, int silent,
                                   struct model_broker *b)
 {
-    int64_t left = model_in_sync_count(p) - silent - (b->silent_ms == 0);
+    int64_t left = model_in_sync_count(p) - silent - (b->unresponsive_since_ms == 0);
     int64_t min_isr = p->topic->min_insync;
     if (left == 0) {
         b->stop_offline++;
@@ -32,7 +32,7 @@ static void count_shutdown_impact(const struct model_partition *p, int silent,
 static bool is_silent(const struct model *m, int32_t broker)
 {
     const struct model_broker *b = model_find_broker(m, broker);
-    return b != NULL && b->silent_ms != 0;
+    return b != NULL && b->unresponsive_since_ms != 0;
 }
 
 /* Flags each voter whose shutdown would cost the quorum its majority. Quorum data can be stale, so
@@ -42,14 +42,14 @@ static void flag_critical_voters(struct model *m)
     struct model_voters n = model_count_voters(m);
     for (int i = 0; i < m->quorum.node_count; i++) {
         const struct model_voter *v = &m->quorum.nodes[i];
-        n.heard -= v->voter && model_voter_is_heard(m, v) && is_silent(m, v->node);
+        n.active -= v->voter && model_voter_is_active(m, v) && is_silent(m, v->node);
     }
     for (int i = 0; i < m->quorum.node_count; i++) {
         const struct model_voter *v = &m->quorum.nodes[i];
         struct model_broker *b = v->voter ? model_find_broker(m, v->node) : NULL;
         if (b != NULL) {
-            b->stop_no_quorum =
-                model_voter_is_heard(m, v) && b->silent_ms == 0 && (n.heard - 1) * 2 <= n.all;
+            b->stop_no_quorum = model_voter_is_active(m, v) && b->unresponsive_since_ms == 0 &&
+                                (n.active - 1) * 2 <= n.all;
         }
     }
 }
@@ -82,7 +82,7 @@ static bool high_watermark_is_stale(const struct model_group *g, const struct mo
                                     const struct model_partition *p)
 {
     return p != NULL && p->leader != MODEL_NO_BROKER && o->ends_read_ms != 0 &&
-           g->offsets_read_ms - o->ends_read_ms > MODEL_SILENT_MS;
+           g->offsets_read_ms - o->ends_read_ms > MODEL_UNRESPONSIVE_MS;
 }
 
 static void derive_group(const struct model *m, struct model_group *g)
@@ -108,7 +108,7 @@ void model_derive(struct model *draft)
     ASSERT(!draft->frozen && draft->refs == 1);
     bool any_silent = false;
     for (int i = 0; i < draft->broker_count; i++) {
-        any_silent = any_silent || draft->brokers[i].silent_ms != 0;
+        any_silent = any_silent || draft->brokers[i].unresponsive_since_ms != 0;
         draft->brokers[i].leaders = 0;
         draft->brokers[i].replicas = 0;
         draft->brokers[i].out_of_sync = 0;
@@ -177,7 +177,7 @@ bool model_at_open_transaction(const struct model_offset *o)
 const char *model_broker_state(const struct model_broker *b)
 {
     if (b->alive) {
-        return b->silent_ms != 0 ? "no answer" : "up";
+        return b->unresponsive_since_ms != 0 ? "no answer" : "up";
     }
     return b->fenced ? "fenced" : "missing";
 }
@@ -231,7 +231,7 @@ int model_replication_factor(const struct model_partition *p)
     return count;
 }
 
-bool model_is_moving(const struct model_partition *p)
+bool model_is_reassigning(const struct model_partition *p)
 {
     for (int i = 0; i < p->replica_count; i++) {
         if (p->replicas[i].adding || p->replicas[i].removing) {
@@ -281,9 +281,9 @@ struct model_lag model_lag_of(const struct model_partition *p, const struct mode
                             .noise = MODEL_UNKNOWN};
     if (r != leader && model_known(lag.records) && lag.taken_ms != 0) {
         int64_t gap_ms = end_ms - r->sampled_ms;
-        lag.noise = r->end_is_least            ? lag.records
-                    : gap_ms > MODEL_SILENT_MS ? 0
-                                               : written_in(p->rate_milli, gap_ms);
+        lag.noise = r->end_is_lower_bound            ? lag.records
+                    : gap_ms > MODEL_UNRESPONSIVE_MS ? 0
+                                                     : written_in(p->rate_milli, gap_ms);
     }
     return lag;
 }
@@ -343,7 +343,7 @@ int64_t model_group_lag(const struct model_group *g)
     if (any && (all || sum > 0)) {
         return sum;
     }
-    if (g->offsets_state == MODEL_REFUSED) {
+    if (g->offsets_state == MODEL_UNAUTHORIZED) {
         return MODEL_DENIED;
     }
     return g->offsets_state == MODEL_READ && g->offset_count == 0 ? MODEL_NONE : MODEL_UNKNOWN;
@@ -351,7 +351,7 @@ int64_t model_group_lag(const struct model_group *g)
 
 static int64_t unread_sentinel(const struct model *m, enum model_part_id part)
 {
-    return m->parts[part].state == MODEL_REFUSED ? MODEL_DENIED : MODEL_UNKNOWN;
+    return m->parts[part].state == MODEL_UNAUTHORIZED ? MODEL_DENIED : MODEL_UNKNOWN;
 }
 
 struct model_counts model_count(const struct model *m)

@@ -16,19 +16,19 @@ int64_t clock_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-void clock_hold(int64_t ms)
+void clock_freeze(int64_t ms)
 {
     ASSERT(ms > 0);
     simulated_ms = ms;
 }
 
-void clock_pass(int64_t ms)
+void clock_advance(int64_t ms)
 {
     ASSERT(simulated_ms != 0 && ms >= 0);
     simulated_ms += ms;
 }
 
-bool clock_is_held(void)
+bool clock_is_frozen(void)
 {
     return simulated_ms != 0;
 }

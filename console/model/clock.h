@@ -9,9 +9,9 @@
 
 /* Returns Unix time in milliseconds. */
 int64_t clock_ms(void);
-/* Freezes the clock at `ms`. Afterwards only clock_pass() advances it. */
-void clock_hold(int64_t ms);
-void clock_pass(int64_t ms);
-bool clock_is_held(void);
+/* Freezes the clock at `ms`. Afterwards only clock_advance() advances it. */
+void clock_freeze(int64_t ms);
+void clock_advance(int64_t ms);
+bool clock_is_frozen(void);
 
 #endif

@@ -21,28 +21,29 @@ static const struct command table[] = {
     {"restore ", COMMAND_RESTORE, 1, 1, "BROKER", "return leadership to an evacuated broker", NULL},
     {"lead ", COMMAND_LEAD, 2, 2, "TOPIC:PARTITION BROKER",
      "make a broker the preferred leader of a partition and elect it", NULL},
-    {"drain ", COMMAND_PLACE, 1, 1, "BROKER", "move all replicas off a broker", NULL},
-    {"spread ", COMMAND_PLACE, 1, 1, "BROKER", "move an even share of replicas to a new broker",
+    {"drain ", COMMAND_REBALANCE, 1, 1, "BROKER", "move all replicas off a broker", NULL},
+    {"spread ", COMMAND_REBALANCE, 1, 1, "BROKER", "move an even share of replicas to a new broker",
      NULL},
-    {"balance leaders", COMMAND_PLACE, 1, 1, "", "even out partition leaders across brokers", NULL},
-    {"balance bytes", COMMAND_PLACE, 1, 1, "", "even out stored bytes across brokers", NULL},
+    {"balance leaders", COMMAND_REBALANCE, 1, 1, "", "even out partition leaders across brokers",
+     NULL},
+    {"balance bytes", COMMAND_REBALANCE, 1, 1, "", "even out stored bytes across brokers", NULL},
     {"throttle ", COMMAND_THROTTLE, 1, 1, "RATE|off",
      "limit replication to RATE per second (for example 20MB); off removes all throttles", NULL},
-    {"topic create ", COMMAND_OBJECT, 3, 4, "NAME PARTITIONS [REPLICAS]", "create a topic", NULL},
-    {"topic grow ", COMMAND_OBJECT, 3, 3, "NAME PARTITIONS", "increase a topic's partition count",
+    {"topic create ", COMMAND_RESOURCE, 3, 4, "NAME PARTITIONS [REPLICAS]", "create a topic", NULL},
+    {"topic grow ", COMMAND_RESOURCE, 3, 3, "NAME PARTITIONS", "increase a topic's partition count",
      "NAME"},
-    {"topic replicas ", COMMAND_OBJECT, 3, 3, "NAME COUNT", "change a topic's replication factor",
+    {"topic replicas ", COMMAND_RESOURCE, 3, 3, "NAME COUNT", "change a topic's replication factor",
      NULL},
-    {"topic delete ", COMMAND_OBJECT, 2, 2, "NAME", "delete a topic and all its records", "NAME"},
-    {"config topic ", COMMAND_OBJECT, 3, 10, "NAME KEY[=VALUE]...",
+    {"topic delete ", COMMAND_RESOURCE, 2, 2, "NAME", "delete a topic and all its records", "NAME"},
+    {"config topic ", COMMAND_RESOURCE, 3, 10, "NAME KEY[=VALUE]...",
      "change topic settings; KEY without a value removes the override",
      "NAME when reducing retention"},
-    {"config broker ", COMMAND_OBJECT, 3, 10, "BROKER KEY[=VALUE]...",
+    {"config broker ", COMMAND_RESOURCE, 3, 10, "BROKER KEY[=VALUE]...",
      "change broker settings; KEY without a value removes the override",
      "BROKER when reducing retention"},
-    {"group delete ", COMMAND_OBJECT, 2, 2, "NAME",
+    {"group delete ", COMMAND_RESOURCE, 2, 2, "NAME",
      "delete an empty group and its committed offsets", "NAME"},
-    {"unregister ", COMMAND_OBJECT, 1, 1, "BROKER", "remove the registration of a stopped broker",
+    {"unregister ", COMMAND_RESOURCE, 1, 1, "BROKER", "remove the registration of a stopped broker",
      "BROKER"},
     {"plans", COMMAND_PLANS, 0, 0, "", "list the changes made from this machine, newest first",
      NULL},
@@ -112,7 +113,7 @@ bool commands_usage(const char *word, const char *next, struct err_text *text)
     for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
         const struct command *c = &table[i];
         if (match == NULL ? begins_with(c, word) && c->id != COMMAND_OPEN : c == match) {
-            text_add(usage, "%s%s%s", usage[0] == '\0' ? "" : ", ", c->name, c->words);
+            text_add(usage, "%s%s%s", usage[0] == '\0' ? "" : ", ", c->name, c->synopsis);
         }
     }
     err_set(text, "usage: %s", usage);

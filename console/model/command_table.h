@@ -19,11 +19,11 @@ enum command_id {
     COMMAND_FORGET,
     COMMAND_PLANS,
     COMMAND_LEAD,
-    COMMAND_OBJECT, /* The topic, config, group and unregister commands. */
+    COMMAND_RESOURCE, /* The topic, config, group and unregister commands. */
     COMMAND_UNCLEAN,
     COMMAND_THROTTLE,
-    COMMAND_PLACE,    /* The drain, spread and balance commands. */
-    COMMAND_MESSAGES, /* This and the following commands are interactive only. */
+    COMMAND_REBALANCE, /* The drain, spread and balance commands. */
+    COMMAND_MESSAGES,  /* This and the following commands are interactive only. */
     COMMAND_FROM,
     COMMAND_OPEN, /* Opens a topic, broker or group by name. */
     COMMAND_AT,
@@ -41,9 +41,9 @@ enum command_id {
 struct command {
     const char *name; /* One or two words, with a trailing space if arguments may follow. */
     enum command_id id;
-    int least; /* Minimum number of words after the first word of the name. */
-    int most;
-    const char *words; /* Argument synopsis; optional arguments are in brackets. */
+    int min_args; /* Minimum number of words after the first word of the name. */
+    int max_args;
+    const char *synopsis; /* Argument synopsis; optional arguments are in brackets. */
     const char *help;
     const char *confirm; /* Describes the required --confirm value, or NULL if none is required. */
 };

@@ -19,14 +19,14 @@ struct comparison {
     struct model *after;
     int added;
     int counts[CHANGE_KINDS];
-    enum model_verdict
+    enum model_health
         unlisted_severity[CHANGE_KINDS]; /* Worst severity among the summarized changes. */
 };
 
-static void add_event(struct comparison *c, enum model_verdict severity, const char *object,
+static void add_event(struct comparison *c, enum model_health severity, const char *object,
                       const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 
-static void add_event(struct comparison *c, enum model_verdict severity, const char *object,
+static void add_event(struct comparison *c, enum model_health severity, const char *object,
                       const char *fmt, ...)
 {
     struct model *m = c->after;
@@ -67,7 +67,9 @@ static void compare_brokers(struct comparison *c)
         const struct model_broker *previous = model_find_broker(c->before, b->id);
         if (strcmp(broker_state(previous), broker_state(b)) != 0) {
             snprintf(name, sizeof name, "broker %d", (int)b->id);
-            add_event(c, b->alive && b->silent_ms == 0 ? MODEL_VERDICT_OK : MODEL_VERDICT_WARNING,
+            add_event(c,
+                      b->alive && b->unresponsive_since_ms == 0 ? MODEL_HEALTH_OK
+                                                                : MODEL_HEALTH_WARNING,
                       name, "%s -> %s", broker_state(previous), broker_state(b));
         }
     }
@@ -75,7 +77,7 @@ static void compare_brokers(struct comparison *c)
         const struct model_broker *previous = &c->before->brokers[i];
         if (model_find_broker(c->after, previous->id) == NULL) {
             snprintf(name, sizeof name, "broker %d", (int)previous->id);
-            add_event(c, MODEL_VERDICT_WARNING, name, "%s -> removed", broker_state(previous));
+            add_event(c, MODEL_HEALTH_WARNING, name, "%s -> removed", broker_state(previous));
         }
     }
 }
@@ -114,7 +116,7 @@ static bool same_ids(const struct model_partition *a, const struct model_partiti
     return in_a == in_b;
 }
 
-static bool should_list(struct comparison *c, enum change kind, enum model_verdict severity)
+static bool should_list(struct comparison *c, enum change kind, enum model_health severity)
 {
     if (c->counts[kind]++ < MAX_LISTED) {
         return true;
@@ -139,8 +141,8 @@ static void compare_leader(struct comparison *c, const struct model_partition *p
 {
     char from[16];
     char to[16];
-    enum model_verdict severity =
-        p->leader == MODEL_NO_BROKER ? MODEL_VERDICT_CRITICAL : MODEL_VERDICT_OK;
+    enum model_health severity =
+        p->leader == MODEL_NO_BROKER ? MODEL_HEALTH_CRITICAL : MODEL_HEALTH_OK;
     if (previous->leader != p->leader && should_list(c, CHANGE_LEADER, severity)) {
         add_event(c, severity, name, "leader %s -> %s", broker_name(previous->leader, from),
                   broker_name(p->leader, to));
@@ -166,12 +168,12 @@ static void compare_partition(struct comparison *c, const struct model_partition
     char to[64];
     snprintf(name, sizeof name, "%s/%d", p->topic->name, (int)p->partition);
     compare_leader(c, previous, p, name);
-    if (!same_ids(previous, p, false) && should_list(c, CHANGE_MOVE, MODEL_VERDICT_OK)) {
-        add_event(c, MODEL_VERDICT_OK, name, "replicas %s -> %s",
+    if (!same_ids(previous, p, false) && should_list(c, CHANGE_MOVE, MODEL_HEALTH_OK)) {
+        add_event(c, MODEL_HEALTH_OK, name, "replicas %s -> %s",
                   format_replica_ids(previous, false, from), format_replica_ids(p, false, to));
     }
     bool shrank = model_in_sync_count(p) < model_in_sync_count(previous);
-    enum model_verdict severity = shrank ? MODEL_VERDICT_WARNING : MODEL_VERDICT_OK;
+    enum model_health severity = shrank ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK;
     if (!same_ids(previous, p, true) && should_list(c, CHANGE_ISR, severity)) {
         add_event(c, severity, name, "ISR %s -> %s", format_replica_ids(previous, true, from),
                   format_replica_ids(p, true, to));
@@ -195,7 +197,7 @@ static void compare_topics(struct comparison *c)
         const struct model_topic *t = &c->after->topics[i];
         const struct model_topic *previous = next_topic(c->before, &next, t->name);
         if (previous == NULL || !uuid_equal(&previous->id, &t->id)) {
-            add_event(c, MODEL_VERDICT_OK, t->name,
+            add_event(c, MODEL_HEALTH_OK, t->name,
                       previous == NULL ? "created with partition count %d"
                                        : "recreated with partition count %d",
                       t->partition_count);
@@ -203,8 +205,8 @@ static void compare_topics(struct comparison *c)
         }
         if (previous->partition_count != t->partition_count && previous->error == NULL &&
             t->error == NULL) {
-            add_event(c, MODEL_VERDICT_OK, t->name, "partitions %d -> %d",
-                      previous->partition_count, t->partition_count);
+            add_event(c, MODEL_HEALTH_OK, t->name, "partitions %d -> %d", previous->partition_count,
+                      t->partition_count);
         }
         for (int j = 0; j < t->partition_count; j++) {
             const struct model_partition *p = &t->partitions[j];
@@ -218,7 +220,7 @@ static void compare_topics(struct comparison *c)
     for (int i = 0; i < c->before->topic_count; i++) {
         const char *name = c->before->topics[i].name;
         if (next_topic(c->after, &next, name) == NULL) {
-            add_event(c, MODEL_VERDICT_OK, name, "deleted");
+            add_event(c, MODEL_HEALTH_OK, name, "deleted");
         }
     }
 }
@@ -248,26 +250,26 @@ static void compare_groups(struct comparison *c)
         snprintf(name, sizeof name, "group %s", g->group);
         if (previous == NULL) {
             if (c->before->parts[MODEL_GROUPS].read_ms != 0) {
-                add_event(c, MODEL_VERDICT_OK, name, "appeared");
+                add_event(c, MODEL_HEALTH_OK, name, "appeared");
             }
             continue;
         }
         if (differ(previous->state, g->state)) {
-            add_event(c, MODEL_VERDICT_OK, name, "%s -> %s", previous->state, g->state);
+            add_event(c, MODEL_HEALTH_OK, name, "%s -> %s", previous->state, g->state);
         }
         if (previous->members_state == MODEL_READ && g->members_state == MODEL_READ &&
             previous->member_count != g->member_count) {
-            add_event(c, MODEL_VERDICT_OK, name, "members %d -> %d", previous->member_count,
+            add_event(c, MODEL_HEALTH_OK, name, "members %d -> %d", previous->member_count,
                       g->member_count);
         }
         if (previous->progress != g->progress && g->progress > MODEL_KEEPS_UP) {
-            add_event(c, MODEL_VERDICT_WARNING, name, "%s", model_progress_name(g->progress));
+            add_event(c, MODEL_HEALTH_WARNING, name, "%s", model_progress_name(g->progress));
         }
     }
     for (int i = 0; i < c->before->group_count; i++) {
         if (model_find_group(c->after, c->before->groups[i].group) == NULL) {
             snprintf(name, sizeof name, "group %s", c->before->groups[i].group);
-            add_event(c, MODEL_VERDICT_OK, name, "deleted");
+            add_event(c, MODEL_HEALTH_OK, name, "deleted");
         }
     }
 }
@@ -279,7 +281,7 @@ static void compare_quorum(struct comparison *c)
     char from[16];
     char to[16];
     if (c->before->parts[MODEL_QUORUM].read_ms != 0 && previous->leader != q->leader) {
-        add_event(c, q->leader == MODEL_NO_BROKER ? MODEL_VERDICT_CRITICAL : MODEL_VERDICT_OK,
+        add_event(c, q->leader == MODEL_NO_BROKER ? MODEL_HEALTH_CRITICAL : MODEL_HEALTH_OK,
                   "quorum", "leader %s -> %s", broker_name(previous->leader, from),
                   broker_name(q->leader, to));
     }

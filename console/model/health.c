@@ -16,61 +16,62 @@ enum {
 
 static const struct {
     const char *name;
-    enum model_verdict severity;
+    enum model_health severity;
     const char *what;
     const char *cause;
     const char *advice;
 } table[MODEL_REASON_COUNT] = {
-    [MODEL_REASON_NONE] = {"", MODEL_VERDICT_OK, "", "", ""},
-    [MODEL_REASON_NO_ANSWER] = {"", MODEL_VERDICT_CRITICAL, "no broker is responding", "",
-                                "check brokers and network"},
-    [MODEL_REASON_OFFLINE] = {"offline", MODEL_VERDICT_CRITICAL, "partitions offline",
+    [MODEL_REASON_NONE] = {"", MODEL_HEALTH_OK, "", "", ""},
+    [MODEL_REASON_UNREACHABLE] = {"", MODEL_HEALTH_CRITICAL, "no broker is responding", "",
+                                  "check brokers and network"},
+    [MODEL_REASON_OFFLINE] = {"offline", MODEL_HEALTH_CRITICAL, "partitions offline",
                               "all in-sync replicas are down", "start a broker from the ISR"},
-    [MODEL_REASON_UNDER_MIN_ISR] = {"under min ISR", MODEL_VERDICT_CRITICAL,
+    [MODEL_REASON_UNDER_MIN_ISR] = {"under min ISR", MODEL_HEALTH_CRITICAL,
                                     "partitions under min ISR",
                                     "followers are down or slow; acks=all writes fail",
                                     "restore the missing followers"},
-    [MODEL_REASON_NO_QUORUM] = {"", MODEL_VERDICT_CRITICAL, "no quorum leader",
+    [MODEL_REASON_NO_QUORUM] = {"", MODEL_HEALTH_CRITICAL, "no quorum leader",
                                 "too few controllers are running; metadata cannot change",
                                 "start controllers"},
-    [MODEL_REASON_DIR_FAILED] = {"failed", MODEL_VERDICT_WARNING, "log dirs failed",
+    [MODEL_REASON_DIR_FAILED] = {"failed", MODEL_HEALTH_WARNING, "log dirs failed",
                                  "a disk has failed or is full", "check the broker's log"},
-    [MODEL_REASON_MISSING] = {"missing", MODEL_VERDICT_WARNING, "brokers missing",
+    [MODEL_REASON_MISSING] = {"missing", MODEL_HEALTH_WARNING, "brokers missing",
                               "replicas are assigned to a broker that is not in the cluster",
                               "start the missing brokers"},
-    [MODEL_REASON_FENCED] = {"fenced", MODEL_VERDICT_WARNING, "brokers fenced",
+    [MODEL_REASON_FENCED] = {"fenced", MODEL_HEALTH_WARNING, "brokers fenced",
                              "the controller is not receiving broker heartbeats",
                              "start brokers or check logs"},
-    [MODEL_REASON_SILENT] = {"unresponsive", MODEL_VERDICT_WARNING, "brokers unresponsive",
-                             "a registered broker is not responding to this console",
-                             "check brokers and network"},
-    [MODEL_REASON_AT_MIN_ISR] = {"at min ISR", MODEL_VERDICT_WARNING, "partitions at min ISR",
+    [MODEL_REASON_UNRESPONSIVE] = {"unresponsive", MODEL_HEALTH_WARNING, "brokers unresponsive",
+                                   "a registered broker is not responding to this console",
+                                   "check brokers and network"},
+    [MODEL_REASON_AT_MIN_ISR] = {"at min ISR", MODEL_HEALTH_WARNING, "partitions at min ISR",
                                  "acks=all writes will fail if one more replica is lost",
                                  "do not stop any broker"},
-    [MODEL_REASON_OUT_OF_SYNC] = {"out of sync", MODEL_VERDICT_WARNING, "partitions out of sync",
+    [MODEL_REASON_OUT_OF_SYNC] = {"out of sync", MODEL_HEALTH_WARNING, "partitions out of sync",
                                   "a follower is down or cannot keep up with its leader",
                                   "check the follower lag"},
-    [MODEL_REASON_VOTER_SILENT] = {"unresponsive", MODEL_VERDICT_WARNING, "voters unresponsive",
-                                   "a controller is down or stuck; the quorum is at risk",
-                                   "start these controllers"},
-    [MODEL_REASON_VOTER_BEHIND] = {"lagging", MODEL_VERDICT_WARNING, "quorum voters lagging",
+    [MODEL_REASON_VOTER_UNRESPONSIVE] = {"unresponsive", MODEL_HEALTH_WARNING,
+                                         "voters unresponsive",
+                                         "a controller is down or stuck; the quorum is at risk",
+                                         "start these controllers"},
+    [MODEL_REASON_VOTER_BEHIND] = {"lagging", MODEL_HEALTH_WARNING, "quorum voters lagging",
                                    "a slow disk or network", "check the controllers' disks"},
-    [MODEL_REASON_DIR_FULL] = {"nearly full", MODEL_VERDICT_WARNING, "disks nearly full",
+    [MODEL_REASON_DIR_FULL] = {"nearly full", MODEL_HEALTH_WARNING, "disks nearly full",
                                "a volume is over 90% full; writes fail when it fills up",
                                "free space or move replicas"},
-    [MODEL_REASON_GROUP_BEHIND] = {"falling behind", MODEL_VERDICT_OK, "groups falling behind",
+    [MODEL_REASON_GROUP_BEHIND] = {"falling behind", MODEL_HEALTH_OK, "groups falling behind",
                                    "consumers are stuck or slower than producers",
                                    "check the lag per partition"},
-    [MODEL_REASON_NOT_PREFERRED] = {"moved", MODEL_VERDICT_OK, "leaders not preferred",
+    [MODEL_REASON_NOT_PREFERRED] = {"moved", MODEL_HEALTH_OK, "leaders not preferred",
                                     "leadership moved while a broker was down",
                                     "elect preferred leaders (e)"},
-    [MODEL_REASON_THROTTLED] = {"throttled", MODEL_VERDICT_OK, "topics throttled",
+    [MODEL_REASON_THROTTLED] = {"throttled", MODEL_HEALTH_OK, "topics throttled",
                                 "a replication throttle is set and slows follower recovery",
                                 "remove with `throttle off`"},
-    [MODEL_REASON_MOVING] = {"moving", MODEL_VERDICT_OK, "partitions moving",
-                             "a partition reassignment is in progress",
-                             "see the reassignments view"},
-    [MODEL_REASON_UNREAD] = {"", MODEL_VERDICT_UNKNOWN, "", "", ""},
+    [MODEL_REASON_REASSIGNING] = {"moving", MODEL_HEALTH_OK, "partitions moving",
+                                  "a partition reassignment is in progress",
+                                  "see the reassignments view"},
+    [MODEL_REASON_UNREAD] = {"", MODEL_HEALTH_UNKNOWN, "", "", ""},
 };
 
 const char *model_reason_name(enum model_reason_id id)
@@ -101,8 +102,8 @@ bool model_reason_of_partition(enum model_reason_id id, const struct model_parti
         /* Count the partition only if its preferred replica is in sync and can be elected. */
         return p->leader != MODEL_NO_BROKER && !model_leader_is_preferred(p) &&
                p->replica_count > 0 && p->replicas[0].in_sync;
-    case MODEL_REASON_MOVING:
-        return model_is_moving(p);
+    case MODEL_REASON_REASSIGNING:
+        return model_is_reassigning(p);
     default:
         return id == MODEL_REASON_NONE;
     }
@@ -117,7 +118,7 @@ bool model_reason_of_broker(enum model_reason_id id, const struct model_broker *
 {
     return id == MODEL_REASON_NONE || (id == MODEL_REASON_FENCED && b->fenced) ||
            (id == MODEL_REASON_MISSING && !b->alive && !b->fenced) ||
-           (id == MODEL_REASON_SILENT && b->alive && b->silent_ms != 0);
+           (id == MODEL_REASON_UNRESPONSIVE && b->alive && b->unresponsive_since_ms != 0);
 }
 
 bool model_reason_of_dir(enum model_reason_id id, const struct model_dir *d)
@@ -155,7 +156,7 @@ static int64_t quorum_now_ms(const struct model *m)
 
 /* A voter that has never fetched has neither a fetch time nor a log end offset. If only the time is
  * missing, the broker is too old to report it, and the voter is assumed to be alive. */
-bool model_voter_is_heard(const struct model *m, const struct model_voter *v)
+bool model_voter_is_active(const struct model *m, const struct model_voter *v)
 {
     if (v->node == m->quorum.leader) {
         return true;
@@ -170,7 +171,7 @@ struct model_voters model_count_voters(const struct model *m)
     for (int i = 0; i < m->quorum.node_count; i++) {
         const struct model_voter *v = &m->quorum.nodes[i];
         n.all += v->voter;
-        n.heard += v->voter && model_voter_is_heard(m, v);
+        n.active += v->voter && model_voter_is_active(m, v);
     }
     return n;
 }
@@ -179,8 +180,8 @@ bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
                            const struct model_voter *v)
 {
     bool follows = v->voter && v->node != m->quorum.leader;
-    bool unresponsive = follows && !model_voter_is_heard(m, v);
-    if (id == MODEL_REASON_VOTER_SILENT) {
+    bool unresponsive = follows && !model_voter_is_active(m, v);
+    if (id == MODEL_REASON_VOTER_UNRESPONSIVE) {
         return unresponsive;
     }
     return id == MODEL_REASON_NONE ||
@@ -291,15 +292,15 @@ static int add_unread(const struct model *m, struct model_reason *out)
     int count = 0;
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         const struct model_part *p = &m->parts[i];
-        /* MODEL_REASON_NO_ANSWER already reports an unreachable cluster. */
+        /* MODEL_REASON_UNREACHABLE already reports an unreachable cluster. */
         bool skip = (i == MODEL_CONFIGS && p->state == MODEL_UNREAD && m->topic_count == 0) ||
-                    (i == MODEL_CLUSTER && m->unanswered_ms != 0);
+                    (i == MODEL_CLUSTER && m->unreachable_ms != 0);
         const char *what = p->error != NULL ? p->error : unread_messages[i];
         if (p->state != MODEL_READ && !skip && what != NULL) {
-            bool denied = p->state == MODEL_REFUSED;
+            bool denied = p->state == MODEL_UNAUTHORIZED;
             out[count++] = (struct model_reason){
                 .id = MODEL_REASON_UNREAD,
-                .severity = MODEL_VERDICT_UNKNOWN,
+                .severity = MODEL_HEALTH_UNKNOWN,
                 .what = what,
                 .cause = denied ? "this user lacks a required ACL" : "",
                 .advice = denied ? "see barnabas --help=man" : "",
@@ -325,13 +326,14 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
     } else {
         count_all(m, counts);
     }
-    if (m->unanswered_ms != 0) {
-        out[count++] = (struct model_reason){.id = MODEL_REASON_NO_ANSWER,
-                                             .severity = table[MODEL_REASON_NO_ANSWER].severity,
-                                             .since_ms = m->taken_ms,
-                                             .what = table[MODEL_REASON_NO_ANSWER].what,
-                                             .cause = m->unanswered == NULL ? "" : m->unanswered,
-                                             .advice = table[MODEL_REASON_NO_ANSWER].advice};
+    if (m->unreachable_ms != 0) {
+        out[count++] =
+            (struct model_reason){.id = MODEL_REASON_UNREACHABLE,
+                                  .severity = table[MODEL_REASON_UNREACHABLE].severity,
+                                  .since_ms = m->taken_ms,
+                                  .what = table[MODEL_REASON_UNREACHABLE].what,
+                                  .cause = m->unreachable_error == NULL ? "" : m->unreachable_error,
+                                  .advice = table[MODEL_REASON_UNREACHABLE].advice};
     }
     bool no_quorum = was_read(m, MODEL_QUORUM) && m->quorum.leader == MODEL_NO_BROKER;
     for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
@@ -351,44 +353,44 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
 
 int64_t model_now_ms(const struct model *m)
 {
-    return m->unanswered_ms != 0 ? m->unanswered_ms : m->taken_ms;
+    return m->unreachable_ms != 0 ? m->unreachable_ms : m->taken_ms;
 }
 
-enum model_verdict model_judge(const struct model *m)
+enum model_health model_evaluate_health(const struct model *m)
 {
     struct model_reason reasons[MODEL_MAX_REASONS];
-    enum model_verdict worst = MODEL_VERDICT_OK;
+    enum model_health worst = MODEL_HEALTH_OK;
     if (!was_read(m, MODEL_CLUSTER)) {
-        return MODEL_VERDICT_UNKNOWN;
+        return MODEL_HEALTH_UNKNOWN;
     }
     int count = model_reasons(m, reasons);
     bool unresponsive = false;
     for (int i = 0; i < count; i++) {
         worst = reasons[i].severity > worst ? reasons[i].severity : worst;
-        unresponsive = unresponsive || reasons[i].id == MODEL_REASON_SILENT;
+        unresponsive = unresponsive || reasons[i].id == MODEL_REASON_UNRESPONSIVE;
     }
     /* Without a controller, brokers serve stale metadata that can hide failures. */
     enum model_state quorum = m->parts[MODEL_QUORUM].state;
     bool metadata_current = quorum != MODEL_FAILED && !(quorum == MODEL_UNREAD && unresponsive);
-    return worst != MODEL_VERDICT_CRITICAL && !metadata_current ? MODEL_VERDICT_UNKNOWN : worst;
+    return worst != MODEL_HEALTH_CRITICAL && !metadata_current ? MODEL_HEALTH_UNKNOWN : worst;
 }
 
-const char *model_verdict_name(enum model_verdict v)
+const char *model_health_name(enum model_health v)
 {
     switch (v) {
-    case MODEL_VERDICT_OK:
+    case MODEL_HEALTH_OK:
         return "ok";
-    case MODEL_VERDICT_WARNING:
+    case MODEL_HEALTH_WARNING:
         return "warning";
-    case MODEL_VERDICT_CRITICAL:
+    case MODEL_HEALTH_CRITICAL:
         return "critical";
-    case MODEL_VERDICT_UNKNOWN:
+    case MODEL_HEALTH_UNKNOWN:
         break;
     }
     return "unknown";
 }
 
-const char *model_severity_name(enum model_verdict severity)
+const char *model_severity_name(enum model_health severity)
 {
-    return severity == MODEL_VERDICT_OK ? "notice" : model_verdict_name(severity);
+    return severity == MODEL_HEALTH_OK ? "notice" : model_health_name(severity);
 }

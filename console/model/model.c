@@ -14,7 +14,7 @@ struct model *model_new(void)
     m->quorum.leader_epoch = MODEL_UNKNOWN;
     m->quorum.high_watermark = MODEL_UNKNOWN;
     m->rate_milli = MODEL_UNKNOWN;
-    m->asked_milli = MODEL_UNKNOWN;
+    m->request_rate_milli = MODEL_UNKNOWN;
     return m;
 }
 
@@ -100,20 +100,22 @@ struct model_replica *model_set_replicas(struct model *draft, struct model_parti
     return p->replicas;
 }
 
-static const struct model_pace no_pace = {.lag_ms = MODEL_UNKNOWN, .size_rate = MODEL_UNKNOWN};
+static const struct model_replica_progress no_pace = {.lag_ms = MODEL_UNKNOWN,
+                                                      .size_rate = MODEL_UNKNOWN};
 
-const struct model_pace *model_pace_of(const struct model_replica *r)
+const struct model_replica_progress *model_replica_progress_of(const struct model_replica *r)
 {
-    return r->pace == NULL ? &no_pace : r->pace;
+    return r->progress == NULL ? &no_pace : r->progress;
 }
 
-struct model_pace *model_set_pace(struct model *draft, struct model_replica *r)
+struct model_replica_progress *model_set_replica_progress(struct model *draft,
+                                                          struct model_replica *r)
 {
     ASSERT(!draft->frozen);
-    if (r->pace == NULL) {
-        r->pace = arena_dup(&draft->arena, &no_pace, sizeof no_pace);
+    if (r->progress == NULL) {
+        r->progress = arena_dup(&draft->arena, &no_pace, sizeof no_pace);
     }
-    return r->pace;
+    return r->progress;
 }
 
 struct model_group *model_set_groups(struct model *draft, int count)
@@ -171,8 +173,8 @@ static void copy_topics(struct model *to, const struct model *from)
             p->topic = t;
             p->replicas = copy_array(a, p->replicas, p->replica_count, sizeof *p->replicas);
             for (int k = 0; k < p->replica_count; k++) {
-                struct model_pace *pace = p->replicas[k].pace;
-                p->replicas[k].pace = pace == NULL ? NULL : arena_dup(a, pace, sizeof *pace);
+                struct model_replica_progress *pace = p->replicas[k].progress;
+                p->replicas[k].progress = pace == NULL ? NULL : arena_dup(a, pace, sizeof *pace);
             }
         }
     }
@@ -230,8 +232,8 @@ struct model *model_copy(const struct model *from)
     struct model *to = model_new();
     struct arena *a = &to->arena;
     to->taken_ms = from->taken_ms;
-    to->unanswered_ms = from->unanswered_ms;
-    to->unanswered = copy_text(a, from->unanswered);
+    to->unreachable_ms = from->unreachable_ms;
+    to->unreachable_error = copy_text(a, from->unreachable_error);
     to->cluster_id = copy_text(a, from->cluster_id);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         to->parts[i] = from->parts[i];
@@ -259,7 +261,7 @@ struct model *model_copy(const struct model *from)
     to->quorum.nodes =
         copy_array(a, from->quorum.nodes, from->quorum.node_count, sizeof *to->quorum.nodes);
     to->rate_milli = from->rate_milli;
-    to->asked_milli = from->asked_milli;
+    to->request_rate_milli = from->request_rate_milli;
     memcpy(to->spark, from->spark, sizeof to->spark);
     to->spark_count = from->spark_count;
     to->first_ms = from->first_ms;

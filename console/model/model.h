@@ -63,7 +63,7 @@ enum model_progress {
 };
 
 /* The outcome of the latest attempt to read a part of the model. */
-enum model_state { MODEL_UNREAD, MODEL_READ, MODEL_FAILED, MODEL_REFUSED };
+enum model_state { MODEL_UNREAD, MODEL_READ, MODEL_FAILED, MODEL_UNAUTHORIZED };
 
 enum model_part_id {
     MODEL_CLUSTER,  /* Brokers, topics, leaders and ISRs. */
@@ -74,30 +74,30 @@ enum model_part_id {
     MODEL_MEMBERS,  /* Group members and committed offsets. */
     MODEL_LOG_DIRS, /* Log directories and replica sizes. */
     MODEL_QUORUM,
-    MODEL_MOVES, /* Partition reassignments in progress. */
+    MODEL_REASSIGNMENTS, /* Partition reassignments in progress. */
     MODEL_PART_COUNT
 };
 
 /* Health conditions that the console reports, most severe first. */
 enum model_reason_id {
     MODEL_REASON_NONE,
-    MODEL_REASON_NO_ANSWER, /* No broker responds, so the snapshot is stale. */
-    MODEL_REASON_OFFLINE,   /* Partitions have no leader. */
+    MODEL_REASON_UNREACHABLE, /* No broker responds, so the snapshot is stale. */
+    MODEL_REASON_OFFLINE,     /* Partitions have no leader. */
     MODEL_REASON_UNDER_MIN_ISR,
     MODEL_REASON_NO_QUORUM,
     MODEL_REASON_DIR_FAILED,
     MODEL_REASON_MISSING, /* Brokers have replicas assigned but are not in the metadata. */
     MODEL_REASON_FENCED,
-    MODEL_REASON_SILENT,     /* Brokers are listed as up but do not respond. */
-    MODEL_REASON_AT_MIN_ISR, /* Under-replicated partitions are exactly at min ISR. */
+    MODEL_REASON_UNRESPONSIVE, /* Brokers are listed as up but do not respond. */
+    MODEL_REASON_AT_MIN_ISR,   /* Under-replicated partitions are exactly at min ISR. */
     MODEL_REASON_OUT_OF_SYNC,
-    MODEL_REASON_VOTER_SILENT,
+    MODEL_REASON_VOTER_UNRESPONSIVE,
     MODEL_REASON_VOTER_BEHIND,
     MODEL_REASON_DIR_FULL,
     MODEL_REASON_GROUP_BEHIND, /* This and the later entries are not cluster faults. */
     MODEL_REASON_NOT_PREFERRED,
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
-    MODEL_REASON_MOVING,
+    MODEL_REASON_REASSIGNING,
     MODEL_REASON_UNREAD,
     MODEL_REASON_COUNT
 };
@@ -127,7 +127,7 @@ struct model_broker {
     bool fenced;      /* Listed as fenced (DescribeCluster v2, KIP-1073). */
     /* When the broker stopped responding to the console, or 0. This is separate from `alive`
      * because a cluster without a quorum keeps listing dead brokers. */
-    int64_t silent_ms;
+    int64_t unresponsive_since_ms;
     int64_t leaders;     /* Number of partitions that the broker leads. */
     int64_t replicas;    /* Number of replicas that the broker hosts. */
     int64_t out_of_sync; /* Replicas outside the ISR, excluding those being added. */
@@ -144,10 +144,10 @@ struct model_broker {
 };
 
 /* A replica counts as unresponsive if its sample is this much older than the leader's. */
-enum { MODEL_SILENT_MS = 4000 };
+enum { MODEL_UNRESPONSIVE_MS = 4000 };
 
 /* A replica's replication progress, computed from several snapshots (trends.h). */
-struct model_pace {
+struct model_replica_progress {
     int64_t lag_ms; /* Time since the leader was at this replica's log end offset. */
     enum model_trend lag_trend;
     int64_t size_ms;   /* When size_bytes of a replica being added was sampled, or 0. */
@@ -158,15 +158,16 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
     int32_t broker;
     bool in_sync;
     bool offline;
-    bool adding;        /* A reassignment in progress is adding this replica. */
-    bool added;         /* Its reassignment completed after the ISR was read. */
-    bool removing;      /* A reassignment in progress will remove this replica. */
-    bool eligible;      /* An eligible leader replica (KIP-966). */
-    bool end_is_least;  /* end_offset is a lower bound, inferred from ISR membership. */
-    int64_t end_offset; /* Log end offset (ListOffsets with replica id -2). */
-    int64_t sampled_ms; /* When end_offset was sampled, or 0. */
+    bool adding;             /* A reassignment in progress is adding this replica. */
+    bool added;              /* Its reassignment completed after the ISR was read. */
+    bool removing;           /* A reassignment in progress will remove this replica. */
+    bool eligible;           /* An eligible leader replica (KIP-966). */
+    bool end_is_lower_bound; /* end_offset is a lower bound, inferred from ISR membership. */
+    int64_t end_offset;      /* Log end offset (ListOffsets with replica id -2). */
+    int64_t sampled_ms;      /* When end_offset was sampled, or 0. */
     int64_t size_bytes;
-    struct model_pace *pace; /* NULL if unknown; read it with model_pace_of(). */
+    struct model_replica_progress
+        *progress; /* NULL if unknown; read it with model_replica_progress_of(). */
 };
 
 struct model_topic;
@@ -279,11 +280,11 @@ struct model_quorum {
     int node_count;
 };
 
-enum model_verdict {
-    MODEL_VERDICT_UNKNOWN,
-    MODEL_VERDICT_OK,
-    MODEL_VERDICT_WARNING,
-    MODEL_VERDICT_CRITICAL
+enum model_health {
+    MODEL_HEALTH_UNKNOWN,
+    MODEL_HEALTH_OK,
+    MODEL_HEALTH_WARNING,
+    MODEL_HEALTH_CRITICAL
 };
 
 /* One config entry of a topic or broker. */
@@ -309,7 +310,7 @@ struct model_settings {
 /* A change detected between two consecutive snapshots. */
 struct model_event {
     int64_t at_ms; /* The time of the later snapshot. */
-    enum model_verdict severity;
+    enum model_health severity;
     const char *object; /* For example "orders/3", "broker 2" or "group g". */
     const char *what;   /* For example "leader 1 -> 2, epoch 5 -> 6". */
 };
@@ -323,8 +324,8 @@ struct model {
     int64_t taken_ms; /* The time of the newest response in the snapshot. */
     /* While no broker responds, the time and cause of the latest failed poll; otherwise 0 and NULL.
      * If they are set, the rest of the snapshot is stale. */
-    int64_t unanswered_ms;
-    const char *unanswered;
+    int64_t unreachable_ms;
+    const char *unreachable_error;
     const char *cluster_id;
     struct model_part parts[MODEL_PART_COUNT];
     struct model_broker *brokers;
@@ -338,7 +339,7 @@ struct model {
     int settings_count;
     int settings_capacity; /* Allocated entries; 0 if the array has no spare capacity. */
     int64_t rate_milli;    /* Cluster-wide produce rate, in thousandths of a record per second. */
-    int64_t asked_milli;   /* The console's request rate, in thousandths per second. */
+    int64_t request_rate_milli; /* The console's request rate, in thousandths per second. */
     /* Recent rate_milli values for the sparkline, oldest first. */
     int64_t spark[MODEL_SPARK_POINTS];
     int spark_count;
@@ -416,15 +417,16 @@ enum model_fault model_partition_fault(const struct model_partition *p);
 int model_in_sync_count(const struct model_partition *p);
 /* Returns true if a replica is outside the ISR, ignoring replicas that a reassignment is adding. */
 bool model_under_replicated(const struct model_partition *p);
-bool model_is_moving(const struct model_partition *p);
+bool model_is_reassigning(const struct model_partition *p);
 /* Returns the number of replicas, excluding those that a reassignment is adding. */
 int model_replication_factor(const struct model_partition *p);
 /* Returns true if the leader is the first replica in the assignment. */
 bool model_leader_is_preferred(const struct model_partition *p);
 /* Returns the replica's progress, or a placeholder with unknown values. Never returns NULL. */
-const struct model_pace *model_pace_of(const struct model_replica *r);
+const struct model_replica_progress *model_replica_progress_of(const struct model_replica *r);
 /* Returns the replica's writable progress, allocating it on first use. */
-struct model_pace *model_set_pace(struct model *draft, struct model_replica *r);
+struct model_replica_progress *model_set_replica_progress(struct model *draft,
+                                                          struct model_replica *r);
 
 struct model_lag {
     int64_t records;  /* Offsets behind the leader's log end offset; never negative. */
@@ -473,23 +475,23 @@ int64_t model_now_ms(const struct model *m);
 
 /* The parts of the model that the health status depends on. */
 enum {
-    MODEL_VERDICT_PARTS =
+    MODEL_HEALTH_PARTS =
         1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM | 1u << MODEL_LOG_DIRS
 };
 /* Returns the severity of the worst health condition: OK if there is none, and UNKNOWN if the
  * cluster has never been read. */
-enum model_verdict model_judge(const struct model *m);
+enum model_health model_evaluate_health(const struct model *m);
 
 /* One health condition, with the text shown to the operator. */
 struct model_reason {
     enum model_reason_id id;
-    enum model_verdict severity; /* OK marks a notice; UNKNOWN marks unreadable data. */
-    int64_t count;               /* The number of affected objects, or 0 if not applicable. */
-    int64_t since_ms;            /* When the condition was first seen, or 0 without history. */
-    const char *what;            /* The label shown before the count. Valid as long as the model. */
-    char named[64];              /* A label with broker ids, such as "broker 3 missing", or "". */
-    const char *cause;           /* The likely cause, or "". */
-    const char *advice;          /* The suggested remedy, or "". */
+    enum model_health severity; /* OK marks a notice; UNKNOWN marks unreadable data. */
+    int64_t count;              /* The number of affected objects, or 0 if not applicable. */
+    int64_t since_ms;           /* When the condition was first seen, or 0 without history. */
+    const char *what;           /* The label shown before the count. Valid as long as the model. */
+    char named[64];             /* A label with broker ids, such as "broker 3 missing", or "". */
+    const char *cause;          /* The likely cause, or "". */
+    const char *advice;         /* The suggested remedy, or "". */
 };
 enum { MODEL_MAX_REASONS = MODEL_REASON_COUNT + MODEL_PART_COUNT };
 /* Fills `out` with the current health conditions, most severe first, and returns their number. */
@@ -508,15 +510,15 @@ bool model_reason_of_group(enum model_reason_id id, const struct model_group *g)
 bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
                            const struct model_voter *v);
 /* Returns true if the voter is the quorum leader or has recently fetched from it. */
-bool model_voter_is_heard(const struct model *m, const struct model_voter *v);
+bool model_voter_is_active(const struct model *m, const struct model_voter *v);
 struct model_voters {
     int all;
-    int heard;
+    int active;
 };
 struct model_voters model_count_voters(const struct model *m);
 /* Returns "ok", "warning", "critical" or "unknown". */
-const char *model_verdict_name(enum model_verdict v);
-/* Like model_verdict_name(), but returns "notice" instead of "ok". */
-const char *model_severity_name(enum model_verdict severity);
+const char *model_health_name(enum model_health v);
+/* Like model_health_name(), but returns "notice" instead of "ok". */
+const char *model_severity_name(enum model_health severity);
 
 #endif

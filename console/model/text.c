@@ -113,7 +113,7 @@ static int copy_ends(const char *s, int cells, char *out, size_t size)
     int taken = copy_cells(s, (cells - 1) / 2, out, size / 2, &whole);
     strcat(out, glyph(GLYPH_ELLIPSIS));
     size_t at = strlen(out);
-    const char *end = text_end(text_safe(s, safe), cells / 2);
+    const char *end = text_suffix(text_sanitize(s, safe), cells / 2);
     return taken + 1 + copy_cells(end, cells / 2, out + at, size - at, &whole);
 }
 
@@ -155,14 +155,14 @@ char *text_fit(const char *s, int cells, enum text_align align, char out[TEXT_MA
     return out;
 }
 
-char *text_safe(const char *s, char out[TEXT_MAX])
+char *text_sanitize(const char *s, char out[TEXT_MAX])
 {
     bool whole = true;
     copy_cells(s, TEXT_MAX, out, TEXT_MAX, &whole);
     return out;
 }
 
-const char *text_end(const char *s, int cells)
+const char *text_suffix(const char *s, int cells)
 {
     mbstate_t state = {0};
     char character[8];
@@ -266,7 +266,7 @@ char *text_rate(int64_t rate_milli, char out[TEXT_MAX])
     return out;
 }
 
-char *text_spark(const int64_t *values, int count, int cells, char out[TEXT_MAX])
+char *text_sparkline(const int64_t *values, int count, int cells, char out[TEXT_MAX])
 {
     static const char *const unicode[] = {" ",      "\u2581", "\u2582", "\u2583", "\u2584",
                                           "\u2585", "\u2586", "\u2587", "\u2588"};
@@ -286,7 +286,7 @@ char *text_spark(const int64_t *values, int count, int cells, char out[TEXT_MAX]
     return out;
 }
 
-bool text_partition(const char *word, char *topic, size_t size, int32_t *partition)
+bool text_parse_partition(const char *word, char *topic, size_t size, int32_t *partition)
 {
     const char *colon = strrchr(word, ':'); /* Topic names cannot contain a colon. */
     char *end = NULL;

@@ -46,9 +46,9 @@ enum text_align {
  * it with spaces. The result is narrower only if it would overflow `out`. */
 char *text_fit(const char *s, int cells, enum text_align align, char out[TEXT_MAX]);
 /* Sanitizes `s` without padding it. The result is truncated to fit `out`. */
-char *text_safe(const char *s, char out[TEXT_MAX]);
+char *text_sanitize(const char *s, char out[TEXT_MAX]);
 /* Returns the longest suffix of `s` that fits in `cells` cells. */
-const char *text_end(const char *s, int cells);
+const char *text_suffix(const char *s, int cells);
 
 /* Word-wraps sanitized text: returns the length in bytes of the first line that fits in `cells`
  * cells, or 0 for empty text. A line has at least one character, so a loop always makes
@@ -65,11 +65,11 @@ char *text_age(int64_t age_ms, char out[TEXT_MAX]);
 /* Formats a rate given in thousandths per second as "0.5", "1234" or "45.6k". */
 char *text_rate(int64_t rate_milli, char out[TEXT_MAX]);
 /* Draws the last `cells` values as a sparkline, scaled from zero to their maximum. */
-char *text_spark(const int64_t *values, int count, int cells, char out[TEXT_MAX]);
+char *text_sparkline(const int64_t *values, int count, int cells, char out[TEXT_MAX]);
 
 /* Parses "TOPIC:PARTITION". Returns false if it is malformed or the topic does not fit in `size`
  * bytes. */
-bool text_partition(const char *word, char *topic, size_t size, int32_t *partition);
+bool text_parse_partition(const char *word, char *topic, size_t size, int32_t *partition);
 
 /* Appends printf-style text to `out`. On overflow, truncates at a character boundary. */
 void text_add(char out[TEXT_MAX], const char *fmt, ...) __attribute__((format(printf, 2, 3)));

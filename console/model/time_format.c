@@ -79,7 +79,7 @@ static int parse_date(const char *word, struct tm *tm)
     return used;
 }
 
-bool moment_read(const char *word, int64_t now_ms, int64_t *at_ms)
+bool time_parse(const char *word, int64_t now_ms, int64_t *at_ms)
 {
     time_t now = (time_t)(now_ms / 1000);
     struct tm tm;
@@ -105,7 +105,7 @@ bool moment_read(const char *word, int64_t now_ms, int64_t *at_ms)
     return at >= 0 && at <= now;
 }
 
-char *moment_text(int64_t at_ms, char out[TEXT_MAX])
+char *time_format_local(int64_t at_ms, char out[TEXT_MAX])
 {
     time_t seconds = (time_t)(at_ms / 1000);
     struct tm tm;
@@ -116,7 +116,7 @@ char *moment_text(int64_t at_ms, char out[TEXT_MAX])
     return out;
 }
 
-char *moment_utc(int64_t at_ms, char out[TEXT_MAX])
+char *time_format_utc(int64_t at_ms, char out[TEXT_MAX])
 {
     time_t seconds = (time_t)(at_ms / 1000);
     struct tm tm;

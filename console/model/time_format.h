@@ -8,7 +8,7 @@
 
 #include "console/model/text.h"
 
-#define MOMENT_USAGE "2h (ago), 14:30, 2026-12-18T14:30"
+#define TIME_FORMAT_USAGE "2h (ago), 14:30, 2026-12-18T14:30"
 
 /* Parses a time in one of these forms:
  * - "90s", "30m", "2h", "3d": that long before `now_ms`;
@@ -16,10 +16,10 @@
  * - "2026-12-18T14:30[:05]".
  * Times are local unless they end in Z or an offset such as +01:00. Returns false if the text is
  * malformed or the time is after `now_ms`. */
-bool moment_read(const char *word, int64_t now_ms, int64_t *at_ms);
+bool time_parse(const char *word, int64_t now_ms, int64_t *at_ms);
 /* Formats local time as "2026-12-18 14:30:05", or a placeholder if the time is unknown. */
-char *moment_text(int64_t at_ms, char out[TEXT_MAX]);
+char *time_format_local(int64_t at_ms, char out[TEXT_MAX]);
 /* Formats UTC as "2026-12-18T13:30:05.000", the form that Apache Kafka's tools accept. */
-char *moment_utc(int64_t at_ms, char out[TEXT_MAX]);
+char *time_format_utc(int64_t at_ms, char out[TEXT_MAX]);
 
 #endif

@@ -166,18 +166,18 @@ static void update_follower(struct trends *h, struct model *draft, const struct 
 {
     const struct model_lag lag = model_lag_of(p, r);
     if (!model_known(lag.records) || lag.taken_ms == 0) {
-        if (r->pace != NULL) {
-            r->pace->lag_ms = MODEL_UNKNOWN;
-            r->pace->lag_trend = MODEL_STEADY;
+        if (r->progress != NULL) {
+            r->progress->lag_ms = MODEL_UNKNOWN;
+            r->progress->lag_trend = MODEL_STEADY;
         }
         return;
     }
-    struct model_pace *progress = model_set_pace(draft, r);
+    struct model_replica_progress *progress = model_set_replica_progress(draft, r);
     struct time_series *lags = get_series(h, KIND_LAG, p->partition, r->broker, p->topic->name, "");
     time_series_add(lags, lag.taken_ms, lag.records, point_limit(h));
     progress->lag_trend = trend_of(lags, lag.noise);
     int64_t was_ms = time_series_time_of(ends, r->end_offset);
-    bool exact = model_known(was_ms) && !r->end_is_least;
+    bool exact = model_known(was_ms) && !r->end_is_lower_bound;
     int64_t behind_ms = exact ? r->sampled_ms - was_ms : MODEL_UNKNOWN;
     progress->lag_ms =
         lag.records == 0 || (model_known(behind_ms) && behind_ms < 0) ? 0 : behind_ms;
@@ -188,19 +188,19 @@ static void update_copy_rates(struct trends *h, struct model_partition *p)
 {
     for (int i = 0; i < p->replica_count; i++) {
         struct model_replica *r = &p->replicas[i];
-        if (r->pace == NULL || r->pace->size_ms == 0) {
+        if (r->progress == NULL || r->progress->size_ms == 0) {
             continue;
         }
         if (!r->adding || !model_known(r->size_bytes)) {
-            r->pace->size_ms = 0;
-            r->pace->size_rate = MODEL_UNKNOWN;
+            r->progress->size_ms = 0;
+            r->progress->size_rate = MODEL_UNKNOWN;
             continue;
         }
         struct time_series *sizes =
             get_series(h, KIND_SIZE, p->partition, r->broker, p->topic->name, "");
-        add_monotonic(h, sizes, r->pace->size_ms, r->size_bytes);
+        add_monotonic(h, sizes, r->progress->size_ms, r->size_bytes);
         int64_t milli = time_series_rate_milli(sizes, COPY_WINDOW_MS);
-        r->pace->size_rate = model_known(milli) ? milli / 1000 : milli;
+        r->progress->size_rate = model_known(milli) ? milli / 1000 : milli;
     }
 }
 
@@ -310,7 +310,7 @@ static bool is_beyond_end(const struct model_group *g, const struct model_offset
 {
     const struct time_series_point *last = time_series_last(commits);
     if (!model_known(o->end_offset) || o->committed <= o->end_offset ||
-        g->offsets_read_ms - o->ends_read_ms > MODEL_SILENT_MS || last == NULL) {
+        g->offsets_read_ms - o->ends_read_ms > MODEL_UNRESPONSIVE_MS || last == NULL) {
         return false;
     }
     const struct time_series_point *first =

@@ -152,7 +152,7 @@ static void find_selected(struct table *t)
             return;
         }
     }
-    t->strayed = t->strayed || t->selected_name != NULL;
+    t->selection_lost = t->selection_lost || t->selected_name != NULL;
     if (t->selected >= t->shown_count) {
         t->selected = t->shown_count == 0 ? 0 : t->shown_count - 1;
     }
@@ -450,7 +450,7 @@ static void draw_row(struct table *t, struct screen *s, int y, size_t index)
             continue;
         }
         get_cell(t, c, &t->rows[t->shown[index]], &cell);
-        const char *text = cell.truncate_start ? text_end(cell.text, t->widths[c]) : cell.text;
+        const char *text = cell.truncate_start ? text_suffix(cell.text, t->widths[c]) : cell.text;
         bool healthy = cell.style == STYLE_NORMAL || cell.style == STYLE_GOOD;
         screen_put(s, y, x, t->stale && healthy ? STYLE_DIM : cell.style,
                    text_fit(text, t->widths[c], t->columns[c].align, fitted));
@@ -514,7 +514,7 @@ static void print_cell(FILE *to, const struct cell *cell)
 {
     char safe[TEXT_MAX];
     if (!cell->plain) {
-        print_field(to, text_safe(cell->text, safe));
+        print_field(to, text_sanitize(cell->text, safe));
     } else if (!model_known(cell->number)) {
         return; /* An unknown number is an empty field. */
     } else if (cell->milli) {

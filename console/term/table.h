@@ -62,7 +62,7 @@ struct table {
     size_t selected; /* The cursor, as an index into `shown`. */
     bool moved;      /* The user has moved the cursor; until then it stays on the first row. */
     /* The selected row disappeared, so the cursor is on another. The caller clears this. */
-    bool strayed;
+    bool selection_lost;
     bool (*keep)(const struct row *row); /* Optional row filter, applied by table_end. */
     /* Until the user moves it, the cursor follows the last row instead of the first. */
     bool at_end;

@@ -12,22 +12,23 @@
 static bool is_forbidden(struct ui *ui)
 {
     if (ui->read_only) {
-        ui_say(ui, STYLE_WARNING, "this console is read-only; actions are disabled");
+        ui_set_message(ui, STYLE_WARNING, "this console is read-only; actions are disabled");
         return true;
     }
-    if (ui->past != NULL) {
-        ui_say(ui, STYLE_WARNING, "%s",
-               ui->model == NULL
-                   ? "actions are disabled in a recording"
-                   : "actions are disabled during playback; press Esc to return to live data");
+    if (ui->recorded != NULL) {
+        ui_set_message(
+            ui, STYLE_WARNING, "%s",
+            ui->model == NULL
+                ? "actions are disabled in a recording"
+                : "actions are disabled during playback; press Esc to return to live data");
     }
-    return ui->past != NULL;
+    return ui->recorded != NULL;
 }
 
 /* Applies the console's options to a new action, and polls at once if the plan needs more data. */
 static void apply_options(struct ui *ui)
 {
-    ui->action.protect = ui->protect;
+    ui->action.protected_name = ui->protected_name;
     ui->action.command_config = ui->command_config;
     ui->refresh = ui->refresh || ui->action.plan.pending;
 }
@@ -39,8 +40,8 @@ static bool open_action(struct ui *ui, const struct action_spec *spec)
     if (is_forbidden(ui)) {
         return false;
     }
-    if (action_open(&ui->action, ui->model, ui->where, spec, &why) != ERR_NONE) {
-        ui_say(ui, STYLE_WARNING, "%s", why.text);
+    if (action_open(&ui->action, ui->model, ui->bootstrap, spec, &why) != ERR_NONE) {
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
         return false;
     }
     apply_options(ui);
@@ -67,7 +68,7 @@ static const struct row *selected_row(const struct ui *ui)
             return &t->rows[i];
         }
     }
-    return marked_count(ui) > 0 || t->strayed ? NULL : table_selected(t);
+    return marked_count(ui) > 0 || t->selection_lost ? NULL : table_selected(t);
 }
 
 /* Shows a warning and returns true if several rows are marked for a single-target action. */
@@ -75,16 +76,17 @@ static bool reject_multiple_marks(struct ui *ui, const char *what)
 {
     size_t count = marked_count(ui);
     if (count > 1) {
-        ui_say(ui, STYLE_WARNING, "%s, but %zu rows are marked (U: unmark all)", what, count);
+        ui_set_message(ui, STYLE_WARNING, "%s, but %zu rows are marked (U: unmark all)", what,
+                       count);
     }
     return count > 1;
 }
 
 /* Returns the marked rows as a selection, which the caller frees. */
-static struct action_record *marked_rows(const struct ui *ui)
+static struct journal_entry *marked_rows(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
-    struct action_record *selection = record_new();
+    struct journal_entry *selection = journal_entry_new();
     selection->rows = arena_array(&selection->arena, marked_count(ui), sizeof *selection->rows);
     for (size_t i = 0; i < v->table.row_count; i++) {
         const struct row *from = &v->table.rows[i];
@@ -102,9 +104,9 @@ static void elect_marked(struct ui *ui)
     struct action_spec spec;
     struct err_text why;
     action_spec_elect_many(&spec, "", MODEL_NO_BROKER, &why);
-    spec.chosen = marked_rows(ui);
+    spec.selection = marked_rows(ui);
     if (!open_action(ui, &spec)) {
-        journal_entry_free(spec.chosen);
+        journal_entry_free(spec.selection);
     }
 }
 
@@ -116,14 +118,16 @@ static void elect(struct ui *ui)
     struct err_text why;
     enum err e = ERR_NONE;
     bool many = marked_count(ui) > 1;
-    if (v->ops->elects == VIEW_ELECTS_NONE || (row == NULL && !many) || ui_shown(ui) == NULL) {
-        ui_say(ui, STYLE_NORMAL,
-               "to elect, select a row in overview (1), brokers (2), topics (3), partitions (4)");
+    if (v->ops->elects == VIEW_ELECTS_NONE || (row == NULL && !many) ||
+        ui_displayed_model(ui) == NULL) {
+        ui_set_message(
+            ui, STYLE_NORMAL,
+            "to elect, select a row in overview (1), brokers (2), topics (3), partitions (4)");
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_ALL && marked_count(ui) > 0) {
-        ui_say(ui, STYLE_WARNING,
-               "here e elects all preferred leaders, but rows are marked (U: unmark all)");
+        ui_set_message(ui, STYLE_WARNING,
+                       "here e elects all preferred leaders, but rows are marked (U: unmark all)");
         return;
     }
     if (many) {
@@ -147,7 +151,7 @@ static void elect(struct ui *ui)
         UNREACHABLE("the view does not support elections");
     }
     if (e != ERR_NONE) {
-        ui_say(ui, STYLE_WARNING, "%s", why.text);
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
     } else {
         open_action(ui, &spec);
     }
@@ -163,11 +167,12 @@ static void prompt_reassign(struct ui *ui)
     if (reject_multiple_marks(ui, "reassign takes one partition")) {
         return;
     }
-    if (v->ops->elects == VIEW_ELECTS_PARTITION && row != NULL && ui_shown(ui) != NULL) {
-        p = model_find_partition(ui_shown(ui), row->id.name, (int32_t)row->id.number);
+    if (v->ops->elects == VIEW_ELECTS_PARTITION && row != NULL && ui_displayed_model(ui) != NULL) {
+        p = model_find_partition(ui_displayed_model(ui), row->id.name, (int32_t)row->id.number);
     }
     if (p == NULL) {
-        ui_say(ui, STYLE_NORMAL, "to reassign, select a partition in the partitions view (4)");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "to reassign, select a partition in the partitions view (4)");
         return;
     }
     bool any = false;
@@ -177,7 +182,7 @@ static void prompt_reassign(struct ui *ui)
             any = true;
         }
     }
-    command_ask(ui, command);
+    command_open_prompt(ui, command);
 }
 
 /* Returns the group of the current view or of the selected row, or NULL. */
@@ -185,7 +190,7 @@ static const char *selected_group(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
     const struct row *row = selected_row(ui);
-    if (!v->ops->resets || ui_shown(ui) == NULL) {
+    if (!v->ops->resets || ui_displayed_model(ui) == NULL) {
         return NULL;
     }
     return v->scope.group != NULL ? v->scope.group : row == NULL ? NULL : row->id.name;
@@ -198,9 +203,9 @@ static void prompt_reset(struct ui *ui)
         return;
     }
     if (selected_group(ui) == NULL) {
-        ui_say(ui, STYLE_NORMAL, "to reset offsets, select a group in the groups view (5)");
+        ui_set_message(ui, STYLE_NORMAL, "to reset offsets, select a group in the groups view (5)");
     } else {
-        command_ask(ui, "reset-offsets ");
+        command_open_prompt(ui, "reset-offsets ");
     }
 }
 
@@ -211,18 +216,18 @@ void ui_evacuate(struct ui *ui, int32_t broker)
     open_action(ui, &spec);
 }
 
-void ui_replay(struct ui *ui, struct action_record *entry, bool undo)
+void ui_resume_or_undo(struct ui *ui, struct journal_entry *entry, bool undo)
 {
     struct action_spec spec;
     struct err_text why;
     if (is_forbidden(ui)) {
         journal_entry_free(entry);
     } else if (ui->model == NULL) {
-        ui_say(ui, STYLE_NORMAL, "the cluster has not responded yet");
+        ui_set_message(ui, STYLE_NORMAL, "the cluster has not responded yet");
         journal_entry_free(entry);
     } else if (action_spec_replay(&spec, entry, undo, &why) != ERR_NONE ||
-               action_open(&ui->action, ui->model, ui->where, &spec, &why) != ERR_NONE) {
-        ui_say(ui, STYLE_WARNING, "%s", why.text);
+               action_open(&ui->action, ui->model, ui->bootstrap, &spec, &why) != ERR_NONE) {
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
         journal_entry_free(entry);
     } else {
         apply_options(ui);
@@ -230,7 +235,7 @@ void ui_replay(struct ui *ui, struct action_record *entry, bool undo)
 }
 
 /* Queues a journal lookup for the broker named by `word`, or else for the selected broker. */
-static void queue_broker_lookup(struct ui *ui, enum ui_ask lookup, const char *word)
+static void queue_broker_lookup(struct ui *ui, enum ui_lookup lookup, const char *word)
 {
     const struct view *v = ui_view(ui);
     const struct row *row = selected_row(ui);
@@ -246,22 +251,23 @@ static void queue_broker_lookup(struct ui *ui, enum ui_ask lookup, const char *w
     } else if (word == NULL && v->ops->elects == VIEW_ELECTS_BROKER && row != NULL) {
         id = row->id.number;
     }
-    if (id < 0 || ui_shown(ui) == NULL) {
-        ui_say(ui, STYLE_NORMAL,
-               "select a broker in the brokers view (2), or give its id, as in :evacuate 1");
+    if (id < 0 || ui_displayed_model(ui) == NULL) {
+        ui_set_message(
+            ui, STYLE_NORMAL,
+            "select a broker in the brokers view (2), or give its id, as in :evacuate 1");
         return;
     }
-    ui->ask = lookup;
-    ui->ask_broker = (int32_t)id;
+    ui->lookup = lookup;
+    ui->lookup_broker = (int32_t)id;
 }
 
-static void queue_entry_lookup(struct ui *ui, enum ui_ask lookup, const char *id)
+static void queue_entry_lookup(struct ui *ui, enum ui_lookup lookup, const char *id)
 {
     if (is_forbidden(ui)) {
         return;
     }
-    ui->ask = lookup;
-    snprintf(ui->ask_id, sizeof ui->ask_id, "%.*s", ACTION_RECORD_ID_BYTES - 1,
+    ui->lookup = lookup;
+    snprintf(ui->lookup_id, sizeof ui->lookup_id, "%.*s", ACTION_ENTRY_ID_BYTES - 1,
              id == NULL ? "last" : id);
 }
 
@@ -276,8 +282,8 @@ static void prompt_delete(struct ui *ui)
         return;
     }
     if (!v->ops->deletes || row == NULL) {
-        ui_say(ui, STYLE_NORMAL,
-               "to delete, select a topic (3), a group (5) or a stopped broker (2)");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "to delete, select a topic (3), a group (5) or a stopped broker (2)");
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_BROKER) {
@@ -287,7 +293,7 @@ static void prompt_delete(struct ui *ui)
                         row->id.name);
     }
     if (size < (int)sizeof command) {
-        command_ask(ui, command);
+        command_open_prompt(ui, command);
     }
 }
 
@@ -299,15 +305,16 @@ static void add_setting(char command[PROMPT_MAX_BYTES + 1], const struct model_s
              setting->value == NULL || setting->sensitive ? "" : setting->value);
 }
 
-void change_setting(struct ui *ui)
+void action_dialog_edit_config(struct ui *ui)
 {
     char command[PROMPT_MAX_BYTES + 1];
     const struct view *v = ui_view(ui);
     const struct table *t = &v->table;
     const struct row *cursor = selected_row(ui);
     const struct model_settings *s =
-        ui_shown(ui) == NULL ? NULL
-                             : model_find_settings(ui_shown(ui), v->scope.topic, v->scope.broker);
+        ui_displayed_model(ui) == NULL
+            ? NULL
+            : model_find_settings(ui_displayed_model(ui), v->scope.topic, v->scope.broker);
     int count = 0;
     if (v->scope.topic == NULL) {
         snprintf(command, sizeof command, "config broker %d", (int)v->scope.broker);
@@ -322,13 +329,13 @@ void change_setting(struct ui *ui)
         }
     }
     if (count == 0) {
-        ui_say(ui, STYLE_NORMAL,
-               "to alter a config, press d on a topic or broker and select the config");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "to alter a config, press d on a topic or broker and select the config");
     } else if (strlen(command) == PROMPT_MAX_BYTES) {
         /* A truncated command could set a wrong value. */
-        ui_say(ui, STYLE_WARNING, "the command would be too long; mark fewer configs");
+        ui_set_message(ui, STYLE_WARNING, "the command would be too long; mark fewer configs");
     } else {
-        command_ask(ui, command);
+        command_open_prompt(ui, command);
     }
 }
 
@@ -342,8 +349,8 @@ static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_
         return false;
     }
     if (ui_view(ui)->ops->elects != VIEW_ELECTS_PARTITION || row == NULL) {
-        ui_say(ui, STYLE_NORMAL, "%s needs TOPIC:PARTITION, or a row in the partitions view (4)",
-               command);
+        ui_set_message(ui, STYLE_NORMAL,
+                       "%s needs TOPIC:PARTITION, or a row in the partitions view (4)", command);
         return false;
     }
     snprintf(name, PROMPT_MAX_BYTES, "%s:%d", row->id.name, (int)row->id.number);
@@ -360,13 +367,15 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
         return false;
     }
     if (group == NULL) {
-        ui_say(ui, STYLE_NORMAL, "reset-offsets needs a group id, or a row in the groups view (5)");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "reset-offsets needs a group id, or a row in the groups view (5)");
         return false;
     }
     if (snprintf(name, PROMPT_MAX_BYTES, "%s", group) >= PROMPT_MAX_BYTES) {
         /* The truncated id could be the id of another group. */
-        ui_say(ui, STYLE_WARNING, "the group id exceeds %d bytes; use kafka-consumer-groups.sh",
-               PROMPT_MAX_BYTES - 1);
+        ui_set_message(ui, STYLE_WARNING,
+                       "the group id exceeds %d bytes; use kafka-consumer-groups.sh",
+                       PROMPT_MAX_BYTES - 1);
         return false;
     }
     return true;
@@ -377,8 +386,8 @@ static bool is_named(const struct ui *ui, enum command_id id, const char *const 
 {
     switch ((int)id) {
     case COMMAND_RESET: /* The arguments are either TARGET TOPIC or GROUP TARGET. */
-        return count > 2 &&
-               (!ui_view(ui)->ops->resets || model_find_group(ui_shown(ui), words[1]) != NULL);
+        return count > 2 && (!ui_view(ui)->ops->resets ||
+                             model_find_group(ui_displayed_model(ui), words[1]) != NULL);
     case COMMAND_UNCLEAN:
     case COMMAND_REASSIGN:
     case COMMAND_LEAD:
@@ -404,39 +413,40 @@ static void start_command(struct ui *ui, const struct command *c, const char *wo
         count++;
     }
     if (action_spec_parse(&spec, c, words, count, ui->now_ms, &why) != ERR_NONE) {
-        ui_say(ui, STYLE_WARNING, "%s", why.text);
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
         return;
     }
-    if (of_rows && spec.topic[0] == '\0' && spec.chosen == NULL) {
-        spec.chosen = marked_rows(ui);
+    if (of_rows && spec.topic[0] == '\0' && spec.selection == NULL) {
+        spec.selection = marked_rows(ui);
     }
     if (!open_action(ui, &spec)) {
-        journal_entry_free(spec.chosen);
+        journal_entry_free(spec.selection);
     }
 }
 
-void change_command(struct ui *ui, const struct command *c, const char *words[], int count)
+void action_dialog_run_command(struct ui *ui, const struct command *c, const char *words[],
+                               int count)
 {
     const char *first = count > 1 ? words[1] : NULL;
     switch ((int)c->id) {
     case COMMAND_EVACUATE:
-        queue_broker_lookup(ui, UI_ASK_EVACUATE, first);
+        queue_broker_lookup(ui, UI_LOOKUP_EVACUATE, first);
         break;
     case COMMAND_RESTORE:
-        queue_broker_lookup(ui, UI_ASK_RESTORE, first);
+        queue_broker_lookup(ui, UI_LOOKUP_RESTORE, first);
         break;
     case COMMAND_UNDO:
-        queue_entry_lookup(ui, UI_ASK_UNDO, first);
+        queue_entry_lookup(ui, UI_LOOKUP_UNDO, first);
         break;
     case COMMAND_RESUME:
-        queue_entry_lookup(ui, UI_ASK_RESUME, first);
+        queue_entry_lookup(ui, UI_LOOKUP_RESUME, first);
         break;
     case COMMAND_FORGET:
-        queue_entry_lookup(ui, UI_ASK_FORGET, first);
+        queue_entry_lookup(ui, UI_LOOKUP_FORGET, first);
         break;
     default:
-        if (ui_shown(ui) == NULL) {
-            ui_say(ui, STYLE_NORMAL, "the cluster has not responded yet");
+        if (ui_displayed_model(ui) == NULL) {
+            ui_set_message(ui, STYLE_NORMAL, "the cluster has not responded yet");
         } else if (c->id == COMMAND_ELECT && first == NULL && marked_count(ui) > 0) {
             elect(ui); /* The election covers only the marked rows. */
         } else {
@@ -450,10 +460,10 @@ void change_command(struct ui *ui, const struct command *c, const char *words[],
 static void cancel_reassignment(struct ui *ui)
 {
     const char *words[COMMANDS_MAX_WORDS + 1] = {"reassign", "cancel"};
-    change_command(ui, commands_find(words[0], ""), words, 2);
+    action_dialog_run_command(ui, commands_find(words[0], ""), words, 2);
 }
 
-void change_request(struct ui *ui, enum input input)
+void action_dialog_start(struct ui *ui, enum input input)
 {
     switch ((int)input) {
     case INPUT_ELECT:
@@ -472,47 +482,48 @@ void change_request(struct ui *ui, enum input input)
         prompt_delete(ui);
         break;
     case INPUT_EVACUATE:
-        queue_broker_lookup(ui, UI_ASK_EVACUATE, NULL);
+        queue_broker_lookup(ui, UI_LOOKUP_EVACUATE, NULL);
         break;
     default:
         break;
     }
 }
 
-void change_leave(struct ui *ui)
+void action_dialog_quit(struct ui *ui)
 {
-    if (!action_has_more(&ui->action) || ui->told_of_more) {
+    if (!action_has_more(&ui->action) || ui->quit_warned) {
         ui->quit = true;
         return;
     }
-    struct action_tally t = action_tally(&ui->action);
+    struct action_progress t = action_progress(&ui->action);
     ui->switch_to[0] = '\0';
-    ui_say(ui, STYLE_WARNING, "an action is running (%d of %d done); quit again to interrupt it",
-           t.done, t.done + t.failed + t.left);
-    ui->told_of_more = true;
+    ui_set_message(ui, STYLE_WARNING,
+                   "an action is running (%d of %d done); quit again to interrupt it", t.done,
+                   t.done + t.failed + t.left);
+    ui->quit_warned = true;
 }
 
 static void handle_resume_key(struct ui *ui, int key)
 {
-    struct action_record *entry = NULL;
+    struct journal_entry *entry = NULL;
     switch (action_choose(&ui->action, key, &entry)) {
     case ACTION_CHOICE_RESUME:
-        ui_replay(ui, entry, false);
+        ui_resume_or_undo(ui, entry, false);
         return;
     case ACTION_CHOICE_UNDO:
-        ui_replay(ui, entry, true);
+        ui_resume_or_undo(ui, entry, true);
         return;
     case ACTION_CHOICE_FORGET:
-        queue_entry_lookup(ui, UI_ASK_FORGET, entry->id);
+        queue_entry_lookup(ui, UI_LOOKUP_FORGET, entry->id);
         break;
     case ACTION_CHOICE_LATER:
-        ui_say(ui, STYLE_NORMAL, "postponed; use :resume, :undo or :forget %s", entry->id);
+        ui_set_message(ui, STYLE_NORMAL, "postponed; use :resume, :undo or :forget %s", entry->id);
         break;
     }
     journal_entry_free(entry);
 }
 
-void change_key(struct ui *ui, int key)
+void action_dialog_handle_key(struct ui *ui, int key)
 {
     if (ui->action.state == ACTION_RESUME_PROMPT) {
         handle_resume_key(ui, key);
@@ -520,7 +531,7 @@ void change_key(struct ui *ui, int key)
     }
     bool changes_nothing = ui->action.state <= ACTION_CHECKING;
     if (!action_handle_key(&ui->action, key, ui->now_ms) && changes_nothing) {
-        ui_say(ui, STYLE_NORMAL, "nothing was changed");
+        ui_set_message(ui, STYLE_NORMAL, "nothing was changed");
     }
     ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);
 }

@@ -6,15 +6,16 @@
 #include "console/ui/ui.h"
 
 /* Starts the action that is bound to a key, if any. */
-void change_request(struct ui *ui, enum input input);
+void action_dialog_start(struct ui *ui, enum input input);
 /* Opens the prompt with a command that alters the selected configs. */
-void change_setting(struct ui *ui);
+void action_dialog_edit_config(struct ui *ui);
 /* Starts the action for a typed command. `words` must have capacity for one more element, because
  * an omitted target is filled in from the selected row. */
-void change_command(struct ui *ui, const struct command *c, const char *words[], int count);
+void action_dialog_run_command(struct ui *ui, const struct command *c, const char *words[],
+                               int count);
 /* Handles a key while the action panel is open. */
-void change_key(struct ui *ui, int key);
+void action_dialog_handle_key(struct ui *ui, int key);
 /* Quits the console. If an action would be left unfinished, the first attempt only warns. */
-void change_leave(struct ui *ui);
+void action_dialog_quit(struct ui *ui);
 
 #endif

@@ -29,23 +29,23 @@ static char *add_line(struct lines *l, const char *label, enum style style)
 
 static void add_details(struct lines *l, const struct action_plan *plan)
 {
-    for (int i = 0; i < plan->object_count; i++) {
-        text_add(add_line(l, plan->objects[i].label, STYLE_NORMAL), "%s", plan->objects[i].text);
-        l->at[l->count - 1].one_line = strcmp(plan->objects[i].label, "cluster") == 0;
+    for (int i = 0; i < plan->detail_count; i++) {
+        text_add(add_line(l, plan->details[i].label, STYLE_NORMAL), "%s", plan->details[i].text);
+        l->at[l->count - 1].one_line = strcmp(plan->details[i].label, "cluster") == 0;
     }
 }
 
 static void add_preview(struct lines *l, const struct action *a)
 {
     bool unseen = a->rows_seen < action_row_count(a);
-    if (a->anew) {
+    if (a->replanned) {
         text_add(add_line(l, "", STYLE_WARNING),
                  "The cluster changed, so nothing was sent. Review the updated plan.");
     }
     add_details(l, &a->plan);
     l->rows_at = l->count;
-    if (a->plan.verdict[0] != '\0') {
-        text_add(add_line(l, "", STYLE_WARNING), "%s", a->plan.verdict);
+    if (a->plan.notice[0] != '\0') {
+        text_add(add_line(l, "", STYLE_WARNING), "%s", a->plan.notice);
     }
     if (a->outdated) {
         text_add(add_line(l, "", STYLE_WARNING), "The cluster has changed since this preview.%s",
@@ -53,28 +53,28 @@ static void add_preview(struct lines *l, const struct action *a)
                                   : " Close it and try again.");
     }
     if (a->plan.possible) {
-        action_kafka(a, add_line(l, "Kafka CLI", STYLE_DIM));
+        action_format_kafka_cli(a, add_line(l, "Kafka CLI", STYLE_DIM));
         l->at[l->count - 1].optional = true;
     }
     char *last = add_line(l, "", STYLE_KEY);
     if (!a->plan.possible) {
         text_add(last, "Press any key to close. Nothing will be changed.");
-    } else if (unseen && a->early) {
+    } else if (unseen && a->confirmed_early) {
         text_add(last, "Only %d of %d rows were shown. Press End, then y to confirm.", a->rows_seen,
                  action_row_count(a));
     } else if (unseen) {
         text_add(last, "Scroll to the end (End), then y to confirm. Esc cancels.");
     } else {
         text_add(last, "%s%s   Any other key: cancel", action_ops_of(a)->confirm_hint,
-                 a->plan.type_name[0] == '\0' ? "" : " (then type the name to confirm)");
+                 a->plan.confirm_name[0] == '\0' ? "" : " (then type the name to confirm)");
     }
 }
 
 static void add_progress(struct lines *l, const struct action *a)
 {
-    struct action_tally t = action_tally(a);
+    struct action_progress t = action_progress(a);
     bool many = a->batch.from > 0 || !batch_is_last_request(a);
-    if (a->plan.follows || many) {
+    if (a->plan.needs_verification || many) {
         text_add(add_line(l, "done", STYLE_NORMAL), "%d of %d", t.done, t.done + t.failed + t.left);
     }
     text_add(add_line(l, "", STYLE_WARNING), "%s",
@@ -97,14 +97,15 @@ static void add_progress(struct lines *l, const struct action *a)
 static void add_journal_commands(struct lines *l, const struct action *a)
 {
     bool changed = a->result == ACTION_DONE || a->result == ACTION_PARTIAL;
-    if (a->record_id[0] == '\0') {
+    if (a->entry_id[0] == '\0') {
         return;
     }
-    if ((a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN) && a->plan.follows) {
-        text_add(add_line(l, "to resume", STYLE_NORMAL), "barnabas resume %s", a->record_id);
+    if ((a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN) &&
+        a->plan.needs_verification) {
+        text_add(add_line(l, "to resume", STYLE_NORMAL), "barnabas resume %s", a->entry_id);
     }
     if (changed && action_reversible(a)) {
-        text_add(add_line(l, "to undo", STYLE_NORMAL), "barnabas undo %s", a->record_id);
+        text_add(add_line(l, "to undo", STYLE_NORMAL), "barnabas undo %s", a->entry_id);
     }
 }
 
@@ -112,15 +113,15 @@ static void add_typing(struct lines *l, const struct action *a)
 {
     char safe[TEXT_MAX];
     const char *name = action_required_name(a);
-    if (a->plan.type_name[0] != '\0') {
+    if (a->plan.confirm_name[0] != '\0') {
         text_add(add_line(l, "", STYLE_CRITICAL), "This cannot be undone.");
     }
     if (a->mistyped) {
         text_add(add_line(l, "", STYLE_WARNING), "The name does not match. Nothing was sent.");
     }
     text_add(add_line(l, "", STYLE_KEY), "Type %s and press Enter to confirm. Esc cancels.",
-             text_safe(name, safe));
-    text_add(add_line(l, "typed", STYLE_NORMAL), "%s_", text_safe(a->typed, safe));
+             text_sanitize(name, safe));
+    text_add(add_line(l, "typed", STYLE_NORMAL), "%s_", text_sanitize(a->typed, safe));
 }
 
 static void add_checking(struct lines *l, const struct action *a)
@@ -143,7 +144,7 @@ static void add_outcome(struct lines *l, const struct action *a)
     }
     if (watched) {
         text_add(add_line(l, action_ops_of(a)->state_label, STYLE_NORMAL), "%s",
-                 a->now[0] == '\0' ? "verifying..." : a->now);
+                 a->observed[0] == '\0' ? "verifying..." : a->observed);
     }
     add_journal_commands(l, a);
     text_add(add_line(l, "", STYLE_KEY), "Press any key to close.");
@@ -160,7 +161,7 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
         text_add(add_line(&l, "", STYLE_WARNING),
                  "This action did not finish and may be partly applied.");
         text_add(add_line(&l, "", STYLE_KEY), "r: resume   %sc: forget   Any other key: later",
-                 a->wish.record->reversible ? "b: undo   " : "");
+                 a->spec.entry->reversible ? "b: undo   " : "");
         break;
     case ACTION_PREVIEW:
         add_preview(&l, a);
@@ -236,7 +237,7 @@ static bool scroll(struct action *a, int key)
 static bool preview_key(struct action *a, int key, int64_t now_ms)
 {
     int rows = action_row_count(a);
-    a->early = false;
+    a->confirmed_early = false;
     if (rows > 0 && scroll(a, key)) {
         return true;
     }
@@ -244,7 +245,7 @@ static bool preview_key(struct action *a, int key, int64_t now_ms)
         return close_action(a);
     }
     if (a->rows_seen < rows) {
-        a->early = true;
+        a->confirmed_early = true;
         return true;
     }
     action_confirm(a, now_ms);
@@ -294,7 +295,7 @@ bool action_handle_key(struct action *a, int key, int64_t now_ms)
     return close_action(a);
 }
 
-void action_drawn(struct action *a, bool whole, int rows)
+void action_mark_drawn(struct action *a, bool whole, int rows)
 {
     int count = action_row_count(a);
     a->drawn = whole;
@@ -308,17 +309,17 @@ void action_drawn(struct action *a, bool whole, int rows)
     a->rows_seen = seen > a->rows_seen ? seen : a->rows_seen;
 }
 
-enum action_choice action_choose(struct action *a, int key, struct action_record **entry)
+enum action_choice action_choose(struct action *a, int key, struct journal_entry **entry)
 {
     ASSERT(a->state == ACTION_RESUME_PROMPT);
-    bool undo = a->wish.record->reversible;
+    bool undo = a->spec.entry->reversible;
     enum action_choice choice = !a->drawn            ? ACTION_CHOICE_LATER
                                 : key == 'r'         ? ACTION_CHOICE_RESUME
                                 : key == 'b' && undo ? ACTION_CHOICE_UNDO
                                 : key == 'c'         ? ACTION_CHOICE_FORGET
                                                      : ACTION_CHOICE_LATER;
-    *entry = a->wish.record;
-    a->wish.record = NULL;
+    *entry = a->spec.entry;
+    a->spec.entry = NULL;
     action_free(a);
     return choice;
 }

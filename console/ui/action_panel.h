@@ -25,7 +25,7 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
 int action_row_count(const struct action *a);
 /* Records that the panel was drawn with `rows` plan rows, starting at a->row_top. `whole` is false
  * if the window was too small for the panel. */
-void action_drawn(struct action *a, bool whole, int rows);
+void action_mark_drawn(struct action *a, bool whole, int rows);
 /* Handles a key while the panel is open. Returns false if the key closed or hid the panel. */
 bool action_handle_key(struct action *a, int key, int64_t now_ms);
 
@@ -37,6 +37,6 @@ enum action_choice {
 };
 /* Handles a key at the prompt about an interrupted action, and closes the prompt. The caller owns
  * the journal entry returned in `*record`. */
-enum action_choice action_choose(struct action *a, int key, struct action_record **entry);
+enum action_choice action_choose(struct action *a, int key, struct journal_entry **entry);
 
 #endif

@@ -27,10 +27,10 @@ const char *command_complete_name(const void *names, int index)
     }
     const char *name =
         index < m->topic_count ? m->topics[index].name : m->groups[index - m->topic_count].group;
-    return strchr(name, ' ') == NULL && strcmp(text_safe(name, safe), name) == 0 ? name : "";
+    return strchr(name, ' ') == NULL && strcmp(text_sanitize(name, safe), name) == 0 ? name : "";
 }
 
-void command_ask(struct ui *ui, const char *text)
+void command_open_prompt(struct ui *ui, const char *text)
 {
     struct table *t = &ui_view(ui)->table;
     /* Pin the cursor to its row, since the command may apply to that row. */
@@ -41,12 +41,12 @@ void command_ask(struct ui *ui, const char *text)
 static void seek_messages(struct ui *ui, const char *word)
 {
     struct view *v = ui_view(ui);
-    struct messages_from from;
+    struct record_page_start from;
     if (v->id != VIEW_MESSAGES) {
-        ui_say(ui, STYLE_NORMAL,
-               "from applies to messages; press Enter on a partition (4) to view them");
-    } else if (!messages_read_from(word, ui->now_ms, &from)) {
-        ui_say(ui, STYLE_WARNING, ":from expects %s", MESSAGES_USAGE);
+        ui_set_message(ui, STYLE_NORMAL,
+                       "from applies to messages; press Enter on a partition (4) to view them");
+    } else if (!record_page_parse_start(word, ui->now_ms, &from)) {
+        ui_set_message(ui, STYLE_WARNING, ":from expects %s", RECORD_PAGE_USAGE);
     } else {
         v->from = from;
         v->wants_messages = true;
@@ -63,14 +63,15 @@ static void open_messages(struct ui *ui, const char *rest)
     size_t size = strcspn(rest, " ");
     snprintf(object, sizeof object, "%.*s", (int)size, rest);
     rest += size + strspn(rest + size, " ");
-    if (!text_partition(object, topic, sizeof topic, &to.partition) ||
-        !messages_read_from(rest, ui->now_ms, &to.from)) {
-        ui_say(ui, STYLE_WARNING, "usage: messages TOPIC:PARTITION [FROM]; FROM is %s",
-               MESSAGES_USAGE);
+    if (!text_parse_partition(object, topic, sizeof topic, &to.partition) ||
+        !record_page_parse_start(rest, ui->now_ms, &to.from)) {
+        ui_set_message(ui, STYLE_WARNING, "usage: messages TOPIC:PARTITION [FROM]; FROM is %s",
+                       RECORD_PAGE_USAGE);
         return;
     }
-    if (ui_shown(ui) != NULL && model_find_partition(ui_shown(ui), topic, to.partition) == NULL) {
-        ui_say(ui, STYLE_WARNING, "unknown partition %s-%d", topic, (int)to.partition);
+    if (ui_displayed_model(ui) != NULL &&
+        model_find_partition(ui_displayed_model(ui), topic, to.partition) == NULL) {
+        ui_set_message(ui, STYLE_WARNING, "unknown partition %s-%d", topic, (int)to.partition);
         return;
     }
     to.topic = topic;
@@ -80,7 +81,7 @@ static void open_messages(struct ui *ui, const char *rest)
 /* Runs :topic, :broker or :group, which open the named object as Enter on its row would. */
 static void open_named(struct ui *ui, const char *kind, const char *name)
 {
-    const struct model *m = ui_shown(ui);
+    const struct model *m = ui_displayed_model(ui);
     struct view_target to = {.id = VIEW_PARTITIONS, .broker = MODEL_NO_BROKER};
     struct err_text why;
     char safe[TEXT_MAX];
@@ -103,9 +104,9 @@ static void open_named(struct ui *ui, const char *kind, const char *name)
         if (!commands_usage(kind, "", &why)) {
             err_set(&why, "usage: %s BROKER", kind);
         }
-        ui_say(ui, STYLE_WARNING, "%s", why.text);
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
     } else if (!exists) {
-        ui_say(ui, STYLE_WARNING, "unknown %s %s", kind, text_safe(name, safe));
+        ui_set_message(ui, STYLE_WARNING, "unknown %s %s", kind, text_sanitize(name, safe));
     } else {
         view_stack_open_target(ui, &to);
     }
@@ -117,7 +118,7 @@ static void open_filtered(struct ui *ui, enum view_id id, const char *filter)
     struct err_text why;
     view_stack_open(ui, id);
     if (filter[0] != '\0' && table_filter(&ui_view(ui)->table, filter + (filter[0] == '/'), &why)) {
-        ui_say(ui, STYLE_WARNING, "%s", why.text);
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
     }
 }
 
@@ -126,7 +127,7 @@ static void set_interval(struct ui *ui, const char *word)
     char *end = NULL;
     double seconds = strtod(word, &end);
     if (end == word || *end != '\0' || !(seconds > 0 && seconds <= 600)) {
-        ui_say(ui, STYLE_WARNING, "usage: interval SECONDS (0.5 to 600)");
+        ui_set_message(ui, STYLE_WARNING, "usage: interval SECONDS (0.5 to 600)");
     } else {
         ui_set_interval(ui, (int64_t)(seconds * 1000));
     }
@@ -175,7 +176,7 @@ static void run_local_command(struct ui *ui, enum command_id id, const char *wor
         view_stack_open(ui, VIEW_HELP);
         break;
     case COMMAND_QUIT:
-        change_leave(ui);
+        action_dialog_quit(ui);
         break;
     default:
         break;
@@ -212,13 +213,14 @@ void command_run(struct ui *ui, const char *text)
     if (view_by_name(word, &id)) {
         open_filtered(ui, id, rest);
     } else if (c != NULL && commands_in_shell(c) && commands_in_prompt(c)) {
-        change_command(ui, c, words, count);
+        action_dialog_run_command(ui, c, words, count);
     } else if (c != NULL && commands_in_prompt(c)) {
         run_local_command(ui, c->id, word, rest);
     } else if (c == NULL && commands_usage(word, "", &why)) {
-        ui_say(ui, STYLE_WARNING, "%s", why.text);
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
     } else {
         char safe[TEXT_MAX];
-        ui_say(ui, STYLE_WARNING, "unknown command %s; press ? for a list", text_safe(word, safe));
+        ui_set_message(ui, STYLE_WARNING, "unknown command %s; press ? for a list",
+                       text_sanitize(word, safe));
     }
 }

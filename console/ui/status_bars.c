@@ -14,13 +14,13 @@ static void draw_title(const struct ui *ui, struct screen *s)
     char safe[TEXT_MAX];
     char right[TEXT_MAX] = "";
     int columns = screen_columns(s);
-    const struct model *shown = ui_shown(ui);
+    const struct model *shown = ui_displayed_model(ui);
     const char *cluster = shown == NULL ? NULL : shown->cluster_id;
     text_add(right, "cluster ");
     if (ui->context != NULL) { /* The context name is easier to recognize than the cluster id. */
-        text_add(right, "%s %s ", text_safe(ui->context, safe), glyph(GLYPH_DOT));
+        text_add(right, "%s %s ", text_sanitize(ui->context, safe), glyph(GLYPH_DOT));
     }
-    text_add(right, "%s", cluster == NULL ? glyph(GLYPH_MISSING) : text_safe(cluster, safe));
+    text_add(right, "%s", cluster == NULL ? glyph(GLYPH_MISSING) : text_sanitize(cluster, safe));
     int at = screen_put(s, 0, 0, STYLE_DIM, "barnabas ");
     at = screen_put(s, 0, at, STYLE_TITLE, view_title(ui_view(ui), title));
     int start = columns - text_cells(right);
@@ -34,13 +34,13 @@ static int draw_playback_position(const struct ui *ui, struct screen *s, int row
     char text[TEXT_MAX] = "";
     char age[TEXT_MAX];
     char clock[32] = "";
-    time_t seconds = (time_t)(ui->past->taken_ms / 1000);
+    time_t seconds = (time_t)(ui->recorded->taken_ms / 1000);
     struct tm local;
     if (localtime_r(&seconds, &local) != NULL) {
         strftime(clock, sizeof clock, "%H:%M:%S", &local);
     }
     text_add(text, " PLAYBACK %s, %s ago, %d of %d ", clock,
-             text_age(now_ms - ui->past->taken_ms, age), ui->past_index, ui->past_count);
+             text_age(now_ms - ui->recorded->taken_ms, age), ui->past_index, ui->past_count);
     return screen_put(s, row, at + 1, STYLE_WARNING, text);
 }
 
@@ -50,18 +50,18 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     char text[TEXT_MAX] = "";
     char age[TEXT_MAX];
     char safe[TEXT_MAX];
-    const struct model *shown = ui_shown(ui);
-    enum model_verdict health = shown == NULL ? MODEL_VERDICT_UNKNOWN : model_judge(shown);
-    int at = screen_put(s, row, 0, view_severity_style(health), model_verdict_name(health));
+    const struct model *shown = ui_displayed_model(ui);
+    enum model_health health = shown == NULL ? MODEL_HEALTH_UNKNOWN : model_evaluate_health(shown);
+    int at = screen_put(s, row, 0, view_severity_style(health), model_health_name(health));
     const char *dot = glyph(GLYPH_DOT);
-    if (ui->past != NULL) {
+    if (ui->recorded != NULL) {
         at = draw_playback_position(ui, s, row, at, now_ms);
     } else if (shown == NULL) {
         text_add(text, " %s no data yet", dot);
     } else {
         text_add(text, " %s data %s old", dot, text_age(now_ms - shown->taken_ms, age));
     }
-    if (ui->past == NULL || ui->paused) {
+    if (ui->recorded == NULL || ui->paused) {
         text_add(text, "%s%s%s", ui->read_only ? " " : "", ui->read_only ? dot : "",
                  ui->read_only ? " read-only" : "");
         text_add(text, " %s %s%g s", dot, ui->paused ? "PAUSED, interval " : "every ",
@@ -72,10 +72,10 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
         text_add(text, " %s %zu marked", dot, marks_count(&v->table.marks));
     }
     if (v->table.filter[0] != '\0') {
-        text_add(text, " %s filter /%s", dot, text_safe(v->table.filter, safe));
+        text_add(text, " %s filter /%s", dot, text_sanitize(v->table.filter, safe));
     }
-    if (ui->past == NULL && shown != NULL && model_known(shown->asked_milli)) {
-        text_add(text, " %s %s requests/s", dot, text_rate(shown->asked_milli, age));
+    if (ui->recorded == NULL && shown != NULL && model_known(shown->request_rate_milli)) {
+        text_add(text, " %s %s requests/s", dot, text_rate(shown->request_rate_milli, age));
     }
     screen_put(s, row, at, STYLE_NORMAL, text);
 }
@@ -84,7 +84,7 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
 static const char *first_part_error(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
-    const struct model *shown = ui_shown(ui);
+    const struct model *shown = ui_displayed_model(ui);
     for (int i = 0; shown != NULL && i < MODEL_PART_COUNT; i++) {
         if ((v->ops->parts >> i & 1) != 0 && shown->parts[i].error != NULL) {
             return shown->parts[i].error;
@@ -118,21 +118,21 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
     char safe[TEXT_MAX];
     char text[TEXT_MAX] = "";
     const char *part_error = first_part_error(ui);
-    if (ui->asks_interval) {
+    if (ui->interval_menu_open) {
         ui_interval_text(ui, text);
         screen_put(s, row, 0, STYLE_NORMAL, text);
     } else if (ui->prompt.open) { /* If the input is too long, show its end, where the cursor is. */
-        const char *end = text_end(ui->prompt.text, screen_columns(s) - 3);
+        const char *end = text_suffix(ui->prompt.text, screen_columns(s) - 3);
         text_add(text, "%c%s%s", ui->prompt.lead,
                  end == ui->prompt.text ? "" : glyph(GLYPH_ELLIPSIS), end);
         screen_cursor(s, row, screen_put(s, row, 0, STYLE_NORMAL, text));
     } else if (ui->message[0] != '\0') {
-        screen_put(s, row, 0, ui->message_style, text_safe(ui->message, safe));
+        screen_put(s, row, 0, ui->message_style, text_sanitize(ui->message, safe));
     } else if (ui->poll_error[0] != '\0' && !is_waiting(ui)) {
         /* While waiting for the first snapshot, draw_waiting shows the error instead. */
-        screen_put(s, row, 0, STYLE_CRITICAL, text_safe(ui->poll_error, safe));
+        screen_put(s, row, 0, STYLE_CRITICAL, text_sanitize(ui->poll_error, safe));
     } else if (part_error != NULL) {
-        screen_put(s, row, 0, STYLE_WARNING, text_safe(part_error, safe));
+        screen_put(s, row, 0, STYLE_WARNING, text_sanitize(part_error, safe));
     }
 }
 
@@ -181,13 +181,13 @@ static const struct hint *special_hints(const struct ui *ui)
                                            {"?", "help"},
                                            {"q", "quit"},
                                            {0}};
-    if (ui->asks_interval) {
+    if (ui->interval_menu_open) {
         return interval;
     }
     if (ui->prompt.open) {
         return ui->prompt.lead == '/' ? filter : command;
     }
-    return ui->past == NULL ? NULL : ui->model == NULL ? replayed : past;
+    return ui->recorded == NULL ? NULL : ui->model == NULL ? replayed : past;
 }
 
 /* Draws as many key hints as fit. Help and quit are always included. */
@@ -358,11 +358,11 @@ static int draw_panel(struct ui *ui, struct screen *s, int top)
         1) { /* The user must not confirm a preview that is not fully visible. */
         screen_put(s, rows - 2, 0, STYLE_WARNING, "The preview does not fit in this window.");
         screen_put(s, rows - 1, 0, STYLE_WARNING, "Enlarge the window, or press Esc.");
-        action_drawn(&ui->action, false, 0);
+        action_mark_drawn(&ui->action, false, 0);
         return rows - 2;
     }
-    action_drawn(&ui->action, true, available);
-    /* Measure again, because action_drawn may have changed the dialog's last line. */
+    action_mark_drawn(&ui->action, true, available);
+    /* Measure again, because action_mark_drawn may have changed the dialog's last line. */
     int at = rows - panel_height(a, p, available);
     for (int i = 0; i < p.columns; i++) {
         screen_put(s, at - 1, i, STYLE_DIM, glyph(GLYPH_BAR));
@@ -377,7 +377,7 @@ static int draw_connection_error(const struct ui *ui, struct screen *s, int row)
 {
     char safe[TEXT_MAX];
     char part[TEXT_MAX];
-    const char *text = text_safe(ui->poll_error, safe);
+    const char *text = text_sanitize(ui->poll_error, safe);
     int last = screen_rows(s) - 3;
     for (size_t size = 0; row <= last && (size = text_line(text, screen_columns(s) - 4)) > 0;) {
         snprintf(part, sizeof part, "%.*s", (int)size, text);
@@ -391,19 +391,19 @@ static void draw_waiting(const struct ui *ui, struct screen *s)
 {
     char text[TEXT_MAX] = "";
     char safe[TEXT_MAX];
-    text_add(text, "connecting to %s", text_safe(ui->where, safe));
+    text_add(text, "connecting to %s", text_sanitize(ui->bootstrap, safe));
     screen_put(s, 4, 2, STYLE_NORMAL, text);
     if (ui->poll_error[0] == '\0') {
         return;
     }
-    const char *const named[] = {
-        "Retrying. These clusters are defined in console.ini:", text_safe(ui->named, safe),
-        "Type :contexts to see their health or switch to one."};
+    const char *const named[] = {"Retrying. These clusters are defined in console.ini:",
+                                 text_sanitize(ui->context_names, safe),
+                                 "Type :contexts to see their health or switch to one."};
     static const char *const others[] = {
         "Retrying. To use another cluster, connect through",
         "a proxy (ssh -D 1080), or start a local broker, run:", "barnabas -b kafka-1:9092",
         "barnabas -b kafka-1:9092 --socks5 127.0.0.1:1080", "barnabasd"};
-    bool has_names = ui->named[0] != '\0';
+    bool has_names = ui->context_names[0] != '\0';
     int row = draw_connection_error(ui, s, 6) + 1;
     for (int i = 0; i < (has_names ? 3 : 5) && row <= screen_rows(s) - 3; i++, row++) {
         bool highlighted = has_names ? i == 1 : i >= 2;
@@ -434,7 +434,7 @@ void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
     }
     if (rows < UI_MIN_ROWS || screen_columns(s) < UI_MIN_COLUMNS) {
         draw_too_small(s);
-        action_drawn(&ui->action, false, 0);
+        action_mark_drawn(&ui->action, false, 0);
         screen_end(s);
         return;
     }
@@ -451,7 +451,7 @@ void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
         struct cell line = {.style = STYLE_NORMAL};
         char safe[TEXT_MAX];
         for (int i = 0; at < bottom && v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
-            screen_put(s, at++, 0, line.style, text_safe(line.text, safe));
+            screen_put(s, at++, 0, line.style, text_sanitize(line.text, safe));
             line.text[0] = '\0';
             line.style = STYLE_NORMAL;
         }

@@ -16,7 +16,7 @@ enum { RESULT_DISPLAY_MS = 5000 };
 void ui_init(struct ui *ui, const char *bootstrap, int interval_ms)
 {
     memset(ui, 0, sizeof *ui);
-    ui->where = bootstrap;
+    ui->bootstrap = bootstrap;
     ui->interval_ms = interval_ms;
     ui->stack[0] = view_new(&(struct view_target){.id = VIEW_OVERVIEW, .broker = MODEL_NO_BROKER});
     ui->depth = 1;
@@ -29,7 +29,7 @@ void ui_free(struct ui *ui)
         view_free(ui->stack[i]);
     }
     model_unref(ui->model);
-    model_unref(ui->past);
+    model_unref(ui->recorded);
     action_free(&ui->action);
     mem_free(ui->copy);
     memset(ui, 0, sizeof *ui);
@@ -41,7 +41,7 @@ struct view *ui_view(const struct ui *ui)
     return ui->stack[ui->depth - 1];
 }
 
-void ui_say(struct ui *ui, enum style style, const char *fmt, ...)
+void ui_set_message(struct ui *ui, enum style style, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
@@ -56,7 +56,7 @@ void ui_say(struct ui *ui, enum style style, const char *fmt, ...)
 static void show_action_result(struct ui *ui)
 {
     bool done = ui->action.result == ACTION_DONE;
-    ui_say(ui, done ? STYLE_GOOD : STYLE_WARNING, "%s", ui->action.headline);
+    ui_set_message(ui, done ? STYLE_GOOD : STYLE_WARNING, "%s", ui->action.headline);
     ui->message_expiry_ms = ui->now_ms + RESULT_DISPLAY_MS;
     ui->bell = ui->bell || !done;
 }
@@ -74,15 +74,15 @@ static void drop_message(struct ui *ui)
 void ui_set_poll_error(struct ui *ui, const char *why)
 {
     snprintf(ui->poll_error, sizeof ui->poll_error, "%s", why);
-    if (why[0] != '\0' && !action_trouble(&ui->action, why, ui->now_ms)) {
+    if (why[0] != '\0' && !action_on_poll_error(&ui->action, why, ui->now_ms)) {
         show_action_result(ui);
     }
     ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);
 }
 
-void ui_deliver_response(struct ui *ui, const struct action_answer *response)
+void ui_deliver_response(struct ui *ui, const struct action_response *response)
 {
-    if (!action_answered(&ui->action, response, ui->now_ms)) {
+    if (!action_on_response(&ui->action, response, ui->now_ms)) {
         show_action_result(ui);
     }
     ui->refresh = true;
@@ -93,30 +93,31 @@ void ui_show(struct ui *ui, const struct model *m)
     const struct model *before = ui->model;
     ui->model = model_ref(m);
     if (before != NULL && before->parts[MODEL_CLUSTER].read_ms != 0 &&
-        model_judge(m) > MODEL_VERDICT_OK && model_judge(m) > model_judge(before)) {
+        model_evaluate_health(m) > MODEL_HEALTH_OK &&
+        model_evaluate_health(m) > model_evaluate_health(before)) {
         ui->bell = true;
     }
-    if (ui->past == NULL) {
+    if (ui->recorded == NULL) {
         view_show(ui_view(ui), m);
     }
-    if (m->unanswered_ms == 0 && !action_show(&ui->action, m)) {
+    if (m->unreachable_ms == 0 && !action_on_snapshot(&ui->action, m)) {
         show_action_result(ui);
     }
     model_unref(before);
 }
 
-const struct model *ui_shown(const struct ui *ui)
+const struct model *ui_displayed_model(const struct ui *ui)
 {
-    return ui->past != NULL ? ui->past : ui->model;
+    return ui->recorded != NULL ? ui->recorded : ui->model;
 }
 
 void ui_show_recorded(struct ui *ui, const struct model *m, int index, int count)
 {
-    const struct model *before = ui->past;
-    ui->past = m == NULL ? NULL : model_ref(m);
+    const struct model *before = ui->recorded;
+    ui->recorded = m == NULL ? NULL : model_ref(m);
     ui->past_index = index;
     ui->past_count = count;
-    view_show(ui_view(ui), ui_shown(ui));
+    view_show(ui_view(ui), ui_displayed_model(ui));
     model_unref(before);
 }
 
@@ -135,7 +136,7 @@ void ui_set_interval(struct ui *ui, int64_t interval_ms)
     interval_ms = interval_ms < UI_MIN_INTERVAL_MS ? UI_MIN_INTERVAL_MS : interval_ms;
     interval_ms = interval_ms > UI_MAX_INTERVAL_MS ? UI_MAX_INTERVAL_MS : interval_ms;
     ui->interval_ms = (int)interval_ms;
-    ui_say(ui, STYLE_NORMAL, "refreshing every %g s", ui->interval_ms / 1000.0);
+    ui_set_message(ui, STYLE_NORMAL, "refreshing every %g s", ui->interval_ms / 1000.0);
 }
 
 static const int intervals_ms[] = {1000, 2000, 5000, 10000, 30000, 60000};
@@ -151,7 +152,7 @@ void ui_interval_text(const struct ui *ui, char out[TEXT_MAX])
 
 static void choose_interval(struct ui *ui, int key)
 {
-    ui->asks_interval = false;
+    ui->interval_menu_open = false;
     if (key > '0' && key <= '0' + INTERVAL_COUNT) {
         ui_set_interval(ui, intervals_ms[key - '1']);
     }
@@ -165,7 +166,7 @@ static bool handle_time_key(struct ui *ui, enum input input)
         ui->paused = !ui->paused;
         break;
     case INPUT_SEEK:
-        command_ask(ui, "from ");
+        command_open_prompt(ui, "from ");
         break;
     case INPUT_EARLIER:
         ui->step--;
@@ -175,8 +176,8 @@ static bool handle_time_key(struct ui *ui, enum input input)
         break;
     case INPUT_LATER:
     case INPUT_MINUTE_LATER:
-        if (ui->past == NULL && ui->step >= 0 && ui->minutes >= 0) {
-            ui_say(ui, STYLE_NORMAL, "already showing live data; [ steps back");
+        if (ui->recorded == NULL && ui->step >= 0 && ui->minutes >= 0) {
+            ui_set_message(ui, STYLE_NORMAL, "already showing live data; [ steps back");
         } else if (input == INPUT_LATER) {
             ui->step++;
         } else {
@@ -184,7 +185,7 @@ static bool handle_time_key(struct ui *ui, enum input input)
         }
         break;
     case INPUT_INTERVAL:
-        ui->asks_interval = true;
+        ui->interval_menu_open = true;
         break;
     default:
         return false;
@@ -198,7 +199,7 @@ enum { MAX_COPY_BYTES = 48 << 10 }; /* xterm accepts about 100 kB after base64 e
 static void add_name(struct bytes *to, const struct view *v, const struct row *row)
 {
     char safe[TEXT_MAX];
-    const char *name = text_safe(row->id.name, safe);
+    const char *name = text_sanitize(row->id.name, safe);
     const char *line = to->size == 0 ? "" : "\n";
     if (name[0] == '\0') {
         bytes_printf(to, "%s%lld", line, (long long)row->id.number);
@@ -227,17 +228,18 @@ static void copy_names(struct ui *ui)
         count = 1;
     }
     if (names.size == 0) {
-        ui_say(ui, STYLE_NORMAL, "there is nothing to copy");
+        ui_set_message(ui, STYLE_NORMAL, "there is nothing to copy");
     } else if (names.size > MAX_COPY_BYTES) {
-        ui_say(ui, STYLE_WARNING, "too large for the clipboard; press w to export to a file");
+        ui_set_message(ui, STYLE_WARNING,
+                       "too large for the clipboard; press w to export to a file");
     } else {
         bytes_append(&names, "", 1);
         mem_free(ui->copy);
         ui->copy = mem_strdup((const char *)names.data);
         if (count == 1) {
-            ui_say(ui, STYLE_NORMAL, "copied: %s", ui->copy);
+            ui_set_message(ui, STYLE_NORMAL, "copied: %s", ui->copy);
         } else {
-            ui_say(ui, STYLE_NORMAL, "copied %zu names, one per line", count);
+            ui_set_message(ui, STYLE_NORMAL, "copied %zu names, one per line", count);
         }
     }
     bytes_free(&names);
@@ -247,13 +249,13 @@ static void prompt_for_export(struct ui *ui)
 {
     char command[PROMPT_MAX_BYTES];
     snprintf(command, sizeof command, "write %s.txt", ui_view(ui)->ops->name);
-    command_ask(ui, command);
+    command_open_prompt(ui, command);
 }
 
 static void prompt_input(struct ui *ui, int key)
 {
     ui->prompt.name = command_complete_name;
-    ui->prompt.names = ui_shown(ui);
+    ui->prompt.names = ui_displayed_model(ui);
     struct table *t = &ui_view(ui)->table;
     struct err_text why;
     enum prompt_event event = prompt_key(&ui->prompt, key);
@@ -264,7 +266,7 @@ static void prompt_input(struct ui *ui, int key)
         } else if (event == PROMPT_CANCELLED) {
             table_filter(t, ui->saved_filter, NULL);
         } else if (event == PROMPT_ACCEPTED && table_filter(t, ui->prompt.text, &why)) {
-            ui_say(ui, STYLE_WARNING, "%s", why.text);
+            ui_set_message(ui, STYLE_WARNING, "%s", why.text);
         }
     } else if (event == PROMPT_ACCEPTED) {
         command_run(ui, ui->prompt.text);
@@ -282,7 +284,7 @@ static void toggle_problem_filter(struct ui *ui)
 {
     struct view *v = ui_view(ui);
     if (v->ops->has_problem == NULL) {
-        ui_say(ui, STYLE_NORMAL, "this screen has no problem filter");
+        ui_set_message(ui, STYLE_NORMAL, "this screen has no problem filter");
         return;
     }
     v->problems_only = !v->problems_only;
@@ -293,23 +295,24 @@ static void next_format(struct ui *ui)
 {
     struct view *v = ui_view(ui);
     if (!v->ops->shows_records) {
-        ui_say(ui, STYLE_NORMAL,
-               "f applies to messages; press Enter on a partition (4) to view them");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "f applies to messages; press Enter on a partition (4) to view them");
         return;
     }
-    ui->format = (enum messages_format)((ui->format + 1) % MESSAGES_FORMATS);
+    ui->format = (enum record_page_format)((ui->format + 1) % RECORD_PAGE_FORMATS);
     v->format = ui->format;
     view_reload(v);
-    ui_say(ui, STYLE_NORMAL, "format %s%s", messages_format_name(ui->format),
-           ui->format == MESSAGES_AUTO ? ": detects JSON, text or binary for each record" : "");
+    ui_set_message(ui, STYLE_NORMAL, "format %s%s", record_page_format_name(ui->format),
+                   ui->format == RECORD_PAGE_AUTO ? ": detects JSON, text or binary for each record"
+                                                  : "");
 }
 
 static void show_sort_order(struct ui *ui)
 {
     const struct table *t = &ui_view(ui)->table;
-    ui_say(ui, STYLE_NORMAL, "sorted by %s%s",
-           t->sort_column < 0 ? "the default order" : t->columns[t->sort_column].title,
-           t->sort_column >= 0 && t->sort_descending ? ", largest first" : "");
+    ui_set_message(ui, STYLE_NORMAL, "sorted by %s%s",
+                   t->sort_column < 0 ? "the default order" : t->columns[t->sort_column].title,
+                   t->sort_column >= 0 && t->sort_descending ? ", largest first" : "");
 }
 
 /* Handles the keys that sort, filter or export rows. Returns false for any other key. */
@@ -366,14 +369,14 @@ static void handle_key(struct ui *ui, enum input input)
         view_stack_pop(ui);
         break;
     case INPUT_COMMAND:
-        command_ask(ui, "");
+        command_open_prompt(ui, "");
         break;
     case INPUT_FILTER:
         open_filter(ui);
         break;
     case INPUT_REFRESH:
         ui->refresh = true;
-        ui_say(ui, STYLE_NORMAL, "refreshing");
+        ui_set_message(ui, STYLE_NORMAL, "refreshing");
         break;
     case INPUT_TOGGLE_TITLE:
         ui->hide_title = !ui->hide_title;
@@ -388,11 +391,11 @@ static void handle_key(struct ui *ui, enum input input)
         next_format(ui);
         break;
     case INPUT_QUIT:
-        change_leave(ui);
+        action_dialog_quit(ui);
         break;
     default:
         if (!handle_time_key(ui, input) && !handle_row_key(ui, input)) {
-            change_request(ui, input);
+            action_dialog_start(ui, input);
         }
         break;
     }
@@ -408,7 +411,7 @@ static int page_rows(const struct ui *ui, int screen_rows_count)
 void ui_paste(struct ui *ui, int key)
 {
     if (!ui->prompt.open) {
-        ui_say(ui, STYLE_WARNING, "pasted text ignored; press / or : before pasting");
+        ui_set_message(ui, STYLE_WARNING, "pasted text ignored; press / or : before pasting");
     } else if (key >= ' ' && key != KEY_CODE_BACKSPACE && key < KEY_CODE_FIRST_NAMED) {
         prompt_input(ui, key);
     }
@@ -418,12 +421,12 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
 {
     drop_message(ui);
     bool typing = ui->prompt.open || key == ':'; /* The user may be repeating :quit. */
-    ui->told_of_more = ui->told_of_more && (typing || key == ui->last_key);
+    ui->quit_warned = ui->quit_warned && (typing || key == ui->last_key);
     ui->last_key = key;
     if (action_is_open(&ui->action)) {
         /* If ':' or '/' closes the dialog, it also opens the prompt. Otherwise the text typed next
          * would trigger key bindings. */
-        change_key(ui, key);
+        action_dialog_handle_key(ui, key);
         if (action_is_open(&ui->action) || (key != ':' && key != '/')) {
             return;
         }
@@ -432,8 +435,9 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
         prompt_input(ui, key);
         return;
     }
-    ui_view(ui)->table.strayed = false; /* The user has now seen the cursor's new position. */
-    if (ui->asks_interval) {
+    ui_view(ui)->table.selection_lost =
+        false; /* The user has now seen the cursor's new position. */
+    if (ui->interval_menu_open) {
         choose_interval(ui, key);
         return;
     }

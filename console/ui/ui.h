@@ -27,23 +27,23 @@ enum {
 };
 
 /* Operations that need the action journal, which the application reads on behalf of the UI. */
-enum ui_ask {
-    UI_ASK_NOTHING,
-    UI_ASK_EVACUATE, /* Restore the broker if it is evacuated; otherwise call ui_evacuate. */
-    UI_ASK_RESTORE,  /* Restore the evacuated broker. */
-    UI_ASK_UNDO,     /* Undo, resume and forget apply to the entry in ask_id. */
-    UI_ASK_RESUME,
-    UI_ASK_FORGET
+enum ui_lookup {
+    UI_LOOKUP_NOTHING,
+    UI_LOOKUP_EVACUATE, /* Restore the broker if it is evacuated; otherwise call ui_evacuate. */
+    UI_LOOKUP_RESTORE,  /* Restore the evacuated broker. */
+    UI_LOOKUP_UNDO,     /* Undo, resume and forget apply to the entry in lookup_id. */
+    UI_LOOKUP_RESUME,
+    UI_LOOKUP_FORGET
 };
 
 struct ui {
     struct view *stack[UI_MAX_DEPTH]; /* Open views; the last one is visible. */
     int depth;
-    const struct model *model; /* Reference to the latest snapshot; NULL until one arrives. */
-    const struct model *past;  /* Reference to the snapshot being played back; NULL when live. */
-    int past_index;            /* Position in the recording, from 1 to past_count. */
+    const struct model *model;    /* Reference to the latest snapshot; NULL until one arrives. */
+    const struct model *recorded; /* Reference to the snapshot being played back; NULL when live. */
+    int past_index;               /* Position in the recording, from 1 to past_count. */
     int past_count;
-    enum messages_format format;
+    enum record_page_format format;
     const struct view_contexts *contexts; /* Borrowed; NULL until the contexts view opens. */
     char switch_to[64]; /* With `quit`: the context to switch to, or "" to exit. */
     struct prompt prompt;
@@ -54,33 +54,33 @@ struct ui {
     enum style message_style;
     int64_t message_expiry_ms; /* Key presses before this time do not clear the message. */
     char poll_error[512];      /* Why the last poll failed, or "" if it succeeded. */
-    const char *where;         /* The bootstrap servers; borrowed. */
+    const char *bootstrap;     /* The bootstrap servers; borrowed. */
     /* Context names from console.ini, suggested while the cluster is unreachable. */
-    char named[TEXT_MAX];
+    char context_names[TEXT_MAX];
     const char *context;        /* The current context's name, or NULL; borrowed. */
     bool read_only;             /* Changes to the cluster are rejected. */
     const char *command_config; /* The --command-config path, or NULL; borrowed. */
     /* For a protected cluster, the name that confirms each change; otherwise NULL. Borrowed. */
-    const char *protect;
+    const char *protected_name;
     bool hide_internal;
     bool hide_title; /* The title line is hidden. */
     bool paused;
     int interval_ms;
     bool quit;
     int last_key;
-    bool told_of_more;  /* The user tried to quit and was warned that a change is in progress. */
-    bool refresh;       /* Output: poll the cluster now. */
-    bool bell;          /* Output: ring the bell. The application clears this. */
-    int step;           /* Output: snapshots to step in the recording; negative is backwards. */
-    int minutes;        /* Output: minutes to step in the recording. */
-    char at[32];        /* Output: the time typed after :at, or "". */
-    bool repaint;       /* Repaint the whole screen with the next frame. */
-    bool asks_interval; /* The next key selects a refresh interval. */
-    char *copy;         /* Output: clipboard text, or NULL. The application frees it. */
+    bool quit_warned; /* The user tried to quit and was warned that a change is in progress. */
+    bool refresh;     /* Output: poll the cluster now. */
+    bool bell;        /* Output: ring the bell. The application clears this. */
+    int step;         /* Output: snapshots to step in the recording; negative is backwards. */
+    int minutes;      /* Output: minutes to step in the recording. */
+    char at[32];      /* Output: the time typed after :at, or "". */
+    bool repaint;     /* Repaint the whole screen with the next frame. */
+    bool interval_menu_open; /* The next key selects a refresh interval. */
+    char *copy;              /* Output: clipboard text, or NULL. The application frees it. */
     char write_to[PROMPT_MAX_BYTES + 1]; /* Output: the file to export the rows to, or "". */
-    enum ui_ask ask;
-    int32_t ask_broker;
-    char ask_id[ACTION_RECORD_ID_BYTES];
+    enum ui_lookup lookup;
+    int32_t lookup_broker;
+    char lookup_id[ACTION_ENTRY_ID_BYTES];
 };
 
 /* Initializes the UI on the overview. `bootstrap` must outlive the UI. */
@@ -96,18 +96,18 @@ void ui_show_recorded(struct ui *ui, const struct model *m, int index, int count
 /* Sets the rows of the contexts view. `contexts` is borrowed. */
 void ui_show_contexts(struct ui *ui, const struct view_contexts *contexts);
 /* Returns the displayed snapshot, live or recorded, or NULL if there is none yet. */
-const struct model *ui_shown(const struct ui *ui);
+const struct model *ui_displayed_model(const struct ui *ui);
 /* Replaces the message line. */
-void ui_say(struct ui *ui, enum style style, const char *fmt, ...)
+void ui_set_message(struct ui *ui, enum style style, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 /* Reports the end of a poll. `why` is the error message, or "" on success. */
 void ui_set_poll_error(struct ui *ui, const char *why);
 /* Delivers the cluster's response to the action in progress. */
-void ui_deliver_response(struct ui *ui, const struct action_answer *response);
+void ui_deliver_response(struct ui *ui, const struct action_response *response);
 /* Opens the preview for evacuating a broker's leaders. */
 void ui_evacuate(struct ui *ui, int32_t broker);
 /* Opens the preview for resuming or undoing a journal entry. Takes ownership of the entry. */
-void ui_replay(struct ui *ui, struct action_record *record, bool undo);
+void ui_resume_or_undo(struct ui *ui, struct journal_entry *record, bool undo);
 /* Appends the menu of refresh intervals to `out`. */
 void ui_interval_text(const struct ui *ui, char out[TEXT_MAX]);
 void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms);

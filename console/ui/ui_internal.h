@@ -21,7 +21,7 @@ void view_stack_toggle_help(struct ui *ui);
 void view_stack_toggle_internal(struct ui *ui);
 
 /* Opens the `:` prompt, prefilled with `text`. */
-void command_ask(struct ui *ui, const char *text);
+void command_open_prompt(struct ui *ui, const char *text);
 void command_run(struct ui *ui, const char *text);
 /* Tab completion sources for struct prompt: the commands, and the topic and group names in the
  * snapshot passed as `names`. */

@@ -29,7 +29,7 @@ void view_stack_push(struct ui *ui, const struct view_target *to)
     /* This must follow view_new, because `to` may point into the covered view's snapshot. */
     view_release_snapshot(ui_view(ui));
     ui->stack[ui->depth++] = v;
-    view_show(v, ui_shown(ui));
+    view_show(v, ui_displayed_model(ui));
     ui->refresh = true;
 }
 
@@ -45,15 +45,15 @@ void view_stack_pop(struct ui *ui)
         struct view *v = ui_view(ui);
         v->hide_internal = ui->hide_internal;
         v->format = ui->format;
-        view_show(v, ui_shown(ui));
+        view_show(v, ui_displayed_model(ui));
         ui->refresh = true;
     }
 }
 
 void view_stack_open_target(struct ui *ui, const struct view_target *to)
 {
-    if (to->id == VIEW_MESSAGES && ui->past != NULL) {
-        ui_say(ui, STYLE_NORMAL, "messages are never recorded; Esc returns to live data");
+    if (to->id == VIEW_MESSAGES && ui->recorded != NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "messages are never recorded; Esc returns to live data");
     } else {
         view_stack_push(ui, to);
     }
@@ -65,17 +65,17 @@ void view_stack_open_selected(struct ui *ui)
     const struct row *row = table_selected(&v->table);
     struct view_target to = {.broker = MODEL_NO_BROKER};
     if (v->id == VIEW_CONFIGS) {
-        change_setting(ui);
+        action_dialog_edit_config(ui);
         return;
     }
     /* The application restarts with the selected cluster. */
     if (v->id == VIEW_CONTEXTS && row != NULL) {
         snprintf(ui->switch_to, sizeof ui->switch_to, "%s", row->id.name);
-        change_leave(ui);
+        action_dialog_quit(ui);
         return;
     }
     if (row == NULL || v->ops->open == NULL || !v->ops->open(v, row, &to)) {
-        ui_say(ui, STYLE_NORMAL, "this row has no details to open");
+        ui_set_message(ui, STYLE_NORMAL, "this row has no details to open");
         return;
     }
     view_stack_open_target(ui, &to);
@@ -87,8 +87,8 @@ void view_stack_describe(struct ui *ui)
     const struct row *row = table_selected(&v->table);
     struct view_target to = {.id = VIEW_CONFIGS, .broker = MODEL_NO_BROKER};
     if (!v->ops->has_settings || row == NULL) {
-        ui_say(ui, STYLE_NORMAL,
-               "select a topic (3, 4) or broker (2) for its settings; 9 shows all brokers");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "select a topic (3, 4) or broker (2) for its settings; 9 shows all brokers");
         return;
     }
     if (row->id.name[0] == '\0') {
@@ -102,9 +102,9 @@ void view_stack_describe(struct ui *ui)
 void view_stack_back(struct ui *ui)
 {
     struct view *v = ui_view(ui);
-    if (ui->past != NULL && ui->model != NULL) {
+    if (ui->recorded != NULL && ui->model != NULL) {
         ui_show_recorded(ui, NULL, 0, 0);
-        ui_say(ui, STYLE_NORMAL, "showing live data");
+        ui_set_message(ui, STYLE_NORMAL, "showing live data");
     } else if (v->table.filter[0] != '\0') {
         table_filter(&v->table, "", NULL);
     } else if (v->problems_only) {
@@ -120,7 +120,8 @@ void view_stack_toggle_internal(struct ui *ui)
     ui->hide_internal = !ui->hide_internal;
     ui_view(ui)->hide_internal = ui->hide_internal;
     view_reload(ui_view(ui));
-    ui_say(ui, STYLE_NORMAL, "internal topics are %s", ui->hide_internal ? "hidden" : "shown");
+    ui_set_message(ui, STYLE_NORMAL, "internal topics are %s",
+                   ui->hide_internal ? "hidden" : "shown");
 }
 
 void view_stack_toggle_help(struct ui *ui)

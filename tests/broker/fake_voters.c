@@ -27,7 +27,7 @@ static void send_response(struct fake_voter_conn *link, const struct wire_reques
                      ERR_NONE);
     wire_patch_i32(&out, 0, (int32_t)out.bytes.size - 4);
     struct buf *buf = buf_copy(out.bytes.data, out.bytes.size);
-    struct env_piece piece = {.bytes = slice_of(buf, 0, buf->size)};
+    struct env_send_part piece = {.bytes = slice_of(buf, 0, buf->size)};
     env_send(sim_node_env(fake_voters_get(link->fixture, link->to)->node), link->conn, &piece, 1);
     buf_unref(buf);
     wire_out_free(&out);
@@ -162,7 +162,7 @@ struct fake_voters *fake_voters_new(uint64_t seed)
     if (broker_settings_check(t->settings, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
-    struct broker_news callbacks = {.stopped = on_stopped, .ctx = t};
+    struct broker_callbacks callbacks = {.stopped = on_stopped, .ctx = t};
     t->broker = broker_start(sim_node_env(t->node), t->settings, &callbacks);
     fake_voters_run(t, 500);
     assert_non_null(t->broker->quorum);
@@ -195,7 +195,7 @@ void fake_voters_run(struct fake_voters *t, int64_t for_ms)
     sim_run_for(t->sim, for_ms);
 }
 
-static void ignore_completion(struct quorum_call *call)
+static void ignore_completion(struct api_call *call)
 {
     (void)call;
 }
@@ -211,13 +211,13 @@ void fake_voters_set_leader(struct fake_voters *t, int32_t leader_id, int32_t ep
     begin->voter_id = 1;
     begin->topics.items = &topic;
     begin->topics.count = 1;
-    struct quorum_call *call = arena_alloc(&t->arena, sizeof *call);
-    *call = (struct quorum_call){.api_key = WIRE_BEGIN_QUORUM_EPOCH,
-                                 .version = 1,
-                                 .request = begin,
-                                 .response = fake_voters_response(t, WIRE_BEGIN_QUORUM_EPOCH),
-                                 .arena = &t->arena,
-                                 .done = ignore_completion};
+    struct api_call *call = arena_alloc(&t->arena, sizeof *call);
+    *call = (struct api_call){.api_key = WIRE_BEGIN_QUORUM_EPOCH,
+                              .version = 1,
+                              .request = begin,
+                              .response = fake_voters_response(t, WIRE_BEGIN_QUORUM_EPOCH),
+                              .arena = &t->arena,
+                              .done = ignore_completion};
     quorum_submit(t->broker->quorum, call);
     fake_voters_run(t, 20);
     assert_int_equal(quorum_leader(t->broker->quorum), leader_id);

@@ -86,7 +86,7 @@ struct one_broker *one_broker_new(uint64_t seed, const char *const *overrides)
     if (broker_settings_check(b->settings, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
-    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = b};
+    struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = b};
     b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
     wait_flag(b, &b->ready);
     create_topic(b);
@@ -139,8 +139,8 @@ struct raw_conn *raw_conn_new_at(struct one_broker *b, uint16_t port)
     struct raw_conn *c = mem_zalloc(sizeof *c);
     c->server = b;
     c->next_id = 100;
-    c->conn = env_dial(sim_node_env(b->client), b->host != NULL ? b->host : "10.0.0.1", port,
-                       100 << 20, &events, c);
+    c->conn = env_connect(sim_node_env(b->client), b->host != NULL ? b->host : "10.0.0.1", port,
+                          100 << 20, &events, c);
     wait_flag(b, &c->connected);
     return c;
 }
@@ -180,7 +180,7 @@ int32_t raw_conn_send(struct raw_conn *c, int16_t key, int16_t version, const vo
     }
     wire_patch_i32(&out, 0, (int32_t)out.bytes.size - 4);
     struct buf *buf = buf_copy(out.bytes.data, out.bytes.size);
-    struct env_piece piece = {.bytes = slice_of(buf, 0, buf->size)};
+    struct env_send_part piece = {.bytes = slice_of(buf, 0, buf->size)};
     env_send(sim_node_env(c->server->client), c->conn, &piece, 1);
     buf_unref(buf);
     wire_out_free(&out);

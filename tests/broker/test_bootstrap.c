@@ -55,7 +55,7 @@ static void start_with(struct fixture *f, const void *file, size_t size)
     set(f, "log.dirs=/data/a");
     set(f, "listeners=PLAINTEXT://10.0.0.1:9092");
     assert_int_equal(broker_settings_check(f->settings, &text), ERR_NONE);
-    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = f};
+    struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = f};
     for (int run = 0; run < 2; run++) {
         /* The first run only formats the log directory. The second run reads the file. */
         f->broker = broker_start(sim_node_env(f->node), f->settings, &callbacks);

@@ -287,7 +287,7 @@ static void test_unknown_api_and_version(void **state)
     struct raw_conn *c = raw_conn_new(b);
     static const uint8_t frame[] = {0, 0, 0, 14, 0, 18, 0, 99, 0, 0, 0, 7, 0, 1, 'x', 1, 2, 3};
     struct buf *buf = buf_copy(frame, sizeof frame);
-    struct env_piece piece = {.bytes = slice_of(buf, 0, buf->size)};
+    struct env_send_part piece = {.bytes = slice_of(buf, 0, buf->size)};
     struct arena arena = {0};
     env_send(sim_node_env(b->client), c->conn, &piece, 1);
     buf_unref(buf);
@@ -298,7 +298,7 @@ static void test_unknown_api_and_version(void **state)
     /* An unknown API key closes the connection. */
     static const uint8_t unknown_api[] = {0, 0, 0, 10, 3, 18, 0, 1, 0, 0, 0, 7, 0, 0};
     buf = buf_copy(unknown_api, sizeof unknown_api);
-    piece = (struct env_piece){.bytes = slice_of(buf, 0, buf->size)};
+    piece = (struct env_send_part){.bytes = slice_of(buf, 0, buf->size)};
     env_send(sim_node_env(b->client), c->conn, &piece, 1);
     buf_unref(buf);
     one_broker_run(b, 100);

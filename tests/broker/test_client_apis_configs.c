@@ -256,9 +256,9 @@ void test_configs_canonical(void **state)
     one_broker_free(b);
 }
 
-static void count_removal_hints(void *ctx, enum trace_level level, const char *line)
+static void count_removal_hints(void *ctx, enum logger_level level, const char *line)
 {
-    *(int *)ctx += level == TRACE_WARN && strstr(line, "--delete-config") != NULL;
+    *(int *)ctx += level == LOGGER_WARN && strstr(line, "--delete-config") != NULL;
 }
 
 /* Unsupported values that a Kafka controller wrote are logged, described and can be deleted. */
@@ -270,10 +270,10 @@ void test_configs_stored_unsupported(void **state)
     struct one_broker *b = one_broker_new(49, NULL);
     struct raw_conn *c = raw_conn_new(b);
     int hints = 0;
-    *(struct trace *)(uintptr_t)env_trace(b->broker->env) =
-        (struct trace){TRACE_WARN, count_removal_hints, &hints};
-    struct controller_settings_hooks *hooks = &b->broker->controller->config.settings;
-    const struct controller_settings_hooks original = *hooks;
+    *(struct logger *)(uintptr_t)env_logger(b->broker->env) =
+        (struct logger){LOGGER_WARN, count_removal_hints, &hints};
+    struct controller_config_hooks *hooks = &b->broker->controller->config.config_hooks;
+    const struct controller_config_hooks original = *hooks;
     hooks->check = NULL;
     assert_int_equal(alter(c, BROKER, "", limit, "5", NULL), 0);
     assert_int_equal(alter(c, TOPIC, "t", remote, "true", NULL), 0);
@@ -361,18 +361,18 @@ void test_configs_of_loggers(void **state)
     (void)state;
     struct one_broker *b = one_broker_new(47, NULL);
     struct raw_conn *c = raw_conn_new(b);
-    const struct trace *trace = env_trace(sim_node_env(b->node));
+    const struct logger *logger = env_logger(sim_node_env(b->node));
     expect_config(c, LOGGER, "1", "root", "ERROR@6");
     assert_int_equal(alter(c, LOGGER, "1", "root", "WARN", NULL), 0);
     expect_config(c, LOGGER, "1", "root", "WARN@6");
-    assert_int_equal(trace->level, TRACE_WARN);
+    assert_int_equal(logger->level, LOGGER_WARN);
     assert_int_equal(alter(c, LOGGER, "1", "root", "LOUD", "unknown log level"),
                      KAFKA_INVALID_CONFIG);
     assert_int_equal(alter(c, LOGGER, "1", "kafka", "INFO", "only logger"), KAFKA_INVALID_CONFIG);
     assert_int_equal(alter(c, LOGGER, "1", "root", NULL, "single SET"), KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(c, LOGGER, "2", "root", "INFO", "id of the node"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(trace->level, TRACE_WARN);
+    assert_int_equal(logger->level, LOGGER_WARN);
 
     /* The Java client may combine logger and broker resources in one request. */
     struct arena arena = {0};
@@ -390,7 +390,7 @@ void test_configs_of_loggers(void **state)
         assert_int_equal(out->responses.items[i].error_code, KAFKA_NONE);
         assert_int_equal(out->responses.items[i].resource_type, resources[i].resource_type);
     }
-    assert_int_equal(trace->level, TRACE_ERROR);
+    assert_int_equal(logger->level, LOGGER_ERROR);
     expect_config(c, BROKER, "1", "log.retention.ms", "5000@2 5000@2 168@5");
     arena_free(&arena);
     raw_conn_free(c);

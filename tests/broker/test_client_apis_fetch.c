@@ -371,7 +371,7 @@ void test_queued_response_limit(void **state)
         const struct fetch_response *r = raw_conn_receive(c, WIRE_FETCH, 12, ids[i], &arena);
         assert_true(first_partition(r)->records.size > SIZE);
     }
-    assert_int_equal(conn->answer_bytes, 0);
+    assert_int_equal(conn->response_bytes, 0);
     arena_free(&arena);
     raw_conn_free(c);
     one_broker_free(b);

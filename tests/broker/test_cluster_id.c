@@ -22,7 +22,8 @@ struct fixture {
 static void on_log(void *ctx, const char *line)
 {
     struct fixture *f = ctx;
-    if (strstr(line, trace_level_name(TRACE_WARN)) || strstr(line, trace_level_name(TRACE_ERROR))) {
+    if (strstr(line, logger_level_name(LOGGER_WARN)) ||
+        strstr(line, logger_level_name(LOGGER_ERROR))) {
         f->warnings++;
         f->matches += strstr(line, f->pattern) != NULL;
     }
@@ -90,7 +91,7 @@ static void start(struct fixture *f, int host, const char *voters, const char *e
         assert_int_equal(broker_settings_set(b->settings, settings[i], &text), ERR_NONE);
     }
     assert_int_equal(broker_settings_check(b->settings, &text), ERR_NONE);
-    b->broker = broker_start(sim_node_env(b->node), b->settings, &(struct broker_news){0});
+    b->broker = broker_start(sim_node_env(b->node), b->settings, &(struct broker_callbacks){0});
     arena_free(&arena);
 }
 

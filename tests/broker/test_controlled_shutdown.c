@@ -272,7 +272,7 @@ static bool has_stopped(void *ctx)
 /* Restarts the broker, requests a stop after `for_us` and waits for a clean exit. */
 static void restart_and_stop(struct one_broker *b, int64_t for_us)
 {
-    struct broker_news callbacks = {.stopped = note_stopped, .ctx = b};
+    struct broker_callbacks callbacks = {.stopped = note_stopped, .ctx = b};
     sim_node_crash(b->node, SIM_KILL);
     broker_free(b->broker);
     b->stopped = false;

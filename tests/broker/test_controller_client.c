@@ -212,7 +212,7 @@ static void test_forwarded_request(void **state)
         t, received, encode_create_response(t, CLIENT_CORRELATION, KAFKA_TOPIC_ALREADY_EXISTS), 0);
     fake_voters_run(t, SHORT_MS);
     assert_int_equal(op->done, 1);
-    assert_int_equal(op->call.refused, 0);
+    assert_int_equal(op->call.error_code, 0);
     assert_int_equal(error_of_topic(op), KAFKA_TOPIC_ALREADY_EXISTS);
     operation_free(op);
     fake_voters_free(t);
@@ -275,7 +275,7 @@ static void test_version_negotiation(void **state)
     assert_int_equal(older->done, 1);
     assert_int_equal(error_of_topic(older), KAFKA_NONE);
     assert_int_equal(none->done, 1);
-    assert_int_equal(none->call.refused, KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(none->call.error_code, KAFKA_UNSUPPORTED_VERSION);
     operation_free(older);
     operation_free(none);
     fake_voters_free(t);
@@ -333,12 +333,12 @@ static void test_not_controller_for_every_api(void **state)
         void *request =
             key == WIRE_CREATE_TOPICS ? new_create_request(t, 5000) : fake_voters_request(t, key);
         struct operation *op = operation_new(t, key, request);
-        struct controller_call refusal = {.api_key = key,
-                                          .version = op->call.version,
-                                          .request = request,
-                                          .response = fake_voters_response(t, key),
-                                          .arena = &t->arena};
-        controller_refuse(&refusal, KAFKA_NOT_CONTROLLER, "not the active controller");
+        struct api_call refusal = {.api_key = key,
+                                   .version = op->call.version,
+                                   .request = request,
+                                   .response = fake_voters_response(t, key),
+                                   .arena = &t->arena};
+        controller_reject(&refusal, KAFKA_NOT_CONTROLLER, "not the active controller");
         submit(op);
         fake_voters_run(t, SHORT_MS);
         assert_int_equal(fake_voters_count(t, key, 2), 1);
@@ -475,17 +475,17 @@ static void test_local_request_is_not_forwarded(void **state)
         new_forwarded_operation(t, WIRE_CREATE_TOPICS, new_create_request(t, 5000));
     struct operation *quorum = new_forwarded_operation(
         t, WIRE_DESCRIBE_QUORUM, fake_voters_request(t, WIRE_DESCRIBE_QUORUM));
-    op->call.here_only = true;
-    quorum->call.here_only = true;
+    op->call.local_only = true;
+    quorum->call.local_only = true;
     fake_voters_set_leader(t, 2, 4);
     submit(op);
     submit(quorum);
     fake_voters_run(t, SHORT_MS);
     assert_int_equal(op->done, 1);
-    assert_int_equal(op->call.refused, KAFKA_NOT_CONTROLLER);
+    assert_int_equal(op->call.error_code, KAFKA_NOT_CONTROLLER);
     assert_int_equal(error_of_topic(op), KAFKA_NOT_CONTROLLER);
     assert_int_equal(quorum->done, 1);
-    assert_int_equal(quorum->call.refused, KAFKA_NOT_CONTROLLER);
+    assert_int_equal(quorum->call.error_code, KAFKA_NOT_CONTROLLER);
     assert_int_equal(fake_voters_count(t, WIRE_ENVELOPE, 0), 0);
     operation_free(quorum);
     operation_free(op);
@@ -509,7 +509,7 @@ static void test_cancelled(void **state)
         if (phase != NO_LEADER) {
             fake_voters_set_leader(t, 2, 4);
         }
-        op->call.here_only = phase >= LOCAL;
+        op->call.local_only = phase >= LOCAL;
         submit(op);
         if (phase < LOCAL) {
             fake_voters_run(t, SHORT_MS);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/mem.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "tests/unit/log/disk_images.h"
 #include "tests/broker/one_broker.h"
 
@@ -49,7 +49,7 @@ static bool stopped(void *ctx)
 
 static void start(struct one_broker *b, struct process *process)
 {
-    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = process};
+    struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = process};
     *process = (struct process){0};
     sim_node_restart(b->node);
     process->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
@@ -94,7 +94,7 @@ static struct one_broker *fixture_new(struct dir_image *image)
     assert_true(process.ready);
     one_broker_run(b, 3000);
     stop(b, &process);
-    dir_image_take(image, b->node, "/data/logs");
+    dir_image_save(image, b->node, "/data/logs");
     return b;
 }
 
@@ -160,7 +160,7 @@ static void open_damaged(struct one_broker *b, const struct file_image *file, st
 {
     struct dir_image damaged;
     struct process process;
-    dir_image_take(&damaged, b->node, "/data/logs");
+    dir_image_save(&damaged, b->node, "/data/logs");
     start(b, &process);
     if (process.ready) {
         counts->served++;
@@ -179,7 +179,7 @@ static void open_damaged(struct one_broker *b, const struct file_image *file, st
             fail_msg("the startup error does not mention %s: %s", file->path, process.why);
         }
         if (strstr(file->path, "/__cluster_metadata-0/") == NULL) {
-            dir_image_same(&damaged, "");
+            dir_image_assert_unchanged(&damaged, "");
         }
         check_kept(b, &damaged);
     }
@@ -199,7 +199,7 @@ static void corrupt_each_file(bool truncate_file)
         const struct file_image *file = &image.files[i];
         struct counts counts = {0};
         for (size_t at = 0; should_corrupt(file->path) && at < file->content.size; at += stride) {
-            dir_image_put(&image);
+            dir_image_restore(&image);
             if (truncate_file) {
                 sim_disk_put(b->node, file->path, file->content.data, at);
             } else {

@@ -271,19 +271,19 @@ static void test_idle_partitions_are_skipped(void **state)
     assert_int_equal(r->responses.items[0].partitions.count, MANY);
     int32_t id = r->session_id;
     int32_t epoch = 1;
-    uint64_t before = fetch_sessions_looks(all);
+    uint64_t before = fetch_sessions_check_count(all);
     assert_int_equal(before, MANY);
     for (int i = 0; i < 50; i++) {
         assert_int_equal(incremental_fetch(s, id, epoch++)->responses.count, 0);
     }
-    assert_int_equal(fetch_sessions_looks(all), before);
+    assert_int_equal(fetch_sessions_check_count(all), before);
     for (int32_t i = 0; i < 3; i++) {
         produce(s, "many", 10 * i);
     }
     r = incremental_fetch(s, id, epoch++);
     assert_int_equal(r->responses.count, 1);
     assert_int_equal(r->responses.items[0].partitions.count, 3);
-    assert_int_equal(fetch_sessions_looks(all), before + 3);
+    assert_int_equal(fetch_sessions_check_count(all), before + 3);
     fixture_free(s);
 }
 

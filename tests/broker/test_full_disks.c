@@ -316,7 +316,7 @@ static void test_reserve_on_shared_volume(void **state)
         rejected += brokers_produce_bytes(t, 2, led[1], 230000) != 0;
         brokers_run(t, 220);
     }
-    assert_true(total - sim_disk_used(brokers_get(t, 2)->node) >= log_room_kept(total) / 2);
+    assert_true(total - sim_disk_used(brokers_get(t, 2)->node) >= log_reserved_bytes(total) / 2);
     three_brokers_free(t);
 }
 

@@ -51,7 +51,7 @@ static void on_accepted_frame(void *ctx, env_conn conn, struct buf *frame)
     assert_int_equal(wire_encode(wire_api_of(key)->response, header.api_version, response, &out),
                      ERR_NONE);
     wire_patch_i32(&out, 0, (int32_t)out.bytes.size - 4);
-    struct env_piece piece = {.bytes = {.data = out.bytes.data, .size = out.bytes.size}};
+    struct env_send_part piece = {.bytes = {.data = out.bytes.data, .size = out.bytes.size}};
     env_send(sim_node_env(f->server->client), conn, &piece, 1);
     wire_out_free(&out);
     buf_unref(frame);
@@ -194,7 +194,7 @@ static void a_dead_broker_is_fenced_at_once(void **state)
     assert_false(fenced_soon(f));
     raw_conn_free(c);
     assert_true(fenced_soon(f));
-    assert_true(list_empty(&f->server->broker->vigils));
+    assert_true(list_empty(&f->server->broker->probes));
     /* The restarted broker can register without waiting for its old session to expire. */
     int64_t before = f->epoch;
     c = raw_conn_new_at(f->server, 9093);
@@ -214,7 +214,7 @@ static void a_lost_connection_alone_does_not_fence(void **state)
     assert_false(fenced_soon(f));
     assert_int_equal(f->accepted, 1);
     assert_true(f->lost); /* The controller closed the probe connection. */
-    assert_true(list_empty(&f->server->broker->vigils));
+    assert_true(list_empty(&f->server->broker->probes));
     raw_conn_free(c);
     c = raw_conn_new_at(f->server, 9093);
     heartbeat(f, c, false);
@@ -280,11 +280,11 @@ static void a_newer_heartbeat_overrides_the_probe(void **state)
     struct sim_path far = {.delay_min_us = FAR_US, .delay_max_us = FAR_US};
     sim_path_set(f->server->node, f->server->client, far);
     raw_conn_free(first); /* This starts a probe, which the slow network delays. */
-    assert_false(list_empty(&f->server->broker->vigils));
+    assert_false(list_empty(&f->server->broker->probes));
     heartbeat(f, c, false);
     assert_false(fenced_soon(f));
     /* The probe has ended with a refused connection. */
-    assert_true(list_empty(&f->server->broker->vigils));
+    assert_true(list_empty(&f->server->broker->probes));
     raw_conn_free(c);
     fixture_free(f);
 }
@@ -368,7 +368,7 @@ static void probe_attempts_are_limited(void **state)
         }
     }
     assert_false(broker_2(f)->fenced);
-    assert_true(list_empty(&f->server->broker->vigils));
+    assert_true(list_empty(&f->server->broker->probes));
     raw_conn_free(c);
     fixture_free(f);
 }
@@ -389,7 +389,7 @@ static void restart(struct fixture *f)
 {
     struct one_broker *b = f->server;
     sim_node_crash(b->node, SIM_KILL);
-    struct broker_news callbacks = b->broker->news;
+    struct broker_callbacks callbacks = b->broker->callbacks;
     broker_free(b->broker);
     sim_node_restart(b->node);
     b->ready = false;
@@ -498,12 +498,12 @@ static void resignation_cancels_probes(void **state)
     struct sim_path far = {.delay_min_us = FAR_US, .delay_max_us = FAR_US};
     sim_path_set(f->server->node, f->server->client, far);
     raw_conn_free(c);
-    assert_false(list_empty(&f->server->broker->vigils));
+    assert_false(list_empty(&f->server->broker->probes));
     struct broker *broker = f->server->broker;
     int32_t epoch = controller_epoch(broker->controller);
     quorum_resign(broker->quorum, epoch, "injected by the test");
     assert_true(sim_run_until(f->server->sim, is_inactive, f, 1000, 0));
-    assert_true(list_empty(&broker->vigils));
+    assert_true(list_empty(&broker->probes));
     assert_true(sim_run_until(f->server->sim, is_active, f, 60000, 0));
     assert_true(controller_epoch(broker->controller) > epoch);
     assert_true(fenced_soon(f));
@@ -523,10 +523,10 @@ static void shutdown_cancels_probes(void **state)
     struct sim_path very_far = {.delay_min_us = 20 * FAR_US, .delay_max_us = 20 * FAR_US};
     sim_path_set(f->server->node, f->server->client, very_far);
     raw_conn_free(c);
-    assert_false(list_empty(&f->server->broker->vigils));
+    assert_false(list_empty(&f->server->broker->probes));
     broker_stop(f->server->broker);
     assert_true(sim_run_until(f->server->sim, has_stopped, f->server, 1000, 0));
-    assert_true(list_empty(&f->server->broker->vigils));
+    assert_true(list_empty(&f->server->broker->probes));
     fixture_free(f);
 }
 

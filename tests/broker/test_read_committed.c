@@ -116,12 +116,12 @@ static void test_unknown_last_stable_offset(void **state)
     }
     one_broker_run(b, 500);
     /* Imitate the reload of producer state after a truncation. */
-    log_of(b)->producers_known = false;
+    log_of(b)->producers_loaded = false;
     assert_int_equal(list(c, 1, -1).error_code, KAFKA_OFFSET_NOT_AVAILABLE);
     assert_int_equal(list(c, 1, 11).error_code, KAFKA_OFFSET_NOT_AVAILABLE);
     assert_int_equal(latest(c, 0), 3);
     assert_int_equal(list(c, 0, 11).offset, 1);
-    log_of(b)->producers_known = true;
+    log_of(b)->producers_loaded = true;
     assert_int_equal(latest(c, 1), 3);
     assert_int_equal(list(c, 1, 11).offset, 1);
     raw_conn_free(c);

@@ -134,7 +134,7 @@ static void restart_broker(struct fake_voters *t, int32_t epoch)
     broker_free(t->broker);
     t->stopped = false;
     sim_node_restart(t->node);
-    struct broker_news callbacks = {.stopped = on_stopped_again, .ctx = t};
+    struct broker_callbacks callbacks = {.stopped = on_stopped_again, .ctx = t};
     t->broker = broker_start(sim_node_env(t->node), t->settings, &callbacks);
     fake_voters_run(t, 500);
     fake_voters_set_leader(t, 2, epoch);
@@ -571,7 +571,7 @@ static void test_controller_registers_after_restart(void **state)
     broker_free(b->broker);
     sim_node_restart(b->node);
     bool ready = false;
-    struct broker_news callbacks = {.ready = on_ready, .ctx = &ready};
+    struct broker_callbacks callbacks = {.ready = on_ready, .ctx = &ready};
     b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
     one_broker_run(b, 1800);
     assert_true(ready);

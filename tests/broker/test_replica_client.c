@@ -37,7 +37,7 @@ struct fixture {
     struct sim_node *peer;
     struct broker *broker;
     struct broker_settings settings;
-    struct node_replica_links *links;
+    struct replica_client *links;
     int64_t next_offset;
     struct env_listener listeners[2];
     struct peer_conn conns[CONNS_MAX];
@@ -56,7 +56,7 @@ static void send_response(struct fixture *s, const struct peer_conn *link, int32
     assert_int_equal(wire_encode(wire_api_of(key)->response, version, response, &out), ERR_NONE);
     wire_patch_i32(&out, 0, (int32_t)out.bytes.size - 4);
     struct buf *buf = buf_copy(out.bytes.data, out.bytes.size);
-    struct env_piece piece = {.bytes = slice_of(buf, 0, buf->size)};
+    struct env_send_part piece = {.bytes = slice_of(buf, 0, buf->size)};
     env_send(sim_node_env(s->peer), link->conn, &piece, 1);
     buf_unref(buf);
     wire_out_free(&out);
@@ -196,13 +196,13 @@ static struct fixture *fixture_new(void)
     s->broker->node_id = 1;
     s->broker->settings = &s->settings;
     s->broker->image = image_new();
-    s->links = node_replica_links_new(s->broker);
+    s->links = replica_client_new(s->broker);
     return s;
 }
 
 static void fixture_free(struct fixture *s)
 {
-    node_replica_links_free(s->links);
+    replica_client_free(s->links);
     sim_run_for(s->sim, 100);
     for (int i = 0; i < s->conn_count; i++) {
         assert_true(s->conns[i].closed); /* The client must not leak a connection. */
@@ -233,7 +233,7 @@ struct caller {
 static void send_call(struct fixture *s, struct caller *caller);
 static void cancel(struct fixture *s, struct caller *caller);
 
-static void on_done(struct replica_call *call, const struct replica_answer *got)
+static void on_done(struct replica_call *call, const struct replica_call_result *got)
 {
     struct caller *caller = CONTAINER_OF(call, struct caller, call);
     assert_false(caller->sending);
@@ -241,11 +241,11 @@ static void on_done(struct replica_call *call, const struct replica_answer *got)
     caller->error = got->error;
     caller->version = got->version;
     if (got->error == ERR_NONE) {
-        assert_string_equal(got->why, "");
+        assert_string_equal(got->reason, "");
         caller->code = ((const struct fetch_response *)got->response)->error_code;
         caller->framed = got->frame != NULL;
     } else {
-        assert_true(strlen(got->why) > 0);
+        assert_true(strlen(got->reason) > 0);
     }
     if (caller->next != NULL) {
         send_call(caller->fixture, caller->next);
@@ -271,7 +271,7 @@ static struct caller new_caller(enum replica_channel channel)
 
 static void send_call(struct fixture *s, struct caller *caller)
 {
-    const struct replica_links *links = node_replica_links_vtable(s->links);
+    const struct replica_transport *links = replica_client_vtable(s->links);
     caller->fixture = s;
     caller->call.request = &caller->fetch;
     caller->sending = true;
@@ -281,7 +281,7 @@ static void send_call(struct fixture *s, struct caller *caller)
 
 static void cancel(struct fixture *s, struct caller *caller)
 {
-    const struct replica_links *links = node_replica_links_vtable(s->links);
+    const struct replica_transport *links = replica_client_vtable(s->links);
     links->cancel(links->ctx, &caller->call);
 }
 
@@ -468,7 +468,7 @@ static void test_connection_failures(void **state)
     respond_to_fetch(s, 1, 5);
     run(s, 200);
     assert_int_equal(c.code, 5);
-    node_replica_links_close(s->links);
+    replica_client_close(s->links);
     fixture_free(s);
 }
 

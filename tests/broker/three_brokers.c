@@ -32,7 +32,7 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
 
 static void start_broker(struct one_broker *b)
 {
-    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = b};
+    struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = b};
     b->ready = false;
     b->stopped = false;
     b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);

@@ -27,7 +27,7 @@ struct echo {
     uint16_t port;
     void (*ready)(void *ctx, const char *error);
     void *ctx;
-    struct env_lane *queue;
+    struct env_queue *queue;
     struct env_job job;
     bool job_busy;
     struct env_file *file;
@@ -75,7 +75,7 @@ size_t echo_scan(const uint8_t *data, size_t size,
 static enum err recover(struct echo *echo, struct env_fs *fs)
 {
     struct bytes all = {0};
-    enum err e = env_fs_slurp(fs, echo->path, FILE_LIMIT, &all, &echo->text);
+    enum err e = env_fs_read_file(fs, echo->path, FILE_LIMIT, &all, &echo->text);
     if (e == ERR_NONE) {
         size_t whole = echo_scan(all.data, all.size, NULL, NULL);
         echo->size = (int64_t)whole;
@@ -142,7 +142,7 @@ struct echo *echo_new(struct env *env, const char *path, const char *host, uint1
     echo->ctx = ctx;
     list_init(&echo->pending);
     list_init(&echo->writing);
-    echo->queue = env_lane_open(env, ENV_WORKER_APPEND);
+    echo->queue = env_queue_open(env, ENV_WORKER_APPEND);
     echo->job = (struct env_job){.run = open_run, .done = open_done};
     echo->job_busy = true;
     env_job_submit(env, echo->queue, &echo->job);
@@ -204,8 +204,9 @@ static void append_done(struct env_job *job)
         struct buf *length = buf_new(4);
         length->size = 4;
         put_u32(length->data, (uint32_t)waiting->frame->size);
-        struct env_piece pieces[2] = {{.bytes = slice_of(length, 0, 4)},
-                                      {.bytes = slice_of(waiting->frame, 0, waiting->frame->size)}};
+        struct env_send_part pieces[2] = {
+            {.bytes = slice_of(length, 0, 4)},
+            {.bytes = slice_of(waiting->frame, 0, waiting->frame->size)}};
         buf_unref(length);
         env_send(echo->env, waiting->conn, pieces, 2);
     }
@@ -257,7 +258,7 @@ void echo_free(struct echo *echo)
     if (echo->listening) {
         env_unlisten(echo->env, &echo->listener);
     }
-    env_lane_close(echo->env, echo->queue);
+    env_queue_close(echo->env, echo->queue);
     env_file_unref(echo->file);
     drop(&echo->pending);
     drop(&echo->writing);

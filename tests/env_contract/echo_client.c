@@ -30,7 +30,7 @@ static void send_more(struct echo_client *c)
         b->data[2] = (uint8_t)(size >> 8);
         b->data[3] = (uint8_t)size;
         b->size = 4 + size;
-        struct env_piece piece = {.bytes = slice_of(b, 0, b->size)};
+        struct env_send_part piece = {.bytes = slice_of(b, 0, b->size)};
         buf_unref(b);
         env_send(c->env, c->conn, &piece, 1);
     }
@@ -79,7 +79,7 @@ static void start_connect(struct env_timer *timer)
 {
     struct echo_client *c = CONTAINER_OF(timer, struct echo_client, again);
     c->connects++;
-    c->conn = env_dial(c->env, c->host, c->port, ECHO_FRAME_MAX, &client_events, c);
+    c->conn = env_connect(c->env, c->host, c->port, ECHO_FRAME_MAX, &client_events, c);
 }
 
 void echo_client_start(struct echo_client *c, struct env *env, const char *host, uint16_t port,

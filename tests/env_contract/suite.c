@@ -63,8 +63,8 @@ void suite_run_job(struct env_fixture *w, void (*body)(struct suite_job *job, st
 {
     struct suite_job job;
     suite_job_init(&job, w, body, ctx);
-    SUITE_CALL(struct env_lane *queue = env_lane_open(w->env, ENV_WORKER_BULK);
-               env_job_submit(w->env, queue, &job.job); env_lane_close(w->env, queue));
+    SUITE_CALL(struct env_queue *queue = env_queue_open(w->env, ENV_WORKER_BULK);
+               env_job_submit(w->env, queue, &job.job); env_queue_close(w->env, queue));
     suite_wait(w, &job.done);
     assert_string_equal(job.failed, "");
 }

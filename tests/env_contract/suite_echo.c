@@ -40,7 +40,7 @@ static void scan_file(struct suite_job *j, struct env_fs *fs)
 {
     struct bytes all = {0};
     struct err_text text;
-    enum err e = env_fs_slurp(fs, suite_path(j, "echo.log"), 64 << 20, &all, &text);
+    enum err e = env_fs_read_file(fs, suite_path(j, "echo.log"), 64 << 20, &all, &text);
     size_t whole = echo_scan(all.data, all.size, count, j->ctx);
     bool cut = whole < all.size;
     bytes_free(&all);

@@ -289,14 +289,14 @@ static void whole_files(struct suite_job *j, struct env_fs *fs)
     struct seen seen = {""};
     const char *path = suite_path(j, "meta.properties");
     struct bytes out = {0};
-    JOB_CHECK(j, env_fs_slurp(fs, path, 100, &out, &text) == ERR_NOT_FOUND &&
+    JOB_CHECK(j, env_fs_read_file(fs, path, 100, &out, &text) == ERR_NOT_FOUND &&
                      error_names_path(&text, path));
     JOB_CHECK(j, env_fs_replace(fs, path, "version=0", 9, &text) == ERR_NONE);
     JOB_CHECK(j, env_fs_replace(fs, path, "version=1", 9, &text) == ERR_NONE);
     bytes_append(&out, "> ", 2);
-    enum err e = env_fs_slurp(fs, path, 9, &out, &text);
+    enum err e = env_fs_read_file(fs, path, 9, &out, &text);
     bool same = out.size == 11 && memcmp(out.data, "> version=1", 11) == 0;
-    enum err too_large = env_fs_slurp(fs, path, 8, &out, &text);
+    enum err too_large = env_fs_read_file(fs, path, 8, &out, &text);
     bool untouched = out.size == 11;
     bytes_free(&out);
     JOB_CHECK(j, e == ERR_NONE && same);

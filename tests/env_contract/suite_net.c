@@ -34,7 +34,7 @@ struct pair {
 static void send_bytes(struct env_fixture *w, env_conn conn, const void *data, size_t size)
 {
     struct buf *b = buf_copy(data, size);
-    struct env_piece piece = {.bytes = slice_of(b, 0, size)};
+    struct env_send_part piece = {.bytes = slice_of(b, 0, size)};
     buf_unref(b);
     env_send(w->env, conn, &piece, 1);
 }
@@ -158,7 +158,7 @@ static struct pair *pair_listen(struct env_fixture *w, uint32_t max_frame_bytes)
 static void start_connect(struct side *side, uint16_t port)
 {
     struct env_fixture *w = side->w;
-    SUITE_CALL(side->conn = env_dial(w->env, w->host, port, MAX_FRAME, &events, side));
+    SUITE_CALL(side->conn = env_connect(w->env, w->host, port, MAX_FRAME, &events, side));
     assert_true(side->conn.generation != 0 || side->conn.index != 0);
     assert_false(side->connected || side->closed); /* The result must arrive asynchronously. */
 }
@@ -341,7 +341,7 @@ static void a_file_range_is_sent_between_bytes(struct env_fixture *w)
     memcpy(head + 4, "<<", 2);
     struct buf *front = buf_copy(head, 6);
     struct buf *back = buf_copy(">>>", 3);
-    struct env_piece pieces[4] = {
+    struct env_send_part pieces[4] = {
         {.bytes = slice_of(front, 0, 6)},
         {.file = env_file_ref(file), .at = AT, .size = SIZE},
         {.file = file, .at = 7, .size = 10},
@@ -373,7 +373,7 @@ static void short_file_range_closes_connection(struct env_fixture *w)
     uint8_t head[4];
     put_length(head, RANGE_BYTES);
     SUITE_CALL(send_bytes(w, pair->server.conn, head, 4));
-    struct env_piece piece = {.file = file, .at = 1000, .size = RANGE_BYTES};
+    struct env_send_part piece = {.file = file, .at = 1000, .size = RANGE_BYTES};
     SUITE_CALL(env_send(w->env, pair->server.conn, &piece, 1));
     suite_wait(w, &pair->server.closed);
     assert_int_not_equal(pair->server.reason, ERR_NONE);
@@ -393,8 +393,8 @@ static void send_to_stale_handle_releases_buffers(struct env_fixture *w)
     pair->client.connected = false; /* Prevents pair_free from closing the connection again. */
     suite_wait(w, &pair->server.closed);
     struct buf *b = buf_copy("abc", 3);
-    struct env_piece pieces[2] = {{.bytes = slice_of(b, 0, 3)},
-                                  {.file = file, .at = 0, .size = 10}};
+    struct env_send_part pieces[2] = {{.bytes = slice_of(b, 0, 3)},
+                                      {.file = file, .at = 0, .size = 10}};
     /* This passes the last reference to the file; LeakSanitizer reports it if it is not
      * released. */
     SUITE_CALL(env_send(w->env, stale, pieces, 2); env_conn_pause(w->env, stale, true);

@@ -262,7 +262,7 @@ static void chain_done(struct env_job *env_job)
     SUITE_LEAVE();
 }
 
-static void submit_links(struct env_fixture *w, struct chain *chain, struct env_lane *queue,
+static void submit_links(struct env_fixture *w, struct chain *chain, struct env_queue *queue,
                          int from, int to)
 {
     for (int i = from; i < to; i++) {
@@ -275,14 +275,14 @@ static void submit_links(struct env_fixture *w, struct chain *chain, struct env_
 static void queue_runs_jobs_in_order(struct env_fixture *w)
 {
     struct chain *chain = mem_zalloc(sizeof *chain);
-    struct env_lane *queue = NULL;
+    struct env_queue *queue = NULL;
     chain->loop_thread = pthread_self();
-    SUITE_CALL(queue = env_lane_open(w->env, ENV_WORKER_APPEND);
+    SUITE_CALL(queue = env_queue_open(w->env, ENV_WORKER_APPEND);
                submit_links(w, chain, queue, 0, CHAIN / 2));
     assert_int_equal(chain->done_count, 0);
     suite_wait(w, &chain->some_done);
     /* Submit the remaining jobs while the queue is busy. Closing it must still let them all run. */
-    SUITE_CALL(submit_links(w, chain, queue, CHAIN / 2, CHAIN); env_lane_close(w->env, queue));
+    SUITE_CALL(submit_links(w, chain, queue, CHAIN / 2, CHAIN); env_queue_close(w->env, queue));
     suite_wait(w, &chain->all_done);
     assert_int_equal(atomic_load(&chain->overlaps), 0);
     assert_int_equal(chain->wrong_thread, 0);
@@ -297,7 +297,7 @@ static void queue_runs_jobs_in_order(struct env_fixture *w)
 static void idle_queue_closes(struct env_fixture *w)
 {
     for (int i = 0; i < ENV_WORKERS; i++) {
-        SUITE_CALL(env_lane_close(w->env, env_lane_open(w->env, (enum env_worker)i)));
+        SUITE_CALL(env_queue_close(w->env, env_queue_open(w->env, (enum env_worker)i)));
     }
     suite_run_for(w, 2);
 }
@@ -336,11 +336,11 @@ static void assert_concurrent(struct env_fixture *w, enum env_worker a, enum env
     struct suite_job jobs[2];
     suite_job_init(&jobs[0], w, meet_first, &meeting);
     suite_job_init(&jobs[1], w, meet_second, &meeting);
-    SUITE_CALL(struct env_lane *first = env_lane_open(w->env, a);
-               struct env_lane *second = env_lane_open(w->env, b);
+    SUITE_CALL(struct env_queue *first = env_queue_open(w->env, a);
+               struct env_queue *second = env_queue_open(w->env, b);
                env_job_submit(w->env, first, &jobs[0].job);
-               env_job_submit(w->env, second, &jobs[1].job); env_lane_close(w->env, first);
-               env_lane_close(w->env, second));
+               env_job_submit(w->env, second, &jobs[1].job); env_queue_close(w->env, first);
+               env_queue_close(w->env, second));
     suite_wait(w, &jobs[0].done);
     suite_wait(w, &jobs[1].done);
     assert_string_equal(jobs[0].failed, "");
@@ -360,7 +360,7 @@ static void bulk_queues_run_concurrently(struct env_fixture *w)
 
 struct relay {
     struct env_job job;
-    struct env_lane *queue;
+    struct env_queue *queue;
     int left;
     bool finished;
 };
@@ -378,7 +378,7 @@ static void relay_done(struct env_job *job)
     if (--relay->left > 0) {
         env_job_submit(job->env, relay->queue, job); /* A job may be reused from its `done`. */
     } else {
-        env_lane_close(job->env, relay->queue);
+        env_queue_close(job->env, relay->queue);
         relay->finished = true;
     }
     SUITE_LEAVE();
@@ -387,7 +387,7 @@ static void relay_done(struct env_job *job)
 static void done_may_submit_and_close(struct env_fixture *w)
 {
     struct relay relay = {.job = {.run = relay_run, .done = relay_done}, .left = 10};
-    SUITE_CALL(relay.queue = env_lane_open(w->env, ENV_WORKER_META);
+    SUITE_CALL(relay.queue = env_queue_open(w->env, ENV_WORKER_META);
                env_job_submit(w->env, relay.queue, &relay.job));
     suite_wait(w, &relay.finished);
     assert_int_equal(relay.left, 0);

@@ -44,9 +44,9 @@ static void submit(struct sim_node *node, struct work *work,
 {
     struct env *env = sim_node_env(node);
     *work = (struct work){.job = {.run = work_run, .done = work_done}, .body = body};
-    struct env_lane *queue = env_lane_open(env, ENV_WORKER_BULK);
+    struct env_queue *queue = env_queue_open(env, ENV_WORKER_BULK);
     env_job_submit(env, queue, &work->job);
-    env_lane_close(env, queue);
+    env_queue_close(env, queue);
 }
 
 static enum err perform(struct sim *sim, struct sim_node *node,
@@ -396,9 +396,9 @@ static void injected_faults_take_effect(void **state)
     assert_true(b.size <= BIG + 50);
     bytes_free(&b);
     sim_disk_limit(s.node, sim_disk_used(s.node));
-    uint64_t refused = sim_disk_refused(s.node);
+    uint64_t refused = sim_disk_enospc_count(s.node);
     assert_int_equal(perform(s.sim, s.node, renamed), ERR_NO_SPACE);
-    assert_int_equal(sim_disk_refused(s.node), refused + 1);
+    assert_int_equal(sim_disk_enospc_count(s.node), refused + 1);
     assert_false(sim_disk_exists(s.node, "/data/g"));
     sim_disk_limit(s.node, INT64_C(1) << 40);
     assert_int_equal(perform(s.sim, s.node, half_synced), ERR_NONE);

@@ -82,7 +82,7 @@ static void start_connect(struct fixture *s)
 {
     s->closed_b = false;
     s->connected = false;
-    s->at_b = env_dial(sim_node_env(s->b), "a", 9092, 1000, &events_b, s);
+    s->at_b = env_connect(sim_node_env(s->b), "a", 9092, 1000, &events_b, s);
 }
 
 static struct fixture *open_fixture(uint64_t seed, bool connect)
@@ -112,7 +112,7 @@ static void close_fixture(struct fixture *s)
 static void send_one(struct sim_node *node, env_conn conn)
 {
     struct buf *b = buf_copy("\0\0\0\1x", 5);
-    struct env_piece piece = {.bytes = slice_of(b, 0, 5)};
+    struct env_send_part piece = {.bytes = slice_of(b, 0, 5)};
     buf_unref(b);
     env_send(sim_node_env(node), conn, &piece, 1);
 }
@@ -204,7 +204,7 @@ static void connect_to_unreachable_host(void **state)
 {
     (void)state;
     struct fixture *s = open_fixture(6, false);
-    s->at_b = env_dial(sim_node_env(s->b), "nowhere", 1, 1000, &events_b, s);
+    s->at_b = env_connect(sim_node_env(s->b), "nowhere", 1, 1000, &events_b, s);
     sim_run_for(s->sim, 100);
     assert_true(s->closed_b && s->why_b == ERR_UNREACHABLE);
     sim_isolate(s->a, true);

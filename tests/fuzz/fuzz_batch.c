@@ -38,37 +38,37 @@ static void add_record(struct batch_builder *builder, struct record r)
 /* Asserts that two batches have the same keys, values, timestamps and header counts. */
 static void compare(const void *a, size_t a_size, const void *b, size_t b_size)
 {
-    struct record_walk x;
-    struct record_walk y;
-    ASSERT(record_walk_init(&x, a, a_size, LIMIT_BYTES, NULL) == ERR_NONE);
-    ASSERT(record_walk_init(&y, b, b_size, 2 * LIMIT_BYTES, NULL) == ERR_NONE);
+    struct record_iterator x;
+    struct record_iterator y;
+    ASSERT(record_iterator_init(&x, a, a_size, LIMIT_BYTES, NULL) == ERR_NONE);
+    ASSERT(record_iterator_init(&y, b, b_size, 2 * LIMIT_BYTES, NULL) == ERR_NONE);
     struct record r;
     struct record s;
-    while (record_walk_next(&x, &r)) {
-        ASSERT(record_walk_next(&y, &s));
+    while (record_iterator_next(&x, &r)) {
+        ASSERT(record_iterator_next(&y, &s));
         ASSERT(bytes_match(r.key, s.key) && bytes_match(r.value, s.value) &&
                r.header_count == s.header_count);
         ASSERT(r.timestamp == s.timestamp);
         record_control_type(r.key);
     }
-    ASSERT(!record_walk_next(&y, &s) && y.in.error == ERR_NONE);
-    record_walk_free(&x);
-    record_walk_free(&y);
+    ASSERT(!record_iterator_next(&y, &s) && y.in.error == ERR_NONE);
+    record_iterator_free(&x);
+    record_iterator_free(&y);
 }
 
 static void check_round_trip(const uint8_t *data, size_t size, const struct batch *batch)
 {
-    struct record_walk w;
+    struct record_iterator w;
     struct batch_builder builder;
     struct record r;
-    if (record_walk_init(&w, data, size, LIMIT_BYTES, NULL) != ERR_NONE) {
+    if (record_iterator_init(&w, data, size, LIMIT_BYTES, NULL) != ERR_NONE) {
         return;
     }
     ASSERT(w.decompressed_bytes <= LIMIT_BYTES);
     batch_builder_init(&builder);
     builder.codec = batch_codec(batch);
     bool few = batch->records_count <= BUILD_RECORDS;
-    while (record_walk_next(&w, &r)) {
+    while (record_iterator_next(&w, &r)) {
         ASSERT(r.offset >= batch->base_offset && r.offset <= batch_last_offset(batch));
         if (few) {
             add_record(&builder, r);
@@ -87,7 +87,7 @@ static void check_round_trip(const uint8_t *data, size_t size, const struct batc
     }
     bytes_free(&again);
     batch_builder_free(&builder);
-    record_walk_free(&w);
+    record_iterator_free(&w);
 }
 
 /* Setting the base offset or leader epoch must not affect the CRC. Setting the append time must

@@ -53,8 +53,8 @@ struct fixture {
     struct log_dir *dir;
     struct log *log;
     struct log_config config;
-    struct log_dir_found found;
-    struct log_opened opened;
+    struct log_dir_open_result found;
+    struct log_open_result opened;
     enum err error;
     bool completed;
     bool crashed;
@@ -73,7 +73,7 @@ static bool wait_for_completion(struct fixture *fx)
     return !fx->crashed;
 }
 
-static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct fixture *fx = ctx;
     (void)dir;
@@ -81,7 +81,7 @@ static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *f
     fx->completed = true;
 }
 
-static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void on_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct fixture *fx = ctx;
     (void)log;
@@ -294,7 +294,7 @@ static void read_all(struct fixture *fx, bool trusted)
         struct log_read read = {.offset = at,
                                 .limit_offset = log_end(fx->log),
                                 .max_bytes = 300,
-                                .whole_first = true,
+                                .min_one_batch = true,
                                 .want_bytes = true,
                                 .done = on_read,
                                 .ctx = fx};
@@ -373,7 +373,7 @@ static void check_recovered_log(struct fixture *fx, const struct plan *plan)
         ASSERT(trusted || fx->opened.error == ERR_NONE);
         if (fx->opened.error == ERR_NONE) {
             ASSERT(trusted || fx->opened.recovered_bytes == 0);
-            ASSERT(fx->opened.cut_bytes == 0);
+            ASSERT(fx->opened.truncated_bytes == 0);
             ASSERT(fx->opened.start_offset == start && fx->opened.end_offset == end);
             read_all(fx, trusted);
         }

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct model_reason reasons[MODEL_MAX_REASONS];
     struct bytes first = {0};
     struct bytes second = {0};
-    if (tape_decode(data, size, &m) != ERR_NONE) {
+    if (recording_decode(data, size, &m) != ERR_NONE) {
         return 0;
     }
     int count = model_reasons(m, reasons);
@@ -25,9 +25,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (int i = 0; i < m->group_count; i++) {
         ASSERT(m->groups[i].offset_count >= 0 && model_group_lag(&m->groups[i]) >= MODEL_UNKNOWN);
     }
-    tape_encode(m, &first);
-    ASSERT(tape_decode(first.data, first.size, &again) == ERR_NONE);
-    tape_encode(again, &second);
+    recording_encode(m, &first);
+    ASSERT(recording_decode(first.data, first.size, &again) == ERR_NONE);
+    recording_encode(again, &second);
     ASSERT(first.size == second.size && memcmp(first.data, second.data, first.size) == 0);
     bytes_free(&first);
     bytes_free(&second);

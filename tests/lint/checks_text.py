@@ -18,7 +18,7 @@ OS_ACCESS_ALLOWED = ("broker/os/", "common/net/", "console/", "tests/")
 BANNED = [
     (r"clock_gettime|gettimeofday|localtime(?:_r)?|gmtime(?:_r)?|time", "env_now_ms or env_wall_ms"),
     (r"uv_\w+", "the functions in broker/env/env.h"),
-    (r"rand|srand|random|srandom|drand48|arc4random|getrandom", "env_random, or base/rng.h"),
+    (r"rand|srand|random|srandom|drand48|arc4random|getrandom", "env_random"),
     (r"getenv|secure_getenv", "a setting"),
     (r"pthread_\w+|thrd_\w+|mtx_\w+|fork|system|popen", "a job: env_job_submit"),
     (r"open|openat|creat|fopen|freopen|fdopen|mmap|pread|pwrite|preadv|pwritev|fsync|fdatasync",

@@ -238,7 +238,7 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
 void server_start(struct server *server)
 {
     ASSERT(server->broker == NULL);
-    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = server};
+    struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = server};
     server->ready = false;
     server->simulation->starts++;
     server->incarnation++;

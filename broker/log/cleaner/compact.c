@@ -30,7 +30,7 @@ void compaction_free(struct compaction *c)
     mem_free(c->path);
     mem_free(c->sources);
     mem_free(c->producers);
-    keymap_free(&c->map);
+    offset_map_free(&c->map);
     env_file_unref(c->from);
     env_file_unref(c->to);
     bytes_free(&c->pending);
@@ -61,22 +61,22 @@ static bool is_compactable(const struct batch *batch)
 
 /* max.decompressed.message.bytes does not apply: values are streamed, and a batch that was skipped
  * under one limit would be missing from the key map when a higher limit made it readable. */
-static void begin_records(struct record_walk *walk, const struct scanned_batch *found)
+static void begin_records(struct record_iterator *walk, const struct scanned_batch *found)
 {
-    record_walk_stream(walk, found->bytes, &found->batch,
-                       (struct record_stream_options){.keys = true});
+    record_iterator_stream(walk, found->bytes, &found->batch,
+                           (struct record_stream_options){.keys = true});
 }
 
 /* Batches that were stored before produce validated records may be malformed. Their keys must not
  * replace records that consumers can read. */
 static bool is_readable(const struct scanned_batch *found)
 {
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
     begin_records(&walk, found);
-    while (record_walk_next(&walk, &record)) {
+    while (record_iterator_next(&walk, &record)) {
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
     return walk.in.error == ERR_NONE;
 }
 
@@ -122,7 +122,7 @@ static enum err map_batch(struct compaction *c, struct env_fs *fs,
 {
     (void)fs;
     (void)text;
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
     if (!is_compactable(&found->batch) || batch_last_offset(&found->batch) < c->dirty_offset) {
         return ERR_NONE;
@@ -133,18 +133,18 @@ static enum err map_batch(struct compaction *c, struct env_fs *fs,
     }
     begin_records(&walk, found);
     bool first = found->batch.base_offset <= c->dirty_offset;
-    while (e == ERR_NONE && record_walk_next(&walk, &record)) {
+    while (e == ERR_NONE && record_iterator_next(&walk, &record)) {
         if (first && c->map.used == c->map.max_entries) {
             c->map.max_entries *=
                 2; /* The first batch must fit, or compaction would never progress. */
         }
         if (record.key.size >= 0 &&
-            !keymap_put(&c->map, record.key.data, (size_t)record.key.size, record.offset)) {
+            !offset_map_put(&c->map, record.key.data, (size_t)record.key.size, record.offset)) {
             c->map_end = found->batch.base_offset;
             e = ERR_BUSY;
         }
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
     return e;
 }
 
@@ -206,7 +206,8 @@ static bool keep_record(void *ctx, const struct record *record)
     bool keep = record->offset >= c->map_end;
     if (!keep && record->key.size >= 0) {
         bool horizon = (filter->batch->attributes & BATCH_DELETE_HORIZON) != 0;
-        keep = keymap_get(&c->map, record->key.data, (size_t)record->key.size) <= record->offset;
+        keep =
+            offset_map_get(&c->map, record->key.data, (size_t)record->key.size) <= record->offset;
         if (record->value.size < 0 && horizon && c->now_ms >= filter->batch->base_timestamp &&
             !c->passed_transaction && c->skipped_batches == 0) {
             keep = false;
@@ -221,14 +222,14 @@ static bool keep_record(void *ctx, const struct record *record)
 /* Counts the records to keep. Returns false, with counts of zero, if the batch cannot be parsed. */
 static bool count_retained(struct batch_filter *filter, const struct scanned_batch *found)
 {
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
     struct batch_filter counted = *filter;
     begin_records(&walk, found);
-    while (record_walk_next(&walk, &record)) {
+    while (record_iterator_next(&walk, &record)) {
         (void)keep_record(&counted, &record);
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
     if (walk.in.error != ERR_NONE) {
         return false;
     }
@@ -305,7 +306,7 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
     if (filter.kept == filter.seen && !set_horizon) {
         bytes_append(&c->pending, found->bytes, found->batch.size);
     } else {
-        int64_t horizon = set_horizon ? env_later_ms(c->now_ms, c->delete_retention_ms)
+        int64_t horizon = set_horizon ? env_deadline_ms(c->now_ms, c->delete_retention_ms)
                           : (found->batch.attributes & BATCH_DELETE_HORIZON)
                               ? found->batch.base_timestamp
                               : -1;

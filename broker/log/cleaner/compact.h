@@ -44,7 +44,7 @@ struct compaction {
     struct bytes txns; /* the log's aborted transactions, in .txnindex format */
     /* Progress. */
     enum compaction_phase phase;
-    struct keymap map;
+    struct offset_map map;
     int64_t map_end; /* the map covers the dirty offsets below this one */
     size_t at;       /* index of the source segment being read */
     size_t group;    /* sources [group, group_end) are being merged */

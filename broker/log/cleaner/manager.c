@@ -19,15 +19,15 @@
 
 enum { STEP_BYTES = 1 << 20, SWAP_RETRY_MS = 1000, MIN_BACKOFF_MS = 10 };
 
-struct log_cleaner log_cleaner_default(void)
+struct log_cleaner_config log_cleaner_config_default(void)
 {
-    return (struct log_cleaner){.enabled = true,
-                                .dedupe_buffer_bytes = 128 << 20,
-                                .io_max_bytes_per_second = 1e300,
-                                .backoff_ms = 15000};
+    return (struct log_cleaner_config){.enabled = true,
+                                       .dedupe_buffer_bytes = 128 << 20,
+                                       .io_max_bytes_per_second = 1e300,
+                                       .backoff_ms = 15000};
 }
 
-void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner *cleaner)
+void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner_config *cleaner)
 {
     dir->cleaner.config = *cleaner;
     if (dir->ready && !dir->failed && dir->close.state == DIR_CLOSE_NONE) {
@@ -39,7 +39,7 @@ void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner *cl
 static struct cleanable_range measure_cleanable(const struct log *log, int64_t recovery_point)
 {
     struct log_view view = log_view_of(log);
-    int64_t cleaned = log->entry->cleaned;
+    int64_t cleaned = log->entry->first_dirty_offset;
     int64_t stable = log_last_stable_offset(log, log->high_watermark);
     bool checkpoint_is_stale = cleaned < log->start || cleaned > log->assigned;
     return policy_cleanable(&view, checkpoint_is_stale ? log->start : cleaned,
@@ -55,7 +55,7 @@ static double dirty_ratio(const struct cleanable_range *d)
 static bool may_be_cleaned(const struct log *log)
 {
     return log->state == LOG_OPEN && !log->failed && !log_is_truncating(log) &&
-           log->config.compacted && log->producers_known && log->retention.checkpoint == 0 &&
+           log->config.compacted && log->producers_loaded && log->retention.checkpoint == 0 &&
            log->cleaning.compaction == NULL;
 }
 
@@ -66,7 +66,7 @@ static bool swap_blocks_reads(const struct log *log)
 
 bool cleaner_delay_read(struct task *task, const struct segment *segment)
 {
-    bool delayed = swap_blocks_reads(task->log) && segment->working && segment->settled;
+    bool delayed = swap_blocks_reads(task->log) && segment->busy && segment->flushed;
     if (delayed) {
         list_push(&task->dir->cleaner.delayed_reads, &task->delay_node);
     }
@@ -131,7 +131,7 @@ static void end_compaction(struct log *log)
         return;
     }
     struct compaction_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
-    keymap_free(&c->map); /* Free the map now, so that two never exist at once. */
+    offset_map_free(&c->map); /* Free the map now, so that two never exist at once. */
     task->clean = c;
     task_submit(&task->task, dir->cleaner.queue);
 }
@@ -211,7 +211,7 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
     }
     copy_producers(c, log);
     txns_encode(&log->producers.aborted, 0, INT64_MAX, &c->txns);
-    keymap_init(&c->map, (size_t)dir->cleaner.config.dedupe_buffer_bytes, secret);
+    offset_map_init(&c->map, (size_t)dir->cleaner.config.dedupe_buffer_bytes, secret);
     c->phase = COMPACTION_MAP;
     log->cleaning.compaction = c;
     log->cleaning.cancelled = false;
@@ -230,8 +230,8 @@ static bool group_is_unchanged(const struct log *log, const struct compaction *c
     }
     for (size_t i = 0; i < count; i++) {
         const struct segment *segment = log->segments[*first + i];
-        if (segment->base_offset != c->sources[c->group + i].base_offset || segment->working ||
-            !segment->settled) {
+        if (segment->base_offset != c->sources[c->group + i].base_offset || segment->busy ||
+            !segment->flushed) {
             return false;
         }
     }
@@ -244,12 +244,12 @@ static void begin_swap(struct log *log, size_t first)
 {
     const struct compaction *c = log->cleaning.compaction;
     /* Record that the log may have offset gaps, in case this pass does not finish. */
-    if (log->entry->cleaned < 0) {
-        log->entry->cleaned = c->dirty_offset;
+    if (log->entry->first_dirty_offset < 0) {
+        log->entry->first_dirty_offset = c->dirty_offset;
         dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     for (size_t i = c->group; i < c->group_end; i++) {
-        log->segments[first + i - c->group]->working = true;
+        log->segments[first + i - c->group]->busy = true;
     }
     log->layout++;
     position_cache_drop_before(&log->positions, c->sources[c->group_end - 1].end_offset);
@@ -263,12 +263,12 @@ static void abort_swap(struct log *log)
     const struct compaction *c = log->cleaning.compaction;
     size_t first = log_segment_index(log, c->sources[c->group].base_offset);
     for (size_t i = c->group; i < c->group_end; i++) {
-        log->segments[first + i - c->group]->working = false;
+        log->segments[first + i - c->group]->busy = false;
     }
     log->jobs.segment_changes--;
     log->cleaning.state = CLEANING_PAUSED;
     env_post(log->env, &log->dir->cleaner.resume_post);
-    queue_flush_soon(log); /* A truncation or deletion may be waiting for the swap. */
+    write_queue_schedule(log); /* A truncation or deletion may be waiting for the swap. */
 }
 
 static void end_swap(struct log *log)
@@ -297,27 +297,27 @@ static void end_swap(struct log *log)
     log->jobs.segment_changes--;
     log->cleaning.state = CLEANING_PAUSED;
     env_post(log->env, &log->dir->cleaner.resume_post);
-    queue_flush_soon(log); /* A truncation or deletion may be waiting for the swap. */
+    write_queue_schedule(log); /* A truncation or deletion may be waiting for the swap. */
 }
 
 static void finish_compaction(struct log *log)
 {
     const struct compaction *c = log->cleaning.compaction;
-    trace_info(env_trace(log->env),
-               "compacted %s up to offset %lld: %lld bytes read, %lld written, %lld records kept, "
-               "%lld dropped",
-               log->name, (long long)c->map_end, (long long)c->read_bytes,
-               (long long)c->written_bytes, (long long)c->kept_records,
-               (long long)c->dropped_records);
+    logger_info(env_logger(log->env),
+                "compacted %s up to offset %lld: %lld bytes read, %lld written, %lld records kept, "
+                "%lld dropped",
+                log->name, (long long)c->map_end, (long long)c->read_bytes,
+                (long long)c->written_bytes, (long long)c->kept_records,
+                (long long)c->dropped_records);
     if (c->skipped_batches > 0) {
-        trace_warn(
-            env_trace(log->env),
+        logger_warn(
+            env_logger(log->env),
             "compaction of %s kept %lld batches unchanged, and all later tombstones, because "
             "their records are malformed or have keys above 64 MiB; consumers may fail to read "
             "them too",
             log->name, (long long)c->skipped_batches);
     }
-    log->entry->cleaned = c->map_end;
+    log->entry->first_dirty_offset = c->map_end;
     dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     /* Other logs may be due, so skip the backoff, unless this pass would only be repeated. */
     if (c->map_end > c->dirty_offset && env_timer_armed(&log->dir->cleaner.timer)) {
@@ -356,8 +356,8 @@ static void step_failed(struct log *log, struct task *task)
     /* A concurrent truncation can make a valid segment look corrupt. */
     bool was_truncated = task->error == ERR_CORRUPT && log->cleaning.cancelled;
     if (task->error == ERR_NO_SPACE || task->error == ERR_NOT_FOUND || was_truncated) {
-        trace_warn(env_trace(log->env), "compaction was aborted and will be retried: %s",
-                   task->text.text);
+        logger_warn(env_logger(log->env), "compaction was aborted and will be retried: %s",
+                    task->text.text);
         return;
     }
     log_fail(log, task->error, &task->text);
@@ -406,7 +406,7 @@ static void submit_step(struct log *log)
     ASSERT(log->cleaning.state == CLEANING_PAUSED || log->cleaning.state == CLEANING_SWAP_PAUSED);
     log->cleaning.state = log_is_swapping(log) ? CLEANING_SWAP_RUNNING : CLEANING_RUNNING;
     if (dir->cleaner.queue == NULL) {
-        dir->cleaner.queue = env_lane_open(dir->env, ENV_WORKER_BULK);
+        dir->cleaner.queue = env_queue_open(dir->env, ENV_WORKER_BULK);
     }
     task_submit(&task->task, dir->cleaner.queue);
 }
@@ -440,8 +440,8 @@ static struct log *select_log(struct log_dir *dir, bool checkpointed,
             continue;
         }
         dir_entry_refresh(entry);
-        struct cleanable_range d = measure_cleanable(log, checkpointed ? entry->kept_recovery_point
-                                                                       : entry->recovery_point);
+        struct cleanable_range d = measure_cleanable(
+            log, checkpointed ? entry->checkpointed_recovery_point : entry->recovery_point);
         struct log_view view = log_view_of(log);
         bool due = dirty_ratio(&d) > log->config.min_cleanable_dirty_ratio ||
                    policy_compaction_overdue(&view, d.dirty_offset);
@@ -463,7 +463,7 @@ static void cleaner_due(struct env_timer *timer)
     if (log == NULL) {
         return;
     }
-    if (log->segments[d.segments - 1]->end_offset <= log->entry->kept_recovery_point) {
+    if (log->segments[d.segments - 1]->end_offset <= log->entry->checkpointed_recovery_point) {
         start_compaction(log, &d);
     } else if (dir->cleaner.checkpoint == 0) {
         dir->cleaner.checkpoint =
@@ -487,7 +487,7 @@ void cleaner_on_checkpoint(struct log_dir *dir)
 
 void cleaner_init(struct log_dir *dir)
 {
-    dir->cleaner.config = log_cleaner_default();
+    dir->cleaner.config = log_cleaner_config_default();
     list_init(&dir->cleaner.delayed_reads);
     env_post_init(&dir->cleaner.resume_post, resume_reads);
 }

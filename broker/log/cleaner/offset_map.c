@@ -19,7 +19,7 @@ static size_t max_load(size_t slot_count)
     return slot_count / 4 * 3;
 }
 
-static void allocate_slots(struct keymap *map, size_t slot_count)
+static void allocate_slots(struct offset_map *map, size_t slot_count)
 {
     map->slots = mem_array(slot_count, sizeof *map->slots);
     map->slot_count = slot_count;
@@ -28,9 +28,9 @@ static void allocate_slots(struct keymap *map, size_t slot_count)
     }
 }
 
-void keymap_init(struct keymap *map, size_t bytes, const uint64_t secret[2])
+void offset_map_init(struct offset_map *map, size_t bytes, const uint64_t secret[2])
 {
-    *map = (struct keymap){.secret = {secret[0], secret[1]}};
+    *map = (struct offset_map){.secret = {secret[0], secret[1]}};
     size_t slots = FIRST_SLOTS;
     while (slots * 2 * sizeof *map->slots <= bytes) {
         slots *= 2;
@@ -40,28 +40,28 @@ void keymap_init(struct keymap *map, size_t bytes, const uint64_t secret[2])
     ASSERT(map->max_entries >= max_load(FIRST_SLOTS));
 }
 
-void keymap_free(struct keymap *map)
+void offset_map_free(struct offset_map *map)
 {
     mem_free(map->slots);
-    *map = (struct keymap){0};
+    *map = (struct offset_map){0};
 }
 
 /* Returns the key's slot, or the empty slot where it belongs. */
-static struct keymap_slot *find_slot(const struct keymap *map, const uint64_t hash[2])
+static struct offset_map_slot *find_slot(const struct offset_map *map, const uint64_t hash[2])
 {
     size_t mask = map->slot_count - 1;
     ASSERT(map->slots != NULL && (map->slot_count & mask) == 0);
     for (size_t i = (size_t)hash[0] & mask;; i = (i + 1) & mask) {
-        struct keymap_slot *slot = &map->slots[i];
+        struct offset_map_slot *slot = &map->slots[i];
         if (slot->offset < 0 || (slot->hash[0] == hash[0] && slot->hash[1] == hash[1])) {
             return slot;
         }
     }
 }
 
-static void grow(struct keymap *map)
+static void grow(struct offset_map *map)
 {
-    struct keymap_slot *old = map->slots;
+    struct offset_map_slot *old = map->slots;
     size_t count = map->slot_count;
     allocate_slots(map, count * 2);
     for (size_t i = 0; i < count; i++) {
@@ -72,12 +72,12 @@ static void grow(struct keymap *map)
     mem_free(old);
 }
 
-bool keymap_put(struct keymap *map, const void *key, size_t size, int64_t offset)
+bool offset_map_put(struct offset_map *map, const void *key, size_t size, int64_t offset)
 {
     uint64_t hash[2];
     ASSERT(offset >= 0);
     siphash128(map->secret, key, size, hash);
-    struct keymap_slot *slot = find_slot(map, hash);
+    struct offset_map_slot *slot = find_slot(map, hash);
     if (slot->offset < 0) {
         if (map->used == map->max_entries) {
             return false;
@@ -94,7 +94,7 @@ bool keymap_put(struct keymap *map, const void *key, size_t size, int64_t offset
     return true;
 }
 
-int64_t keymap_get(const struct keymap *map, const void *key, size_t size)
+int64_t offset_map_get(const struct offset_map *map, const void *key, size_t size)
 {
     uint64_t hash[2];
     siphash128(map->secret, key, size, hash);

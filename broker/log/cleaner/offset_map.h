@@ -9,13 +9,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct keymap_slot {
+struct offset_map_slot {
     uint64_t hash[2];
     int64_t offset; /* -1 if the slot is empty */
 };
 
-struct keymap {
-    struct keymap_slot *slots;
+struct offset_map {
+    struct offset_map_slot *slots;
     size_t slot_count; /* a power of two */
     size_t used;
     size_t max_entries; /* the limit on `used` */
@@ -23,12 +23,12 @@ struct keymap {
 };
 
 /* Creates a map of at most `bytes` bytes. Resizing briefly needs 50% more. */
-void keymap_init(struct keymap *map, size_t bytes, const uint64_t secret[2]);
-void keymap_free(struct keymap *map);
+void offset_map_init(struct offset_map *map, size_t bytes, const uint64_t secret[2]);
+void offset_map_free(struct offset_map *map);
 /* Stores the key's offset. Returns false if the key is new and the map is full. */
-bool keymap_put(struct keymap *map, const void *key, size_t size, int64_t offset);
+bool offset_map_put(struct offset_map *map, const void *key, size_t size, int64_t offset);
 /* Returns the key's offset, or -1 if the key is not in the map. */
-int64_t keymap_get(const struct keymap *map, const void *key, size_t size);
+int64_t offset_map_get(const struct offset_map *map, const void *key, size_t size);
 void siphash128(const uint64_t secret[2], const void *data, size_t size, uint64_t out[2]);
 
 #endif

@@ -85,8 +85,8 @@ static void remove_finished(struct task *task)
 {
     struct remove_task *t = CONTAINER_OF(task, struct remove_task, task);
     if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
-        trace_warn(env_trace(task->dir->env), "cannot remove %s; will retry at the next start: %s",
-                   t->path, task->text.text);
+        logger_warn(env_logger(task->dir->env),
+                    "cannot remove %s; will retry at the next start: %s", t->path, task->text.text);
     }
 }
 

@@ -17,10 +17,10 @@ void dir_entry_reset(struct dir_entry *entry)
     entry->recovery_point = -1;
     entry->high_watermark = -1;
     entry->start = -1;
-    entry->cleaned = -1;
-    entry->kept_recovery_point = -1;
+    entry->first_dirty_offset = -1;
+    entry->checkpointed_recovery_point = -1;
     entry->checkpointed_high_watermark = -1;
-    entry->saved_recovery_point = 0;
+    entry->submitted_recovery_point = 0;
     entry->submitted_high_watermark = 0;
     entry->submitted_start = 0;
 }
@@ -131,29 +131,29 @@ static const struct dir_entry *find(const struct log_dir *dir, const char *topic
     return entry;
 }
 
-bool log_dir_holds(const struct log_dir *dir, const char *topic, int32_t partition,
-                   const struct uuid *topic_id)
+bool log_dir_has_partition(const struct log_dir *dir, const char *topic, int32_t partition,
+                           const struct uuid *topic_id)
 {
     const struct dir_entry *entry = find(dir, topic, partition);
     return entry != NULL && entry->on_disk && !entry->renaming &&
            uuid_equal(&entry->topic_id, topic_id);
 }
 
-bool log_dir_busy(const struct log_dir *dir, const char *topic, int32_t partition)
+bool log_dir_name_in_use(const struct log_dir *dir, const char *topic, int32_t partition)
 {
     const struct dir_entry *entry = find(dir, topic, partition);
     return entry != NULL && entry->log != NULL;
 }
 
-int log_dir_partitions(const struct log_dir *dir)
+int log_dir_partition_count(const struct log_dir *dir)
 {
     return (int)HASH_COUNT(dir->entries);
 }
 
-void log_dir_unopened(const struct log_dir *dir,
-                      void (*each)(void *ctx, const char *topic, int32_t partition,
-                                   const struct uuid *topic_id),
-                      void *ctx)
+void log_dir_each_unopened(const struct log_dir *dir,
+                           void (*each)(void *ctx, const char *topic, int32_t partition,
+                                        const struct uuid *topic_id),
+                           void *ctx)
 {
     struct dir_entry *entry = NULL;
     struct dir_entry *next = NULL;

@@ -27,14 +27,14 @@ struct dir_entry {
     int64_t recovery_point;
     int64_t high_watermark;
     int64_t start;
-    int64_t cleaned;             /* the first dirty offset; -1 if never compacted */
-    int64_t kept_recovery_point; /* The values that the last completed checkpoint wrote. */
+    int64_t first_dirty_offset;          /* the first dirty offset; -1 if never compacted */
+    int64_t checkpointed_recovery_point; /* The values that the last completed checkpoint wrote. */
     int64_t checkpointed_high_watermark;
     /* The values that were passed to the latest checkpoint job, which may still be running. */
-    int64_t saved_recovery_point;
+    int64_t submitted_recovery_point;
     int64_t submitted_high_watermark;
     int64_t submitted_start;
-    struct known_segment *manifest; /* sorted by base offset; see segment_manifest.h */
+    struct manifest_entry *manifest; /* sorted by base offset; see segment_manifest.h */
     size_t manifest_count;
     size_t manifest_capacity;
     struct log *log;
@@ -47,7 +47,7 @@ struct dir_entry {
 #define DIR_SYNCED_FILE ".barnabas-synced"
 /* Marks a directory in which a write or sync has failed. Data above the recovery points may exist
  * only in page cache pages that the kernel considers clean, so recovery must rewrite it. */
-#define DIR_DOUBT_FILE ".barnabas-write-failed"
+#define DIR_WRITE_FAILED_FILE ".barnabas-write-failed"
 
 enum {
     CHECKPOINT_HIGH_WATERMARK = 1,
@@ -104,12 +104,12 @@ struct dir_checkpoints {
 };
 
 struct dir_cleaner {
-    struct log_cleaner config;
+    struct log_cleaner_config config;
     struct log *log;        /* the log being compacted, or NULL */
     struct env_timer timer; /* armed while the cleaner is enabled and running */
     struct env_timer step_timer;
     uint64_t checkpoint;       /* the checkpoint request it waits for, or 0 */
-    struct env_lane *queue;    /* opened by the first compaction */
+    struct env_queue *queue;   /* opened by the first compaction */
     struct list delayed_reads; /* reads of segments that are being swapped */
     struct env_post resume_post;
 };
@@ -133,7 +133,7 @@ struct dir_close {
 struct log_dir {
     struct env *env;
     char *path; /* constant, so worker threads may read it */
-    void (*opened)(void *ctx, struct log_dir *dir, const struct log_dir_found *found);
+    void (*opened)(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found);
     void *ctx;
     struct log_dir_meta meta;
     struct env_file *lock;
@@ -148,8 +148,8 @@ struct log_dir {
     struct dir_entry *entries;  /* hash table of partitions, by name */
     struct list tasks;
     struct list deletions; /* files waiting for file.delete.delay.ms */
-    struct env_lane *checkpoint_queue;
-    struct env_lane *bulk_queue; /* for opening, renaming and deleting */
+    struct env_queue *checkpoint_queue;
+    struct env_queue *bulk_queue; /* for opening, renaming and deleting */
 
     struct sync_group committers[ENV_WORKERS];
     struct sync_group partition_creator;
@@ -257,7 +257,7 @@ void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_byt
  * space first. */
 bool disk_space_charge(struct log *log, int64_t bytes);
 /* Marks the directory as full, and polls until there is space to retry the failed writes. */
-void dir_full(struct log_dir *dir, const struct err_text *text);
+void disk_space_mark_full(struct log_dir *dir, const struct err_text *text);
 /* Notifies the log's owner if queued batches are waiting for disk space. */
 void disk_space_notify_blocked(struct log *log);
 void disk_space_stop_polling(struct log_dir *dir);

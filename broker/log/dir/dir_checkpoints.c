@@ -21,15 +21,15 @@ struct checkpoint_task {
 /* Returns the offset below which all records, and the indexes of rolled segments, are synced. */
 static int64_t recovery_point_of(const struct log *log)
 {
-    int64_t point = log_shown_end(log);
-    size_t unflushed = log_first_unsettled(log);
+    int64_t point = log_recoverable_end(log);
+    size_t unflushed = log_first_unflushed(log);
     if (unflushed + 1 < log->segment_count && log->segments[unflushed]->base_offset < point) {
         point = log->segments[unflushed]->base_offset;
     }
     /* Recovery does not rebuild leader epochs below this point, so they must be on disk. */
-    if ((epochs_wait(log, point) || log->epoch_file.sync.state == SYNC_RUNNING) &&
-        point > log->entry->saved_recovery_point) {
-        point = log->entry->saved_recovery_point;
+    if ((log_has_unsaved_epoch(log, point) || log->epoch_file.sync.state == SYNC_RUNNING) &&
+        point > log->entry->submitted_recovery_point) {
+        point = log->entry->submitted_recovery_point;
     }
     return point;
 }
@@ -50,7 +50,7 @@ void dir_entry_refresh(struct dir_entry *entry)
         return;
     }
     int64_t high_watermark = log->high_watermark;
-    int64_t recoverable_end = log_shown_end(log);
+    int64_t recoverable_end = log_recoverable_end(log);
     if (high_watermark > recoverable_end) {
         high_watermark = recoverable_end;
     }
@@ -69,7 +69,7 @@ void dir_format_checkpoints(struct log_dir *dir, int mask, struct bytes texts[CH
             continue;
         }
         const int64_t values[CHECKPOINTS] = {entry->high_watermark, entry->recovery_point,
-                                             entry->start, entry->cleaned};
+                                             entry->start, entry->first_dirty_offset};
         for (int i = 0; i < CHECKPOINTS; i++) {
             /* As in Kafka, a log start offset of 0 is omitted. */
             if (values[i] >= 0 && (i != 2 || values[i] > 0)) {
@@ -80,7 +80,7 @@ void dir_format_checkpoints(struct log_dir *dir, int mask, struct bytes texts[CH
             entry->submitted_high_watermark = entry->high_watermark;
         }
         if (mask & CHECKPOINT_RECOVERY_POINT) {
-            entry->saved_recovery_point = entry->recovery_point;
+            entry->submitted_recovery_point = entry->recovery_point;
         }
         if (mask & CHECKPOINT_START) {
             entry->submitted_start = entry->start;
@@ -124,7 +124,7 @@ static void checkpoint_finished(struct task *task)
         err_wrap(&task->text, "write checkpoints");
         if (task->error == ERR_NO_SPACE) {
             dir->checkpoints.pending_mask |= t->mask;
-            dir_full(dir, &task->text);
+            disk_space_mark_full(dir, &task->text);
             return;
         }
         dir_fail(dir, task->error, &task->text);
@@ -135,7 +135,7 @@ static void checkpoint_finished(struct task *task)
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         struct log *log = entry->log;
         if (t->mask & CHECKPOINT_RECOVERY_POINT) {
-            entry->kept_recovery_point = entry->saved_recovery_point;
+            entry->checkpointed_recovery_point = entry->submitted_recovery_point;
         }
         if (t->mask & CHECKPOINT_HIGH_WATERMARK) {
             entry->checkpointed_high_watermark = entry->submitted_high_watermark;
@@ -144,7 +144,7 @@ static void checkpoint_finished(struct task *task)
             log_open_step(log);
         }
         if (log != NULL && (log_is_truncating(log) || log->retention.checkpoint != 0)) {
-            queue_flush_soon(log);
+            write_queue_schedule(log);
         }
     }
     cleaner_on_checkpoint(dir);
@@ -185,7 +185,7 @@ static bool offsets_changed(struct log_dir *dir, bool high_watermark)
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         dir_entry_refresh(entry);
         if (high_watermark ? entry->high_watermark != entry->submitted_high_watermark
-                           : entry->recovery_point != entry->saved_recovery_point ||
+                           : entry->recovery_point != entry->submitted_recovery_point ||
                                  entry->start != entry->submitted_start) {
             return true;
         }

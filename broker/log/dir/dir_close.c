@@ -31,10 +31,10 @@ static void close_run(struct task *task, struct env_fs *fs)
     }
     if (task->error == ERR_NONE && t->clean) {
         task->error =
-            file_replace_in(fs, task->dir->path, DIR_KNOWN_FILE, &t->manifest, &task->text);
+            file_replace_in(fs, task->dir->path, DIR_MANIFEST_FILE, &t->manifest, &task->text);
     }
     if (task->error == ERR_NONE && t->clean) {
-        task->error = file_remove_in(fs, task->dir->path, DIR_DOUBT_FILE, &task->text);
+        task->error = file_remove_in(fs, task->dir->path, DIR_WRITE_FAILED_FILE, &task->text);
     }
     if (task->error == ERR_NONE && t->clean) {
         struct bytes marker = {0};
@@ -134,10 +134,10 @@ void log_dir_free(struct log_dir *dir)
         ASSERT(entry->log == NULL);
         dir_entry_drop(dir, entry);
     }
-    env_lane_close(dir->env, dir->checkpoint_queue);
-    env_lane_close(dir->env, dir->bulk_queue);
+    env_queue_close(dir->env, dir->checkpoint_queue);
+    env_queue_close(dir->env, dir->bulk_queue);
     if (dir->cleaner.queue != NULL) {
-        env_lane_close(dir->env, dir->cleaner.queue);
+        env_queue_close(dir->env, dir->cleaner.queue);
     }
     file_pins_fini(dir);
     env_file_unref(dir->lock);

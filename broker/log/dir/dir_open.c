@@ -13,7 +13,7 @@ struct open_entry {
     char *name;
     bool gone; /* the directory was empty and has been removed */
     struct uuid topic_id;
-    struct known_segment *manifest;
+    struct manifest_entry *manifest;
     size_t manifest_count;
     size_t manifest_capacity;
 };
@@ -21,7 +21,7 @@ struct open_entry {
 struct open_task {
     struct task task;
     struct env_file *lock;
-    struct log_dir_found found;
+    struct log_dir_open_result found;
     struct checkpoint checkpoints[CHECKPOINTS];
     bool had_write_failure;
     bool old_time_indexes;
@@ -131,7 +131,7 @@ static enum err read_small(struct open_task *t, struct env_fs *fs, const char *d
 {
     char *path = path_join(dir_path, name);
     t->content.size = 0;
-    enum err e = env_fs_slurp(fs, path, CHECKPOINT_LIMIT_BYTES, &t->content, &t->task.text);
+    enum err e = env_fs_read_file(fs, path, CHECKPOINT_LIMIT_BYTES, &t->content, &t->task.text);
     mem_free(path);
     return e;
 }
@@ -160,7 +160,7 @@ static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
 /* The write failure marker stays until a clean shutdown, when all data is known to be on disk. */
 static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs)
 {
-    enum err e = read_small(t, fs, t->task.path, DIR_DOUBT_FILE);
+    enum err e = read_small(t, fs, t->task.path, DIR_WRITE_FAILED_FILE);
     t->had_write_failure = e == ERR_NONE;
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
@@ -169,7 +169,7 @@ static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs
 static enum err read_durability_marker(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->task.path, DIR_SYNCED_FILE);
-    t->found.whole_broker_epoch =
+    t->found.intact_broker_epoch =
         e == ERR_NONE ? clean_shutdown_parse(t->content.data, t->content.size) : -1;
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
@@ -186,14 +186,14 @@ static enum err read_clean_marker(struct open_task *t, struct env_fs *fs)
     }
     t->found.clean_shutdown = true;
     t->found.clean_shutdown_broker_epoch = clean_shutdown_parse(t->content.data, t->content.size);
-    t->found.whole_broker_epoch = t->found.clean_shutdown_broker_epoch;
+    t->found.intact_broker_epoch = t->found.clean_shutdown_broker_epoch;
     return ERR_NONE;
 }
 
 /* Removes the clean shutdown marker first, which invalidates the segment manifest. */
 static enum err remove_clean_marker(struct open_task *t, struct env_fs *fs)
 {
-    static const char *const names[] = {DIR_CLEAN_FILE, DIR_KNOWN_FILE};
+    static const char *const names[] = {DIR_CLEAN_FILE, DIR_MANIFEST_FILE};
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < sizeof names / sizeof *names; i++) {
         e = file_remove_in(fs, t->task.path, names[i], &t->task.text);
@@ -208,7 +208,7 @@ static int by_name(const void *a, const void *b)
 }
 
 static void on_manifest_entry(void *ctx, const char *name, const struct uuid *topic_id,
-                              const struct known_segment *segment)
+                              const struct manifest_entry *segment)
 {
     struct open_task *t = ctx;
     struct open_entry key = {.name = (char *)(uintptr_t)name};
@@ -223,9 +223,9 @@ static void on_manifest_entry(void *ctx, const char *name, const struct uuid *to
 static void read_manifest(struct open_task *t, struct env_fs *fs)
 {
     struct bytes text = {0};
-    char *path = path_join(t->task.path, DIR_KNOWN_FILE);
+    char *path = path_join(t->task.path, DIR_MANIFEST_FILE);
     if (t->entry_count > 0 &&
-        env_fs_slurp(fs, path, CHECKPOINT_LIMIT_BYTES, &text, NULL) == ERR_NONE) {
+        env_fs_read_file(fs, path, CHECKPOINT_LIMIT_BYTES, &text, NULL) == ERR_NONE) {
         t->old_time_indexes = manifest_is_version_1(&text);
         manifest_parse(&text, t->found.clean_shutdown_broker_epoch, on_manifest_entry, t);
     }
@@ -333,12 +333,12 @@ static void apply_checkpoint(struct log_dir *dir, const struct checkpoint *from,
             entry->checkpointed_high_watermark = line->offset;
         } else if (which == 1) {
             entry->recovery_point = line->offset;
-            entry->saved_recovery_point = line->offset;
-            entry->kept_recovery_point = line->offset;
+            entry->submitted_recovery_point = line->offset;
+            entry->checkpointed_recovery_point = line->offset;
         } else if (which == 2) {
             entry->start = line->offset;
         } else {
-            entry->cleaned = line->offset;
+            entry->first_dirty_offset = line->offset;
         }
     }
 }
@@ -374,8 +374,8 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
         if (!entry->on_disk) {
             /* The partition is checkpointed but has no directory. It was deleted just before a
              * crash or removed by hand, so acknowledged records may be missing. */
-            t->found.whole_broker_epoch =
-                entry->high_watermark > 0 ? -1 : t->found.whole_broker_epoch;
+            t->found.intact_broker_epoch =
+                entry->high_watermark > 0 ? -1 : t->found.intact_broker_epoch;
             dir_entry_drop(dir, entry);
             all_present = false;
         }
@@ -400,10 +400,10 @@ static void open_finished(struct task *task)
         dir->old_time_indexes = t->old_time_indexes;
         dir->had_write_failure = t->had_write_failure;
         if (t->had_write_failure) {
-            trace_warn(env_trace(dir->env),
-                       "log directory %s had an I/O error in an earlier run; rewriting data that "
-                       "may not have reached the disk",
-                       dir->path);
+            logger_warn(env_logger(dir->env),
+                        "log directory %s had an I/O error in an earlier run; rewriting data that "
+                        "may not have reached the disk",
+                        dir->path);
         }
         dir->meta = t->found.meta;
         dir_record_space(dir, t->free_bytes, t->total_bytes);
@@ -428,7 +428,7 @@ static void dir_submit_open(struct log_dir *dir)
 
 struct log_dir *log_dir_open(struct env *env, const char *path,
                              void (*opened)(void *ctx, struct log_dir *dir,
-                                            const struct log_dir_found *found),
+                                            const struct log_dir_open_result *found),
                              void *ctx)
 {
     ASSERT(opened != NULL);
@@ -459,8 +459,8 @@ struct log_dir *log_dir_open(struct env *env, const char *path,
     cleaner_init(dir);
     dir->checkpoints.high_watermark_interval_ms = HIGH_WATERMARK_CHECKPOINT_MS;
     dir->checkpoints.recovery_interval_ms = RECOVERY_CHECKPOINT_MS;
-    dir->checkpoint_queue = env_lane_open(env, ENV_WORKER_COMMIT);
-    dir->bulk_queue = env_lane_open(env, ENV_WORKER_BULK);
+    dir->checkpoint_queue = env_queue_open(env, ENV_WORKER_COMMIT);
+    dir->bulk_queue = env_queue_open(env, ENV_WORKER_BULK);
     for (int i = 0; i < ENV_WORKERS; i++) {
         sync_group_init(&dir->committers[i], dir, &group_commit_ops, (enum env_worker)i);
     }

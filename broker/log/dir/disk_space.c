@@ -17,7 +17,7 @@ enum {
 };
 
 /* The reserve lets a broker with a full disk still learn of topic deletions and leader changes. */
-int64_t log_room_kept(int64_t total_bytes)
+int64_t log_reserved_bytes(int64_t total_bytes)
 {
     return total_bytes / 16 < RESERVED_BYTES ? total_bytes / 16 : RESERVED_BYTES;
 }
@@ -31,7 +31,7 @@ bool disk_space_charge(struct log *log, int64_t bytes)
     dir->space.free_bytes = dir->space.free_bytes > bytes ? dir->space.free_bytes - bytes : 0;
     if (log->owner.events.full == NULL || log->state != LOG_OPEN ||
         (!sample_is_stale &&
-         dir->space.free_bytes >= LOW_SPACE_FACTOR * log_room_kept(dir->space.total_bytes))) {
+         dir->space.free_bytes >= LOW_SPACE_FACTOR * log_reserved_bytes(dir->space.total_bytes))) {
         return false;
     }
     dir->space.sampled_ms = now; /* Other writes need not repeat this measurement. */
@@ -59,8 +59,8 @@ static void report_full(struct log_dir *dir, const char *reason)
         (dir->space.full_logged_ms != 0 && now - dir->space.full_logged_ms < LOG_INTERVAL_MS)) {
         return;
     }
-    trace_error(
-        env_trace(dir->env),
+    logger_error(
+        env_logger(dir->env),
         "log directory %s is full: producers get KAFKA_STORAGE_ERROR, while reads continue. Free "
         "disk space, delete topics or shorten their retention; writes are retried every second: %s",
         dir->path, reason);
@@ -71,9 +71,9 @@ static void report_full(struct log_dir *dir, const char *reason)
 static void report_recovered(struct log_dir *dir)
 {
     if (dir->space.full_logged) {
-        trace_info(env_trace(dir->env),
-                   "log directory %s has %lld bytes free and accepts writes again", dir->path,
-                   (long long)dir->space.free_bytes);
+        logger_info(env_logger(dir->env),
+                    "log directory %s has %lld bytes free and accepts writes again", dir->path,
+                    (long long)dir->space.free_bytes);
         dir->space.full_logged = false;
     }
 }
@@ -94,7 +94,7 @@ static void resume_writes(struct log_dir *dir)
         log_unblock_delete(log);
         if (log->state == LOG_OPEN) {
             epoch_checkpoint_schedule(log);
-            queue_flush_soon(log);
+            write_queue_schedule(log);
         } else {
             env_post(dir->env, &log->closing.post);
         }
@@ -126,7 +126,7 @@ static void retry_urgent_work(struct log_dir *dir)
         if (log == NULL || (log->owner.events.full != NULL && log->retention.checkpoint == 0)) {
             continue;
         }
-        queue_flush_soon(log);
+        write_queue_schedule(log);
         /* A truncation of the metadata log may be waiting for a checkpoint. */
         if (log->owner.events.full == NULL && log_is_truncating(log)) {
             dir->checkpoints.urgent = true;
@@ -147,7 +147,7 @@ static void poll_finished(struct task *task)
         return;
     }
     dir_record_space(dir, t->free_bytes, t->total_bytes);
-    if (t->free_bytes < log_room_kept(t->total_bytes) + waiting_bytes(dir)) {
+    if (t->free_bytes < log_reserved_bytes(t->total_bytes) + waiting_bytes(dir)) {
         report_full(dir, "there is not enough free space for the queued writes");
         retry_urgent_work(dir);
         schedule_poll(dir);
@@ -181,14 +181,14 @@ static void on_disk_full(struct log *log)
     if (log->state == LOG_CLOSING) {
         env_post(log->env, &log->closing.post);
     } else if (log->retention.checkpoint != 0) {
-        queue_flush_soon(log);
+        write_queue_schedule(log);
     } else if (log->dir->shutting_down) {
         log_open_step(log);
     }
     disk_space_notify_blocked(log);
 }
 
-void dir_full(struct log_dir *dir, const struct err_text *text)
+void disk_space_mark_full(struct log_dir *dir, const struct err_text *text)
 {
     if (dir->space.full || dir->failed || dir->close.state != DIR_CLOSE_NONE) {
         return;
@@ -205,7 +205,7 @@ void dir_full(struct log_dir *dir, const struct err_text *text)
     schedule_poll(dir);
 }
 
-void log_dir_hurry(struct log_dir *dir)
+void log_dir_begin_shutdown(struct log_dir *dir)
 {
     dir->shutting_down = true;
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {

@@ -30,7 +30,7 @@ static void synced_finished(struct task *task)
 {
     struct synced_task *t = CONTAINER_OF(task, struct synced_task, task);
     if (task->error == ERR_NO_SPACE) {
-        dir_full(task->dir, &task->text);
+        disk_space_mark_full(task->dir, &task->text);
     } else if (task->error != ERR_NONE) {
         dir_fail(task->dir, task->error, &task->text);
     }

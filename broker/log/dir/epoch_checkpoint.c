@@ -79,7 +79,7 @@ static void finish_item(struct log *log, const struct sync_item *item, enum err 
     }
     if (!log->failed) {
         epoch_checkpoint_schedule(log);
-        queue_flush_soon(log); /* A truncation may be waiting for this write. */
+        write_queue_schedule(log); /* A truncation may be waiting for this write. */
     }
 }
 
@@ -91,7 +91,7 @@ static bool needs_write(const struct log *log)
         return false;
     }
     /* An epoch without records does not need to be written yet. */
-    return log->epochs.count == 0 || epochs_wait(log, log->written) ||
+    return log->epochs.count == 0 || log_has_unsaved_epoch(log, log->written) ||
            log->epochs.entries[log->epochs.count - 1].start_offset < log->written;
 }
 

@@ -15,7 +15,7 @@ enum { IDLE_CHECK_MS = 60 * 1000, RETRY_MS = 20 };
 
 static bool is_evictable(const struct log *log, const struct segment *segment)
 {
-    return segment->settled ||
+    return segment->flushed ||
            (!segment->dirty && !log->writer.busy && log->durable >= log->written);
 }
 
@@ -43,7 +43,7 @@ static void wake_waiting_logs(struct log_dir *dir)
             CONTAINER_OF(dir->files.waiting_logs.next, struct log, writer.file_wait_node);
         list_remove(&log->writer.file_wait_node);
         log->writer.file_granted = true;
-        queue_flush_soon(log);
+        write_queue_schedule(log);
     }
 }
 
@@ -118,7 +118,7 @@ bool file_cache_make_space(struct log_dir *dir)
 
 void file_cache_on_sync(struct log *log)
 {
-    for (size_t i = log_first_unsettled(log); i < log->segment_count; i++) {
+    for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (segment->file != NULL && list_empty(&segment->lru) && is_evictable(log, segment)) {
             mark_idle(log->dir, segment);

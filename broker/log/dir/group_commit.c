@@ -3,7 +3,7 @@
  *
  * Happy path: a round records each log's end offset before its job starts. The job syncs the dirty
  * files and any directories with new files, or calls syncfs once if that replaces at least
- * TOGETHER_MIN syncs. The recorded offsets then become the durable end offsets.
+ * SYNCFS_MIN_FILES syncs. The recorded offsets then become the durable end offsets.
  *
  * Failure modes: a failed sync cannot be retried safely, so the directory goes offline. If a log is
  * truncated during a round, its result is discarded and its files are marked dirty again. */
@@ -40,7 +40,7 @@ static bool prepare_item(struct log *log, struct sync_item *item)
     item->end_offset = log->written;
     log->commit.end_offset = log->written;
     log->commit.unsynced_since_ms = -1;
-    for (size_t i = log_first_unsettled(log); i < log->segment_count; i++) {
+    for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (segment->dirty && segment->file != NULL) {
             *MEM_PUSH(item->files, item->file_count, item->file_capacity) =
@@ -60,7 +60,7 @@ static bool prepare_item(struct log *log, struct sync_item *item)
 
 static void mark_dirty_again(struct log *log)
 {
-    for (size_t i = log_first_unsettled(log); i < log->segment_count; i++) {
+    for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (segment->end_offset > log->durable && segment->exists) {
             segment->dirty = segment->file != NULL;
@@ -96,7 +96,7 @@ static void join_round(struct log *log)
     sync_group_join(&log->dir->committers[log->commit.worker], &log->commit.sync);
 }
 
-void log_sync_apart(struct log *log, bool separate)
+void log_set_separate_commit(struct log *log, bool separate)
 {
     bool queued = log->commit.sync.state == SYNC_QUEUED;
     ASSERT(log->commit.worker != ENV_WORKER_META);
@@ -125,7 +125,7 @@ static void arm_flush_timer(struct log *log)
         return;
     }
     log->commit.flush_timer.fire = flush_due;
-    env_timer_set(log->env, &log->commit.flush_timer, env_later_ms(since, log->config.flush_ms));
+    env_timer_set(log->env, &log->commit.flush_timer, env_deadline_ms(since, log->config.flush_ms));
 }
 
 /* Truncation and closing sync the log themselves. Such a log joins a group commit only while it has

@@ -87,7 +87,7 @@ static void finish_item(struct log *log, const struct sync_item *item, enum err 
     } else if (error == ERR_NONE) {
         log->creation.done = true;
         log->entry->on_disk = true;
-        queue_flush_soon(log);
+        write_queue_schedule(log);
     } else if (error == ERR_NO_SPACE) {
         disk_space_notify_blocked(log);
     }

@@ -66,10 +66,10 @@ static void rename_finished(struct task *task)
     ASSERT(t->entry->renaming);
     t->entry->renaming = false;
     if (task->error == ERR_NONE) {
-        trace_warn(env_trace(dir->env),
-                   "%s: %s. Its directory was renamed to %s; the broker will not read or remove "
-                   "it, so delete it when you no longer need the data",
-                   t->entry->name, t->reason, t->to);
+        logger_warn(env_logger(dir->env),
+                    "%s: %s. Its directory was renamed to %s; the broker will not read or remove "
+                    "it, so delete it when you no longer need the data",
+                    t->entry->name, t->reason, t->to);
         discard_entry(dir, t->entry);
     } else {
         err_wrap(&task->text, "rename stray replica %s", t->from);
@@ -93,10 +93,10 @@ static void rename_release(struct task *task)
     mem_free(t->reason);
 }
 
-void log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
-                       const char *reason,
-                       void (*done)(void *ctx, enum err error, const struct err_text *text),
-                       void *ctx)
+void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
+                          const char *reason,
+                          void (*done)(void *ctx, enum err error, const struct err_text *text),
+                          void *ctx)
 {
     static const struct task_ops task_ops = {rename_run, rename_finished, rename_release};
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);

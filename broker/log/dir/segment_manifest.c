@@ -21,14 +21,14 @@ void manifest_record_log(struct dir_entry *entry, const struct log *log)
         const struct segment *segment = log->segments[i];
         if (segment->exists) {
             *MEM_PUSH(entry->manifest, entry->manifest_count, entry->manifest_capacity) =
-                (struct known_segment){.base_offset = segment->base_offset,
-                                       .end_offset = segment->end_offset,
-                                       .size = segment->size,
-                                       .max_timestamp = segment->max_timestamp,
-                                       .max_timestamp_offset = segment->max_timestamp_offset,
-                                       .first_timestamp = segment->first_timestamp,
-                                       .unindexed_bytes = segment->unindexed_bytes,
-                                       .producers = producers};
+                (struct manifest_entry){.base_offset = segment->base_offset,
+                                        .end_offset = segment->end_offset,
+                                        .size = segment->size,
+                                        .max_timestamp = segment->max_timestamp,
+                                        .max_timestamp_offset = segment->max_timestamp_offset,
+                                        .first_timestamp = segment->first_timestamp,
+                                        .unindexed_bytes = segment->unindexed_bytes,
+                                        .producers = producers};
         }
     }
 }
@@ -39,7 +39,7 @@ void manifest_format(const struct log_dir *dir, int64_t broker_epoch, struct byt
     char id[UUID_TEXT_BYTES];
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         for (size_t i = 0; i < entry->manifest_count; i++) {
-            const struct known_segment *k = &entry->manifest[i];
+            const struct manifest_entry *k = &entry->manifest[i];
             bytes_printf(out,
                          "%s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64
                          " %" PRId64 " %" PRId64 " %" PRId64 "\n",
@@ -66,7 +66,8 @@ static bool parse_word(const char **at, char *word, size_t size)
 }
 
 /* Parses one newline-terminated segment line. Returns false if it is malformed. */
-static bool parse_line(const char *line, char *name, struct uuid *topic_id, struct known_segment *k)
+static bool parse_line(const char *line, char *name, struct uuid *topic_id,
+                       struct manifest_entry *k)
 {
     char id[UUID_TEXT_BYTES];
     int64_t numbers[NUMBERS];
@@ -83,8 +84,8 @@ static bool parse_line(const char *line, char *name, struct uuid *topic_id, stru
         }
         at = end;
     }
-    *k = (struct known_segment){numbers[0], numbers[1], numbers[2], numbers[3],
-                                numbers[4], numbers[5], numbers[6], numbers[7]};
+    *k = (struct manifest_entry){numbers[0], numbers[1], numbers[2], numbers[3],
+                                 numbers[4], numbers[5], numbers[6], numbers[7]};
     return *at == '\n' && k->base_offset >= 0 && k->end_offset >= k->base_offset && k->size >= 0 &&
            k->unindexed_bytes >= 0 && k->unindexed_bytes <= INT32_MAX;
 }
@@ -112,7 +113,7 @@ bool manifest_is_version_1(const struct bytes *text)
 
 void manifest_parse(struct bytes *text, int64_t broker_epoch,
                     void (*each)(void *ctx, const char *name, const struct uuid *topic_id,
-                                 const struct known_segment *segment),
+                                 const struct manifest_entry *segment),
                     void *ctx)
 {
     size_t size = text->size;
@@ -125,7 +126,7 @@ void manifest_parse(struct bytes *text, int64_t broker_epoch,
     for (at = strchr(at, '\n') + 1; at < end - TAIL_BYTES; at = strchr(at, '\n') + 1) {
         char name[LOG_NAME_MAX];
         struct uuid topic_id;
-        struct known_segment segment;
+        struct manifest_entry segment;
         if (parse_line(at, name, &topic_id, &segment)) {
             each(ctx, name, &topic_id, &segment);
         }

@@ -13,7 +13,7 @@
 
 #include "broker/log/log_internal.h"
 
-#define DIR_KNOWN_FILE ".barnabas-segments"
+#define DIR_MANIFEST_FILE ".barnabas-segments"
 
 /* Records the segments of a cleanly closed log for the manifest. Event loop only. */
 void manifest_record_log(struct dir_entry *entry, const struct log *log);
@@ -25,7 +25,7 @@ bool manifest_is_version_1(const struct bytes *text);
  * match. Appends a NUL byte to `text`. */
 void manifest_parse(struct bytes *text, int64_t broker_epoch,
                     void (*each)(void *ctx, const char *name, const struct uuid *topic_id,
-                                 const struct known_segment *segment),
+                                 const struct manifest_entry *segment),
                     void *ctx);
 
 #endif

@@ -4,7 +4,7 @@
 
 bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count)
 {
-    return sync_count >= TOGETHER_MIN && env_can_sync_all(dir->env);
+    return sync_count >= SYNCFS_MIN_FILES && env_can_sync_all(dir->env);
 }
 
 static void check_member(const struct sync_member *member)
@@ -42,7 +42,7 @@ static void round_finished(struct task *task)
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "%s", group->ops->error_prefix);
         if (task->error == ERR_NO_SPACE && group->ops->retries_when_full) {
-            dir_full(task->dir, &task->text);
+            disk_space_mark_full(task->dir, &task->text);
         } else {
             dir_fail(task->dir, task->error, &task->text);
         }
@@ -68,8 +68,8 @@ static void start_round(struct env_post *post)
         (ops->is_blocked != NULL && ops->is_blocked(dir))) {
         return;
     }
-    if (group->lane == NULL) {
-        group->lane = env_lane_open(dir->env, group->worker);
+    if (group->queue == NULL) {
+        group->queue = env_queue_open(dir->env, group->worker);
     }
     struct sync_round *round = task_new(sizeof *round, dir, NULL, &task_ops);
     size_t sync_count = 0;
@@ -86,7 +86,7 @@ static void start_round(struct env_post *post)
     round->group = group;
     round->lock = dir_prefers_sync_all(dir, sync_count) ? env_file_ref(dir->lock) : NULL;
     group->running = true;
-    task_submit(&round->task, group->lane);
+    task_submit(&round->task, group->queue);
 }
 
 void sync_group_init(struct sync_group *group, struct log_dir *dir,
@@ -101,8 +101,8 @@ void sync_group_fini(struct sync_group *group)
 {
     ASSERT(list_empty(&group->waiting));
     env_post_cancel(group->dir->env, &group->post);
-    if (group->lane != NULL) {
-        env_lane_close(group->dir->env, group->lane);
+    if (group->queue != NULL) {
+        env_queue_close(group->dir->env, group->queue);
     }
 }
 

@@ -9,7 +9,7 @@
 #include "common/base/buf.h"
 
 enum {
-    TOGETHER_MIN = 4,          /* one syncfs call replaces this many fsync calls or more */
+    SYNCFS_MIN_FILES = 4,      /* one syncfs call replaces this many fsync calls or more */
     SYNC_ROUND_MAX_LOGS = 1024 /* limit on the logs in a round that creates files */
 };
 
@@ -63,7 +63,7 @@ struct sync_group {
     struct log_dir *dir;
     const struct sync_group_ops *ops;
     enum env_worker worker;
-    struct env_lane *lane; /* opened by the first round */
+    struct env_queue *queue; /* opened by the first round */
     struct list waiting;
     bool running;
     struct env_post post;

@@ -6,7 +6,7 @@
 
 struct rewriter {
     const struct batch_rewrite *how;
-    struct record_walk walk;
+    struct record_iterator walk;
     struct batch header; /* header of the new batch */
     struct compressor *compressor;
     struct wire_out scratch;
@@ -28,8 +28,8 @@ static void update_header(struct rewriter *r, const struct record *record)
     }
 }
 
-/* Encodes the fields that record_walk_next_head consumed, and copies the rest unchanged. Returns
- * false as soon as the output is too large. */
+/* Encodes the fields that record_iterator_next_head consumed, and copies the rest unchanged.
+ * Returns false as soon as the output is too large. */
 static bool write_record(struct rewriter *r, const struct record *record, int32_t tail_bytes)
 {
     struct wire_out *head = &r->scratch;
@@ -55,7 +55,7 @@ static bool write_record(struct rewriter *r, const struct record *record, int32_
     compressor_write(r->compressor, head->bytes.data + head_bytes, head->bytes.size - head_bytes);
     compressor_write(r->compressor, head->bytes.data, head_bytes);
     while (r->out->size <= r->out_limit) {
-        struct wire_bytes chunk = record_walk_read_tail(&r->walk);
+        struct wire_bytes chunk = record_iterator_read_tail(&r->walk);
         if (chunk.size == 0) {
             return true;
         }
@@ -76,20 +76,20 @@ bool batch_rewrite(const uint8_t *data, const struct batch *batch, const struct 
     r.header.records_count = 0;
     bytes_extend(out, BATCH_HEADER_BYTES);
     r.compressor = compressor_new(how->codec, how->level, how->size_hint, out);
-    record_walk_stream(
+    record_iterator_stream(
         &r.walk, data, batch,
         (struct record_stream_options){.keys = how->keep != NULL, .any_offsets = how->renumber});
     struct record record;
     int32_t tail_bytes = 0;
     bool fits = true;
-    while (fits && record_walk_next_head(&r.walk, &record, &tail_bytes)) {
+    while (fits && record_iterator_next_head(&r.walk, &record, &tail_bytes)) {
         if (how->keep == NULL || how->keep(how->ctx, &record)) {
             fits = write_record(&r, &record, tail_bytes);
         }
     }
     ASSERT(r.walk.in.error == ERR_NONE);
     compressor_finish(r.compressor);
-    record_walk_free(&r.walk);
+    record_iterator_free(&r.walk);
     wire_out_free(&r.scratch);
     if (r.header.records_count == 0) {
         out->size = start + BATCH_HEADER_BYTES;

@@ -62,7 +62,7 @@ char *segment_path(const char *dir_path, int64_t base_offset, const char *suffix
 char *path_join(const char *dir_path, const char *name);
 
 /* One segment's entry in the segment manifest. */
-struct known_segment {
+struct manifest_entry {
     int64_t base_offset;
     int64_t end_offset;
     int64_t size;
@@ -227,11 +227,11 @@ bool producers_truncate(struct producers *p, int64_t end_offset);
  * was opened. Kafka uses record timestamps, which can expire a producer that copies old records. */
 void producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms);
 /* Forgets the completed transactions whose markers are below the high watermark. */
-void producers_pass(struct producers *p, int64_t high_watermark);
+void producers_on_high_watermark(struct producers *p, int64_t high_watermark);
 /* Returns the first offset of the oldest transaction that is open or whose marker is not yet
  * replicated, or the high watermark if that is lower. */
 int64_t producers_stable_offset(const struct producers *p, int64_t high_watermark);
-bool producers_know(const struct producers *p, int64_t id);
+bool producers_contain(const struct producers *p, int64_t id);
 size_t producers_count(const struct producers *p);
 void producers_swap(struct producers *a, struct producers *b);
 void producers_snapshot(struct producers *p, struct bytes *out);

@@ -63,7 +63,7 @@ enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const c
 {
     struct bytes content = {0};
     char *file_path = segment_path(path, offset, ".snapshot");
-    enum err e = env_fs_slurp(fs, file_path, SNAPSHOT_LIMIT_BYTES, &content, text);
+    enum err e = env_fs_read_file(fs, file_path, SNAPSHOT_LIMIT_BYTES, &content, text);
     if (e == ERR_NONE) {
         e = producers_restore(p, content.data, content.size, text);
     }

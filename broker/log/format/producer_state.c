@@ -46,7 +46,7 @@ void producers_free(struct producers *p)
     txns_free(&p->ended);
 }
 
-bool producers_know(const struct producers *p, int64_t id)
+bool producers_contain(const struct producers *p, int64_t id)
 {
     return find(p, id) != NULL;
 }
@@ -155,7 +155,7 @@ int64_t producers_stable_offset(const struct producers *p, int64_t high_watermar
     return limit;
 }
 
-void producers_pass(struct producers *p, int64_t high_watermark)
+void producers_on_high_watermark(struct producers *p, int64_t high_watermark)
 {
     if (p->ended.count > 0) {
         txns_keep(&p->ended, high_watermark, INT64_MAX);
@@ -272,12 +272,13 @@ void producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms)
  * int16 version and the int32 coordinator epoch. */
 static void read_marker(const struct batch *batch, const uint8_t *data, struct producer_append *out)
 {
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
-    if (record_walk_init(&walk, data, batch->size, INLINE_DECOMPRESS_MAX_BYTES, NULL) != ERR_NONE) {
+    if (record_iterator_init(&walk, data, batch->size, INLINE_DECOMPRESS_MAX_BYTES, NULL) !=
+        ERR_NONE) {
         return;
     }
-    if (record_walk_next(&walk, &record)) {
+    if (record_iterator_next(&walk, &record)) {
         out->aborts = record_control_type(record.key) == CONTROL_ABORT;
         if (record.value.size >= 6) {
             uint32_t be = 0;
@@ -285,7 +286,7 @@ static void read_marker(const struct batch *batch, const uint8_t *data, struct p
             out->coordinator_epoch = (int32_t)be32toh(be);
         }
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
 }
 
 struct producer_append producer_append_of(const struct batch *batch, const uint8_t *data)

@@ -95,7 +95,7 @@ enum err txns_read(struct env_fs *fs, const char *log_path, int64_t base_offset,
 {
     struct bytes content = {0};
     char *path = segment_path(log_path, base_offset, ".txnindex");
-    enum err e = env_fs_slurp(fs, path, LIMIT_BYTES, &content, text);
+    enum err e = env_fs_read_file(fs, path, LIMIT_BYTES, &content, text);
     if (e == ERR_NONE) {
         e = txns_decode(content.data, content.size, below, out, text);
     }

@@ -35,7 +35,7 @@ void admin_request_complete(struct admin_request *r)
     arena_free(&completed.arena);
 }
 
-static void on_response(void *ctx, const struct client_answer *from)
+static void on_response(void *ctx, const struct client_result *from)
 {
     struct admin_request *r = ctx;
     r->result.why = "";
@@ -50,8 +50,8 @@ static void on_response(void *ctx, const struct client_answer *from)
     } else if (from->kafka_error != KAFKA_NONE) {
         r->result.code = from->kafka_error; /* FindCoordinator failed. */
     } else {
-        r->result = (struct action_answer){
-            .error = from->error, .why = from->why, .not_sent = from->not_sent};
+        r->result = (struct action_response){
+            .error = from->error, .why = from->error_message, .not_sent = from->not_sent};
     }
     admin_request_complete(r);
 }

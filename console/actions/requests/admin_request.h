@@ -1,5 +1,5 @@
 /* Builds and sends the admin request for one batch of an action, and reduces the response to a
- * struct action_answer.
+ * struct action_response.
  *
  * The caller owns the struct admin_request and keeps it at the same address until `done` runs.
  * `done` runs once, from a later event-loop callback, unless the client is freed first. */
@@ -17,7 +17,7 @@ enum {
     ADMIN_CLIENT_TIMEOUT_MS = ADMIN_TIMEOUT_MS + 2000
 };
 
-typedef void admin_request_done_fn(void *ctx, const struct action_answer *response);
+typedef void admin_request_done_fn(void *ctx, const struct action_response *response);
 
 struct admin_request {
     struct arena arena; /* Holds the request body. */
@@ -29,7 +29,7 @@ struct admin_request {
     int result_count;    /* The number of partitions found in the response. */
     int pending;         /* The number of throttle requests still in flight. */
     bool any_sent;       /* At least one throttle request reached a connection. */
-    struct action_answer result;
+    struct action_response result;
     struct err_text message;
     void (*read_response)(struct admin_request *r, const void *body);
     admin_request_done_fn *done;
@@ -37,19 +37,20 @@ struct admin_request {
 };
 
 /* Sends AlterPartitionReassignments (KIP-455) through any broker. Borrows `plan` until `done`. */
-void admin_send_reassignments(struct admin_request *r, struct asker *a,
+void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
                               const struct action_plan *plan, struct action_batch batch,
                               admin_request_done_fn *done, void *ctx);
 /* Sends ElectLeaders (KIP-460) through any broker. Borrows `plan` until `done`. */
-void admin_send_elections(struct admin_request *r, struct asker *a, const struct action_plan *plan,
-                          struct action_batch batch, admin_request_done_fn *done, void *ctx);
+void admin_send_elections(struct admin_request *r, struct admin_client *a,
+                          const struct action_plan *plan, struct action_batch batch,
+                          admin_request_done_fn *done, void *ctx);
 /* Sends OffsetCommit (KIP-122) or OffsetDelete (KIP-496) to the coordinator of an inactive group.
  * Copies what it needs from `plan`. */
-void admin_send_offsets(struct admin_request *r, struct asker *a, const char *group,
+void admin_send_offsets(struct admin_request *r, struct admin_client *a, const char *group,
                         const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
 /* Sends CreateTopics, CreatePartitions, DeleteTopics, IncrementalAlterConfigs (KIP-339),
  * DeleteGroups or UnregisterBroker. Copies what it needs from its arguments. */
-void admin_send_resource_change(struct admin_request *o, struct asker *a,
+void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
                                 const struct action_spec *spec, const struct action_plan *plan,
                                 admin_request_done_fn *done, void *ctx);
 /* Releases the memory of a request whose `done` has not run. Harmless after `done`. */

@@ -44,11 +44,11 @@ static void add_row(struct admin_request *r, struct alter_partition_reassignment
     /* Cancel first if necessary: in Apache Kafka, a replacement reassignment would wait for the
      * replicas that the previous one added. */
     p->replicas.count =
-        row->to_replicas.count > 0 && !row->moving ? row->to_replicas.count : CANCEL;
+        row->to_replicas.count > 0 && !row->cancel_first ? row->to_replicas.count : CANCEL;
     r->partition_count++;
 }
 
-void admin_send_reassignments(struct admin_request *r, struct asker *a,
+void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
                               const struct action_plan *plan, struct action_batch batch,
                               admin_request_done_fn *done, void *ctx)
 {
@@ -69,5 +69,5 @@ void admin_send_reassignments(struct admin_request *r, struct asker *a,
     ASSERT(r->partition_count > 0);
     struct client_request request =
         admin_request_prepare(r, WIRE_ALTER_PARTITION_REASSIGNMENTS, body);
-    asker_send(a, cluster_any(), &request);
+    admin_client_send(a, cluster_any(), &request);
 }

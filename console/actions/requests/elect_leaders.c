@@ -8,7 +8,7 @@ static void read_response(struct admin_request *r, const void *body)
     const struct elect_leaders_response *response = body;
     /* In a bulk election, or after reordering replicas, ELECTION_NOT_NEEDED counts as success: the
      * controller's automatic leader rebalancing may have run first. */
-    bool may_be_elected = r->partition_count > 1 || r->plan->follows;
+    bool may_be_elected = r->partition_count > 1 || r->plan->needs_verification;
     r->result.code = response->error_code;
     if (response->error_code != KAFKA_NONE) {
         return;
@@ -43,8 +43,9 @@ static void add_row(struct admin_request *r, struct elect_leaders_request *body,
     r->partition_count++;
 }
 
-void admin_send_elections(struct admin_request *r, struct asker *a, const struct action_plan *plan,
-                          struct action_batch batch, admin_request_done_fn *done, void *ctx)
+void admin_send_elections(struct admin_request *r, struct admin_client *a,
+                          const struct action_plan *plan, struct action_batch batch,
+                          admin_request_done_fn *done, void *ctx)
 {
     ASSERT(batch.from < batch.to && batch.to <= plan->row_count);
     *r = (struct admin_request){
@@ -64,5 +65,5 @@ void admin_send_elections(struct admin_request *r, struct asker *a, const struct
     ASSERT(r->partition_count > 0);
     struct client_request request = admin_request_prepare(r, WIRE_ELECT_LEADERS, body);
     request.min_version = plan->unclean ? 1 : 0; /* Version 0 has only preferred elections. */
-    asker_send(a, cluster_any(), &request);
+    admin_client_send(a, cluster_any(), &request);
 }

@@ -13,22 +13,22 @@
 
 enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
 
-void order_init(struct executor *executor, struct journal *journal, struct asker *client,
-                struct action *action,
-                void (*callback)(void *ctx, const struct action_answer *response), void *ctx)
+void executor_init(struct executor *executor, struct journal *journal, struct admin_client *client,
+                   struct action *action,
+                   void (*callback)(void *ctx, const struct action_response *response), void *ctx)
 {
     memset(executor, 0, sizeof *executor);
-    executor->ledger = journal;
-    executor->asker = client;
+    executor->journal = journal;
+    executor->client = client;
     executor->action = action;
     executor->callback = callback;
     executor->ctx = ctx;
 }
 
-static void on_response(void *ctx, const struct action_answer *response)
+static void on_response(void *ctx, const struct action_response *response)
 {
     struct executor *executor = ctx;
-    journal_write_response(executor->ledger, executor->action, response);
+    journal_write_response(executor->journal, executor->action, response);
     executor->callback(executor->ctx, response);
 }
 
@@ -37,19 +37,19 @@ static void send(struct executor *executor)
     struct action *a = executor->action;
     switch (a->batch.phase) {
     case ACTION_PHASE_REPLICAS:
-        admin_send_reassignments(&executor->request, executor->asker, &a->plan, a->batch,
+        admin_send_reassignments(&executor->request, executor->client, &a->plan, a->batch,
                                  on_response, executor);
         break;
     case ACTION_PHASE_LEADERS:
-        admin_send_elections(&executor->request, executor->asker, &a->plan, a->batch, on_response,
+        admin_send_elections(&executor->request, executor->client, &a->plan, a->batch, on_response,
                              executor);
         break;
     case ACTION_PHASE_OFFSETS:
-        admin_send_offsets(&executor->request, executor->asker, a->wish.group, &a->plan,
+        admin_send_offsets(&executor->request, executor->client, a->spec.group, &a->plan,
                            on_response, executor);
         break;
     case ACTION_PHASE_RESOURCE:
-        admin_send_resource_change(&executor->request, executor->asker, &a->wish, &a->plan,
+        admin_send_resource_change(&executor->request, executor->client, &a->spec, &a->plan,
                                    on_response, executor);
         break;
     case ACTION_PHASE_COUNT:
@@ -57,7 +57,7 @@ static void send(struct executor *executor)
     }
 }
 
-static void on_cluster_id(void *ctx, const struct client_answer *from)
+static void on_cluster_id(void *ctx, const struct client_result *from)
 {
     struct executor *executor = ctx;
     char safe[TEXT_MAX];
@@ -77,12 +77,12 @@ static void on_cluster_id(void *ctx, const struct client_answer *from)
     }
     if (has_id) {
         text_add(why, "%s now points to a different cluster",
-                 text_safe(executor->action->where, safe));
+                 text_sanitize(executor->action->bootstrap, safe));
     } else {
-        text_add(why, "%s", from->why);
+        text_add(why, "%s", from->error_message);
     }
     on_response(executor,
-                &(struct action_answer){.error = ERR_REFUSED, .why = why, .not_sent = true});
+                &(struct action_response){.error = ERR_REFUSED, .why = why, .not_sent = true});
 }
 
 static void check_cluster_id(struct executor *executor)
@@ -92,29 +92,29 @@ static void check_cluster_id(struct executor *executor)
                                                 METADATA_TIMEOUT_MS, on_cluster_id, executor);
     r.min_version = WITH_CLUSTER_ID;
     r.max_version = INT16_MAX;
-    asker_send(executor->asker, cluster_any(), &r);
+    admin_client_send(executor->client, cluster_any(), &r);
     action_sent(executor->action);
 }
 
-void order_follow(struct executor *executor)
+void executor_advance(struct executor *executor)
 {
     struct err_text text;
     if (executor->action->state == ACTION_READY) {
-        if (journal_write_request(executor->ledger, executor->action, &text) == ERR_NONE) {
+        if (journal_write_request(executor->journal, executor->action, &text) == ERR_NONE) {
             check_cluster_id(executor);
         } else {
             action_abort(executor->action, text.text);
         }
     }
-    ledger_follow(executor->ledger, executor->action);
+    journal_write_outcome(executor->journal, executor->action);
 }
 
-void order_end(struct executor *executor)
+void executor_stop(struct executor *executor)
 {
     executor->ended = true;
 }
 
-void order_free(struct executor *executor)
+void executor_free(struct executor *executor)
 {
     admin_request_free(&executor->request);
 }

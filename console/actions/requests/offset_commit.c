@@ -65,7 +65,7 @@ static void add_row(struct admin_request *r, struct offset_commit_request *q,
     r->partition_count++;
 }
 
-static void send_commit(struct admin_request *r, struct asker *a, const char *group,
+static void send_commit(struct admin_request *r, struct admin_client *a, const char *group,
                         const struct action_plan *plan)
 {
     struct offset_commit_request *q = arena_alloc(&r->arena, sizeof *q);
@@ -84,10 +84,10 @@ static void send_commit(struct admin_request *r, struct asker *a, const char *gr
     request.timeout_ms = ADMIN_TIMEOUT_MS;
     request.min_version = 2;
     request.max_version = BY_NAME_MAX;
-    asker_send(a, cluster_coordinator(group), &request);
+    admin_client_send(a, cluster_coordinator(group), &request);
 }
 
-static void send_delete(struct admin_request *r, struct asker *a, const char *group,
+static void send_delete(struct admin_request *r, struct admin_client *a, const char *group,
                         const struct action_plan *plan)
 {
     struct offset_delete_request *q = arena_alloc(&r->arena, sizeof *q);
@@ -113,10 +113,10 @@ static void send_delete(struct admin_request *r, struct asker *a, const char *gr
     struct client_request request = admin_request_prepare(r, WIRE_OFFSET_DELETE, q);
     r->read_response = read_delete_response;
     request.timeout_ms = ADMIN_TIMEOUT_MS;
-    asker_send(a, cluster_coordinator(group), &request);
+    admin_client_send(a, cluster_coordinator(group), &request);
 }
 
-void admin_send_offsets(struct admin_request *r, struct asker *a, const char *group,
+void admin_send_offsets(struct admin_request *r, struct admin_client *a, const char *group,
                         const struct action_plan *plan, admin_request_done_fn *done, void *ctx)
 {
     ASSERT(plan->possible && plan->change_count > 0);

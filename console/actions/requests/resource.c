@@ -67,15 +67,16 @@ static void read_response(struct admin_request *o, const void *body)
     }
 }
 
-static void send(struct admin_request *o, struct asker *a, struct cluster_target to,
+static void send(struct admin_request *o, struct admin_client *a, struct cluster_target to,
                  int16_t api_key, int16_t max_version, const void *body)
 {
     struct client_request r = admin_request_prepare(o, api_key, body);
     r.max_version = max_version;
-    asker_send(a, to, &r);
+    admin_client_send(a, to, &r);
 }
 
-static void send_create(struct admin_request *o, struct asker *a, const struct action_spec *spec)
+static void send_create(struct admin_request *o, struct admin_client *a,
+                        const struct action_spec *spec)
 {
     struct create_topics_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_create_topics_request, r);
@@ -83,12 +84,13 @@ static void send_create(struct admin_request *o, struct asker *a, const struct a
     r->topics.count = 1;
     r->topics.items[0].name = wire_str(arena_strdup(&o->arena, spec->topic));
     r->topics.items[0].num_partitions = spec->count;
-    r->topics.items[0].replication_factor = (int16_t)spec->factor;
+    r->topics.items[0].replication_factor = (int16_t)spec->replication_factor;
     r->timeout_ms = ADMIN_TIMEOUT_MS;
     send(o, a, cluster_any(), WIRE_CREATE_TOPICS, INT16_MAX, r);
 }
 
-static void send_grow(struct admin_request *o, struct asker *a, const struct action_spec *spec)
+static void send_grow(struct admin_request *o, struct admin_client *a,
+                      const struct action_spec *spec)
 {
     struct create_partitions_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_create_partitions_request, r);
@@ -102,7 +104,8 @@ static void send_grow(struct admin_request *o, struct asker *a, const struct act
     send(o, a, cluster_any(), WIRE_CREATE_PARTITIONS, INT16_MAX, r);
 }
 
-static void send_delete(struct admin_request *o, struct asker *a, const struct action_spec *spec)
+static void send_delete(struct admin_request *o, struct admin_client *a,
+                        const struct action_spec *spec)
 {
     struct delete_topics_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_delete_topics_request, r);
@@ -113,8 +116,8 @@ static void send_delete(struct admin_request *o, struct asker *a, const struct a
     send(o, a, cluster_any(), WIRE_DELETE_TOPICS, BY_NAME_MAX, r);
 }
 
-static void send_config(struct admin_request *o, struct asker *a, const struct action_spec *spec,
-                        const struct action_plan *plan)
+static void send_config(struct admin_request *o, struct admin_client *a,
+                        const struct action_spec *spec, const struct action_plan *plan)
 {
     bool topic = spec->topic[0] != '\0';
     struct incremental_alter_configs_request *r = arena_alloc(&o->arena, sizeof *r);
@@ -128,7 +131,7 @@ static void send_config(struct admin_request *o, struct asker *a, const struct a
     to->configs.items = arena_array(&o->arena, (size_t)plan->row_count, sizeof *to->configs.items);
     for (int i = 0; i < plan->row_count; i++) {
         const struct action_row *row = &plan->rows[i];
-        if (row->note != NULL) {
+        if (row->skip_reason != NULL) {
             continue;
         }
         struct incremental_alter_configs_request_config *c =
@@ -152,7 +155,7 @@ struct part {
 /* Reports the combined result once every request has completed. */
 static void complete_throttle(struct admin_request *o)
 {
-    struct action_answer response = {.why = o->message.text, .message = o->message.text};
+    struct action_response response = {.why = o->message.text, .message = o->message.text};
     response.error = o->result.error;
     response.not_sent = !o->any_sent;
     response.code = o->result.code;
@@ -168,7 +171,7 @@ static void complete_throttle(struct admin_request *o)
     admin_request_complete(o);
 }
 
-static void on_part(void *ctx, const struct client_answer *from)
+static void on_part(void *ctx, const struct client_result *from)
 {
     struct part *p = ctx;
     struct admin_request *o = p->request;
@@ -181,7 +184,7 @@ static void on_part(void *ctx, const struct client_answer *from)
         o->result.error = from->error;
         o->result.not_sent = from->not_sent;
         o->result.code = KAFKA_NONE;
-        err_set(&o->message, "%s", from->why);
+        err_set(&o->message, "%s", from->error_message);
     }
     for (int32_t i = 0; from->error == ERR_NONE && i < r->responses.count; i++) {
         const struct incremental_alter_configs_response_response *one = &r->responses.items[i];
@@ -224,8 +227,8 @@ static void add_throttle(struct admin_request *o, struct incremental_alter_confi
     }
 }
 
-static void send_part(struct admin_request *o, struct asker *a, const struct action_plan *plan,
-                      int from, int to)
+static void send_part(struct admin_request *o, struct admin_client *a,
+                      const struct action_plan *plan, int from, int to)
 {
     const struct action_row *first = &plan->rows[from];
     struct part *p = arena_alloc(&o->arena, sizeof *p);
@@ -239,14 +242,15 @@ static void send_part(struct admin_request *o, struct asker *a, const struct act
     o->pending++;
     struct client_request request =
         client_request_of(WIRE_INCREMENTAL_ALTER_CONFIGS, r, ADMIN_CLIENT_TIMEOUT_MS, on_part, p);
-    asker_send(a,
-               first->end != 0 ? cluster_broker((int32_t)strtol(first->topic, NULL, 10))
-                               : cluster_any(),
-               &request);
+    admin_client_send(a,
+                      first->end != 0 ? cluster_broker((int32_t)strtol(first->topic, NULL, 10))
+                                      : cluster_any(),
+                      &request);
 }
 
 /* The plan lists brokers before topics. */
-static void send_throttle(struct admin_request *o, struct asker *a, const struct action_plan *plan)
+static void send_throttle(struct admin_request *o, struct admin_client *a,
+                          const struct action_plan *plan)
 {
     int i = 0;
     while (i < plan->row_count && plan->rows[i].end != 0) {
@@ -258,7 +262,8 @@ static void send_throttle(struct admin_request *o, struct asker *a, const struct
     }
 }
 
-static void send_group(struct admin_request *o, struct asker *a, const struct action_spec *spec)
+static void send_group(struct admin_request *o, struct admin_client *a,
+                       const struct action_spec *spec)
 {
     struct delete_groups_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_delete_groups_request, r);
@@ -268,7 +273,7 @@ static void send_group(struct admin_request *o, struct asker *a, const struct ac
     send(o, a, cluster_coordinator(spec->group), WIRE_DELETE_GROUPS, INT16_MAX, r);
 }
 
-static void send_unregister(struct admin_request *o, struct asker *a,
+static void send_unregister(struct admin_request *o, struct admin_client *a,
                             const struct action_spec *spec)
 {
     struct unregister_broker_request *r = arena_alloc(&o->arena, sizeof *r);
@@ -277,7 +282,7 @@ static void send_unregister(struct admin_request *o, struct asker *a,
     send(o, a, cluster_any(), WIRE_UNREGISTER_BROKER, INT16_MAX, r);
 }
 
-void admin_send_resource_change(struct admin_request *o, struct asker *a,
+void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
                                 const struct action_spec *spec, const struct action_plan *plan,
                                 admin_request_done_fn *done, void *ctx)
 {

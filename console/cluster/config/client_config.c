@@ -17,18 +17,18 @@
         .name = (name_), .type = SETTING_STRING, .unit = "", .effect = EFFECT_IGNORED              \
     }
 
-const struct setting_def way_rows[] = {
-    ROW("command.config", SETTING_STRING, NULL, NULL, SETTING_OURS,
+const struct setting_def client_config_defs[] = {
+    ROW("command.config", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
         "path of a Kafka client properties file"),
-    ROW("map", SETTING_LIST, NULL, NULL, SETTING_OURS,
+    ROW("map", SETTING_LIST, NULL, NULL, SETTING_BARNABAS_ONLY,
         "address overrides, as ADVERTISED=REACHABLE; each side is HOST or HOST:PORT"),
-    ROW("protected", SETTING_BOOL, "false", NULL, SETTING_OURS,
+    ROW("protected", SETTING_BOOL, "false", NULL, SETTING_BARNABAS_ONLY,
         "require typing the context name to confirm every change"),
-    ROW("read.only", SETTING_BOOL, "false", NULL, SETTING_OURS,
+    ROW("read.only", SETTING_BOOL, "false", NULL, SETTING_BARNABAS_ONLY,
         "reject all changes to the cluster"),
-    ROW("password.file", SETTING_STRING, NULL, NULL, SETTING_OURS,
+    ROW("password.file", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
         "a file whose first line is the password of the user in sasl.jaas.config"),
-    ROW("socks5", SETTING_STRING, NULL, NULL, SETTING_OURS,
+    ROW("socks5", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
         "HOST:PORT of a SOCKS5 proxy, such as ssh -D; the proxy resolves host names"),
 
     ROW("bootstrap.servers", SETTING_LIST, NULL, NULL, 0,
@@ -76,13 +76,13 @@ const struct setting_def way_rows[] = {
     {.name = NULL},
 };
 
-struct settings *way_settings_new(void)
+struct settings *client_config_new(void)
 {
-    const struct setting_def *parts[] = {way_rows};
+    const struct setting_def *parts[] = {client_config_defs};
     return settings_new(settings_table_new(parts, 1));
 }
 
-void way_settings_free(struct settings *s)
+void client_config_free(struct settings *s)
 {
     if (s != NULL) {
         const struct settings_table *table = settings_table_of(s);
@@ -105,7 +105,8 @@ static enum err on_property(void *ctx, int line, const char *key, const char *va
     struct setting_info info;
     char origin[400];
     bool known = settings_info_of(l->settings, key, &info);
-    if (!known || info.def->effect == EFFECT_IGNORED || (info.def->flags & SETTING_OURS) != 0) {
+    if (!known || info.def->effect == EFFECT_IGNORED ||
+        (info.def->flags & SETTING_BARNABAS_ONLY) != 0) {
         const char *suggestion =
             known ? NULL : settings_table_nearest(settings_table_of(l->settings), key);
         bytes_printf(l->unused, "%s%.80s", l->unused->size > 0 ? ", " : "", key);
@@ -124,16 +125,16 @@ static enum err on_property(void *ctx, int line, const char *key, const char *va
     return settings_set(l->settings, key, value, SETTING_FROM_FILE, origin, text);
 }
 
-enum err way_settings_load(struct settings *s, struct bytes *unused, struct err_text *text)
+enum err client_config_load(struct settings *s, struct bytes *unused, struct err_text *text)
 {
     struct setting_info info;
     char *data = NULL;
     size_t size = 0;
     settings_info_of(s, "command.config", &info);
-    if (info.holds == NULL) {
+    if (info.effective_text == NULL) {
         return ERR_NONE;
     }
-    char *path = mem_strdup(info.holds);
+    char *path = mem_strdup(info.effective_text);
     enum err e = file_read(path, &data, &size, text);
     if (e == ERR_NONE) {
         struct loader l = {s, path, info.source == SETTING_FROM_ARGUMENT, unused};

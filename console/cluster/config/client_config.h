@@ -7,17 +7,17 @@
 #include "common/base/config.h"
 
 /* The setting definitions, terminated by an entry whose name is NULL. */
-extern const struct setting_def way_rows[];
+extern const struct setting_def client_config_defs[];
 
-/* Returns settings with default values. Free them with way_settings_free(). */
-struct settings *way_settings_new(void);
-void way_settings_free(struct settings *s);
+/* Returns settings with default values. Free them with client_config_free(). */
+struct settings *client_config_new(void);
+void client_config_free(struct settings *s);
 
 /* Loads the properties file named by command.config, if any. Command-line arguments override the
  * file. So does console.ini, unless the file was named on the command line.
  *
  * Appends the names of ignored properties to `unused`, separated by commas. Returns a file_read()
  * error, or ERR_INVALID with `text` set to "FILE:LINE: ...". */
-enum err way_settings_load(struct settings *s, struct bytes *unused, struct err_text *text);
+enum err client_config_load(struct settings *s, struct bytes *unused, struct err_text *text);
 
 #endif

@@ -19,20 +19,20 @@ struct address_mapping {
     struct client_address to;   /* Port 0 keeps the advertised port. */
 };
 
-struct way {
-    struct net_tls *tls;        /* NULL if TLS is disabled. */
-    struct client_login *login; /* NULL if SASL is disabled. */
+struct connection_options {
+    struct net_tls *tls;              /* NULL if TLS is disabled. */
+    struct client_credentials *login; /* NULL if SASL is disabled. */
     bool use_proxy;
     struct client_address proxy;
     struct address_mapping *mappings;
     size_t mapping_count;
 };
 
-void way_free(struct way *c)
+void connection_options_free(struct connection_options *c)
 {
     if (c != NULL) {
         net_tls_free(c->tls);
-        client_login_free(c->login);
+        client_credentials_free(c->login);
         mem_free(c->mappings);
         mem_free(c);
     }
@@ -82,31 +82,32 @@ static bool list_contains(struct setting_list list, const char *item)
     return false;
 }
 
-static enum err read_tls(struct way *c, const struct settings *s, struct err_text *text)
+static enum err read_tls(struct connection_options *c, const struct settings *s,
+                         struct err_text *text)
 {
     struct net_tls_options o = {
-        .not_below_13 = !list_contains(settings_list(s, "ssl.enabled.protocols"), "TLSv1.2")};
+        .require_tls13 = !list_contains(settings_list(s, "ssl.enabled.protocols"), "TLSv1.2")};
     const char *check = settings_string(s, "ssl.endpoint.identification.algorithm");
     char *trusted = NULL;
     char *keystore = NULL;
-    o.any_name = check == NULL || check[0] == '\0';
-    if (!o.any_name && strcasecmp(check, "https") != 0) {
+    o.skip_hostname_verification = check == NULL || check[0] == '\0';
+    if (!o.skip_hostname_verification && strcasecmp(check, "https") != 0) {
         err_set(text, "%s: ssl.endpoint.identification.algorithm: expected https or an empty value",
                 settings_origin(s, "ssl.endpoint.identification.algorithm"));
         return ERR_INVALID;
     }
-    enum err e = read_store(s, "ssl.truststore.location", "ssl.truststore.password", &o.trusted,
+    enum err e = read_store(s, "ssl.truststore.location", "ssl.truststore.password", &o.truststore,
                             &trusted, text);
     if (e == ERR_NONE) {
-        e = read_store(s, "ssl.keystore.location", "ssl.keystore.password", &o.own, &keystore,
+        e = read_store(s, "ssl.keystore.location", "ssl.keystore.password", &o.keystore, &keystore,
                        text);
     }
     if (e == ERR_NONE) {
-        o.own.password = keystore_password(s, &o.own);
+        o.keystore.password = keystore_password(s, &o.keystore);
         e = net_tls_new(&o, &c->tls, text);
     }
-    file_wipe(trusted, o.trusted.size);
-    file_wipe(keystore, o.own.size);
+    file_wipe(trusted, o.truststore.size);
+    file_wipe(keystore, o.keystore.size);
     return e;
 }
 
@@ -116,7 +117,8 @@ static void random_bytes(uint8_t *to, size_t size)
     ASSERT(e == 0); /* Requests of up to 256 bytes do not fail. */
 }
 
-static enum err read_sasl(struct way *c, const struct settings *s, struct err_text *text)
+static enum err read_sasl(struct connection_options *c, const struct settings *s,
+                          struct err_text *text)
 {
     const char *config = settings_string(s, "sasl.jaas.config");
     struct jaas credentials = {.user = NULL};
@@ -135,9 +137,10 @@ static enum err read_sasl(struct way *c, const struct settings *s, struct err_te
                          &credentials.password, text);
     }
     if (e == ERR_NONE) {
-        struct client_login_options o = {settings_string(s, "sasl.mechanism"), credentials.user,
-                                         credentials.password, random_bytes};
-        e = client_login_new(&o, &c->login, text);
+        struct client_credentials_options o = {settings_string(s, "sasl.mechanism"),
+                                               credentials.user, credentials.password,
+                                               random_bytes};
+        e = client_credentials_new(&o, &c->login, text);
     }
     jaas_free(&credentials);
     return e;
@@ -158,7 +161,8 @@ static enum err parse_mapping(struct address_mapping *m, const char *item, struc
     return e == ERR_NONE ? client_address_parse(middle + 1, &m->to, text) : e;
 }
 
-static enum err read_route(struct way *c, const struct settings *s, struct err_text *text)
+static enum err read_route(struct connection_options *c, const struct settings *s,
+                           struct err_text *text)
 {
     const char *proxy = settings_string(s, "socks5");
     struct setting_list map = settings_list(s, "map");
@@ -185,9 +189,10 @@ static enum err read_route(struct way *c, const struct settings *s, struct err_t
     return ERR_NONE;
 }
 
-enum err way_new(const struct settings *s, struct way **out, struct err_text *text)
+enum err connection_options_new(const struct settings *s, struct connection_options **out,
+                                struct err_text *text)
 {
-    struct way *c = mem_zalloc(sizeof *c);
+    struct connection_options *c = mem_zalloc(sizeof *c);
     enum err e = read_route(c, s, text);
     if (e == ERR_NONE && protocol_uses(s, "SSL")) {
         e = read_tls(c, s, text);
@@ -196,7 +201,7 @@ enum err way_new(const struct settings *s, struct way **out, struct err_text *te
         e = read_sasl(c, s, text);
     }
     if (e != ERR_NONE || (!c->use_proxy && c->mapping_count == 0 && c->tls == NULL && !c->login)) {
-        way_free(c);
+        connection_options_free(c);
         c = NULL;
     }
     *out = c;
@@ -205,20 +210,20 @@ enum err way_new(const struct settings *s, struct way **out, struct err_text *te
 
 static struct client_sasl *start_sasl(void *ctx)
 {
-    return client_login_start(ctx);
+    return client_sasl_start(ctx);
 }
 
-void way_apply(struct way *c, struct cluster_options *options)
+void connection_options_apply(struct connection_options *c, struct cluster_options *options)
 {
     if (c != NULL && c->login != NULL) {
-        options->login = start_sasl;
-        options->login_ctx = c->login;
+        options->create_sasl = start_sasl;
+        options->sasl_ctx = c->login;
     }
 }
 
 /* Returns the first address mapping that matches, or NULL. */
-static const struct address_mapping *find_mapping(const struct way *c, const char *host,
-                                                  uint16_t port)
+static const struct address_mapping *find_mapping(const struct connection_options *c,
+                                                  const char *host, uint16_t port)
 {
     for (size_t i = 0; i < c->mapping_count; i++) {
         const struct address_mapping *m = &c->mappings[i];
@@ -229,18 +234,20 @@ static const struct address_mapping *find_mapping(const struct way *c, const cha
     return NULL;
 }
 
-struct net_conn *way_dial(const struct way *c, struct net *net, const char *host, uint16_t port,
-                          uint32_t max_frame_bytes, const struct net_conn_events *events, void *ctx)
+struct net_conn *connection_options_connect(const struct connection_options *c, struct net *net,
+                                            const char *host, uint16_t port,
+                                            uint32_t max_frame_bytes,
+                                            const struct net_conn_events *events, void *ctx)
 {
     if (c == NULL) {
-        return net_dial(net, host, port, max_frame_bytes, events, ctx);
+        return net_connect(net, host, port, max_frame_bytes, events, ctx);
     }
     const struct address_mapping *m = find_mapping(c, host, port);
     const char *to = m != NULL ? m->to.host : host;
     uint16_t to_port = m != NULL && m->to.port != 0 ? m->to.port : port;
     struct net_conn *conn =
-        c->use_proxy ? net_dial(net, c->proxy.host, c->proxy.port, max_frame_bytes, events, ctx)
-                     : net_dial(net, to, to_port, max_frame_bytes, events, ctx);
+        c->use_proxy ? net_connect(net, c->proxy.host, c->proxy.port, max_frame_bytes, events, ctx)
+                     : net_connect(net, to, to_port, max_frame_bytes, events, ctx);
     if (c->use_proxy) {
         net_conn_layer(conn, net_socks_layer(to, to_port));
     }

@@ -9,21 +9,23 @@
 #include "common/net/net.h"
 
 struct settings;
-struct way;
+struct connection_options;
 
 /* Builds the options from settings (client_config.h), which are not retained. Reads the key and
  * trust stores, and prompts for a missing password. Sets *out to NULL for direct plaintext
  * connections. On error, `text` describes the offending setting. */
-enum err way_new(const struct settings *s, struct way **out, struct err_text *text);
+enum err connection_options_new(const struct settings *s, struct connection_options **out,
+                                struct err_text *text);
 /* Call this only after all connections are closed. This function and those below accept NULL. */
-void way_free(struct way *c);
+void connection_options_free(struct connection_options *c);
 
 /* Enables SASL authentication in `options`, if it is configured. */
-void way_apply(struct way *c, struct cluster_options *options);
+void connection_options_apply(struct connection_options *c, struct cluster_options *options);
 /* Connects to a broker's advertised address through any mapping or proxy. The TLS certificate is
  * always verified against the advertised host. */
-struct net_conn *way_dial(const struct way *c, struct net *net, const char *host, uint16_t port,
-                          uint32_t max_frame_bytes, const struct net_conn_events *events,
-                          void *ctx);
+struct net_conn *connection_options_connect(const struct connection_options *c, struct net *net,
+                                            const char *host, uint16_t port,
+                                            uint32_t max_frame_bytes,
+                                            const struct net_conn_events *events, void *ctx);
 
 #endif

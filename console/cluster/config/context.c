@@ -102,15 +102,15 @@ static enum err read_file(const struct target *t, struct reader *r, struct err_t
     if (e != ERR_NONE && e != ERR_NOT_FOUND) {
         return e;
     }
-    r->others = way_settings_new();
+    r->others = client_config_new();
     e = load_section(t, r, path, data != NULL ? data : "", size, text);
-    way_settings_free(r->others);
+    client_config_free(r->others);
     file_wipe(data, size);
     return e;
 }
 
 /* Applies a command-line option. Repeating a list option appends to the list. */
-static enum err apply_argument(struct settings *s, const struct target_set *set,
+static enum err apply_argument(struct settings *s, const struct target_option *set,
                                struct err_text *text)
 {
     struct setting_info info;
@@ -118,7 +118,7 @@ static enum err apply_argument(struct settings *s, const struct target_set *set,
     char origin[64];
     settings_info_of(s, set->name, &info);
     if (info.def->type == SETTING_LIST && info.source == SETTING_FROM_ARGUMENT) {
-        bytes_printf(&value, "%s,", info.holds);
+        bytes_printf(&value, "%s,", info.effective_text);
     }
     bytes_append(&value, set->value, strlen(set->value) + 1);
     snprintf(origin, sizeof origin, "--%s", set->option);
@@ -132,10 +132,10 @@ static const char *bootstrap_of(const struct settings *s)
 {
     struct setting_info info;
     settings_info_of(s, "bootstrap.servers", &info);
-    if (info.holds == NULL) {
+    if (info.effective_text == NULL) {
         settings_info_of(s, "bootstrap.controllers", &info);
     }
-    return info.holds;
+    return info.effective_text;
 }
 
 /* Merges the command line and the properties file into the context, and picks the bootstrap
@@ -149,7 +149,7 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
     }
     t->command_config = settings_string(c->settings, "command.config");
     if (e == ERR_NONE) {
-        e = way_settings_load(c->settings, &unused, text);
+        e = client_config_load(c->settings, &unused, text);
     }
     if (unused.size > 0) {
         bytes_printf(&c->notice, "%s: ignored properties: %s",
@@ -173,7 +173,7 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
 enum err context_apply(struct target *t, struct context *c, struct err_text *text)
 {
     struct reader r = {.found = c};
-    *c = (struct context){.settings = way_settings_new()};
+    *c = (struct context){.settings = client_config_new()};
     enum err e = t->context != NULL || t->bootstrap == NULL ? read_file(t, &r, text) : ERR_NONE;
     if (e != ERR_NONE) {
         return e;
@@ -188,7 +188,7 @@ enum err context_apply(struct target *t, struct context *c, struct err_text *tex
 
 void context_free(struct context *c)
 {
-    way_settings_free(c->settings);
+    client_config_free(c->settings);
     bytes_free(&c->notice);
 }
 
@@ -223,11 +223,11 @@ int context_names(char names[][CONTEXT_NAME_BYTES], int capacity)
     if (!get_ini_path(path) || file_read(path, &data, &size, &text) != ERR_NONE) {
         return 0;
     }
-    l.reader.others = way_settings_new();
+    l.reader.others = client_config_new();
     struct ini_visitor visitor = {is_list, on_name, &l};
     /* Parse errors are reported later, when a context is opened. */
     ini_read(path, data, size, &visitor, &text);
-    way_settings_free(l.reader.others);
+    client_config_free(l.reader.others);
     file_wipe(data, size);
     return l.count;
 }

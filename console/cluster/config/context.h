@@ -13,12 +13,12 @@
 #include "common/base/err.h"
 
 struct settings;
-struct way;
+struct connection_options;
 
 enum { CONTEXT_NAME_BYTES = 64, TARGET_MAX_SET = 16 };
 
 /* A connection setting (client_config.h) given on the command line. */
-struct target_set {
+struct target_option {
     const char *option; /* The option name, without leading dashes. */
     const char *name;   /* The setting name. */
     const char *value;
@@ -27,12 +27,12 @@ struct target_set {
 /* The cluster to connect to, with its connection and safety options. All pointers are borrowed. */
 struct target {
     const char *bootstrap; /* Addresses from the command line or the context. */
-    struct target_set set[TARGET_MAX_SET];
+    struct target_option set[TARGET_MAX_SET];
     int set_count;
-    struct way *way;            /* NULL for direct plaintext connections. */
-    const char *command_config; /* Path of the Kafka client properties file, or NULL. */
-    const char *notice;         /* A warning to show once at startup, or "". */
-    const char *context;        /* The context name, or NULL. */
+    struct connection_options *connection; /* NULL for direct plaintext connections. */
+    const char *command_config;            /* Path of the Kafka client properties file, or NULL. */
+    const char *notice;                    /* A warning to show once at startup, or "". */
+    const char *context;                   /* The context name, or NULL. */
     bool read_only;
     bool is_protected; /* Every change must be confirmed by typing the context name. */
 };

@@ -28,7 +28,7 @@ void apply_part_status(struct model *draft, enum model_part_id part, const char 
         draft->taken_ms = now_ms; /* Assigned even if the system clock has moved backwards. */
         return;
     }
-    p->state = is_authorization_error(error_code) ? MODEL_REFUSED : MODEL_FAILED;
+    p->state = is_authorization_error(error_code) ? MODEL_UNAUTHORIZED : MODEL_FAILED;
     p->error = arena_printf(&draft->arena, "%s: %s", what, kafka_error_name(error_code));
 }
 
@@ -61,7 +61,8 @@ static void clear_reassignments(struct model *draft)
 void apply_reassignments(struct model *draft, const struct list_partition_reassignments_response *r,
                          int64_t now_ms)
 {
-    apply_part_status(draft, MODEL_MOVES, "ListPartitionReassignments", r->error_code, now_ms);
+    apply_part_status(draft, MODEL_REASSIGNMENTS, "ListPartitionReassignments", r->error_code,
+                      now_ms);
     if (r->error_code != KAFKA_NONE) {
         return;
     }
@@ -118,11 +119,11 @@ static void keep_samples(struct model_partition *p, const struct model_partition
         const struct model_replica *previous = model_find_replica(old, p->replicas[i].broker);
         if (previous != NULL) {
             p->replicas[i].end_offset = previous->end_offset;
-            p->replicas[i].end_is_least = previous->end_is_least;
+            p->replicas[i].end_is_lower_bound = previous->end_is_lower_bound;
             p->replicas[i].sampled_ms = previous->sampled_ms;
             p->replicas[i].size_bytes = previous->size_bytes;
             p->replicas[i].eligible = previous->eligible;
-            p->replicas[i].pace = previous->pace; /* Both replicas are in the same arena. */
+            p->replicas[i].progress = previous->progress; /* Both replicas are in the same arena. */
             p->replicas[i].adding = previous->adding;
             p->replicas[i].removing = previous->removing;
         }
@@ -272,7 +273,7 @@ static void read_brokers(struct model *draft, const struct model *old,
         }
         b[count].id = ids.items[i];
         /* A broker that was down may have restarted, so forget that it was unresponsive. */
-        b[count].silent_ms = b[count].alive ? b[count].silent_ms : 0;
+        b[count].unresponsive_since_ms = b[count].alive ? b[count].unresponsive_since_ms : 0;
         b[count++].alive = false;
     }
     draft->broker_count = count;
@@ -290,7 +291,7 @@ static void raise_isr_end_offsets(struct model *draft)
                 struct model_replica *r = &p->replicas[k];
                 if (r->in_sync && model_known(r->end_offset) && r->end_offset < p->high_watermark) {
                     r->end_offset = p->high_watermark;
-                    r->end_is_least = true;
+                    r->end_is_lower_bound = true;
                 }
             }
         }
@@ -337,8 +338,8 @@ void apply_reachability(struct model *draft, int32_t broker, enum err error, int
     bool silent = error == ERR_REFUSED || error == ERR_UNREACHABLE || error == ERR_TIMEOUT ||
                   error == ERR_CLOSED || error == ERR_IO;
     struct model_broker *b = model_find_broker(draft, broker);
-    if (b != NULL && (b->silent_ms != 0) != silent) {
-        b->silent_ms = silent ? now_ms : 0;
+    if (b != NULL && (b->unresponsive_since_ms != 0) != silent) {
+        b->unresponsive_since_ms = silent ? now_ms : 0;
     }
 }
 
@@ -433,7 +434,7 @@ static void read_offset(struct model_partition *p, enum offset_kind kind, int32_
     case OFFSET_REPLICA_END:
         if (replica != NULL) {
             replica->end_offset = value;
-            replica->end_is_least = false;
+            replica->end_is_lower_bound = false;
             replica->sampled_ms = now_ms;
         }
         break;

@@ -203,7 +203,7 @@ static void read_log_dir(struct model *draft, struct model_broker *b,
                 if (replica != NULL && !from->is_future_key) {
                     replica->size_bytes = from->partition_size;
                     if (replica->adding) {
-                        model_set_pace(draft, replica)->size_ms = now_ms;
+                        model_set_replica_progress(draft, replica)->size_ms = now_ms;
                     }
                 }
             }

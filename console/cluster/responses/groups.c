@@ -127,9 +127,9 @@ static void merge_assignments(struct model *draft, struct model_group *g)
             if (o == NULL) {
                 o = &next.offsets[next.offset_count++];
                 *o = model_offset_of(a->topic, a->partition);
-                o->committed = g->offsets_state == MODEL_READ      ? MODEL_NONE
-                               : g->offsets_state == MODEL_REFUSED ? MODEL_DENIED
-                                                                   : MODEL_UNKNOWN;
+                o->committed = g->offsets_state == MODEL_READ           ? MODEL_NONE
+                               : g->offsets_state == MODEL_UNAUTHORIZED ? MODEL_DENIED
+                                                                        : MODEL_UNKNOWN;
             }
             o->member = i;
         }
@@ -204,7 +204,7 @@ static struct model_group *begin_group_update(struct model *draft, const char *a
 {
     struct model_group *g = group_named(draft, name);
     if (g != NULL && error_code != KAFKA_NONE) {
-        g->members_state = is_authorization_error(error_code) ? MODEL_REFUSED : MODEL_FAILED;
+        g->members_state = is_authorization_error(error_code) ? MODEL_UNAUTHORIZED : MODEL_FAILED;
         g->member_count = 0;
         set_error(draft, g, api, error_code);
         merge_assignments(draft, g);
@@ -368,7 +368,7 @@ void apply_committed_offsets(struct model *draft, const struct offset_fetch_resp
         }
         if (from->error_code != KAFKA_NONE) {
             g->offsets_state =
-                is_authorization_error(from->error_code) ? MODEL_REFUSED : MODEL_FAILED;
+                is_authorization_error(from->error_code) ? MODEL_UNAUTHORIZED : MODEL_FAILED;
             g->offset_count = 0;
             set_error(draft, g, "OffsetFetch", from->error_code);
         } else {
@@ -396,21 +396,21 @@ enum { MAX_BATCH_BYTES = 8 << 20 }; /* Decompression limit for reading one times
  * no readable record. */
 static bool first_record(struct wire_records bytes, int64_t offset, int64_t *at_ms, bool *marker)
 {
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record r;
     bool found = false;
     size_t size = bytes.size > 0 ? (size_t)bytes.size : 0;
     struct batch b;
     if (size == 0 || batch_parse(bytes.data, size, &b, NULL) != ERR_NONE ||
-        record_walk_init(&walk, bytes.data, b.size, MAX_BATCH_BYTES, NULL) != ERR_NONE) {
+        record_iterator_init(&walk, bytes.data, b.size, MAX_BATCH_BYTES, NULL) != ERR_NONE) {
         return false;
     }
-    while (!found && record_walk_next(&walk, &r)) {
+    while (!found && record_iterator_next(&walk, &r)) {
         found = r.offset >= offset;
     }
     *at_ms = r.timestamp;
     *marker = (b.attributes & BATCH_CONTROL) != 0;
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
     return found;
 }
 

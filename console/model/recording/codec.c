@@ -206,7 +206,7 @@ static void visit_broker(struct codec *c, struct model_broker *b)
     visit_string(c, &b->rack);
     visit_bool(c, &b->alive);
     visit_bool(c, &b->fenced);
-    visit_time(c, &b->silent_ms);
+    visit_time(c, &b->unresponsive_since_ms);
     visit_int64(c, &b->size_bytes);
     visit_int64(c, &b->total_bytes);
     visit_int64(c, &b->usable_bytes);
@@ -226,10 +226,11 @@ static void visit_broker(struct codec *c, struct model_broker *b)
 
 static void visit_progress(struct codec *c, struct model_replica *r)
 {
-    bool known = r->pace != NULL;
+    bool known = r->progress != NULL;
     visit_bool(c, &known);
     if (known) {
-        struct model_pace *p = is_decoding(c) ? model_set_pace(c->m, r) : r->pace;
+        struct model_replica_progress *p =
+            is_decoding(c) ? model_set_replica_progress(c->m, r) : r->progress;
         visit_int64(c, &p->lag_ms);
         p->lag_trend = (enum model_trend)visit_enum(c, (int)p->lag_trend, MODEL_SHRINKING + 1);
         visit_time(c, &p->size_ms);
@@ -245,7 +246,7 @@ static void visit_replica(struct codec *c, struct model_replica *r)
     visit_bool(c, &r->adding);
     visit_bool(c, &r->removing);
     visit_bool(c, &r->eligible);
-    visit_bool(c, &r->end_is_least);
+    visit_bool(c, &r->end_is_lower_bound);
     visit_int64(c, &r->end_offset);
     visit_time(c, &r->sampled_ms);
     visit_int64(c, &r->size_bytes);
@@ -329,8 +330,10 @@ static void visit_group(struct codec *c, struct model_group *g)
     visit_int32(c, &g->epoch);
     visit_int32(c, &g->assigned_epoch);
     visit_int32(c, &g->coordinator);
-    g->members_state = (enum model_state)visit_enum(c, (int)g->members_state, MODEL_REFUSED + 1);
-    g->offsets_state = (enum model_state)visit_enum(c, (int)g->offsets_state, MODEL_REFUSED + 1);
+    g->members_state =
+        (enum model_state)visit_enum(c, (int)g->members_state, MODEL_UNAUTHORIZED + 1);
+    g->offsets_state =
+        (enum model_state)visit_enum(c, (int)g->offsets_state, MODEL_UNAUTHORIZED + 1);
     visit_time(c, &g->members_read_ms);
     visit_time(c, &g->offsets_read_ms);
     visit_string(c, &g->error);
@@ -385,8 +388,7 @@ static void visit_trends(struct codec *c, struct model *m)
     for (int i = 0; i < m->event_count && !c->failed; i++) {
         struct model_event *e = &m->events[i];
         visit_time(c, &e->at_ms);
-        e->severity =
-            (enum model_verdict)visit_enum(c, (int)e->severity, MODEL_VERDICT_CRITICAL + 1);
+        e->severity = (enum model_health)visit_enum(c, (int)e->severity, MODEL_HEALTH_CRITICAL + 1);
         visit_name(c, &e->object);
         visit_name(c, &e->what);
     }
@@ -402,7 +404,7 @@ static void visit_model(struct codec *c)
     int parts = visit_enum(c, MODEL_PART_COUNT, MODEL_PART_COUNT + 1);
     for (int i = 0; i < parts && !c->failed; i++) {
         struct model_part *p = &m->parts[i];
-        p->state = (enum model_state)visit_enum(c, (int)p->state, MODEL_REFUSED + 1);
+        p->state = (enum model_state)visit_enum(c, (int)p->state, MODEL_UNAUTHORIZED + 1);
         visit_time(c, &p->read_ms);
         visit_string(c, &p->error);
     }
@@ -427,7 +429,7 @@ static void visit_model(struct codec *c)
     }
 }
 
-void tape_encode(const struct model *m, struct bytes *out)
+void recording_encode(const struct model *m, struct bytes *out)
 {
     ASSERT(m->frozen);
     union {
@@ -439,7 +441,7 @@ void tape_encode(const struct model *m, struct bytes *out)
     ASSERT(!c.failed);
 }
 
-enum err tape_decode(const uint8_t *data, size_t size, const struct model **out)
+enum err recording_decode(const uint8_t *data, size_t size, const struct model **out)
 {
     struct codec c = {.at = data, .end = data + size, .m = model_new()};
     visit_model(&c);

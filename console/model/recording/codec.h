@@ -13,8 +13,8 @@
 #include "console/model/model.h"
 
 /* Appends the encoding of the frozen model `m` to `out`. */
-void tape_encode(const struct model *m, struct bytes *out);
+void recording_encode(const struct model *m, struct bytes *out);
 /* Decodes a frozen model, which the caller must unref. Returns ERR_CORRUPT for malformed input. */
-enum err tape_decode(const uint8_t *data, size_t size, const struct model **out);
+enum err recording_decode(const uint8_t *data, size_t size, const struct model **out);
 
 #endif

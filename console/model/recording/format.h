@@ -5,19 +5,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define TAPE_SUFFIX ".tape"
-#define TAPE_KIND   "barnabas tape 9\n"
+#define RECORDING_SUFFIX ".tape"
+#define RECORDING_MAGIC  "barnabas tape 9\n"
 
 enum {
-    TAPE_KIND_BYTES = 16,
+    RECORDING_MAGIC_BYTES = 16,
     /* Header layout: compressed size (4 bytes), uncompressed size (4), CRC (4), timestamp (8),
      * keyframe flag (1) and padding (3). */
-    TAPE_HEADER_BYTES = 24,
-    TAPE_WINDOW_LOG = 27, /* The zstd window must hold a snapshot and its dictionary. */
-    TAPE_MAX_CHAIN = 1024 /* The maximum distance from a snapshot back to its keyframe. */
+    RECORDING_HEADER_BYTES = 24,
+    RECORDING_WINDOW_LOG = 27, /* The zstd window must hold a snapshot and its dictionary. */
+    RECORDING_MAX_CHAIN = 1024 /* The maximum distance from a snapshot back to its keyframe. */
 };
 
-struct tape_header {
+struct recording_header {
     uint32_t compressed_bytes;
     uint32_t uncompressed_bytes;
     uint32_t crc; /* CRC32C of the compressed bytes. */
@@ -26,6 +26,6 @@ struct tape_header {
 };
 
 /* Parses a snapshot header. Returns false if it is malformed. */
-bool tape_header_read(const uint8_t in[TAPE_HEADER_BYTES], struct tape_header *h);
+bool recording_header_read(const uint8_t in[RECORDING_HEADER_BYTES], struct recording_header *h);
 
 #endif

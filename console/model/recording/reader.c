@@ -25,10 +25,10 @@
 struct index_entry {
     int file;
     int64_t at; /* File position of the compressed bytes. */
-    struct tape_header header;
+    struct recording_header header;
 };
 
-struct tape {
+struct recording {
     char **files;
     size_t file_count;
     size_t file_capacity;
@@ -49,15 +49,15 @@ static int by_text(const void *a, const void *b)
 
 /* Lists a directory's recording files, oldest first. Their names start with a 13-digit
  * timestamp. */
-static void list_folder(struct tape *t, const char *folder)
+static void list_folder(struct recording *t, const char *folder)
 {
     DIR *d = opendir(folder);
     struct dirent *entry;
     char path[4096];
     while (d != NULL && (entry = readdir(d)) != NULL) {
         size_t size = strlen(entry->d_name);
-        size_t suffix = sizeof TAPE_SUFFIX - 1;
-        if (size > suffix && strcmp(entry->d_name + size - suffix, TAPE_SUFFIX) == 0 &&
+        size_t suffix = sizeof RECORDING_SUFFIX - 1;
+        if (size > suffix && strcmp(entry->d_name + size - suffix, RECORDING_SUFFIX) == 0 &&
             (size_t)snprintf(path, sizeof path, "%s/%s", folder, entry->d_name) < sizeof path) {
             *MEM_PUSH(t->files, t->file_count, t->file_capacity) = mem_strdup(path);
         }
@@ -85,19 +85,19 @@ static bool read_all(int fd, void *to, size_t size, int64_t at)
     return true;
 }
 
-static void read_headers(struct tape *t, int file)
+static void read_headers(struct recording *t, int file)
 {
-    char magic[TAPE_KIND_BYTES];
-    uint8_t raw[TAPE_HEADER_BYTES];
+    char magic[RECORDING_MAGIC_BYTES];
+    uint8_t raw[RECORDING_HEADER_BYTES];
     struct stat stat;
     int fd = open(t->files[file], O_RDONLY | O_CLOEXEC);
-    int64_t at = TAPE_KIND_BYTES;
+    int64_t at = RECORDING_MAGIC_BYTES;
     bool has_keyframe = false;
     bool valid = fd >= 0 && fstat(fd, &stat) == 0 && read_all(fd, magic, sizeof magic, 0) &&
-                 memcmp(magic, TAPE_KIND, sizeof magic) == 0;
+                 memcmp(magic, RECORDING_MAGIC, sizeof magic) == 0;
     while (valid && read_all(fd, raw, sizeof raw, at)) {
-        struct index_entry p = {.file = file, .at = at + TAPE_HEADER_BYTES};
-        valid = tape_header_read(raw, &p.header) && (has_keyframe || p.header.keyframe) &&
+        struct index_entry p = {.file = file, .at = at + RECORDING_HEADER_BYTES};
+        valid = recording_header_read(raw, &p.header) && (has_keyframe || p.header.keyframe) &&
                 p.at + p.header.compressed_bytes <= stat.st_size;
         if (valid) {
             *MEM_PUSH(t->entries, t->entry_count, t->entry_capacity) = p;
@@ -121,14 +121,14 @@ static int by_time(const void *a, const void *b)
                               : (x->at > y->at) - (x->at < y->at);
 }
 
-enum err tape_open(const char *path, struct tape **out, struct err_text *text)
+enum err recording_open(const char *path, struct recording **out, struct err_text *text)
 {
     struct stat stat_of;
     if (stat(path, &stat_of) != 0) {
         err_set(text, "%.300s: %s", path, strerror(errno));
         return err_from_errno(errno);
     }
-    struct tape *t = mem_zalloc(sizeof *t);
+    struct recording *t = mem_zalloc(sizeof *t);
     t->cached_index = -1;
     t->decompressor = ZSTD_createDCtx();
     ASSERT(t->decompressor != NULL);
@@ -143,7 +143,7 @@ enum err tape_open(const char *path, struct tape **out, struct err_text *text)
     if (t->entry_count == 0) {
         err_set(text, "%.300s: no recording in a format that this version of barnabas supports",
                 path);
-        tape_close(t);
+        recording_close(t);
         return ERR_NOT_FOUND;
     }
     /* Files overlap in time if two consoles recorded concurrently. */
@@ -152,7 +152,7 @@ enum err tape_open(const char *path, struct tape **out, struct err_text *text)
     return ERR_NONE;
 }
 
-void tape_close(struct tape *t)
+void recording_close(struct recording *t)
 {
     if (t == NULL) {
         return;
@@ -167,27 +167,27 @@ void tape_close(struct tape *t)
     mem_free(t);
 }
 
-int tape_count(const struct tape *t)
+int recording_count(const struct recording *t)
 {
     return (int)t->entry_count;
 }
 
-int64_t tape_taken_ms(const struct tape *t, int index)
+int64_t recording_taken_ms(const struct recording *t, int index)
 {
-    ASSERT(index >= 0 && index < tape_count(t));
+    ASSERT(index >= 0 && index < recording_count(t));
     return t->entries[index].header.taken_ms;
 }
 
-int tape_before(const struct tape *t, int64_t at_ms)
+int recording_index_before(const struct recording *t, int64_t at_ms)
 {
-    int index = tape_count(t) - 1;
+    int index = recording_count(t) - 1;
     while (index >= 0 && t->entries[index].header.taken_ms >= at_ms) {
         index--;
     }
     return index;
 }
 
-static enum err decompress(struct tape *t, const struct index_entry *p,
+static enum err decompress(struct recording *t, const struct index_entry *p,
                            const struct bytes *dictionary, struct bytes *plain)
 {
     struct bytes compressed = {0};
@@ -201,7 +201,7 @@ static enum err decompress(struct tape *t, const struct index_entry *p,
     }
     uint8_t *to = bytes_extend(plain, p->header.uncompressed_bytes);
     ZSTD_DCtx_reset(t->decompressor, ZSTD_reset_session_and_parameters);
-    ZSTD_DCtx_setParameter(t->decompressor, ZSTD_d_windowLogMax, TAPE_WINDOW_LOG);
+    ZSTD_DCtx_setParameter(t->decompressor, ZSTD_d_windowLogMax, RECORDING_WINDOW_LOG);
     if (!p->header.keyframe) {
         ZSTD_DCtx_refPrefix(t->decompressor, dictionary->data, dictionary->size);
     }
@@ -213,7 +213,7 @@ static enum err decompress(struct tape *t, const struct index_entry *p,
 }
 
 /* Returns the previous snapshot in the same file, which is the dictionary for snapshot `index`. */
-static int dictionary_index(const struct tape *t, int index)
+static int dictionary_index(const struct recording *t, int index)
 {
     int file = t->entries[index].file;
     do {
@@ -224,13 +224,13 @@ static int dictionary_index(const struct tape *t, int index)
 }
 
 /* Decompresses snapshot `index` into the cache. */
-static enum err seek_to(struct tape *t, int index)
+static enum err seek_to(struct recording *t, int index)
 {
-    int chain[TAPE_MAX_CHAIN];
+    int chain[RECORDING_MAX_CHAIN];
     int length = 0;
     int at = index;
     while (at != t->cached_index) {
-        if (length == TAPE_MAX_CHAIN) {
+        if (length == RECORDING_MAX_CHAIN) {
             return ERR_CORRUPT;
         }
         chain[length++] = at;
@@ -254,11 +254,12 @@ static enum err seek_to(struct tape *t, int index)
     return ERR_NONE;
 }
 
-enum err tape_load(struct tape *t, int index, const struct model **out, struct err_text *text)
+enum err recording_load(struct recording *t, int index, const struct model **out,
+                        struct err_text *text)
 {
-    ASSERT(index >= 0 && index < tape_count(t));
+    ASSERT(index >= 0 && index < recording_count(t));
     enum err e = seek_to(t, index);
-    e = e != ERR_NONE ? e : tape_decode(t->cached.data, t->cached.size, out);
+    e = e != ERR_NONE ? e : recording_decode(t->cached.data, t->cached.size, out);
     if (e != ERR_NONE) {
         err_set(text, "%.300s: the snapshot at byte %lld cannot be read: %s",
                 t->files[t->entries[index].file], (long long)t->entries[index].at, err_name(e));
@@ -266,14 +267,14 @@ enum err tape_load(struct tape *t, int index, const struct model **out, struct e
     return e;
 }
 
-void tape_newest(const char *folder, char *out, size_t size)
+void recording_find_newest(const char *folder, char *out, size_t size)
 {
     DIR *d = opendir(folder);
     struct dirent *entry;
     char newest[256] = "";
     out[0] = '\0';
     while (d != NULL && (entry = readdir(d)) != NULL) {
-        struct tape t = {0};
+        struct recording t = {0};
         char path[4096];
         if (entry->d_name[0] == '.' ||
             (size_t)snprintf(path, sizeof path, "%s/%s", folder, entry->d_name) >= sizeof path) {

@@ -17,12 +17,12 @@
 #include "console/model/model.h"
 
 enum {
-    TAPE_KEEP_MS = 3600000,
-    TAPE_FILE_MS = 600000,
-    TAPE_FILE_BYTES = 8 << 20,
-    TAPE_KEEP_BYTES = 64 << 20,
-    TAPE_KEY_EVERY = 32,
-    TAPE_MAX_SNAPSHOT_BYTES = 64 << 20
+    RECORDING_KEEP_MS = 3600000,
+    RECORDING_FILE_MS = 600000,
+    RECORDING_FILE_BYTES = 8 << 20,
+    RECORDING_KEEP_BYTES = 64 << 20,
+    RECORDING_KEYFRAME_INTERVAL = 32,
+    RECORDING_MAX_SNAPSHOT_BYTES = 64 << 20
 };
 
 struct recorder;
@@ -35,20 +35,21 @@ void recorder_free(struct recorder *r); /* Accepts NULL. */
  * I/O error is returned with `text` and stops the recording; later calls return ERR_NONE. */
 enum err recorder_add(struct recorder *r, const struct model *m, struct err_text *text);
 
-struct tape;
+struct recording;
 
 /* Opens one file, or all files in a directory in time order. Returns ERR_NOT_FOUND and sets `text`
  * if there are no snapshots. */
-enum err tape_open(const char *path, struct tape **out, struct err_text *text);
-void tape_close(struct tape *t); /* Accepts NULL. */
-int tape_count(const struct tape *t);
-int64_t tape_taken_ms(const struct tape *t, int index);
+enum err recording_open(const char *path, struct recording **out, struct err_text *text);
+void recording_close(struct recording *t); /* Accepts NULL. */
+int recording_count(const struct recording *t);
+int64_t recording_taken_ms(const struct recording *t, int index);
 /* Returns the index of the last snapshot taken before `at_ms`, or -1. */
-int tape_before(const struct tape *t, int64_t at_ms);
+int recording_index_before(const struct recording *t, int64_t at_ms);
 /* Loads snapshot `index`, which the caller must unref. Returns ERR_CORRUPT if it is unreadable. */
-enum err tape_load(struct tape *t, int index, const struct model **out, struct err_text *text);
+enum err recording_load(struct recording *t, int index, const struct model **out,
+                        struct err_text *text);
 
 /* Writes to `out` the subdirectory of `folder` for the most recently recorded cluster, or "". */
-void tape_newest(const char *folder, char *out, size_t size);
+void recording_find_newest(const char *folder, char *out, size_t size);
 
 #endif

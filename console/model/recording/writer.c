@@ -56,9 +56,9 @@ static uint64_t get_number(const uint8_t *in, int size)
     return value;
 }
 
-static void header_write(uint8_t out[TAPE_HEADER_BYTES], const struct tape_header *h)
+static void header_write(uint8_t out[RECORDING_HEADER_BYTES], const struct recording_header *h)
 {
-    memset(out, 0, TAPE_HEADER_BYTES);
+    memset(out, 0, RECORDING_HEADER_BYTES);
     put_number(out, h->compressed_bytes, 4);
     put_number(out + 4, h->uncompressed_bytes, 4);
     put_number(out + 8, h->crc, 4);
@@ -66,7 +66,7 @@ static void header_write(uint8_t out[TAPE_HEADER_BYTES], const struct tape_heade
     out[20] = h->keyframe;
 }
 
-bool tape_header_read(const uint8_t in[TAPE_HEADER_BYTES], struct tape_header *h)
+bool recording_header_read(const uint8_t in[RECORDING_HEADER_BYTES], struct recording_header *h)
 {
     h->compressed_bytes = (uint32_t)get_number(in, 4);
     h->uncompressed_bytes = (uint32_t)get_number(in + 4, 4);
@@ -74,8 +74,8 @@ bool tape_header_read(const uint8_t in[TAPE_HEADER_BYTES], struct tape_header *h
     h->taken_ms = (int64_t)get_number(in + 12, 8);
     h->keyframe = in[20] == 1;
     return in[20] <= 1 && in[21] == 0 && in[22] == 0 && in[23] == 0 && h->compressed_bytes > 0 &&
-           h->compressed_bytes <= TAPE_MAX_SNAPSHOT_BYTES && h->uncompressed_bytes > 0 &&
-           h->uncompressed_bytes <= TAPE_MAX_SNAPSHOT_BYTES && h->taken_ms > 0;
+           h->compressed_bytes <= RECORDING_MAX_SNAPSHOT_BYTES && h->uncompressed_bytes > 0 &&
+           h->uncompressed_bytes <= RECORDING_MAX_SNAPSHOT_BYTES && h->taken_ms > 0;
 }
 
 struct recorder *recorder_new(const char *folder, bool redacted)
@@ -130,12 +130,12 @@ static void prune(const char *folder, int64_t now_ms)
     struct old_file *files = NULL;
     size_t count = 0;
     size_t capacity = 0;
-    int64_t total = TAPE_FILE_BYTES;
+    int64_t total = RECORDING_FILE_BYTES;
     DIR *d = opendir(folder);
     struct dirent *entry;
     struct stat stat;
     while (d != NULL && (entry = readdir(d)) != NULL) {
-        if (strstr(entry->d_name, TAPE_SUFFIX) != NULL &&
+        if (strstr(entry->d_name, RECORDING_SUFFIX) != NULL &&
             fstatat(dirfd(d), entry->d_name, &stat, AT_SYMLINK_NOFOLLOW) == 0 &&
             S_ISREG(stat.st_mode)) {
             struct old_file *f = MEM_PUSH(files, count, capacity);
@@ -149,8 +149,8 @@ static void prune(const char *folder, int64_t now_ms)
     }
     for (size_t i = 0; i < count; i++) {
         int64_t began_ms = strtoll(files[i].name, NULL, 10);
-        bool old = now_ms - began_ms > TAPE_KEEP_MS + TAPE_FILE_MS;
-        if (old || total > TAPE_KEEP_BYTES) {
+        bool old = now_ms - began_ms > RECORDING_KEEP_MS + RECORDING_FILE_MS;
+        if (old || total > RECORDING_KEEP_BYTES) {
             unlinkat(dirfd(d), files[i].name, 0);
             total -= files[i].bytes;
         }
@@ -212,14 +212,15 @@ static enum err roll_file(struct recorder *r, const struct model *m, struct err_
     }
     prune(r->cluster_folder, m->taken_ms);
     snprintf(path, sizeof path, "%.3000s/%013" PRId64 "-%d%s", r->cluster_folder, m->taken_ms,
-             (int)getpid(), TAPE_SUFFIX);
+             (int)getpid(), RECORDING_SUFFIX);
     r->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (r->fd < 0 || write(r->fd, TAPE_KIND, TAPE_KIND_BYTES) != TAPE_KIND_BYTES) {
+    if (r->fd < 0 ||
+        write(r->fd, RECORDING_MAGIC, RECORDING_MAGIC_BYTES) != RECORDING_MAGIC_BYTES) {
         return stop_with_error(r, "write", path, text);
     }
     r->file_began_ms = m->taken_ms;
-    r->file_bytes = TAPE_KIND_BYTES;
-    r->since_keyframe = TAPE_KEY_EVERY; /* Every file starts with a keyframe. */
+    r->file_bytes = RECORDING_MAGIC_BYTES;
+    r->since_keyframe = RECORDING_KEYFRAME_INTERVAL; /* Every file starts with a keyframe. */
     return ERR_NONE;
 }
 
@@ -227,20 +228,20 @@ static size_t compress_snapshot(struct recorder *r, const struct bytes *plain, b
                                 struct bytes *out)
 {
     size_t bound = ZSTD_compressBound(plain->size);
-    bytes_extend(out, TAPE_HEADER_BYTES);
+    bytes_extend(out, RECORDING_HEADER_BYTES);
     bytes_extend(out, bound);
     ZSTD_CCtx_reset(r->compressor, ZSTD_reset_session_and_parameters);
     ZSTD_CCtx_setParameter(r->compressor, ZSTD_c_compressionLevel, 1);
     if (!keyframe) {
         /* The zstd window must cover both the dictionary and the input. */
         int log = 10;
-        while (log < TAPE_WINDOW_LOG && ((size_t)1 << log) < plain->size + r->previous.size) {
+        while (log < RECORDING_WINDOW_LOG && ((size_t)1 << log) < plain->size + r->previous.size) {
             log++;
         }
         ZSTD_CCtx_setParameter(r->compressor, ZSTD_c_windowLog, log);
         ZSTD_CCtx_refPrefix(r->compressor, r->previous.data, r->previous.size);
     }
-    size_t compressed = ZSTD_compress2(r->compressor, out->data + TAPE_HEADER_BYTES, bound,
+    size_t compressed = ZSTD_compress2(r->compressor, out->data + RECORDING_HEADER_BYTES, bound,
                                        plain->data, plain->size);
     ASSERT(!ZSTD_isError(compressed)); /* The buffer was sized with ZSTD_compressBound(). */
     return compressed;
@@ -251,20 +252,20 @@ static enum err write_snapshot(struct recorder *r, const struct model *m, struct
     struct bytes plain = {0};
     struct bytes out = {0};
     enum err e = ERR_NONE;
-    tape_encode(m, &plain);
-    if (plain.size > TAPE_MAX_SNAPSHOT_BYTES) {
+    recording_encode(m, &plain);
+    if (plain.size > RECORDING_MAX_SNAPSHOT_BYTES) {
         bytes_free(&plain);
         return ERR_NONE; /* Oversized snapshots are skipped. */
     }
-    bool keyframe = r->since_keyframe >= TAPE_KEY_EVERY;
+    bool keyframe = r->since_keyframe >= RECORDING_KEYFRAME_INTERVAL;
     size_t compressed = compress_snapshot(r, &plain, keyframe, &out);
-    struct tape_header header = {.compressed_bytes = (uint32_t)compressed,
-                                 .uncompressed_bytes = (uint32_t)plain.size,
-                                 .crc = crc32c(out.data + TAPE_HEADER_BYTES, compressed),
-                                 .taken_ms = m->taken_ms,
-                                 .keyframe = keyframe};
+    struct recording_header header = {.compressed_bytes = (uint32_t)compressed,
+                                      .uncompressed_bytes = (uint32_t)plain.size,
+                                      .crc = crc32c(out.data + RECORDING_HEADER_BYTES, compressed),
+                                      .taken_ms = m->taken_ms,
+                                      .keyframe = keyframe};
     header_write(out.data, &header);
-    size_t size = TAPE_HEADER_BYTES + compressed;
+    size_t size = RECORDING_HEADER_BYTES + compressed;
     errno = ENOSPC; /* A short write does not set errno, but means that the disk is full. */
     if (write(r->fd, out.data, size) != (ssize_t)size) {
         e = stop_with_error(r, "write to", r->cluster_folder, text);
@@ -285,8 +286,8 @@ enum err recorder_add(struct recorder *r, const struct model *m, struct err_text
         return ERR_NONE;
     }
     bool new_cluster = r->fd < 0 || strcmp(r->cluster_id, m->cluster_id) != 0;
-    if (new_cluster || r->file_bytes >= TAPE_FILE_BYTES ||
-        m->taken_ms - r->file_began_ms >= TAPE_FILE_MS) {
+    if (new_cluster || r->file_bytes >= RECORDING_FILE_BYTES ||
+        m->taken_ms - r->file_began_ms >= RECORDING_FILE_MS) {
         enum err e = roll_file(r, m, text);
         if (e != ERR_NONE) {
             return e;

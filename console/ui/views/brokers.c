@@ -22,9 +22,9 @@ static void state_value(const struct row *row, struct cell *c)
     const struct model_broker *b = row->item;
     const struct model *m = row->owner;
     /* If no broker responds, a last known state of "up" cannot be trusted. */
-    bool silent = b->alive && m->unanswered_ms != 0;
+    bool silent = b->alive && m->unreachable_ms != 0;
     cell_text(c, silent ? "silent" : model_broker_state(b));
-    c->style = b->alive && !silent && b->silent_ms == 0 ? STYLE_GOOD : STYLE_CRITICAL;
+    c->style = b->alive && !silent && b->unresponsive_since_ms == 0 ? STYLE_GOOD : STYLE_CRITICAL;
 }
 
 static void rack_value(const struct row *row, struct cell *c)
@@ -120,10 +120,11 @@ static void restart_value(const struct row *row, struct cell *c)
     if (!b->alive && !b->fenced) {
         cell_text(c, glyph(GLYPH_NONE));
         c->style = STYLE_DIM;
-    } else if (m->unanswered_ms != 0) {
+    } else if (m->unreachable_ms != 0) {
         cell_text(c, NULL);
-    } else if (b->silent_ms != 0) {
-        text_add(c->text, "no reply for %s", text_age(model_now_ms(m) - b->silent_ms, age));
+    } else if (b->unresponsive_since_ms != 0) {
+        text_add(c->text, "no reply for %s",
+                 text_age(model_now_ms(m) - b->unresponsive_since_ms, age));
     } else if (b->stop_no_quorum) {
         cell_text(c, "no: quorum loss");
         c->style = STYLE_CRITICAL;
@@ -168,7 +169,7 @@ static void load(struct view *v)
 static bool has_problem(const struct row *row)
 {
     const struct model_broker *b = row->item;
-    return !b->alive || b->silent_ms != 0 || b->out_of_sync > 0;
+    return !b->alive || b->unresponsive_since_ms != 0 || b->out_of_sync > 0;
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)

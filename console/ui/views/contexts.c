@@ -11,8 +11,10 @@ static void health_value(const struct row *row, struct cell *c)
 {
     const struct view_context *x = row->item;
     bool has_data = model_known(x->age_ms);
-    cell_text(c, x->silent ? "no answer" : has_data ? model_verdict_name(x->verdict) : NULL);
-    c->style = x->silent ? STYLE_CRITICAL : has_data ? view_severity_style(x->verdict) : STYLE_DIM;
+    cell_text(c, x->unreachable ? "no answer" : has_data ? model_health_name(x->health) : NULL);
+    c->style = x->unreachable ? STYLE_CRITICAL
+               : has_data     ? view_severity_style(x->health)
+                              : STYLE_DIM;
 }
 
 static void age_value(const struct row *row, struct cell *c)
@@ -27,13 +29,13 @@ static void age_value(const struct row *row, struct cell *c)
 static void bootstrap_value(const struct row *row, struct cell *c)
 {
     const struct view_context *x = row->item;
-    cell_text(c, x->where);
+    cell_text(c, x->bootstrap);
 }
 
 static void problem_value(const struct row *row, struct cell *c)
 {
     const struct view_context *x = row->item;
-    cell_text(c, x->why);
+    cell_text(c, x->problem);
 }
 
 static const struct column columns[] = {
@@ -55,7 +57,7 @@ static void load(struct view *v)
 static bool has_problem(const struct row *row)
 {
     const struct view_context *x = row->item;
-    return x->silent || x->verdict != MODEL_VERDICT_OK;
+    return x->unreachable || x->health != MODEL_HEALTH_OK;
 }
 
 static bool header_line(const struct view *v, int index, struct cell *line)

@@ -9,7 +9,7 @@ static void time_value(const struct row *row, struct cell *c)
 {
     const struct model_event *e = row->item;
     char when[TEXT_MAX];
-    const char *clock = strchr(moment_text(e->at_ms, when), ' ');
+    const char *clock = strchr(time_format_local(e->at_ms, when), ' ');
     cell_text(c, clock == NULL ? when : clock + 1);
     c->number = e->at_ms;
     c->numeric = true;
@@ -33,7 +33,7 @@ static void what_value(const struct row *row, struct cell *c)
 {
     const struct model_event *e = row->item;
     cell_text(c, e->what);
-    c->style = e->severity == MODEL_VERDICT_OK ? STYLE_NORMAL : view_severity_style(e->severity);
+    c->style = e->severity == MODEL_HEALTH_OK ? STYLE_NORMAL : view_severity_style(e->severity);
 }
 
 static const struct column columns[] = {
@@ -57,7 +57,7 @@ static void load(struct view *v)
 static bool has_problem(const struct row *row)
 {
     const struct model_event *e = row->item;
-    return e->severity != MODEL_VERDICT_OK;
+    return e->severity != MODEL_HEALTH_OK;
 }
 
 static bool header_line(const struct view *v, int index, struct cell *line)

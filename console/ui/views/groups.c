@@ -33,9 +33,9 @@ static void coordinator_value(const struct row *row, struct cell *c)
 static void members_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
-    cell_number(c, g->members_state == MODEL_READ      ? g->member_count
-                   : g->members_state == MODEL_REFUSED ? MODEL_DENIED
-                                                       : MODEL_UNKNOWN);
+    cell_number(c, g->members_state == MODEL_READ           ? g->member_count
+                   : g->members_state == MODEL_UNAUTHORIZED ? MODEL_DENIED
+                                                            : MODEL_UNKNOWN);
 }
 
 static void lag_value(const struct row *row, struct cell *c)

@@ -23,7 +23,7 @@ static void help_value(const struct row *row, struct cell *c)
 {
     if (row->id.number == IS_COMMAND) {
         const struct command *command = row->item;
-        text_add(c->text, "%s%s%s", command->words, command->words[0] == '\0' ? "" : ": ",
+        text_add(c->text, "%s%s%s", command->synopsis, command->synopsis[0] == '\0' ? "" : ": ",
                  command->help);
         return;
     }

@@ -19,7 +19,7 @@ static void time_value(const struct row *row, struct cell *c)
 {
     const struct message *m = row->item;
     cell_number(c, m->timestamp_ms);
-    moment_text(m->timestamp_ms, c->text);
+    time_format_local(m->timestamp_ms, c->text);
 }
 
 static void part_value(const struct row *row, struct message_part part, struct cell *c)
@@ -29,7 +29,7 @@ static void part_value(const struct row *row, struct message_part part, struct c
         cell_text(c, "null");
         c->style = STYLE_DIM;
     } else {
-        messages_line(part, v->format, c->text, sizeof c->text);
+        record_page_format_line(part, v->format, c->text, sizeof c->text);
     }
 }
 
@@ -58,7 +58,7 @@ static void headers_value(const struct row *row, struct cell *c)
     const struct view *v = row->owner;
     char line[TEXT_MAX];
     for (int i = 0; i < m->header_count; i++) {
-        messages_line(m->headers[i].value, v->format, line, sizeof line);
+        record_page_format_line(m->headers[i].value, v->format, line, sizeof line);
         text_add(c->text, "%s%s=%s", i == 0 ? "" : ", ", m->headers[i].key, line);
     }
 }
@@ -66,7 +66,7 @@ static void headers_value(const struct row *row, struct cell *c)
 static void size_value(const struct row *row, struct cell *c)
 {
     const struct message *m = row->item;
-    cell_size(c, m->value.whole < 0 ? MODEL_NONE : m->value.whole);
+    cell_size(c, m->value.full_size < 0 ? MODEL_NONE : m->value.full_size);
 }
 
 static const struct column columns[] = {
@@ -77,7 +77,7 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
-    v->table.at_end = v->from.kind == MESSAGES_TAIL;
+    v->table.at_end = v->from.kind == RECORD_PAGE_TAIL;
     for (size_t i = 0; v->messages != NULL && i < v->messages->count; i++) {
         const struct message *m = &v->messages->items[i];
         table_add(&v->table, (struct row){{"", m->offset}, m, v});
@@ -98,17 +98,17 @@ static void add_start_position(const struct view *v, char out[TEXT_MAX])
 {
     char when[TEXT_MAX];
     switch (v->from.kind) {
-    case MESSAGES_TAIL:
+    case RECORD_PAGE_TAIL:
         text_add(out, "last %" PRId64 ", following", v->from.value);
         break;
-    case MESSAGES_EARLIEST:
+    case RECORD_PAGE_EARLIEST:
         text_add(out, "from the earliest offset");
         break;
-    case MESSAGES_OFFSET:
+    case RECORD_PAGE_OFFSET:
         text_add(out, "from offset %" PRId64 " onwards", v->from.value);
         break;
-    case MESSAGES_TIME:
-        text_add(out, "since %s", moment_text(v->from.value, when));
+    case RECORD_PAGE_TIME:
+        text_add(out, "since %s", time_format_local(v->from.value, when));
         break;
     }
 }
@@ -116,14 +116,14 @@ static void add_start_position(const struct view *v, char out[TEXT_MAX])
 static bool head(const struct view *v, int index, struct cell *line)
 {
     char number[TEXT_MAX];
-    const struct messages *m = v->messages;
+    const struct record_page *m = v->messages;
     if (index == 0) {
         add_start_position(v, line->text);
         if (m != NULL) {
             text_add(line->text, "; log offsets %s", text_number(m->log_start, number));
             text_add(line->text, " to %s", text_number(m->log_end, number));
         }
-        text_add(line->text, "; format %s", messages_format_name(v->format));
+        text_add(line->text, "; format %s", record_page_format_name(v->format));
         return true;
     }
     if (index == 1 && (m == NULL || m->error != NULL)) {
@@ -204,12 +204,12 @@ static void add_part(struct lines *lines, const struct view *v, const char *titl
     if (part.size < 0) {
         text_add(head, ": null");
     } else {
-        text_add(head, ", %d bytes%s", (int)part.whole,
-                 part.whole > part.size ? " (truncated)" : "");
+        text_add(head, ", %d bytes%s", (int)part.full_size,
+                 part.full_size > part.size ? " (truncated)" : "");
     }
     add_text(lines, STYLE_HEADING, (const uint8_t *)head, strlen(head));
     if (part.size > 0) {
-        messages_lines(part, v->format, &body);
+        record_page_format_full(part, v->format, &body);
         add_text(lines, STYLE_NORMAL, body.data, body.size);
     }
     bytes_free(&body);
@@ -253,8 +253,8 @@ static bool message_head(const struct view *v, int index, struct cell *line)
         return false;
     }
     text_add(line->text, "offset %" PRId64 ", %s, compressed: %s; format %s", m->offset,
-             moment_text(m->timestamp_ms, when), m->codec == NULL ? "no" : m->codec,
-             messages_format_name(v->format));
+             time_format_local(m->timestamp_ms, when), m->codec == NULL ? "no" : m->codec,
+             record_page_format_name(v->format));
     text_add(line->text, "%s%s", m->marker == NULL ? "" : "; ", m->marker == NULL ? "" : m->marker);
     return true;
 }

@@ -26,8 +26,8 @@ static void severity_value(const struct row *row, struct cell *c)
     const struct line *l = row->item;
     if (is_reason(l)) {
         cell_text(c, model_severity_name(l->reason.severity));
-        c->style = l->reason.severity == MODEL_VERDICT_OK ? STYLE_NORMAL
-                                                          : view_severity_style(l->reason.severity);
+        c->style = l->reason.severity == MODEL_HEALTH_OK ? STYLE_NORMAL
+                                                         : view_severity_style(l->reason.severity);
     }
     c->number = (int64_t)l->reason.severity;
     c->numeric = true;
@@ -37,7 +37,7 @@ static void severity_value(const struct row *row, struct cell *c)
  * out. */
 static enum style text_style(const struct line *l)
 {
-    return l->reason.id == MODEL_REASON_NO_ANSWER ? STYLE_CRITICAL : STYLE_NORMAL;
+    return l->reason.id == MODEL_REASON_UNREACHABLE ? STYLE_CRITICAL : STYLE_NORMAL;
 }
 
 static void what_value(const struct row *row, struct cell *c)
@@ -62,7 +62,7 @@ static void since_value(const struct row *row, struct cell *c)
     const struct model *m = row->owner;
     char age[TEXT_MAX];
     int64_t age_ms = model_now_ms(m) - l->reason.since_ms;
-    bool before = l->reason.since_ms == m->first_ms && l->reason.id != MODEL_REASON_NO_ANSWER;
+    bool before = l->reason.since_ms == m->first_ms && l->reason.id != MODEL_REASON_UNREACHABLE;
     c->number = l->reason.since_ms == 0 ? 0 : age_ms;
     c->numeric = true;
     if (l->reason.since_ms != 0 && model_now_ms(m) > m->first_ms) {
@@ -100,7 +100,7 @@ static void quorum_line(const struct model *m, struct line *l)
     int64_t behind = 0;
     if (m->parts[MODEL_QUORUM].read_ms == 0) {
         l->reason.count =
-            m->parts[MODEL_QUORUM].state == MODEL_REFUSED ? MODEL_DENIED : MODEL_UNKNOWN;
+            m->parts[MODEL_QUORUM].state == MODEL_UNAUTHORIZED ? MODEL_DENIED : MODEL_UNKNOWN;
         return;
     }
     l->reason.count = q->node_count;
@@ -110,8 +110,8 @@ static void quorum_line(const struct model *m, struct line *l)
     if (q->leader != MODEL_NO_BROKER) {
         const struct model_voters n = model_count_voters(m);
         char voters_up[40] = "";
-        if (n.heard < n.all) {
-            snprintf(voters_up, sizeof voters_up, "%d of %d up, ", n.heard, n.all);
+        if (n.active < n.all) {
+            snprintf(voters_up, sizeof voters_up, "%d of %d up, ", n.active, n.all);
         }
         snprintf(l->note, sizeof l->note, "leader %d, %slag %lld", (int)q->leader, voters_up,
                  (long long)behind);
@@ -137,7 +137,7 @@ static void rate_line(const struct model *m, struct line *l)
     char spark[TEXT_MAX];
     l->reason.count = model_known(m->rate_milli) ? m->rate_milli / 1000 : m->rate_milli;
     snprintf(l->note, sizeof l->note, "%s",
-             text_spark(m->spark, m->spark_count, SPARK_CELLS, spark));
+             text_sparkline(m->spark, m->spark_count, SPARK_CELLS, spark));
     l->spark = true;
 }
 
@@ -171,7 +171,7 @@ static enum view_id detail_view(enum model_reason_id id)
 {
     switch (id) {
     case MODEL_REASON_NONE:
-    case MODEL_REASON_NO_ANSWER:
+    case MODEL_REASON_UNREACHABLE:
     case MODEL_REASON_UNREAD:
     case MODEL_REASON_COUNT:
         return VIEW_OVERVIEW;
@@ -182,7 +182,7 @@ static enum view_id detail_view(enum model_reason_id id)
     case MODEL_REASON_NOT_PREFERRED:
         return VIEW_PARTITIONS;
     case MODEL_REASON_NO_QUORUM:
-    case MODEL_REASON_VOTER_SILENT:
+    case MODEL_REASON_VOTER_UNRESPONSIVE:
     case MODEL_REASON_VOTER_BEHIND:
         return VIEW_QUORUM;
     case MODEL_REASON_DIR_FAILED:
@@ -190,13 +190,13 @@ static enum view_id detail_view(enum model_reason_id id)
         return VIEW_LOG_DIRS;
     case MODEL_REASON_MISSING:
     case MODEL_REASON_FENCED:
-    case MODEL_REASON_SILENT:
+    case MODEL_REASON_UNRESPONSIVE:
         return VIEW_BROKERS;
     case MODEL_REASON_GROUP_BEHIND:
         return VIEW_GROUPS;
     case MODEL_REASON_THROTTLED:
         return VIEW_TOPICS;
-    case MODEL_REASON_MOVING:
+    case MODEL_REASON_REASSIGNING:
         return VIEW_REASSIGNMENTS;
     }
     UNREACHABLE("no such reason");
@@ -237,10 +237,9 @@ static bool header_line(const struct view *v, int index, struct cell *line)
 {
     const struct row *row = table_selected(&v->table);
     if (index == 0) {
-        enum model_verdict health = model_judge(v->model);
-        text_add(line->text, "health   %s", model_verdict_name(health));
-        line->style =
-            health == MODEL_VERDICT_UNKNOWN ? STYLE_CRITICAL : view_severity_style(health);
+        enum model_health health = model_evaluate_health(v->model);
+        text_add(line->text, "health   %s", model_health_name(health));
+        line->style = health == MODEL_HEALTH_UNKNOWN ? STYLE_CRITICAL : view_severity_style(health);
         return true;
     }
     /* Show the selected problem's cause, since a narrow window hides that column. The line is
@@ -252,7 +251,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
                      l->reason.cause);
         } else if (l != NULL && l->reason.id == MODEL_REASON_UNREAD) {
             char safe[TEXT_MAX]; /* The error may be too long for its column. */
-            text_add(line->text, "%-8s %s", "unknown", text_safe(l->reason.what, safe));
+            text_add(line->text, "%-8s %s", "unknown", text_sanitize(l->reason.what, safe));
         } else {
             text_add(line->text, " ");
         }

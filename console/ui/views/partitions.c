@@ -84,7 +84,7 @@ static void add_lag(struct cell *c, const struct model_replica *r, struct model_
     text_add(c->text, "%d:%s%s", (int)r->broker, upper_bound ? "<" : "",
              text_number(upper_bound ? lag.noise + 1 : lag.records, text));
     if (behind && !upper_bound) {
-        const struct model_pace *pace = model_pace_of(r);
+        const struct model_replica_progress *pace = model_replica_progress_of(r);
         text_add(c->text, "%s", view_trend_arrow(pace->lag_trend));
         if (model_known(pace->lag_ms) && pace->lag_ms >= 1000) {
             text_add(c->text, "~%s", text_age(pace->lag_ms, text));
@@ -184,7 +184,7 @@ static bool leader_is_unresponsive(const struct row *row)
 {
     const struct model_partition *p = row->item;
     const struct model_broker *b = model_find_broker(row->owner, p->leader);
-    return b != NULL && b->alive && b->silent_ms != 0;
+    return b != NULL && b->alive && b->unresponsive_since_ms != 0;
 }
 
 static void state_value(const struct row *row, struct cell *c)
@@ -196,7 +196,7 @@ static void state_value(const struct row *row, struct cell *c)
     c->number = (int64_t)fault;
     c->numeric = true;
     c->style = silent ? STYLE_WARNING : view_fault_style(fault);
-    if (model_is_moving(p)) {
+    if (model_is_reassigning(p)) {
         cell_text(c, "moving");
         text_add(c->text, "%s%s", fault == MODEL_HEALTHY ? "" : ", ",
                  fault == MODEL_HEALTHY ? "" : view_fault_name(fault));
@@ -256,7 +256,7 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     to->id = VIEW_MESSAGES;
     to->topic = row->id.name;
     to->partition = (int32_t)row->id.number;
-    return messages_read_from("", 0, &to->from);
+    return record_page_parse_start("", 0, &to->from);
 }
 
 const struct view_ops view_partitions = {

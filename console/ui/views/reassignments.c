@@ -61,7 +61,7 @@ static struct progress progress_of(const struct model_partition *p)
             continue;
         }
         sum.lag = model_sum(sum.lag, model_lag_of(p, r).records);
-        const struct model_pace *pace = model_pace_of(r);
+        const struct model_replica_progress *pace = model_replica_progress_of(r);
         sum.rate = model_sum(sum.rate, pace->size_rate);
         sum.lag_ms = pace->lag_ms > sum.lag_ms ? pace->lag_ms : sum.lag_ms;
         if (leader != NULL && model_known(leader->size_bytes)) {
@@ -129,7 +129,7 @@ static void load(struct view *v)
     for (int i = 0; i < v->model->topic_count; i++) {
         const struct model_topic *t = &v->model->topics[i];
         for (int j = 0; j < t->partition_count; j++) {
-            if (model_is_moving(&t->partitions[j])) {
+            if (model_is_reassigning(&t->partitions[j])) {
                 struct row row = {
                     {t->name, t->partitions[j].partition}, &t->partitions[j], v->model};
                 table_add(&v->table, row);
@@ -168,7 +168,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     }
     line->style = topics > 0 ? STYLE_WARNING : STYLE_NORMAL;
     if (index == 0) {
-        bool known = v->model->parts[MODEL_MOVES].state == MODEL_READ;
+        bool known = v->model->parts[MODEL_REASSIGNMENTS].state == MODEL_READ;
         text_add(line->text, "%s",
                  v->table.row_count > 0 ? "copying"
                  : known                ? "no reassignments in progress"
@@ -190,8 +190,8 @@ const struct view_ops view_reassignments = {
     .columns = columns,
     .column_count = sizeof columns / sizeof *columns,
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS |
-             1u << MODEL_CONFIGS | 1u << MODEL_SETTINGS | 1u << MODEL_MOVES,
-    .rows_from = MODEL_MOVES,
+             1u << MODEL_CONFIGS | 1u << MODEL_SETTINGS | 1u << MODEL_REASSIGNMENTS,
+    .rows_from = MODEL_REASSIGNMENTS,
     .row_partitions = true,
     .elects = VIEW_ELECTS_PARTITION,
     .load = load,

@@ -71,7 +71,7 @@ const char *view_required_acls(enum model_part_id part)
             ("DescribeGroups, ConsumerGroupDescribe, OffsetFetch (DESCRIBE on groups and topics)"),
         [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
         [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",
-        [MODEL_MOVES] = "ListPartitionReassignments (DESCRIBE on the cluster)",
+        [MODEL_REASSIGNMENTS] = "ListPartitionReassignments (DESCRIBE on the cluster)",
     };
     ASSERT((int)part >= 0 && part < MODEL_PART_COUNT && needs[part] != NULL);
     return needs[part];
@@ -111,7 +111,7 @@ struct view *view_new(const struct view_target *to)
     v->scope.reason = to->reason;
     v->scope.partition = to->partition;
     v->scope.offset = to->offset;
-    v->messages = to->messages == NULL ? NULL : messages_ref(to->messages);
+    v->messages = to->messages == NULL ? NULL : record_page_ref(to->messages);
     v->from = to->from;
     v->wants_messages = to->id == VIEW_MESSAGES && to->messages == NULL;
     table_init(&v->table, v->ops->columns, v->ops->column_count);
@@ -126,7 +126,7 @@ void view_free(struct view *v)
     table_free(&v->table);
     model_unref(v->model);
     mem_free(v->extra);
-    messages_unref(v->messages);
+    record_page_unref(v->messages);
     mem_free(v->scope.topic);
     mem_free(v->scope.group);
     mem_free(v);
@@ -148,7 +148,7 @@ void view_show(struct view *v, const struct model *m)
 {
     const struct model *before = v->model;
     v->model = m == NULL ? NULL : model_ref(m);
-    v->table.stale = m != NULL && m->unanswered_ms != 0 && v->ops->parts != 0;
+    v->table.stale = m != NULL && m->unreachable_ms != 0 && v->ops->parts != 0;
     view_reload(v);
     model_unref(before);
 }
@@ -162,17 +162,17 @@ void view_release_snapshot(struct view *v)
     v->model = NULL;
 }
 
-void view_set_messages(struct view *v, const struct messages *m)
+void view_set_messages(struct view *v, const struct record_page *m)
 {
     if (v->id != VIEW_MESSAGES || strcmp(v->scope.topic, m->topic) != 0 ||
         v->scope.partition != m->partition || v->from.kind != m->from.kind ||
         v->from.value != m->from.value) {
         return;
     }
-    const struct messages *before = v->messages;
-    v->messages = messages_ref(m);
+    const struct record_page *before = v->messages;
+    v->messages = record_page_ref(m);
     view_reload(v);
-    messages_unref(before);
+    record_page_unref(before);
 }
 
 char *view_title(const struct view *v, char out[TEXT_MAX])
@@ -184,13 +184,13 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     }
     text_add(out, "%s", v->ops->name);
     if (v->scope.topic != NULL) {
-        text_add(out, " of %s", text_safe(v->scope.topic, safe));
+        text_add(out, " of %s", text_sanitize(v->scope.topic, safe));
     }
     if (v->id == VIEW_MESSAGES || v->id == VIEW_MESSAGE) {
         text_add(out, "-%d", (int)v->scope.partition);
     }
     if (v->scope.group != NULL) {
-        text_add(out, " %s", text_safe(v->scope.group, safe));
+        text_add(out, " %s", text_sanitize(v->scope.group, safe));
     }
     if (v->scope.broker != MODEL_NO_BROKER) {
         text_add(out, " on broker %d", (int)v->scope.broker);
@@ -208,7 +208,7 @@ bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m)
 {
     char age[TEXT_MAX];
     int64_t age_ms = model_now_ms(m) - read_ms;
-    bool stale = read_ms != 0 && age_ms > MODEL_SILENT_MS;
+    bool stale = read_ms != 0 && age_ms > MODEL_UNRESPONSIVE_MS;
     if (stale) {
         text_add(c->text, "@%s", text_age(age_ms, age));
         c->style = STYLE_WARNING;
@@ -231,15 +231,15 @@ enum style view_progress_style(enum model_progress progress)
     return progress >= MODEL_STALLED ? STYLE_CRITICAL : STYLE_WARNING;
 }
 
-enum style view_severity_style(enum model_verdict severity)
+enum style view_severity_style(enum model_health severity)
 {
     switch (severity) {
-    case MODEL_VERDICT_OK:
+    case MODEL_HEALTH_OK:
         return STYLE_GOOD;
-    case MODEL_VERDICT_CRITICAL:
+    case MODEL_HEALTH_CRITICAL:
         return STYLE_CRITICAL;
-    case MODEL_VERDICT_WARNING:
-    case MODEL_VERDICT_UNKNOWN:
+    case MODEL_HEALTH_WARNING:
+    case MODEL_HEALTH_UNKNOWN:
         break;
     }
     return STYLE_WARNING;

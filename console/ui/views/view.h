@@ -46,11 +46,11 @@ struct view_scope {
 /* The last known state of one cluster from console.ini. */
 struct view_context {
     const char *name;
-    const char *where;
-    const char *why; /* The connection error or the worst health problem, or "". */
-    enum model_verdict verdict;
-    int64_t age_ms; /* Age of the data; MODEL_UNKNOWN before the first response. */
-    bool silent;    /* The cluster is currently unreachable. */
+    const char *bootstrap;
+    const char *problem; /* The connection error or the worst health problem, or "". */
+    enum model_health health;
+    int64_t age_ms;   /* Age of the data; MODEL_UNKNOWN before the first response. */
+    bool unreachable; /* The cluster is currently unreachable. */
 };
 struct view_contexts {
     const struct view_context *items;
@@ -69,10 +69,10 @@ struct view {
     const struct view_ops *opened_from;
     void *extra; /* Storage for rows that are not model objects; freed on every reload. */
     /* Records are not part of a snapshot. The application fetches them (record_loader.h). */
-    const struct messages *messages; /* A reference; NULL until the records arrive. */
-    struct messages_from from;
+    const struct record_page *messages; /* A reference; NULL until the records arrive. */
+    struct record_page_start from;
     bool wants_messages; /* The application should fetch records starting at `from`. */
-    enum messages_format format;
+    enum record_page_format format;
     const struct view_contexts *contexts; /* Borrowed; NULL until the contexts are loaded. */
 };
 
@@ -82,8 +82,8 @@ struct view_target {
     const char *topic;
     int32_t partition;
     int64_t offset;
-    const struct messages *messages; /* Borrowed; NULL if they must be fetched. */
-    struct messages_from from;
+    const struct record_page *messages; /* Borrowed; NULL if they must be fetched. */
+    struct record_page_start from;
     const char *group;
     int32_t broker;
     enum model_reason_id reason;
@@ -162,7 +162,7 @@ void view_release_snapshot(struct view *v);
 void view_reload(struct view *v);
 /* Displays fetched records and takes a reference. Ignores them if the view now shows a different
  * partition or start position. */
-void view_set_messages(struct view *v, const struct messages *m);
+void view_set_messages(struct view *v, const struct record_page *m);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */
 char *view_title(const struct view *v, char out[TEXT_MAX]);
 
@@ -172,7 +172,7 @@ bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m);
 /* Formatting helpers shared by several views. */
 const char *view_trend_arrow(enum model_trend trend); /* An arrow, or "" if steady. */
 enum style view_progress_style(enum model_progress progress);
-enum style view_severity_style(enum model_verdict severity);
+enum style view_severity_style(enum model_health severity);
 const char *view_fault_name(enum model_fault fault);
 enum style view_fault_style(enum model_fault fault);
 /* A view_ops.open function that opens the partitions of the topic named by the row id. */

@@ -45,7 +45,7 @@ struct partition_state {
 struct producer {
     uv_loop_t loop;
     uv_timer_t tick;
-    struct asker *asker;
+    struct admin_client *asker;
     const char *topic;
     const char *name;
     int partitions;
@@ -74,7 +74,7 @@ static int64_t now_us(void)
     return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
-static void on_metadata(void *ctx, const struct client_answer *result)
+static void on_metadata(void *ctx, const struct client_result *result)
 {
     struct producer *p = ctx;
     const struct metadata_response *r = result->response;
@@ -101,7 +101,7 @@ static void request_metadata(struct producer *p)
     p->metadata.topics.items = &p->metadata_topic;
     p->metadata.topics.count = 1;
     struct client_request request = client_request_of(3, &p->metadata, REQUEST_MS, on_metadata, p);
-    asker_send(p->asker, cluster_any(), &request);
+    admin_client_send(p->asker, cluster_any(), &request);
 }
 
 static void send_batch(struct partition_state *state);
@@ -128,7 +128,7 @@ static void retry_later(struct partition_state *state)
     request_metadata(state->producer);
 }
 
-static void on_produced(void *ctx, const struct client_answer *result)
+static void on_produced(void *ctx, const struct client_result *result)
 {
     struct partition_state *state = ctx;
     const struct produce_response *r = result->response;
@@ -189,7 +189,7 @@ static void send_batch(struct partition_state *state)
         client_request_of(0, &state->request, REQUEST_MS, on_produced, state);
     request.min_version = 3;
     request.max_version = p->use_leader_hints ? 12 : 9;
-    asker_send(p->asker, cluster_broker(state->leader), &request);
+    admin_client_send(p->asker, cluster_broker(state->leader), &request);
 }
 
 static void generate_records(struct producer *p)
@@ -224,7 +224,7 @@ static void on_tick(uv_timer_t *timer)
     if (stopping && idle) {
         uv_timer_stop(&p->tick);
         uv_close((uv_handle_t *)&p->tick, NULL);
-        asker_free(p->asker);
+        admin_client_free(p->asker);
     }
 }
 
@@ -251,7 +251,7 @@ int main(int argc, char **argv)
             .producer = &p, .partition = i, .leader = -1, .next = i, .backoff_ms = BACKOFF_MS};
     }
     uv_loop_init(&p.loop);
-    if (asker_new(&p.loop, argv[1], NULL, &p.asker, &error_text) != ERR_NONE) {
+    if (admin_client_new(&p.loop, argv[1], NULL, &p.asker, &error_text) != ERR_NONE) {
         fprintf(stderr, "%s\n", error_text.text);
         return 2;
     }

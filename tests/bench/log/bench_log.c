@@ -10,7 +10,7 @@
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/wire/batch.h"
 #include "tests/bench/log/baseline.h"
 
@@ -68,7 +68,7 @@ static void on_done(void *ctx, enum err error, const struct err_text *text)
     ((struct bench *)ctx)->waiting--;
 }
 
-static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct bench *b = ctx;
     check(found->error, &found->text);
@@ -83,7 +83,7 @@ static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *f
 
 static int64_t recovered;
 
-static void on_log(void *ctx, struct log *log, const struct log_opened *opened)
+static void on_log(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct part *part = ctx;
     (void)log;
@@ -92,11 +92,11 @@ static void on_log(void *ctx, struct log *log, const struct log_opened *opened)
     part->bench->waiting--;
 }
 
-static void on_log_line(void *ctx, enum trace_level level, const char *line)
+static void on_log_line(void *ctx, enum logger_level level, const char *line)
 {
     struct bench *b = ctx;
     b->compacted = b->compacted || strncmp(line, "compacted ", 10) == 0;
-    if (level <= TRACE_WARN || b->compacted) {
+    if (level <= LOGGER_WARN || b->compacted) {
         fprintf(stderr, "%s\n", line);
     }
 }
@@ -278,7 +278,7 @@ static void bench_read(struct bench *b)
         struct log_read read = {.offset = at,
                                 .limit_offset = INT64_MAX,
                                 .max_bytes = 1 << 20,
-                                .whole_first = true,
+                                .min_one_batch = true,
                                 .done = on_read,
                                 .ctx = b};
         b->waiting++;
@@ -357,7 +357,7 @@ static void bench_commits(struct bench *b, int partitions)
 static void bench_compaction(struct bench *b, int64_t bytes)
 {
     struct log_config config = log_config_default();
-    struct log_cleaner cleaner = log_cleaner_default();
+    struct log_cleaner_config cleaner = log_cleaner_config_default();
     struct rng rng;
     config.flush_messages = INT64_MAX;
     config.segment_bytes = 64 << 20;
@@ -379,17 +379,17 @@ static void bench_compaction(struct bench *b, int64_t bytes)
     while (log_end(b->parts[0].log) < log_assigned_end(b->parts[0].log)) {
         run_loop_once(b);
     }
-    log_note_high_watermark(b->parts[0].log, log_end(b->parts[0].log));
+    log_set_high_watermark(b->parts[0].log, log_end(b->parts[0].log));
     close_log(b, 0); /* A clean close checkpoints the recovery point. */
     close_dir(b);
     open_dir(b);
     open_log(b, 0, "compact", &config);
-    log_note_high_watermark(b->parts[0].log, log_end(b->parts[0].log));
+    log_set_high_watermark(b->parts[0].log, log_end(b->parts[0].log));
     int64_t size = log_bytes(b->parts[0].log);
     char path[4200];
     snprintf(path, sizeof path, "%s/compact-0/%020d.log", b->data, 0);
     struct cost baseline = baseline_copy(b->dir_path, path, 64 << 20, 1 << 20);
-    cleaner = log_cleaner_default();
+    cleaner = log_cleaner_config_default();
     cleaner.backoff_ms = 1;
     log_dir_configure_cleaner(b->dir, &cleaner);
     struct cost before = cost_now();
@@ -415,7 +415,7 @@ int main(int argc, char **argv)
     }
     int64_t bytes = (argc == 3 ? atoll(argv[2]) : 2048) << 20;
     struct bench *b = mem_zalloc(sizeof *b);
-    struct trace trace = {.level = TRACE_INFO, .sink = on_log_line, .ctx = b};
+    struct logger logger = {.level = LOGGER_INFO, .sink = on_log_line, .ctx = b};
     struct err_text text;
     b->dir_path = argv[1];
     snprintf(b->data, sizeof b->data, "%s/data", argv[1]);
@@ -424,7 +424,7 @@ int main(int argc, char **argv)
         return 1;
     }
     b->latencies = mem_array(LATENCIES_MAX, sizeof *b->latencies);
-    b->os = os_open(&trace, &text);
+    b->os = os_open(&logger, &text);
     ASSERT(b->os != NULL);
     b->env = os_env(b->os);
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -113,7 +113,7 @@ static void check_snapshot(const struct image_history *history, const struct ser
         report_violation(status, "snapshot: server %d has %s, which cannot be read: %s", server->id,
                          path, text.text);
     }
-    image_stand_at(image, id.end_offset - 1, id.epoch, 0);
+    image_set_position(image, id.end_offset - 1, id.epoch, 0);
     if (!status->failed && !image_equal(image, committed)) {
         report_violation(status, "snapshot %s on server %d differs from the committed metadata",
                          path, server->id);

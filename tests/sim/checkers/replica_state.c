@@ -120,7 +120,7 @@ static void check_quorum(struct checker *checker, struct server *server)
     struct tracked_log *tracked = &checker->logs[0];
     /* A single voter becomes leader before that state is durable, but other nodes cannot observe
      * its leadership until then. */
-    if (quorum_role(quorum) == QUORUM_LEADER && quorum_lead_recorded(quorum) &&
+    if (quorum_role(quorum) == QUORUM_LEADER && quorum_leadership_is_durable(quorum) &&
         cursor->epoch != quorum_epoch(quorum)) {
         cursor->epoch = quorum_epoch(quorum);
         if (tracked_log_record_leader(tracked, server, cursor->epoch)) {
@@ -128,7 +128,7 @@ static void check_quorum(struct checker *checker, struct server *server)
             faults_on_new_leader(checker->u, server, 0);
         }
     }
-    int64_t delivered = quorum_delivered(quorum);
+    int64_t delivered = quorum_delivered_offset(quorum);
     if (delivered > cursor->high) {
         const struct log *log = quorum_log(quorum);
         if (log != NULL && log_start(log) > cursor->next) {
@@ -159,7 +159,7 @@ static void check_replica(void *ctx, struct replica *replica)
     }
     struct cursor *cursor = cursor_of(checker, visit->server, at);
     struct tracked_log *tracked = &checker->logs[at];
-    int32_t recreations = replica_begun_anew(replica);
+    int32_t recreations = replica_recreate_count(replica);
     if (cursor->replica != replica || cursor->recreations != recreations) {
         /* The broker deleted and recreated the replica, so verify it from the start. */
         *cursor = (struct cursor){.replica = replica, .recreations = recreations};
@@ -422,7 +422,7 @@ int64_t checker_delivered(const struct checker *checker, const struct server *se
 {
     (void)checker;
     return server->broker != NULL && server->broker->quorum != NULL
-               ? quorum_delivered(server->broker->quorum)
+               ? quorum_delivered_offset(server->broker->quorum)
                : -1;
 }
 

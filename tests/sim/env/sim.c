@@ -369,30 +369,30 @@ static uint64_t node_random(struct env *env)
 
 static const struct env_ops ops = {
     .random = node_random,
-    .lane_open = sim_queue_open,
-    .lane_close = sim_queue_close,
+    .queue_open = sim_queue_open,
+    .queue_close = sim_queue_close,
     .job_submit = sim_job_submit,
     .listen = sim_listen,
     .unlisten = sim_unlisten,
-    .dial = sim_connect,
+    .connect = sim_connect,
     .send = sim_send,
     .conn_queued = sim_conn_queued,
     .conn_pause = sim_conn_pause,
     .close = sim_close,
 };
 
-static void trace_sink(void *ctx, enum trace_level level, const char *line)
+static void logger_sink(void *ctx, enum logger_level level, const char *line)
 {
     struct sim_node *node = ctx;
     if (node->sim->sink != NULL) {
-        emit(node->sim, node->name, trace_level_name(level), line);
+        emit(node->sim, node->name, logger_level_name(level), line);
     }
 }
 
 static void boot(struct sim_node *node)
 {
     int64_t last_ms = node->env.now_ms;
-    env_init(&node->env, &ops, &node->trace);
+    env_init(&node->env, &ops, &node->logger);
     node->env.can_sync_all = true;
     node->env.now_ms = last_ms;
     node->up = true;
@@ -414,8 +414,8 @@ struct sim_node *sim_node_new(struct sim *sim, const char *name, const char *hos
     node->clock_from_us = sim->now_us;
     node->clock_base_us = sim->now_us;
     node->mono_start_us = sim_between(sim, 0, INT64_C(100000000000));
-    node->trace = (struct trace){
-        .level = sim->sink != NULL ? TRACE_DEBUG : TRACE_ERROR, .sink = trace_sink, .ctx = node};
+    node->logger = (struct logger){
+        .level = sim->sink != NULL ? LOGGER_DEBUG : LOGGER_ERROR, .sink = logger_sink, .ctx = node};
     node->wake = (struct sim_event){.node = node, .fire = wake_fire};
     sim_disk_init(&node->disk, sim);
     sim_jobs_init(node);

@@ -24,7 +24,7 @@
 #include <stdint.h>
 
 #include "broker/env/env.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 
 struct sim;
 struct sim_node;
@@ -139,7 +139,7 @@ uint64_t sim_disk_failed(const struct sim_node *node);
 void sim_disk_limit(struct sim_node *node, int64_t total_bytes);
 int64_t sim_disk_used(const struct sim_node *node);
 /* Returns the number of operations that failed because the disk was full. */
-uint64_t sim_disk_refused(const struct sim_node *node);
+uint64_t sim_disk_enospc_count(const struct sim_node *node);
 /* Delays new file operations until for_us from now. */
 void sim_disk_stall(struct sim_node *node, int64_t for_us);
 /* The latency range of one kind of operation. One in slow_one_in (0 for none) takes slow_us. */

@@ -422,7 +422,7 @@ int64_t sim_disk_used(const struct sim_node *node)
     return node->disk.used_bytes;
 }
 
-uint64_t sim_disk_refused(const struct sim_node *node)
+uint64_t sim_disk_enospc_count(const struct sim_node *node)
 {
     return node->disk.refused_ops;
 }

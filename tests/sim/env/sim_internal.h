@@ -207,7 +207,7 @@ void sim_inode_clear(struct sim_inode *inode); /* Frees the contents and unsynce
 size_t sim_file_peek(struct env_file *file, void *to, size_t size, int64_t at);
 extern const struct env_fs_ops sim_fs_ops;
 
-struct env_lane {
+struct env_queue {
     struct list all;   /* Entry in node->queues. */
     struct list ready; /* Entry in worker->ready while the queue waits for a thread. */
     struct list jobs;
@@ -229,7 +229,7 @@ struct sim_task {
     struct env_fs fs; /* The file system interface passed to the job. */
     struct list all;  /* Entry in node->tasks. */
     struct sim_node *node;
-    struct env_lane *queue;
+    struct env_queue *queue;
     struct env_job *job;
     struct sim_fiber *fiber;
     struct sim_event event; /* Starts the job, completes a file operation, or calls `done`. */
@@ -243,9 +243,9 @@ struct sim_task {
     int64_t write_at;
 };
 
-struct env_lane *sim_queue_open(struct env *env, enum env_worker worker);
-void sim_queue_close(struct env *env, struct env_lane *queue);
-void sim_job_submit(struct env *env, struct env_lane *queue, struct env_job *job);
+struct env_queue *sim_queue_open(struct env *env, enum env_worker worker);
+void sim_queue_close(struct env *env, struct env_queue *queue);
+void sim_job_submit(struct env *env, struct env_queue *queue, struct env_job *job);
 void sim_jobs_init(struct sim_node *node);
 void sim_jobs_crash(struct sim_node *node); /* Unwinds running jobs and drops queued ones. */
 void sim_jobs_free_queues(struct sim_node *node);
@@ -266,7 +266,7 @@ enum err sim_listen(struct env *env, struct env_listener *listener, const char *
 void sim_unlisten(struct env *env, struct env_listener *listener);
 env_conn sim_connect(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
                      const struct env_conn_events *events, void *ctx);
-void sim_send(struct env *env, env_conn conn, const struct env_piece *pieces, int count);
+void sim_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count);
 size_t sim_conn_queued(const struct env *env, env_conn conn);
 void sim_conn_pause(struct env *env, env_conn conn, bool paused);
 void sim_close(struct env *env, env_conn conn, bool flush_first);
@@ -293,7 +293,7 @@ struct sim_node {
     int64_t drift_ppm;
     int64_t wall_offset_ms;
     struct rng rng;
-    struct trace trace;
+    struct logger logger;
     struct sim_event wake;
     struct list queues;
     struct list tasks;

@@ -19,10 +19,10 @@ void sim_jobs_init(struct sim_node *node)
     }
 }
 
-struct env_lane *sim_queue_open(struct env *env, enum env_worker worker)
+struct env_queue *sim_queue_open(struct env *env, enum env_worker worker)
 {
     struct sim_node *node = sim_node_of(env);
-    struct env_lane *queue = mem_zalloc(sizeof *queue);
+    struct env_queue *queue = mem_zalloc(sizeof *queue);
     queue->worker = worker;
     list_init(&queue->ready);
     list_init(&queue->jobs);
@@ -30,14 +30,14 @@ struct env_lane *sim_queue_open(struct env *env, enum env_worker worker)
     return queue;
 }
 
-static void queue_free(struct env_lane *queue)
+static void queue_free(struct env_queue *queue)
 {
     ASSERT(list_empty(&queue->jobs) && list_empty(&queue->ready));
     list_remove(&queue->all);
     mem_free(queue);
 }
 
-void sim_queue_close(struct env *env, struct env_lane *queue)
+void sim_queue_close(struct env *env, struct env_queue *queue)
 {
     struct sim_node *node = sim_node_of(env);
     if (!node->up) {
@@ -59,7 +59,7 @@ static void look_for_work(struct sim_node *node, enum env_worker which)
     }
 }
 
-static void queue_ready(struct sim_node *node, struct env_lane *queue)
+static void queue_ready(struct sim_node *node, struct env_queue *queue)
 {
     if (!queue->running && !list_empty(&queue->jobs) && list_empty(&queue->ready)) {
         list_push(&node->workers[queue->worker].ready, &queue->ready);
@@ -67,7 +67,7 @@ static void queue_ready(struct sim_node *node, struct env_lane *queue)
     }
 }
 
-void sim_job_submit(struct env *env, struct env_lane *queue, struct env_job *job)
+void sim_job_submit(struct env *env, struct env_queue *queue, struct env_job *job)
 {
     struct sim_node *node = sim_node_of(env);
     if (!node->up) {
@@ -93,7 +93,7 @@ static void done_fire(struct sim_event *event)
 {
     struct sim_task *task = CONTAINER_OF(event, struct sim_task, event);
     struct sim_node *node = task->node;
-    struct env_lane *queue = task->queue;
+    struct env_queue *queue = task->queue;
     struct env_job *job = task->job;
     sim_record(node->sim, node, "done", NULL, (int64_t)queue->worker, 0);
     task_free(task);
@@ -107,7 +107,7 @@ static void done_fire(struct sim_event *event)
 static void run_ended(struct sim_task *task)
 {
     struct sim_node *node = task->node;
-    struct env_lane *queue = task->queue;
+    struct env_queue *queue = task->queue;
     int64_t done_us = node->sim->now_us + sim_between(node->sim, 1, 60);
     queue->last_done_us = done_us > queue->last_done_us ? done_us : queue->last_done_us;
     task->event.fire = done_fire;
@@ -155,7 +155,7 @@ static void start_fire(struct sim_event *event)
     if (first == NULL || worker->running >= node->worker_threads) {
         return;
     }
-    struct env_lane *queue = CONTAINER_OF(first, struct env_lane, ready);
+    struct env_queue *queue = CONTAINER_OF(first, struct env_queue, ready);
     struct list *job = list_pop(&queue->jobs);
     ASSERT(job != NULL && !queue->running);
     queue->running = true;
@@ -238,7 +238,7 @@ void sim_jobs_crash(struct sim_node *node)
         }
     }
     LIST_FOREACH(all, &node->queues) {
-        struct env_lane *queue = CONTAINER_OF(all, struct env_lane, all);
+        struct env_queue *queue = CONTAINER_OF(all, struct env_queue, all);
         while (list_pop(&queue->jobs) != NULL) {
         }
     }
@@ -248,7 +248,7 @@ void sim_jobs_free_queues(struct sim_node *node)
 {
     ASSERT(list_empty(&node->tasks));
     LIST_FOREACH(all, &node->queues) {
-        queue_free(CONTAINER_OF(all, struct env_lane, all));
+        queue_free(CONTAINER_OF(all, struct env_queue, all));
     }
 }
 

@@ -246,7 +246,7 @@ static bool take_output(struct sim_end *end, uint8_t *to, size_t wanted, size_t 
     *got = 0;
     while (*got < wanted && !list_empty(&end->out)) {
         struct sim_chunk *chunk = CONTAINER_OF(end->out.next, struct sim_chunk, all);
-        const struct env_piece *piece = &chunk->piece;
+        const struct env_send_part *piece = &chunk->piece;
         size_t total = piece->file != NULL ? piece->size : piece->bytes.size;
         size_t part = total - chunk->sent;
         part = part < wanted - *got ? part : wanted - *got;

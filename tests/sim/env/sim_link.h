@@ -7,7 +7,7 @@
 /* One entry in an endpoint's send queue. */
 struct sim_chunk {
     struct list all;
-    struct env_piece piece; /* The chunk owns the buffer or file reference. */
+    struct env_send_part piece; /* The chunk owns the buffer or file reference. */
     uint32_t sent;
 };
 

@@ -232,7 +232,7 @@ static struct sim_end *end_of(const struct env *env, env_conn conn)
     return slot->generation == conn.generation ? slot->end : NULL;
 }
 
-void sim_send(struct env *env, env_conn conn, const struct env_piece *pieces, int count)
+void sim_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count)
 {
     struct sim_end *end = end_of(env, conn);
     for (int i = 0; i < count; i++) {

@@ -150,7 +150,7 @@ void faults_disk_watch(struct simulation *run)
     for (int i = 0; i < run->server_count; i++) {
         struct disk_faults *disk = &run->servers[i].disk;
         uint64_t failed = sim_disk_failed(run->servers[i].node);
-        uint64_t refused = sim_disk_refused(run->servers[i].node);
+        uint64_t refused = sim_disk_enospc_count(run->servers[i].node);
         if (disk->error_due && failed > disk->failed) {
             disk->error_due = false;
             count_fault(run, disk->error);

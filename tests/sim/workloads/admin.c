@@ -52,7 +52,7 @@ static void enter(struct admin *a, struct managed_topic *topic, enum topic_phase
     topic->since_us = sim_now_us(a->actor.simulation->sim);
 }
 
-static void on_created(struct call *call, const struct client_answer *result)
+static void on_created(struct call *call, const struct client_result *result)
 {
     struct admin *a = call->ctx;
     struct managed_topic *topic = call->extra;
@@ -120,7 +120,7 @@ static void create(struct admin *a, struct managed_topic *managed)
     call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(a->actor.simulation->sim));
 }
 
-static void on_deleted(struct call *call, const struct client_answer *result)
+static void on_deleted(struct call *call, const struct client_result *result)
 {
     struct admin *a = call->ctx;
     struct managed_topic *topic = call->extra;
@@ -224,7 +224,7 @@ static bool check_deleted(struct admin *a, const struct managed_topic *managed, 
     return run->server_count == 1;
 }
 
-static void on_metadata(struct call *call, const struct client_answer *result)
+static void on_metadata(struct call *call, const struct client_result *result)
 {
     struct admin *a = call->ctx;
     struct simulation *run = a->actor.simulation;

@@ -106,7 +106,7 @@ static void *open_link(void *ctx, const char *host, uint16_t port, struct cluste
     link->peer = peer;
     list_init(&link->node);
     list_push(&c->links, &link->node);
-    link->conn = env_dial(c->env, host, port, FRAME_MAX_BYTES, &conn_events, link);
+    link->conn = env_connect(c->env, host, port, FRAME_MAX_BYTES, &conn_events, link);
     return link;
 }
 
@@ -114,7 +114,8 @@ static void send_frame(void *ctx, void *handle, struct buf *frame)
 {
     struct sim_client *c = ctx;
     struct link *link = handle;
-    struct env_piece piece = {.bytes = {.owner = frame, .data = frame->data, .size = frame->size}};
+    struct env_send_part piece = {
+        .bytes = {.owner = frame, .data = frame->data, .size = frame->size}};
     env_send(c->env, link->conn, &piece, 1);
 }
 
@@ -128,7 +129,7 @@ static void close_link(void *ctx, void *handle)
 
 static const struct cluster_transport transport = {open_link, send_frame, close_link};
 
-static void on_response(void *ctx, const struct client_answer *result)
+static void on_response(void *ctx, const struct client_result *result)
 {
     struct call *call = ctx;
     call->done(call, result);
@@ -136,7 +137,7 @@ static void on_response(void *ctx, const struct client_answer *result)
 }
 
 struct call *call_new(struct sim_client *c, int16_t api_key, int16_t max_version,
-                      void (*done)(struct call *call, const struct client_answer *result),
+                      void (*done)(struct call *call, const struct client_result *result),
                       void *ctx)
 {
     const struct wire_api *api = wire_api_of(api_key);
@@ -198,7 +199,7 @@ static void update_route(struct route *route, const struct metadata_response_top
     }
 }
 
-static void on_metadata(struct call *call, const struct client_answer *result)
+static void on_metadata(struct call *call, const struct client_result *result)
 {
     struct sim_client *c = call->client;
     c->routing = false;

@@ -22,7 +22,7 @@ struct call {
     struct arena arena; /* Holds the strings and arrays of the request body. */
     struct client_request request;
     void *body; /* The request body, initialized to the schema's defaults. */
-    void (*done)(struct call *call, const struct client_answer *result);
+    void (*done)(struct call *call, const struct client_result *result);
     void *ctx;
     void *extra;     /* Additional per-request state for the callback. */
     int64_t sent_us; /* Virtual time at which the request was sent. */
@@ -30,7 +30,7 @@ struct call {
 
 /* Creates a request whose API version is at most `max_version`. */
 struct call *call_new(struct sim_client *c, int16_t api_key, int16_t max_version,
-                      void (*done)(struct call *call, const struct client_answer *result),
+                      void (*done)(struct call *call, const struct client_result *result),
                       void *ctx);
 void call_send(struct call *call, struct cluster_target target, int64_t timeout_ms, int64_t now_us);
 

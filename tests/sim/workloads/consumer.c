@@ -69,7 +69,7 @@ static void process_batch(struct consumer *consumer, int part, const uint8_t *da
     struct client_history *history = consumer->actor.simulation->history;
     const char *name = history_part_name(history, part);
     struct err_text text = {""};
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
     if (!batch_crc_ok(data, batch)) {
         report_violation(status_of(consumer),
@@ -77,12 +77,12 @@ static void process_batch(struct consumer *consumer, int part, const uint8_t *da
                          (long long)batch->base_offset, name);
         return;
     }
-    if (record_walk_init(&walk, data, batch->size, DECOMPRESS_MAX_BYTES, &text) != ERR_NONE) {
+    if (record_iterator_init(&walk, data, batch->size, DECOMPRESS_MAX_BYTES, &text) != ERR_NONE) {
         report_violation(status_of(consumer), "read: the batch at offset %lld of %s: %s",
                          (long long)batch->base_offset, name, text.text);
         return;
     }
-    while (!status_of(consumer)->failed && record_walk_next(&walk, &record)) {
+    while (!status_of(consumer)->failed && record_iterator_next(&walk, &record)) {
         if (record.offset < consumer->position[part]) {
             continue; /* The first batch may contain records before the fetch offset. */
         }
@@ -100,7 +100,7 @@ static void process_batch(struct consumer *consumer, int part, const uint8_t *da
         report_violation(status_of(consumer), "read: malformed record in the batch at %lld of %s",
                          (long long)batch->base_offset, name);
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
 }
 
 static void process_records(struct consumer *consumer, int part, const struct wire_records *records,
@@ -231,7 +231,7 @@ static int find_part(const struct consumer *consumer, const struct fetch_request
     return -1;
 }
 
-static void on_response(struct call *call, const struct client_answer *result)
+static void on_response(struct call *call, const struct client_result *result)
 {
     struct consumer *consumer = call->ctx;
     const struct fetch_response *response = result->response;
@@ -372,7 +372,7 @@ static void check_offset(struct consumer *consumer,
     }
 }
 
-static void on_offset(struct call *call, const struct client_answer *result)
+static void on_offset(struct call *call, const struct client_result *result)
 {
     struct consumer *consumer = call->ctx;
     struct simulation *run = consumer->actor.simulation;

@@ -76,7 +76,7 @@ static void leave_phase(struct member *m)
 }
 
 static struct call *new_call(struct member *m, int16_t key, int16_t version,
-                             void (*done)(struct call *call, const struct client_answer *result))
+                             void (*done)(struct call *call, const struct client_result *result))
 {
     m->in_flight = true;
     return call_new(m->actor.client, key, version, done, m);
@@ -89,7 +89,7 @@ static void send_call(struct member *m, struct call *call, int64_t timeout_ms)
 }
 
 /* Handles the errors common to all group responses. Returns true on success. */
-static bool handle_error(struct member *m, const char *what, const struct client_answer *result,
+static bool handle_error(struct member *m, const char *what, const struct client_result *result,
                          int16_t error)
 {
     m->in_flight = false;
@@ -151,7 +151,7 @@ static void assign_partitions(struct member *m, const struct join_group_response
     }
 }
 
-static void on_joined(struct call *call, const struct client_answer *result)
+static void on_joined(struct call *call, const struct client_result *result)
 {
     struct member *m = call->ctx;
     const struct join_group_response *response = result->response;
@@ -200,7 +200,7 @@ static void join(struct member *m)
     send_call(m, call, SESSION_MS + REBALANCE_MS);
 }
 
-static void on_synced(struct call *call, const struct client_answer *result)
+static void on_synced(struct call *call, const struct client_result *result)
 {
     struct member *m = call->ctx;
     struct simulation *run = m->actor.simulation;
@@ -262,7 +262,7 @@ static void apply_fetched_offset(struct member *m, int part, int64_t offset, int
     }
 }
 
-static void on_offsets(struct call *call, const struct client_answer *result)
+static void on_offsets(struct call *call, const struct client_result *result)
 {
     struct member *m = call->ctx;
     const struct offset_fetch_response *response = result->response;
@@ -344,7 +344,7 @@ static void end_commit(struct member *m, const struct commits *commits, int part
     }
 }
 
-static void on_committed(struct call *call, const struct client_answer *result)
+static void on_committed(struct call *call, const struct client_result *result)
 {
     struct member *m = call->ctx;
     struct simulation *run = m->actor.simulation;
@@ -444,7 +444,7 @@ static bool commit(struct member *m)
     return true;
 }
 
-static void on_heartbeat(struct call *call, const struct client_answer *result)
+static void on_heartbeat(struct call *call, const struct client_result *result)
 {
     struct member *m = call->ctx;
     const struct heartbeat_response *response = result->response;
@@ -464,7 +464,7 @@ static void heartbeat(struct member *m)
     send_call(m, call, TIMEOUT_MS);
 }
 
-static void on_left(struct call *call, const struct client_answer *result)
+static void on_left(struct call *call, const struct client_result *result)
 {
     struct member *m = call->ctx;
     (void)result;

@@ -14,7 +14,7 @@ struct min_isr_workload {
     bool in_flight;
 };
 
-static void on_changed(struct call *call, const struct client_answer *result)
+static void on_changed(struct call *call, const struct client_result *result)
 {
     struct min_isr_workload *t = call->ctx;
     const struct incremental_alter_configs_response *response = result->response;

@@ -37,7 +37,7 @@ static bool leads(struct election_workload *e, int16_t error)
     return error == KAFKA_NONE || error == KAFKA_ELECTION_NOT_NEEDED;
 }
 
-static void on_elected(struct call *call, const struct client_answer *result)
+static void on_elected(struct call *call, const struct client_result *result)
 {
     struct election_workload *e = call->ctx;
     const struct elect_leaders_request *body = call->body;
@@ -90,7 +90,7 @@ static void elect(struct election_workload *e)
     call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(run->sim));
 }
 
-static void on_unclean_elected(struct call *call, const struct client_answer *result)
+static void on_unclean_elected(struct call *call, const struct client_result *result)
 {
     struct election_workload *e = call->ctx;
     e->in_flight = false;

@@ -171,7 +171,7 @@ find_result(const struct produce_response *response, const struct batch_queue *q
     return NULL;
 }
 
-static void on_response(struct call *call, const struct client_answer *result)
+static void on_response(struct call *call, const struct client_result *result)
 {
     struct producer *p = call->ctx;
     struct sent *sent = call->extra;
@@ -306,7 +306,7 @@ static bool send_round(struct producer *p)
     return true;
 }
 
-static void on_producer_id(struct call *call, const struct client_answer *result)
+static void on_producer_id(struct call *call, const struct client_result *result)
 {
     struct producer *p = call->ctx;
     const struct init_producer_id_response *response = result->response;

@@ -32,7 +32,7 @@ static void check_error(struct reassignment_workload *m, int16_t error)
     run->stats->reassignments += error == KAFKA_NONE;
 }
 
-static void on_reassigned(struct call *call, const struct client_answer *result)
+static void on_reassigned(struct call *call, const struct client_result *result)
 {
     struct reassignment_workload *m = call->ctx;
     const struct alter_partition_reassignments_response *response = result->response;
@@ -103,7 +103,7 @@ static void reassign(struct reassignment_workload *m)
     call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(run->sim));
 }
 
-static void on_listed(struct call *call, const struct client_answer *result)
+static void on_listed(struct call *call, const struct client_result *result)
 {
     struct reassignment_workload *m = call->ctx;
     const struct list_partition_reassignments_response *response = result->response;

@@ -41,7 +41,7 @@ static void send(struct unclean_workload *workload, struct call *call)
     call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(workload->actor.simulation->sim));
 }
 
-static void on_created(struct call *call, const struct client_answer *result)
+static void on_created(struct call *call, const struct client_result *result)
 {
     struct unclean_workload *workload = call->ctx;
     const struct create_topics_response *response = result->response;
@@ -75,7 +75,7 @@ static void create(struct unclean_workload *workload)
     send(workload, call);
 }
 
-static void on_partition_added(struct call *call, const struct client_answer *result)
+static void on_partition_added(struct call *call, const struct client_result *result)
 {
     struct unclean_workload *workload = call->ctx;
     const struct create_partitions_response *response = result->response;
@@ -105,7 +105,7 @@ static void add_partition(struct unclean_workload *workload)
     send(workload, call);
 }
 
-static void on_reassigned(struct call *call, const struct client_answer *result)
+static void on_reassigned(struct call *call, const struct client_result *result)
 {
     struct unclean_workload *workload = call->ctx;
     const struct alter_partition_reassignments_response *response = result->response;
@@ -153,7 +153,7 @@ static void reassign(struct unclean_workload *workload)
     send(workload, call);
 }
 
-static void on_elected(struct call *call, const struct client_answer *result)
+static void on_elected(struct call *call, const struct client_result *result)
 {
     struct unclean_workload *workload = call->ctx;
     const struct elect_leaders_request *body = call->body;
@@ -202,7 +202,7 @@ static void elect(struct unclean_workload *workload)
     send(workload, call);
 }
 
-static void on_produced(struct call *call, const struct client_answer *result)
+static void on_produced(struct call *call, const struct client_result *result)
 {
     struct unclean_workload *workload = call->ctx;
     const struct produce_response *response = result->response;

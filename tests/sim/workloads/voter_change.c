@@ -17,7 +17,7 @@
 enum { CHANGE_GAP_MS = 1500 };
 
 struct voters {
-    struct quorum_call call;
+    struct api_call call;
     struct server *target;
     int incarnation;
     bool in_flight;
@@ -39,7 +39,7 @@ struct voters {
 static struct quorum *quorum_of(const struct server *server)
 {
     struct quorum *quorum = server->broker != NULL ? server->broker->quorum : NULL;
-    return quorum != NULL && quorum->log_ready && !quorum->closing && !quorum->broken ? quorum
+    return quorum != NULL && quorum->log_ready && !quorum->closing && !quorum->failed ? quorum
                                                                                       : NULL;
 }
 
@@ -102,7 +102,8 @@ static void check_sets(struct simulation *run, const struct quorum *quorum)
         }
         for (int32_t k = 0; k < set->count; k++) {
             const struct quorum_voter *old = quorum_set_find(before, set->voters[k].id);
-            same += old != NULL && quorum_key_fits(old, old->id, &set->voters[k].directory_id);
+            same +=
+                old != NULL && quorum_voter_key_matches(old, old->id, &set->voters[k].directory_id);
         }
         v->committed = history->voters[i]->offset;
         run->stats->voter_changes += set->count != before->count;
@@ -129,7 +130,7 @@ void voters_step(struct simulation *run)
     }
 }
 
-static void on_response(struct quorum_call *call)
+static void on_response(struct api_call *call)
 {
     CONTAINER_OF(call, struct voters, call)->in_flight = false;
 }
@@ -151,12 +152,12 @@ static void submit(struct simulation *run, struct server *leader, int16_t key, v
     v->target = leader;
     v->incarnation = leader->incarnation;
     v->in_flight = true;
-    v->call = (struct quorum_call){.api_key = key,
-                                   .version = key == WIRE_ADD_RAFT_VOTER,
-                                   .request = request,
-                                   .response = response,
-                                   .arena = &v->arena,
-                                   .done = on_response};
+    v->call = (struct api_call){.api_key = key,
+                                .version = key == WIRE_ADD_RAFT_VOTER,
+                                .request = request,
+                                .response = response,
+                                .arena = &v->arena,
+                                .done = on_response};
     run->stats->voter_requests++;
     quorum_submit(leader->broker->quorum, &v->call);
 }

@@ -15,7 +15,7 @@
 #include "common/base/err.h"
 #include "common/base/min_heap.h"
 #include "common/base/list.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/base/logger.h"
 #include "common/base/uuid.h"
 
@@ -236,21 +236,21 @@ static void rng_is_reproducible_and_uniform(void **state)
     assert_int_equal(rng_below(&a, 1), 0);
 }
 
-static void capture_line(void *ctx, enum trace_level level, const char *line)
+static void capture_line(void *ctx, enum logger_level level, const char *line)
 {
-    snprintf(ctx, 1100, "%s %s", trace_level_name(level), line);
+    snprintf(ctx, 1100, "%s %s", logger_level_name(level), line);
 }
 
 static void logger_filters_and_sanitizes(void **state)
 {
     (void)state;
     char line[1100] = "";
-    const struct trace t = {.level = TRACE_WARN, .sink = capture_line, .ctx = line};
-    trace_info(&t, "below the log level");
+    const struct logger t = {.level = LOGGER_WARN, .sink = capture_line, .ctx = line};
+    logger_info(&t, "below the log level");
     assert_string_equal(line, "");
-    trace_warn(&t, "a\nb%c", 0x1b);
+    logger_warn(&t, "a\nb%c", 0x1b);
     assert_string_equal(line, "WARN a?b?");
-    trace_error(NULL, "a NULL logger is ignored");
+    logger_error(NULL, "a NULL logger is ignored");
 }
 
 int main(void)

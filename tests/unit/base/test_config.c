@@ -188,7 +188,7 @@ static void dynamic_overrides_take_precedence(void **state)
     assert_int_equal(settings_int(f->s, "size.bytes"), 20);
     assert_true(settings_info_of(f->s, "size.bytes", &info));
     assert_string_equal(info.text, "8");
-    assert_string_equal(info.holds, "20");
+    assert_string_equal(info.effective_text, "20");
     assert_string_equal(info.layers[SETTING_LAYER_CLUSTER], "30");
     assert_int_equal(settings_override(f->s, "size.bytes", SETTING_LAYER_BROKER, "x", &text),
                      ERR_INVALID);

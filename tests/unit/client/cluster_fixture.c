@@ -47,8 +47,8 @@ struct cluster_fixture *fixture_new_sasl(const char *bootstrap,
     struct err_text text;
     struct cluster_options options = cluster_options_default();
     options.client_id = "test-client";
-    options.login = create_sasl;
-    options.login_ctx = sasl_ctx;
+    options.create_sasl = create_sasl;
+    options.sasl_ctx = sasl_ctx;
     fx->now_ms = 100000;
     fake_versions_init(&fx->versions);
     assert_int_equal(cluster_new(bootstrap, &options, &transport, fx, &fx->cluster, &text),

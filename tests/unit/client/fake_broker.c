@@ -90,11 +90,11 @@ void fake_versions_remove(struct fake_versions *v, int16_t api_key)
     *find_key(v, api_key) = v->keys[--v->response.api_keys.count];
 }
 
-void record_completion(void *ctx, const struct client_answer *result)
+void record_completion(void *ctx, const struct client_result *result)
 {
     struct completion *t = ctx;
     assert_false(callbacks_forbidden);
-    assert_true((result->error == ERR_NONE) == (result->why[0] == '\0'));
+    assert_true((result->error == ERR_NONE) == (result->error_message[0] == '\0'));
     assert_true(result->error == ERR_NONE || result->response == NULL);
     t->count++;
     t->order = ++completion_count;
@@ -103,7 +103,7 @@ void record_completion(void *ctx, const struct client_answer *result)
     t->not_sent = result->not_sent;
     t->version = result->version;
     t->responded = result->response != NULL;
-    snprintf(t->why, sizeof t->why, "%s", result->why);
+    snprintf(t->why, sizeof t->why, "%s", result->error_message);
     if (t->describes && result->response != NULL) {
         const struct describe_cluster_response *r = result->response;
         snprintf(t->cluster, sizeof t->cluster, "%.*s", r->cluster_id.size, r->cluster_id.data);

@@ -58,7 +58,7 @@ struct completion {
 };
 extern int completion_count;
 extern bool callbacks_forbidden; /* set during calls that must not run callbacks */
-void record_completion(void *ctx, const struct client_answer *result);
+void record_completion(void *ctx, const struct client_result *result);
 void assert_completed(const struct completion *t, enum err error, const char *why_part);
 
 struct describe_cluster_request *any_describe_cluster(void);

@@ -3,7 +3,7 @@
  * faults stop. */
 #include <string.h>
 
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/wire/kafka_error.h"
 #include "tests/unit/client/cluster_fixture.h"
 

@@ -174,7 +174,7 @@ static void timeout_covers_connect_and_response(void **state)
     assert_true(fixture_is_open(fx, "a:1"));
     /* A broker that stays silent after a timeout is disconnected. */
     fixture_send(fx, cluster_any(), &u, 5000);
-    fixture_run_until(fx, start_ms + 600 + CLIENT_MUTE_MS);
+    fixture_run_until(fx, start_ms + 600 + CLIENT_SILENCE_TIMEOUT_MS);
     assert_completed(&u, ERR_TIMEOUT,
                      "a:1: request timed out and no data was received for 3000 ms");
     assert_false(fixture_is_open(fx, "a:1"));

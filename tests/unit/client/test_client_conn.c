@@ -140,9 +140,9 @@ static void silent_connection_fails(void **state)
     assert_int_equal(conn_tick(r, 2500), ERR_NONE);
     assert_completed(&a, ERR_TIMEOUT, "within 500 ms");
     assert_int_equal(b.count, 0);
-    assert_int_equal(client_conn_next_deadline(r->conn), 2000 + CLIENT_MUTE_MS);
-    assert_int_equal(conn_tick(r, 2000 + CLIENT_MUTE_MS - 1), ERR_NONE);
-    assert_int_equal(conn_tick(r, 2000 + CLIENT_MUTE_MS), ERR_TIMEOUT);
+    assert_int_equal(client_conn_next_deadline(r->conn), 2000 + CLIENT_SILENCE_TIMEOUT_MS);
+    assert_int_equal(conn_tick(r, 2000 + CLIENT_SILENCE_TIMEOUT_MS - 1), ERR_NONE);
+    assert_int_equal(conn_tick(r, 2000 + CLIENT_SILENCE_TIMEOUT_MS), ERR_TIMEOUT);
     assert_completed(&b, ERR_TIMEOUT,
                      "b:9092: request timed out and no data was received for 3000 ms");
     assert_int_equal(a.count, 1);
@@ -160,9 +160,9 @@ static void silence_is_measured_from_last_response(void **state)
     assert_int_equal(conn_respond_describe(r, "a"), ERR_NONE);
     assert_int_equal(conn_tick(r, 2000), ERR_NONE);
     assert_completed(&b, ERR_TIMEOUT, "within 1000 ms");
-    assert_int_equal(client_conn_next_deadline(r->conn), 1900 + CLIENT_MUTE_MS);
-    assert_int_equal(conn_tick(r, 1900 + CLIENT_MUTE_MS - 1), ERR_NONE);
-    assert_int_equal(conn_tick(r, 1900 + CLIENT_MUTE_MS), ERR_TIMEOUT);
+    assert_int_equal(client_conn_next_deadline(r->conn), 1900 + CLIENT_SILENCE_TIMEOUT_MS);
+    assert_int_equal(conn_tick(r, 1900 + CLIENT_SILENCE_TIMEOUT_MS - 1), ERR_NONE);
+    assert_int_equal(conn_tick(r, 1900 + CLIENT_SILENCE_TIMEOUT_MS), ERR_TIMEOUT);
 }
 
 static void a_broker_may_be_silent_while_its_oldest_request_has_time(void **state)

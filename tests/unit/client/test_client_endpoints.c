@@ -35,7 +35,7 @@ static void controllers_are_discovered(void **state)
     fake_versions_remove(&fx->versions, WIRE_METADATA);
     fixture_send(fx, cluster_broker(8), &t, 5000);
     fixture_accept(fx, "a:1");
-    assert_true(cluster_at_controllers(fx->cluster));
+    assert_true(cluster_uses_controller_endpoints(fx->cluster));
     respond_with_controllers(fx, "a:1");
     assert_int_equal(cluster_controller_id(fx->cluster), 8);
     fixture_accept(fx, "c8:9093");
@@ -52,7 +52,7 @@ static void broker_is_not_mistaken_for_controller(void **state)
     struct completion t = {0};
     fixture_send(fx, cluster_any(), &t, 5000);
     fixture_accept(fx, "a:1");
-    assert_false(cluster_at_controllers(fx->cluster));
+    assert_false(cluster_uses_controller_endpoints(fx->cluster));
 }
 
 static void early_disconnect_suggests_sasl(void **state)

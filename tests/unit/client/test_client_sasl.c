@@ -54,7 +54,7 @@ static int setup(void **state)
 {
     conn_setup(state);
     live_sessions = 0;
-    client_conn_login(((struct conn_fixture *)*state)->conn, fake_mechanism_new(NULL));
+    client_conn_set_sasl(((struct conn_fixture *)*state)->conn, fake_mechanism_new(NULL));
     return 0;
 }
 
@@ -234,9 +234,9 @@ static void authentication_failure_backs_off(void **state)
     struct completion t = {0}, u = {0};
     (void)state;
     fixture_send(fx, cluster_any(), &t, 5000);
-    assert_false(cluster_refused(fx->cluster));
+    assert_false(cluster_auth_failed(fx->cluster));
     run_sasl_exchange(fx, KAFKA_SASL_AUTHENTICATION_FAILED, 0);
-    assert_true(cluster_refused(fx->cluster));
+    assert_true(cluster_auth_failed(fx->cluster));
     assert_completed(&t, ERR_ACCESS, "a:1: authentication failed for user alice");
     for (int i = 0; i < 29; i++) {
         struct completion v = {0};

@@ -18,13 +18,13 @@ static void fixed_nonce(uint8_t *to, size_t size)
     memcpy(to, nonce, size);
 }
 
-static struct client_login *create_credentials(const char *mechanism, const char *user,
-                                               const char *password)
+static struct client_credentials *create_credentials(const char *mechanism, const char *user,
+                                                     const char *password)
 {
-    struct client_login_options o = {mechanism, user, password, fixed_nonce};
-    struct client_login *l = NULL;
+    struct client_credentials_options o = {mechanism, user, password, fixed_nonce};
+    struct client_credentials *l = NULL;
     struct err_text text = {""};
-    assert_int_equal(client_login_new(&o, &l, &text), ERR_NONE);
+    assert_int_equal(client_credentials_new(&o, &l, &text), ERR_NONE);
     return l;
 }
 
@@ -74,10 +74,10 @@ static void scram_matches_test_vectors(void **state)
     const struct exchange *all[] = {&rfc_7677, &sha_512};
     (void)state;
     for (int i = 0; i < 2; i++) {
-        struct client_login *l =
+        struct client_credentials *l =
             create_credentials(all[i]->mechanism, all[i]->user, all[i]->password);
         for (int again = 0; again < 2; again++) { /* the second pass uses the cached key */
-            struct client_sasl *s = client_login_start(l);
+            struct client_sasl *s = client_sasl_start(l);
             struct err_text why = {""};
             char reply[1000];
             assert_int_equal(step(s, "", reply, &why), CLIENT_SASL_SEND);
@@ -88,14 +88,14 @@ static void scram_matches_test_vectors(void **state)
             assert_string_equal(why.text, "");
             s->free(s);
         }
-        client_login_free(l);
+        client_credentials_free(l);
     }
 }
 
 static void assert_rejected(const char *challenge, const char *signature, const char *message)
 {
-    struct client_login *l = create_credentials("SCRAM-SHA-256", "user", "pencil");
-    struct client_sasl *s = client_login_start(l);
+    struct client_credentials *l = create_credentials("SCRAM-SHA-256", "user", "pencil");
+    struct client_sasl *s = client_sasl_start(l);
     struct err_text why = {""};
     char reply[1000];
     step(s, "", reply, &why);
@@ -108,7 +108,7 @@ static void assert_rejected(const char *challenge, const char *signature, const 
         fail_msg("%s: '%s' instead of '%s'", challenge, why.text, message);
     }
     s->free(s);
-    client_login_free(l);
+    client_credentials_free(l);
 }
 
 #define NONCE "rOprNGfwEbeRWgbNEkqO"
@@ -162,8 +162,8 @@ static void invalid_server_messages_are_rejected(void **state)
 
 static void plain_sends_one_message(void **state)
 {
-    struct client_login *l = create_credentials("PLAIN", "alice", "open sesame");
-    struct client_sasl *s = client_login_start(l);
+    struct client_credentials *l = create_credentials("PLAIN", "alice", "open sesame");
+    struct client_sasl *s = client_sasl_start(l);
     struct bytes out = {0};
     (void)state;
     assert_int_equal(s->step(s, (struct slice){.data = NULL}, &out, NULL), CLIENT_SASL_SEND);
@@ -172,21 +172,21 @@ static void plain_sends_one_message(void **state)
     assert_int_equal(s->step(s, (struct slice){.data = NULL}, &out, NULL), CLIENT_SASL_DONE);
     bytes_free(&out);
     s->free(s);
-    client_login_free(l);
+    client_credentials_free(l);
 }
 
 static void invalid_options_are_rejected(void **state)
 {
-    struct client_login *l = NULL;
+    struct client_credentials *l = NULL;
     struct err_text text;
-    struct client_login_options o = {"GSSAPI", "a", "b", fixed_nonce};
+    struct client_credentials_options o = {"GSSAPI", "a", "b", fixed_nonce};
     (void)state;
-    assert_int_equal(client_login_new(&o, &l, &text), ERR_INVALID);
+    assert_int_equal(client_credentials_new(&o, &l, &text), ERR_INVALID);
     assert_string_equal(
         text.text,
         "sasl.mechanism GSSAPI is not supported: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
-    o = (struct client_login_options){"PLAIN", "a", "", fixed_nonce};
-    assert_int_equal(client_login_new(&o, &l, &text), ERR_INVALID);
+    o = (struct client_credentials_options){"PLAIN", "a", "", fixed_nonce};
+    assert_int_equal(client_credentials_new(&o, &l, &text), ERR_INVALID);
     assert_non_null(strstr(text.text, "a non-empty user name and password"));
     assert_null(l);
 }

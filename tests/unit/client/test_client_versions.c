@@ -220,7 +220,7 @@ static void a_body_can_be_made_once_the_version_is_known(void **state)
     conn_handshake(r);
     struct client_request q =
         client_request_of(WIRE_DESCRIBE_CLUSTER, NULL, TIMEOUT_MS, record_completion, &t);
-    q.make = build_for_version;
+    q.build_body = build_for_version;
     assert_int_equal(conn_send(r, &q), ERR_NONE);
     assert_int_equal(t.version, 101);
     struct fake_request seen = conn_take_request(r, WIRE_DESCRIBE_CLUSTER);

@@ -27,7 +27,7 @@ int state_dir_remove(void)
 struct client_request sent;
 struct cluster_target sent_to;
 int sent_count;
-struct action_answer last_response;
+struct action_response last_response;
 char last_message[100];
 
 bool panel_contains(const struct action *a, const char *what)
@@ -46,7 +46,8 @@ bool panel_contains(const struct action *a, const char *what)
     return found;
 }
 
-void asker_send(struct asker *a, struct cluster_target target, const struct client_request *request)
+void admin_client_send(struct admin_client *a, struct cluster_target target,
+                       const struct client_request *request)
 {
     assert_null(a);
     sent = *request;
@@ -54,7 +55,7 @@ void asker_send(struct asker *a, struct cluster_target target, const struct clie
     sent_count++;
 }
 
-void save_response(void *ctx, const struct action_answer *reply)
+void save_response(void *ctx, const struct action_response *reply)
 {
     assert_ptr_equal(ctx, &last_response);
     last_response = *reply;

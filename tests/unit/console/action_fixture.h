@@ -28,8 +28,8 @@ extern struct cluster_target sent_to;
 extern int sent_count;
 
 /* The last result passed to the callback below, whose `ctx` must point to this variable. */
-extern struct action_answer last_response;
+extern struct action_response last_response;
 extern char last_message[100];
-void save_response(void *ctx, const struct action_answer *reply);
+void save_response(void *ctx, const struct action_response *reply);
 
 #endif

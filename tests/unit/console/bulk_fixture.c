@@ -48,12 +48,12 @@ const struct model *bulk_snapshot(const struct cluster_state *s)
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         m->parts[i] = (struct model_part){MODEL_READ, s->read_ms, NULL};
     }
-    m->parts[MODEL_MOVES].state = s->no_controller ? MODEL_FAILED : MODEL_READ;
+    m->parts[MODEL_REASSIGNMENTS].state = s->no_controller ? MODEL_FAILED : MODEL_READ;
     m->quorum.leader = 1;
     struct model_broker *b = model_set_brokers(m, BULK_BROKERS);
     for (int i = 0; i < BULK_BROKERS; i++) {
         b[i] = (struct model_broker){.id = i + 1, .host = "127.0.0.1", .alive = s->down != i + 1};
-        b[i].silent_ms = i + 1 == s->unresponsive ? 1 : 0;
+        b[i].unresponsive_since_ms = i + 1 == s->unresponsive ? 1 : 0;
         b[i].size_bytes = i + 1 == s->size_unknown ? MODEL_UNKNOWN : 12 << 20;
         b[i].usable_bytes = i + 1 == s->full ? 2 << 20 : 1 << 30;
     }
@@ -76,7 +76,7 @@ bool bulk_deliver_snapshot(struct cluster_state *s, struct action *a, int64_t re
 {
     s->read_ms = read_ms;
     const struct model *m = bulk_snapshot(s);
-    bool shown = action_show(a, m);
+    bool shown = action_on_snapshot(a, m);
     model_unref(m);
     return shown;
 }
@@ -89,7 +89,7 @@ void bulk_confirm(struct cluster_state *s, struct action *a, const struct action
     model_unref(m);
     assert_string_equal(why.text, "");
     assert_int_equal(e, ERR_NONE);
-    action_drawn(a, true, action_row_count(a));
+    action_mark_drawn(a, true, action_row_count(a));
     assert_true(action_handle_key(a, 'y', CONFIRMED_MS));
     bulk_deliver_snapshot(s, a, AFTER_MS);
     assert_int_equal(a->state, ACTION_READY);
@@ -107,7 +107,7 @@ void bulk_apply_batch(struct cluster_state *s, struct action *a)
         if (a->batch.phase == ACTION_PHASE_LEADERS) {
             assert_int_equal(p->replicas[0], row->after);
             p->leader = (int32_t)row->after;
-        } else if (row->moving) { /* A cancellation keeps the current replica order. */
+        } else if (row->cancel_first) { /* A cancellation keeps the current replica order. */
             int count = 0;
             for (int k = 0; k < 3; k++) {
                 for (int n = 0; n < row->to_replicas.count; n++) {
@@ -133,7 +133,7 @@ void bulk_run(struct cluster_state *s, struct action *a)
     int64_t now = RESPONSE_MS;
     while (a->state != ACTION_OUTCOME) {
         bulk_apply_batch(s, a);
-        action_answered(a, &(struct action_answer){.why = ""}, now);
+        action_on_response(a, &(struct action_response){.why = ""}, now);
         now += 100;
         bulk_deliver_snapshot(s, a, now);
     }

@@ -30,7 +30,7 @@ struct cluster_state {
 /* Creates `count` partitions with replicas 1,2,3, then 2,3,1 and so on, each led by the first. */
 void bulk_init(struct cluster_state *s, int count);
 const struct model *bulk_snapshot(const struct cluster_state *s);
-/* Calls action_show() with a snapshot taken at `read_ms`. */
+/* Calls action_on_snapshot() with a snapshot taken at `read_ms`. */
 bool bulk_deliver_snapshot(struct cluster_state *s, struct action *a, int64_t read_ms);
 /* Opens, confirms and revalidates an action, leaving it in ACTION_READY. */
 void bulk_confirm(struct cluster_state *s, struct action *a, const struct action_spec *spec);

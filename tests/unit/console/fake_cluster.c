@@ -10,47 +10,48 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 
-struct asker *fake;
+struct admin_client *fake;
 
-enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct way *way,
-                   struct asker **out, struct err_text *text)
+enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
+                          struct connection_options *connection, struct admin_client **out,
+                          struct err_text *text)
 {
     (void)bootstrap;
-    (void)way;
+    (void)connection;
     (void)text;
     uv_idle_init(loop, &fake->idle);
     *out = fake;
     return ERR_NONE;
 }
 
-void asker_set_read_only(struct asker *a)
+void admin_client_set_read_only(struct admin_client *a)
 {
     a->read_only = true;
 }
 
-void asker_free(struct asker *a)
+void admin_client_free(struct admin_client *a)
 {
     uv_close((uv_handle_t *)&a->idle, NULL);
 }
 
-bool asker_refused(const struct asker *a)
+bool admin_client_auth_failed(const struct admin_client *a)
 {
     (void)a;
     return false;
 }
 
-bool asker_connected(const struct asker *a, int32_t broker)
+bool admin_client_is_connected(const struct admin_client *a, int32_t broker)
 {
     return broker != FOLLOWER || !a->follower_is_dead;
 }
 
-bool asker_unreachable(const struct asker *a, struct err_text *text)
+bool admin_client_is_unreachable(const struct admin_client *a, struct err_text *text)
 {
     err_set(text, "%s", "1.2.3.4:9092: connection refused");
     return a->unreachable;
 }
 
-bool asker_at_controllers(const struct asker *a, int32_t *active)
+bool admin_client_uses_controllers(const struct admin_client *a, int32_t *active)
 {
     *active = LEADER;
     return a->controllers && a->count > 0 && a->log[0].completed;
@@ -78,7 +79,7 @@ static void respond_metadata(const struct sent_request *q)
     r.topics.count = 1;
     r.brokers.items = brokers;
     r.brokers.count = 2;
-    q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &r});
+    q->request.done(q->request.ctx, &(struct client_result){.error_message = "", .response = &r});
     mem_free(partitions);
 }
 
@@ -96,7 +97,7 @@ void respond_offsets(const struct sent_request *q)
     topic.partitions.count = 1;
     r.topics.items = &topic;
     r.topics.count = 1;
-    q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &r});
+    q->request.done(q->request.ctx, &(struct client_result){.error_message = "", .response = &r});
 }
 
 static void respond_listing(const struct sent_request *q)
@@ -108,7 +109,7 @@ static void respond_listing(const struct sent_request *q)
     struct list_groups_response r = {0};
     r.groups.items = &group;
     r.groups.count = 1;
-    q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &r});
+    q->request.done(q->request.ctx, &(struct client_result){.error_message = "", .response = &r});
 }
 
 static void respond_committed(const struct sent_request *q)
@@ -124,13 +125,13 @@ static void respond_committed(const struct sent_request *q)
     group.topics.count = 1;
     r.groups.items = &group;
     r.groups.count = 1;
-    q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &r});
+    q->request.done(q->request.ctx, &(struct client_result){.error_message = "", .response = &r});
 }
 
 static void fail_request(const struct sent_request *q)
 {
-    q->request.done(q->request.ctx,
-                    &(struct client_answer){.error = ERR_REFUSED, .why = "connection refused"});
+    q->request.done(q->request.ctx, &(struct client_result){.error = ERR_REFUSED,
+                                                            .error_message = "connection refused"});
 }
 
 static void respond_quorum(const struct sent_request *q)
@@ -140,13 +141,14 @@ static void respond_quorum(const struct sent_request *q)
                                                            .current_voters = {&voter, 1}};
     struct describe_quorum_response_topic topic = {.partitions = {&partition, 1}};
     struct describe_quorum_response quorum = {.topics = {&topic, 1}};
-    q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &quorum});
+    q->request.done(q->request.ctx,
+                    &(struct client_result){.error_message = "", .response = &quorum});
 }
 
 /* Controllers serve DescribeCluster and DescribeQuorum, but not Metadata. */
 static void respond_as_controller(const struct sent_request *q)
 {
-    struct client_answer result = {.error = ERR_UNSUPPORTED, .why = "not served here"};
+    struct client_result result = {.error = ERR_UNSUPPORTED, .error_message = "not served here"};
     struct describe_cluster_response cluster = {.cluster_id = wire_str("c"), .endpoint_type = 2};
     struct describe_quorum_response_partition partition = {.leader_id = LEADER};
     struct describe_quorum_response_topic topic = {.partitions = {&partition, 1}};
@@ -154,17 +156,17 @@ static void respond_as_controller(const struct sent_request *q)
     if (q->request.api_key == WIRE_DESCRIBE_CLUSTER) {
         assert_int_equal(((const struct describe_cluster_request *)q->request.body)->endpoint_type,
                          2);
-        result = (struct client_answer){.why = "", .response = &cluster};
+        result = (struct client_result){.error_message = "", .response = &cluster};
     } else if (q->request.api_key == WIRE_DESCRIBE_QUORUM) {
         assert_int_equal(q->broker, LEADER);
-        result = (struct client_answer){.why = "", .response = &quorum};
+        result = (struct client_result){.error_message = "", .response = &quorum};
     }
     q->request.done(q->request.ctx, &result);
 }
 
 static void on_idle(uv_idle_t *idle)
 {
-    struct asker *a = idle->data;
+    struct admin_client *a = idle->data;
     uv_idle_stop(idle);
     int count = a->count; /* Follow-up requests wait for the next loop iteration. */
     for (int i = 0; i < count; i++) {
@@ -199,7 +201,8 @@ static void on_idle(uv_idle_t *idle)
     }
 }
 
-void asker_send(struct asker *a, struct cluster_target target, const struct client_request *request)
+void admin_client_send(struct admin_client *a, struct cluster_target target,
+                       const struct client_request *request)
 {
     assert_true(a->read_only); /* The poller must use a read-only client. */
     struct sent_request *q = &a->log[a->count++];

@@ -18,7 +18,7 @@ struct sent_request {
     uint64_t at_ms; /* Event-loop time at which the request was sent. */
 };
 
-struct asker {
+struct admin_client {
     struct sent_request log[MAX_REQUESTS];
     int count;
     int partitions;        /* The number of partitions in addition to partition 0. */
@@ -27,13 +27,13 @@ struct asker {
     bool controllers;      /* The nodes are controllers, and LEADER is the active one. */
     bool quorum;           /* DescribeQuorum succeeds and reports LEADER as the leader. */
     bool quorum_hangs;     /* DescribeQuorum gets no response. */
-    bool read_only;        /* Set by asker_set_read_only(). */
+    bool read_only;        /* Set by admin_client_set_read_only(). */
     bool first_hangs;      /* The first request gets no response. */
     bool first_fails_late; /* The first request hangs, then fails during ListOffsets. */
     uv_idle_t idle;
 };
 
-extern struct asker *fake;
+extern struct admin_client *fake;
 
 /* Responds to a logged ListOffsets request, so that a test can deliver a late response. */
 void respond_offsets(const struct sent_request *q);

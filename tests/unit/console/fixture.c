@@ -82,8 +82,8 @@ static void add_groups(struct model *m)
     }
     g[1].group = "audit";
     g[1].state = "Empty";
-    g[1].members_state = MODEL_REFUSED;
-    g[1].offsets_state = MODEL_REFUSED;
+    g[1].members_state = MODEL_UNAUTHORIZED;
+    g[1].offsets_state = MODEL_UNAUTHORIZED;
     g[1].error = "group audit: GROUP_AUTHORIZATION_FAILED";
 }
 

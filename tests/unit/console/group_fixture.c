@@ -71,7 +71,7 @@ const struct model *model_of(struct cluster_state s)
 void deliver_snapshot(struct action *a, struct cluster_state s)
 {
     const struct model *m = model_of(s);
-    action_show(a, m);
+    action_on_snapshot(a, m);
     model_unref(m);
 }
 
@@ -87,7 +87,7 @@ void open_with(struct action *a, struct cluster_state s, const char *words)
 
 void confirm(struct action *a)
 {
-    action_drawn(a, true, a->plan.row_count);
+    action_mark_drawn(a, true, a->plan.row_count);
     assert_true(action_handle_key(a, 'y', CONFIRMED_MS));
     assert_int_equal(a->state, ACTION_CHECKING);
 }

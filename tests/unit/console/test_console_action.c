@@ -37,7 +37,7 @@ static const struct model *model_of(struct cluster_state s)
     m->cluster_id = "5L6g3nShT-eMCtK--X86sw";
     m->parts[MODEL_CLUSTER].state = MODEL_READ;
     m->parts[MODEL_CLUSTER].read_ms = s.read_ms;
-    m->parts[MODEL_MOVES] = m->parts[MODEL_CLUSTER];
+    m->parts[MODEL_REASSIGNMENTS] = m->parts[MODEL_CLUSTER];
     struct model_broker *b = model_set_brokers(m, 3);
     for (int i = 0; i < 3; i++) {
         b[i] = (struct model_broker){.id = i + 1, .host = "127.0.0.1", .alive = true};
@@ -66,7 +66,7 @@ static const struct model *model_of(struct cluster_state s)
 static void deliver_snapshot(struct action *a, struct cluster_state s)
 {
     const struct model *m = model_of(s);
-    action_show(a, m);
+    action_on_snapshot(a, m);
     model_unref(m);
 }
 
@@ -89,7 +89,7 @@ static struct action in_flight(void)
 {
     struct action a = opened(defaults);
     struct cluster_state s = defaults;
-    action_drawn(&a, true, 0);
+    action_mark_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     s.read_ms = AFTER_MS;
     deliver_snapshot(&a, s);
@@ -98,10 +98,10 @@ static struct action in_flight(void)
     return a;
 }
 
-static struct action responded(struct action_answer reply)
+static struct action responded(struct action_response reply)
 {
     struct action a = in_flight();
-    assert_true(action_answered(&a, &reply, RESPONSE_MS));
+    assert_true(action_on_response(&a, &reply, RESPONSE_MS));
     assert_int_equal(a.state, ACTION_OUTCOME);
     return a;
 }
@@ -138,14 +138,14 @@ static void test_only_y_confirms(void **state)
                                 KEY_CODE_UNKNOWN};
     for (size_t i = 0; i < sizeof named / sizeof *named; i++) {
         struct action a = opened(defaults);
-        action_drawn(&a, true, 0);
+        action_mark_drawn(&a, true, 0);
         assert_false(action_handle_key(&a, named[i], CONFIRMED_MS));
         assert_int_equal(a.state, ACTION_CLOSED);
         action_free(&a);
     }
     for (int key = 0; key < 1000; key++) {
         struct action a = opened(defaults);
-        action_drawn(&a, true, 0);
+        action_mark_drawn(&a, true, 0);
         assert_true(action_handle_key(&a, key, CONFIRMED_MS) == (key == 'y'));
         action_free(&a);
     }
@@ -175,7 +175,7 @@ static void test_impossible_election_shows_reason(void **state)
         struct action a = opened(cases[i]);
         assert_true(panel_contains(&a, words[i]));
         assert_true(panel_contains(&a, "Press any key to close. Nothing will be changed."));
-        action_drawn(&a, true, 0);
+        action_mark_drawn(&a, true, 0);
         assert_false(action_handle_key(&a, 'y', CONFIRMED_MS));
         assert_int_equal(a.state, ACTION_CLOSED);
         action_free(&a);
@@ -224,7 +224,7 @@ static void test_revalidation_needs_newer_snapshot(void **state)
     (void)state;
     struct action a = opened(defaults);
     struct cluster_state s = defaults;
-    action_drawn(&a, true, 0);
+    action_mark_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_CHECKING);
     assert_true(action_wants_snapshot(&a, CONFIRMED_MS));
@@ -242,7 +242,7 @@ static void test_cancel_during_revalidation(void **state)
 {
     (void)state;
     struct action a = opened(defaults);
-    action_drawn(&a, true, 0);
+    action_mark_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_false(action_handle_key(&a, KEY_CODE_ESCAPE, CONFIRMED_MS));
     struct cluster_state s = defaults;
@@ -266,7 +266,7 @@ static void test_changed_plan_needs_confirmation(void **state)
     cases[6].other_out_of_sync = true;
     for (int i = 0; i < 7; i++) {
         struct action a = opened(defaults);
-        action_drawn(&a, true, 0);
+        action_mark_drawn(&a, true, 0);
         deliver_snapshot(&a, cases[i]); /* A change before confirmation only adds a warning. */
         assert_true(panel_contains(&a, "The cluster has changed since this preview."));
         /* The preview itself is unchanged. */
@@ -294,13 +294,13 @@ static void test_updated_preview_can_be_confirmed(void **state)
     (void)state;
     struct action a = opened(defaults);
     struct cluster_state s = defaults;
-    action_drawn(&a, true, 0);
+    action_mark_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     s.leader = 1;
     s.read_ms = AFTER_MS;
     deliver_snapshot(&a, s);
     assert_true(panel_contains(&a, "1@127.0.0.1:9092, the current leader"));
-    action_drawn(&a, true, 0);
+    action_mark_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', RESPONSE_MS));
     deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
@@ -316,9 +316,9 @@ static void test_failed_revalidation_sends_nothing(void **state)
     struct action a = opened(defaults);
     struct cluster_state s = defaults;
     /* Poll errors are ignored before confirmation. */
-    action_trouble(&a, "connection refused", BEFORE_MS);
+    action_on_poll_error(&a, "connection refused", BEFORE_MS);
     assert_int_equal(a.state, ACTION_PREVIEW);
-    action_drawn(&a, true, 0);
+    action_mark_drawn(&a, true, 0);
     struct action b = a;
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     s.gone = true;
@@ -328,7 +328,7 @@ static void test_failed_revalidation_sends_nothing(void **state)
     assert_int_equal(a.result, ACTION_NOT_SENT);
     assert_true(panel_contains(&a, "Nothing was sent: partition orders-1 does not exist"));
     assert_true(action_handle_key(&b, 'y', CONFIRMED_MS));
-    action_trouble(&b, "127.0.0.1:9092: connection refused", AFTER_MS);
+    action_on_poll_error(&b, "127.0.0.1:9092: connection refused", AFTER_MS);
     assert_true(panel_contains(&b, "Nothing was sent: 127.0.0.1:9092: connection refused"));
     assert_false(action_wants_snapshot(&b, CONFIRMED_MS));
     assert_false(action_handle_key(&b, 'y', AFTER_MS));
@@ -348,8 +348,8 @@ static void test_protected_cluster_requires_name(void **state)
     (void)state;
     struct action a = opened(defaults);
     struct cluster_state s = defaults;
-    a.protect = "prod";
-    action_drawn(&a, true, 0);
+    a.protected_name = "prod";
+    action_mark_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', BEFORE_MS));
     assert_int_equal(a.state, ACTION_TYPING);
     assert_true(panel_contains(&a, "Type prod and press Enter to confirm."));
@@ -364,12 +364,12 @@ static void test_protected_cluster_requires_name(void **state)
     assert_true(panel_contains(&a, "prod_"));
     type(&a, "\n");
     assert_int_equal(a.state, ACTION_CHECKING);
-    assert_int_equal(a.agreed_ms, CONFIRMED_MS);
+    assert_int_equal(a.confirmed_ms, CONFIRMED_MS);
     action_free(&a);
     a = opened(defaults);
-    a.protect = "prod";
-    snprintf(a.plan.type_name, sizeof a.plan.type_name, "orders");
-    action_drawn(&a, true, 0);
+    a.protected_name = "prod";
+    snprintf(a.plan.confirm_name, sizeof a.plan.confirm_name, "orders");
+    action_mark_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', BEFORE_MS));
     type(&a, "prod\n");
     assert_true(panel_contains(&a, "Type orders and press Enter to confirm."));
@@ -384,7 +384,7 @@ static void test_protected_cluster_requires_name(void **state)
 static void test_successful_election(void **state)
 {
     (void)state;
-    struct action a = responded((struct action_answer){.why = ""});
+    struct action a = responded((struct action_response){.why = ""});
     struct cluster_state s = defaults;
     assert_true(panel_contains(&a, "Elected: broker 2 leads orders-1."));
     assert_true(panel_contains(&a, "verifying..."));
@@ -427,8 +427,8 @@ static void test_rejection_shows_error_and_advice(void **state)
         {KAFKA_POLICY_VIOLATION, "no", "POLICY_VIOLATION: no", "Nothing was changed."},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct action a = responded(
-            (struct action_answer){.why = "", .code = cases[i].code, .message = cases[i].message});
+        struct action a = responded((struct action_response){
+            .why = "", .code = cases[i].code, .message = cases[i].message});
         assert_int_equal(a.result, ACTION_REJECTED);
         assert_true(panel_contains(&a, cases[i].headline));
         assert_true(panel_contains(&a, cases[i].advice));
@@ -440,7 +440,7 @@ static void test_rejection_shows_error_and_advice(void **state)
 static void test_unknown_outcome(void **state)
 {
     (void)state;
-    static const struct action_answer cases[] = {
+    static const struct action_response cases[] = {
         {.error = ERR_CLOSED, .why = "127.0.0.1:9092: closed"},
         {.error = ERR_TIMEOUT, .why = "127.0.0.1:9092: no response"},
         {.error = ERR_UNREACHABLE, .why = "127.0.0.1:9092: no route to host"},
@@ -470,7 +470,7 @@ static void test_unsent_request_is_definite_failure(void **state)
                                       ERR_UNSUPPORTED, ERR_TIMEOUT,     ERR_ACCESS};
     for (size_t i = 0; i < sizeof errors / sizeof *errors; i++) {
         struct action a =
-            responded((struct action_answer){.error = errors[i], .why = "so", .not_sent = true});
+            responded((struct action_response){.error = errors[i], .why = "so", .not_sent = true});
         assert_int_equal(a.result, ACTION_NOT_SENT);
         assert_true(panel_contains(&a, "Nothing was sent: so"));
         action_free(&a);
@@ -486,7 +486,7 @@ static void test_completes_in_background(void **state)
     assert_true(action_handle_key(&a, KEY_CODE_ENTER, AFTER_MS));
     assert_false(action_handle_key(&a, KEY_CODE_ESCAPE, AFTER_MS));
     assert_false(action_is_open(&a));
-    assert_false(action_answered(&a, &(struct action_answer){.why = ""}, RESPONSE_MS));
+    assert_false(action_on_response(&a, &(struct action_response){.why = ""}, RESPONSE_MS));
     assert_string_equal(a.headline, "Elected: broker 2 leads orders-1.");
     assert_int_equal(a.state, ACTION_CLOSED);
     action_free(&a);
@@ -502,7 +502,7 @@ static void respond_with(int16_t whole, const char *topic, int32_t number, int16
     result.partition_result.count = 1;
     r.replica_election_results.items = &result;
     r.replica_election_results.count = 1;
-    sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
+    sent.done(sent.ctx, &(struct client_result){.error_message = "", .response = &r});
 }
 
 static void send(struct admin_request *e)
@@ -548,7 +548,7 @@ static void test_request_and_responses(void **state)
     respond_with(KAFKA_NONE, "order", 1, KAFKA_NONE);
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
     send(&e);
-    sent.done(sent.ctx, &(struct client_answer){.error = ERR_CLOSED, .why = "gone"});
+    sent.done(sent.ctx, &(struct client_result){.error = ERR_CLOSED, .error_message = "gone"});
     assert_int_equal(last_response.error, ERR_CLOSED);
     assert_string_equal(last_response.why, "gone");
 }

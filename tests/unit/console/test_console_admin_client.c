@@ -14,18 +14,18 @@
 #include "console/cluster/admin_client.h"
 
 static uv_loop_t loop;
-static struct asker *client;
+static struct admin_client *client;
 static enum err last_error;
 static int callback_count;
 
-static void done(void *ctx, const struct client_answer *result)
+static void done(void *ctx, const struct client_result *result)
 {
     assert_ptr_equal(ctx, &last_error);
     last_error = result->error;
     callback_count++;
     assert_null(result->response);
     if (result->error == ERR_ACCESS) {
-        assert_non_null(strstr(result->why, "this console is read-only"));
+        assert_non_null(strstr(result->error_message, "this console is read-only"));
     }
 }
 
@@ -35,13 +35,13 @@ static int setup(void **state)
     (void)state;
     uv_loop_init(&loop);
     callback_count = 0;
-    return asker_new(&loop, "127.0.0.1:1", NULL, &client, &why) == ERR_NONE ? 0 : -1;
+    return admin_client_new(&loop, "127.0.0.1:1", NULL, &client, &why) == ERR_NONE ? 0 : -1;
 }
 
 static int teardown(void **state)
 {
     (void)state;
-    asker_free(client);
+    admin_client_free(client);
     uv_run(&loop, UV_RUN_DEFAULT);
     return uv_loop_close(&loop);
 }
@@ -52,7 +52,7 @@ static void send_and_wait(int16_t api_key)
     wire_defaults(&wire_metadata_request, &body);
     struct client_request r = client_request_of(api_key, &body, 200, done, &last_error);
     int before = callback_count;
-    asker_send(client, cluster_any(), &r);
+    admin_client_send(client, cluster_any(), &r);
     assert_int_equal(callback_count, before); /* The callback must be asynchronous. */
     while (callback_count == before) {
         uv_run(&loop, UV_RUN_ONCE);
@@ -70,7 +70,7 @@ static void test_read_only_rejects_writes(void **state)
         WIRE_JOIN_GROUP,    WIRE_CREATE_PARTITIONS,
         WIRE_OFFSET_DELETE, WIRE_UNREGISTER_BROKER,
     };
-    asker_set_read_only(client);
+    admin_client_set_read_only(client);
     for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
         send_and_wait(changes[i]);
         assert_int_equal(last_error, ERR_ACCESS);
@@ -83,17 +83,17 @@ static void test_free_with_pending_rejections(void **state)
 {
     (void)state;
     struct client_request r = client_request_of(WIRE_ELECT_LEADERS, NULL, 200, done, &last_error);
-    asker_set_read_only(client);
-    asker_send(client, cluster_any(), &r);
-    asker_send(client, cluster_any(), &r);
+    admin_client_set_read_only(client);
+    admin_client_send(client, cluster_any(), &r);
+    admin_client_send(client, cluster_any(), &r);
     assert_int_equal(callback_count,
                      0); /* Teardown frees the client with both callbacks pending. */
 }
 
-static void committed(void *ctx, const struct client_answer *result)
+static void committed(void *ctx, const struct client_result *result)
 {
     int *count = ctx;
-    assert_string_equal(result->why, "");
+    assert_string_equal(result->error_message, "");
     (*count)++;
 }
 
@@ -126,14 +126,14 @@ static void test_coordinator_lookup_per_request(void **state)
     struct mock *mock = start_mock("{\"brokers\": 1, \"faults\": [{\"api\": \"OffsetCommit\", "
                                    "\"error\": 16}]}",
                                    bootstrap);
-    assert_int_equal(asker_new(&loop, bootstrap, NULL, &client, &why), ERR_NONE);
+    assert_int_equal(admin_client_new(&loop, bootstrap, NULL, &client, &why), ERR_NONE);
     wire_defaults(&wire_offset_commit_request, &body);
     body.group_id = wire_str("readers");
     struct client_request r =
         client_request_of(WIRE_OFFSET_COMMIT, &body, 60000, committed, &count);
     r.max_version = 9; /* Later versions identify topics by id. */
     for (int i = 1; i <= 2; i++) {
-        asker_send(client, cluster_coordinator("readers"), &r);
+        admin_client_send(client, cluster_coordinator("readers"), &r);
         while (count < i) {
             uv_run(&loop, UV_RUN_ONCE);
         }

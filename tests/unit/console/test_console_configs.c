@@ -55,7 +55,7 @@ static void test_deleted_topic_is_not_an_error(void **state)
     assert_int_equal(m->parts[MODEL_CONFIGS].state, MODEL_READ);
     assert_null(m->parts[MODEL_CONFIGS].error);
     set_configs(m, KAFKA_TOPIC_AUTHORIZATION_FAILED, 1000);
-    assert_int_equal(m->parts[MODEL_CONFIGS].state, MODEL_REFUSED);
+    assert_int_equal(m->parts[MODEL_CONFIGS].state, MODEL_UNAUTHORIZED);
     assert_int_equal(m->topics[0].min_insync, MODEL_DENIED);
     model_unref(m);
 }
@@ -107,7 +107,7 @@ static void test_settings_of_a_topic_and_of_brokers(void **state)
     assert_null(model_find_setting(s, "secret")->value);
     s = model_find_settings(m, NULL, 7);
     assert_string_equal(s->error, "DescribeConfigs 7: TOPIC_AUTHORIZATION_FAILED");
-    assert_int_equal(m->parts[MODEL_SETTINGS].state, MODEL_REFUSED);
+    assert_int_equal(m->parts[MODEL_SETTINGS].state, MODEL_UNAUTHORIZED);
     r.results.count = 1; /* A second response replaces the topic's entry. */
     apply_all_configs(m, &r, 9500);
     assert_int_equal(m->settings_count, 2);

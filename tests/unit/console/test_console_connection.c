@@ -188,16 +188,16 @@ static void test_setting_precedence(void **state)
     context_free(&c);
 }
 
-static struct way *options_of(const char *const *pairs, enum err expected)
+static struct connection_options *options_of(const char *const *pairs, enum err expected)
 {
-    struct settings *s = way_settings_new();
-    struct way *w = NULL;
+    struct settings *s = client_config_new();
+    struct connection_options *w = NULL;
     for (; pairs[0] != NULL; pairs += 2) {
         assert_int_equal(settings_set(s, pairs[0], pairs[1], SETTING_FROM_ARGUMENT, "here", &why),
                          ERR_NONE);
     }
-    assert_int_equal(way_new(s, &w, &why), expected);
-    way_settings_free(s);
+    assert_int_equal(connection_options_new(s, &w, &why), expected);
+    client_config_free(s);
     return w;
 }
 
@@ -229,11 +229,12 @@ static void test_invalid_settings_are_named(void **state)
     assert_null(OPTIONS(ERR_NOT_FOUND, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism",
                         "PLAIN", "sasl.jaas.config", user, "password.file", "/none"));
     assert_error_contains("/none");
-    way_free(OPTIONS(ERR_NONE, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN",
-                     "sasl.jaas.config", user, "password.file", write_file("pw", "secret\nrest")));
+    connection_options_free(OPTIONS(ERR_NONE, "security.protocol", "SASL_PLAINTEXT",
+                                    "sasl.mechanism", "PLAIN", "sasl.jaas.config", user,
+                                    "password.file", write_file("pw", "secret\nrest")));
     setenv("BARNABAS_PASSWORD", "secret", 1);
-    way_free(OPTIONS(ERR_NONE, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN",
-                     "sasl.jaas.config", user));
+    connection_options_free(OPTIONS(ERR_NONE, "security.protocol", "SASL_PLAINTEXT",
+                                    "sasl.mechanism", "PLAIN", "sasl.jaas.config", user));
     unsetenv("BARNABAS_PASSWORD");
 }
 
@@ -253,7 +254,7 @@ static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
     buf_unref(frame);
 }
 
-static void assert_connects_to(const struct way *w, const char *host, uint16_t port,
+static void assert_connects_to(const struct connection_options *w, const char *host, uint16_t port,
                                const char *where)
 {
     static const struct net_conn_events events = {.frame = on_frame, .closed = on_closed};
@@ -261,7 +262,7 @@ static void assert_connects_to(const struct way *w, const char *host, uint16_t p
     uv_loop_init(&loop);
     struct net *net = net_new(&loop, NULL);
     why.text[0] = '\0';
-    way_dial(w, net, host, port, 1000, &events, NULL);
+    connection_options_connect(w, net, host, port, 1000, &events, NULL);
     while (why.text[0] == '\0') {
         uv_run(&loop, UV_RUN_ONCE);
     }
@@ -274,16 +275,16 @@ static void assert_connects_to(const struct way *w, const char *host, uint16_t p
 static void test_address_mapping_and_proxy(void **state)
 {
     (void)state;
-    struct way *w = OPTIONS(ERR_NONE, "map",
-                            "kafka-1:9092=127.0.0.1:2,kafka-1=127.0.0.1,[fd00::7]=127.0.0.1:3");
+    struct connection_options *w = OPTIONS(
+        ERR_NONE, "map", "kafka-1:9092=127.0.0.1:2,kafka-1=127.0.0.1,[fd00::7]=127.0.0.1:3");
     assert_connects_to(w, "kafka-1", 9092, "127.0.0.1:2:");
     assert_connects_to(w, "Kafka-1", 4, "127.0.0.1:4:");
     assert_connects_to(w, "fd00::7", 9092, "127.0.0.1:3:");
     assert_connects_to(w, "127.0.0.1", 5, "127.0.0.1:5:");
-    way_free(w);
+    connection_options_free(w);
     w = OPTIONS(ERR_NONE, "socks5", "127.0.0.1:6");
     assert_connects_to(w, "kafka-1", 9092, "127.0.0.1:6:");
-    way_free(w);
+    connection_options_free(w);
     assert_connects_to(NULL, "127.0.0.1", 7, "127.0.0.1:7:");
 }
 

@@ -25,7 +25,7 @@ static const struct model *model_of(struct cluster_state s)
 {
     struct model *m = model_new();
     m->parts[MODEL_CLUSTER] = (struct model_part){MODEL_READ, s.read_ms, NULL};
-    m->parts[MODEL_MOVES] = m->parts[MODEL_CLUSTER];
+    m->parts[MODEL_REASSIGNMENTS] = m->parts[MODEL_CLUSTER];
     struct model_broker *b = model_set_brokers(m, 3);
     for (int i = 0; i < 3; i++) {
         b[i] = (struct model_broker){.id = i + 1, .host = "h", .alive = s.down != i + 1};
@@ -51,7 +51,7 @@ static const struct model *model_of(struct cluster_state s)
 static void deliver_snapshot(struct action *a, struct cluster_state s)
 {
     const struct model *m = model_of(s);
-    action_show(a, m);
+    action_on_snapshot(a, m);
     model_unref(m);
 }
 
@@ -86,7 +86,7 @@ static void test_topic_and_broker_filters(void **state)
         assert_int_equal(action_row_count(&a), cases[i].rows);
         assert_true(panel_contains(&a, cases[i].title));
         assert_true(panel_contains(&a, cases[i].row));
-        action_drawn(&a, true, cases[i].rows);
+        action_mark_drawn(&a, true, cases[i].rows);
         assert_true(panel_contains(&a, "y: elect"));
         action_free(&a);
     }
@@ -108,13 +108,13 @@ static void test_ineligible_partitions_are_skipped(void **state)
     open_for(&a, s, "a", MODEL_NO_BROKER);
     assert_true(panel_contains(&a, "Cannot elect: wait for the preferred leaders"));
     assert_false(a.plan.possible);
-    action_drawn(&a, true, 2);
+    action_mark_drawn(&a, true, 2);
     assert_false(action_handle_key(&a, 'y', CONFIRMED_MS));
     action_free(&a);
     struct cluster_state right = {.read_ms = BEFORE_MS, .leaders = {1, 2, 3, 1, 2, 3}};
     open_for(&a, right, "", MODEL_NO_BROKER);
     assert_true(panel_contains(&a, "Nothing to do: every partition is on its preferred leader"));
-    assert_true(a.plan.already);
+    assert_true(a.plan.already_applied);
     action_free(&a);
     struct action_spec spec;
     struct err_text why;
@@ -136,7 +136,7 @@ static void test_changed_plan_needs_confirmation(void **state)
     for (int i = 0; i < 3; i++) {
         struct action a = {0};
         open_for(&a, defaults, "", MODEL_NO_BROKER);
-        action_drawn(&a, true, 4);
+        action_mark_drawn(&a, true, 4);
         assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
         cases[i].read_ms = AFTER_MS;
         deliver_snapshot(&a, cases[i]);
@@ -148,10 +148,10 @@ static void test_changed_plan_needs_confirmation(void **state)
 
 static struct action in_flight;
 
-static void responded(void *ctx, const struct action_answer *reply)
+static void responded(void *ctx, const struct action_response *reply)
 {
     assert_ptr_equal(ctx, &in_flight);
-    assert_true(action_answered(&in_flight, reply, RESPONSE_MS));
+    assert_true(action_on_response(&in_flight, reply, RESPONSE_MS));
 }
 
 /* Responds for a-1, a-2, b-0 and b-1, with error `code` for b-0. */
@@ -169,7 +169,7 @@ static void respond_with(int16_t code, int missing)
     results[1].partition_result.items = b;
     results[1].partition_result.count = 2 - missing;
     struct elect_leaders_response r = {.replica_election_results = {results, 2}};
-    sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
+    sent.done(sent.ctx, &(struct client_result){.error_message = "", .response = &r});
 }
 
 static void send(struct admin_request *e)
@@ -177,7 +177,7 @@ static void send(struct admin_request *e)
     struct cluster_state s = defaults;
     action_free(&in_flight);
     open_for(&in_flight, defaults, "", MODEL_NO_BROKER);
-    action_drawn(&in_flight, true, 4);
+    action_mark_drawn(&in_flight, true, 4);
     assert_true(action_handle_key(&in_flight, 'y', CONFIRMED_MS));
     s.read_ms = AFTER_MS;
     deliver_snapshot(&in_flight, s);
@@ -247,7 +247,7 @@ static void test_timeout_overrides_rejection(void **state)
         {.topic = wire_str("b"), .partition_result = {b, 2}}};
     struct elect_leaders_response r = {.replica_election_results = {results, 2}};
     send(&e);
-    sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
+    sent.done(sent.ctx, &(struct client_result){.error_message = "", .response = &r});
     assert_int_equal(in_flight.result, ACTION_UNKNOWN);
     assert_true(panel_contains(&in_flight, "Unknown outcome: REQUEST_TIMED_OUT: b-0"));
     action_free(&in_flight);
@@ -259,8 +259,10 @@ static void test_election_not_needed_is_success(void **state)
     (void)state;
     struct admin_request e = {0};
     struct action_row row = {.topic = "a", .before = 1, .after = 2};
-    struct action_plan plan = {
-        .phases = 1u << ACTION_PHASE_LEADERS, .rows = &row, .row_count = 1, .follows = true};
+    struct action_plan plan = {.phases = 1u << ACTION_PHASE_LEADERS,
+                               .rows = &row,
+                               .row_count = 1,
+                               .needs_verification = true};
     struct elect_leaders_response_partition_result there = {.error_code =
                                                                 KAFKA_ELECTION_NOT_NEEDED};
     struct elect_leaders_response_replica_election_result result = {
@@ -268,15 +270,15 @@ static void test_election_not_needed_is_success(void **state)
     struct elect_leaders_response r = {.replica_election_results = {&result, 1}};
     admin_send_elections(&e, NULL, &plan, (struct action_batch){ACTION_PHASE_LEADERS, 0, 1},
                          save_response, &last_response);
-    sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
+    sent.done(sent.ctx, &(struct client_result){.error_message = "", .response = &r});
     assert_int_equal(last_response.code, KAFKA_NONE);
     assert_int_equal(last_response.done, 1);
 }
 
 /* Builds the journal entry of an election, whose rows have no replica lists. */
-static struct action_record *written(const char *kind)
+static struct journal_entry *written(const char *kind)
 {
-    struct action_record *r = record_new();
+    struct journal_entry *r = journal_entry_new();
     r->kind = kind;
     r->phases = 1u << ACTION_PHASE_LEADERS;
     r->rows = arena_array(&r->arena, 2, sizeof *r->rows);
@@ -301,12 +303,12 @@ static void test_elections_are_resumed(void **state)
     assert_true(panel_contains(&a, "a-1  leader 1 -> 2"));
     assert_true(a.plan.possible);
     action_free(&a);
-    struct action_record *r = written("elect-many");
+    struct journal_entry *r = written("elect-many");
     r->rows[0].after = 3; /* The preferred leader has changed since the entry was written. */
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_NONE);
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
     assert_true(panel_contains(&a, "a-1  leader 1, skipped: the replicas have changed since"));
-    assert_false(a.plan.already);
+    assert_false(a.plan.already_applied);
     action_free(&a);
     r = written("unclean-elect"); /* An unclean election is never resumed. */
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_UNSUPPORTED);

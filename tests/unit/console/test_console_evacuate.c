@@ -61,12 +61,12 @@ static void test_preview(void **state)
         panel_contains(&action, "3 to reorder, 3 to change leader, 0 skipped; no data is copied"));
     assert_true(panel_contains(&action, "orders-0  leader 1 -> 2; replicas 1,2,3 -> 2,3,1"));
     assert_true(panel_contains(&action, "orders-3  leader 1 -> 3; replicas 1,2,3 -> 3,2,1"));
-    action_drawn(&action, true, 3);
+    action_mark_drawn(&action, true, 3);
     assert_true(panel_contains(&action, "y: evacuate"));
     preview(4);
     assert_true(panel_contains(&action,
                                "Nothing to do: the broker is not the current or preferred leader"));
-    assert_true(action.plan.already);
+    assert_true(action.plan.already_applied);
     struct action_spec spec;
     struct err_text why;
     const struct model *m = bulk_snapshot(&cluster);
@@ -145,7 +145,7 @@ static void test_preferred_leader_is_reordered(void **state)
     assert_int_equal(cluster.p[0].replicas[2], 1);
 }
 
-static const struct action_answer success = {.why = ""};
+static const struct action_response success = {.why = ""};
 
 static void test_all_batches_complete(void **state)
 {
@@ -156,7 +156,7 @@ static void test_all_batches_complete(void **state)
     assert_int_equal(action.batch.to, ACTION_BATCH_ROWS);
     bulk_apply_batch(&cluster, &action);
     assert_true(panel_contains(&action, "0 of 60"));
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     assert_int_equal(action.state, ACTION_VERIFYING);
     assert_true(action_wants_snapshot(&action, RESPONSE_MS));
     bulk_deliver_snapshot(&cluster, &action, AFTER_MS); /* This snapshot predates the response. */
@@ -166,7 +166,7 @@ static void test_all_batches_complete(void **state)
     assert_int_equal(action.batch.phase, ACTION_PHASE_LEADERS);
     assert_int_equal(action.batch.from, 0);
     bulk_apply_batch(&cluster, &action);
-    action_answered(&action, &success, LATER_MS);
+    action_on_response(&action, &success, LATER_MS);
     bulk_deliver_snapshot(&cluster, &action, LATER_MS + 1);
     assert_true(panel_contains(&action, "50 of 60"));
     assert_int_equal(action.batch.from, ACTION_BATCH_ROWS);
@@ -190,10 +190,10 @@ static void begin(int count)
 static void first_batch_of(int count)
 {
     begin(count);
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS);
     bulk_apply_batch(&cluster, &action);
-    action_answered(&action, &success, LATER_MS);
+    action_on_response(&action, &success, LATER_MS);
 }
 
 static void first_batch(void)
@@ -239,7 +239,7 @@ static void test_stops_when_partition_changes(void **state)
     first_batch();
     /* The planned leader drops out of the ISR. */
     cluster.p[153].out_of_sync = action.plan.rows[51].after == 2 ? 2 : 3;
-    action.verdict = MODEL_VERDICT_WARNING;
+    action.health_status = MODEL_HEALTH_WARNING;
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_true(panel_contains(&action, "orders-153 changed after it was previewed"));
 }
@@ -248,38 +248,39 @@ static void test_stops_on_error(void **state)
 {
     (void)state;
     bool failed[60] = {[1] = true};
-    struct action_answer partly = {
+    struct action_response partly = {
         .why = "", .code = KAFKA_PREFERRED_LEADER_NOT_AVAILABLE, .done = 49, .failed = failed};
     begin(180);
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS);
     bulk_apply_batch(&cluster, &action);
-    action_answered(&action, &partly, LATER_MS);
+    action_on_response(&action, &partly, LATER_MS);
     assert_int_equal(action.state, ACTION_OUTCOME);
     assert_true(panel_contains(
         &action, "Stopped: PREFERRED_LEADER_NOT_AVAILABLE. 49 done, 1 failed, 10 not attempted."));
     begin(180); /* The replicas are reordered, but no election follows. */
     partly.code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    action_answered(&action, &partly, RESPONSE_MS);
+    action_on_response(&action, &partly, RESPONSE_MS);
     assert_int_equal(action.result, ACTION_PARTIAL);
     assert_true(panel_contains(&action, "0 done, 50 failed, 10 not attempted."));
     begin(180);
-    action_answered(&action,
-                    &(struct action_answer){.why = "", .code = KAFKA_CLUSTER_AUTHORIZATION_FAILED},
-                    RESPONSE_MS);
+    action_on_response(
+        &action, &(struct action_response){.why = "", .code = KAFKA_CLUSTER_AUTHORIZATION_FAILED},
+        RESPONSE_MS);
     assert_int_equal(action.result, ACTION_REJECTED);
     assert_true(panel_contains(&action, "Evacuation failed: CLUSTER_AUTHORIZATION_FAILED"));
     first_batch();
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     bulk_apply_batch(&cluster, &action);
-    action_answered(&action, &(struct action_answer){.error = ERR_CLOSED, .why = "gone"}, LATER_MS);
+    action_on_response(&action, &(struct action_response){.error = ERR_CLOSED, .why = "gone"},
+                       LATER_MS);
     assert_true(panel_contains(&action, "Unknown outcome: gone; 50 earlier changes succeeded"));
     first_batch();
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     bulk_apply_batch(&cluster, &action);
-    action_answered(
+    action_on_response(
         &action,
-        &(struct action_answer){.error = ERR_REFUSED, .why = "unreachable", .not_sent = true},
+        &(struct action_response){.error = ERR_REFUSED, .why = "unreachable", .not_sent = true},
         LATER_MS);
     assert_true(
         panel_contains(&action, "Stopped: unreachable. 50 done, 0 failed, 10 not attempted."));
@@ -289,7 +290,7 @@ static void test_unapplied_batch_times_out(void **state)
 {
     (void)state;
     begin(180);
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     cluster.p[0].replicas[0] = 1; /* The reassignment never takes effect. */
     cluster.p[0].replicas[2] = 2;
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS + ACTION_VERIFY_TIMEOUT_MS);
@@ -305,7 +306,7 @@ static void test_missing_controller_times_out(void **state)
     (void)state;
     const int64_t polled_ms = RESPONSE_MS + ACTION_VERIFY_TIMEOUT_MS;
     begin(180);
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     cluster.p[0].replicas[2] = 2;
     bulk_deliver_snapshot(&cluster, &action, polled_ms);
     cluster.no_controller = true;
@@ -322,13 +323,13 @@ static void test_unreachable_cluster_times_out(void **state)
 {
     (void)state;
     begin(180);
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     /* Esc moves the action to the background. */
     assert_false(action_handle_key(&action, 27, RESPONSE_MS));
-    assert_true(action_trouble(&action, "refused", LATER_MS));
-    assert_true(action_trouble(&action, "refused", LATER_MS + ACTION_VERIFY_TIMEOUT_MS));
+    assert_true(action_on_poll_error(&action, "refused", LATER_MS));
+    assert_true(action_on_poll_error(&action, "refused", LATER_MS + ACTION_VERIFY_TIMEOUT_MS));
     assert_int_equal(action.state, ACTION_VERIFYING);
-    assert_false(action_trouble(&action, "refused", LATER_MS + ACTION_VERIFY_TIMEOUT_MS + 1));
+    assert_false(action_on_poll_error(&action, "refused", LATER_MS + ACTION_VERIFY_TIMEOUT_MS + 1));
     assert_int_equal(action.state, ACTION_CLOSED);
     assert_non_null(strstr(action.headline, "to report progress: refused"));
 }
@@ -339,8 +340,8 @@ static void test_continues_after_suspend(void **state)
     (void)state;
     const int64_t hour_ms = 3600000;
     begin(180);
-    action_answered(&action, &success, RESPONSE_MS);
-    assert_true(action_trouble(&action, "connection lost", RESPONSE_MS + hour_ms));
+    action_on_response(&action, &success, RESPONSE_MS);
+    assert_true(action_on_poll_error(&action, "connection lost", RESPONSE_MS + hour_ms));
     assert_int_equal(action.state, ACTION_VERIFYING);
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS + hour_ms + 1000);
     assert_int_equal(action.state, ACTION_READY);
@@ -353,10 +354,10 @@ static void test_operator_stop(void **state)
     assert_true(panel_contains(&action, "s: stop after this batch"));
     assert_true(action_handle_key(&action, 's', RESPONSE_MS));
     assert_true(panel_contains(&action, "Stopping after this batch."));
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS);
     bulk_apply_batch(&cluster, &action);
-    action_answered(&action, &success, LATER_MS);
+    action_on_response(&action, &success, LATER_MS);
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_true(panel_contains(
         &action, "Stopped: requested by the operator. 50 done, 0 failed, 10 not attempted."));
@@ -368,11 +369,11 @@ static void test_completes_in_background(void **state)
     (void)state;
     begin(9);
     assert_false(action_handle_key(&action, 27, RESPONSE_MS));
-    assert_true(action_answered(&action, &success, RESPONSE_MS));
+    assert_true(action_on_response(&action, &success, RESPONSE_MS));
     assert_true(bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS));
     assert_int_equal(action.state, ACTION_READY);
     bulk_apply_batch(&cluster, &action);
-    assert_true(action_answered(&action, &success, LATER_MS));
+    assert_true(action_on_response(&action, &success, LATER_MS));
     assert_false(bulk_deliver_snapshot(&cluster, &action, LATER_MS));
     assert_int_equal(action.state, ACTION_CLOSED);
     assert_int_equal(action.result, ACTION_DONE);
@@ -413,10 +414,10 @@ static void test_set_leader(void **state)
 
 static struct executor executor;
 
-static void on_response(void *ctx, const struct action_answer *reply)
+static void on_response(void *ctx, const struct action_response *reply)
 {
     assert_ptr_equal(ctx, &executor);
-    action_answered(&action, reply, RESPONSE_MS);
+    action_on_response(&action, reply, RESPONSE_MS);
 }
 
 /* Responds to the pending Metadata request with the given cluster id. */
@@ -424,7 +425,7 @@ static void respond_with_cluster_id(const char *cluster_id)
 {
     struct metadata_response r = {.cluster_id = wire_str(cluster_id)};
     assert_int_equal(sent.api_key, WIRE_METADATA);
-    sent.done(sent.ctx, &(struct client_answer){.response = &r});
+    sent.done(sent.ctx, &(struct client_result){.response = &r});
 }
 
 static void test_request_is_journaled_before_sending(void **state)
@@ -435,44 +436,44 @@ static void test_request_is_journaled_before_sending(void **state)
     setenv("XDG_STATE_HOME", "/dev/null/nowhere", 1);
     sent_count = 0;
     evacuate(1);
-    order_init(&executor, journal, NULL, &action, on_response, &executor);
-    order_follow(&executor);
+    executor_init(&executor, journal, NULL, &action, on_response, &executor);
+    executor_advance(&executor);
     assert_int_equal(sent_count, 0);
     assert_int_equal(action.result, ACTION_NOT_SENT);
     assert_true(panel_contains(&action, "Nothing was sent: cannot write the action journal"));
     setenv("XDG_STATE_HOME", state_dir, 1);
     action_free(&action);
     evacuate(1);
-    order_follow(&executor);
+    executor_advance(&executor);
     respond_with_cluster_id("another"); /* The address now resolves to a different cluster. */
-    order_follow(&executor);
+    executor_advance(&executor);
     assert_int_equal(sent_count, 1);
     assert_int_equal(action.result, ACTION_NOT_SENT);
     assert_true(panel_contains(&action, "now points to a different cluster"));
     assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
     action_free(&action);
     evacuate(1);
-    order_follow(&executor);
+    executor_advance(&executor);
     respond_with_cluster_id("5L6g3nShT-eMCtK--X86sw");
     assert_int_equal(sent_count, 3);
     assert_int_equal(sent.api_key, WIRE_ALTER_PARTITION_REASSIGNMENTS);
     assert_int_equal(action.state, ACTION_IN_FLIGHT);
-    order_follow(&executor); /* The batch is not sent twice. */
+    executor_advance(&executor); /* The batch is not sent twice. */
     assert_int_equal(sent_count, 3);
-    sent.done(sent.ctx, &(struct client_answer){.error = ERR_CLOSED, .why = "gone"});
-    order_follow(&executor);
+    sent.done(sent.ctx, &(struct client_result){.error = ERR_CLOSED, .error_message = "gone"});
+    executor_advance(&executor);
     assert_int_equal(action.result, ACTION_UNKNOWN);
-    struct action_record *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    struct journal_entry *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
     assert_non_null(r); /* The action can be resumed. */
-    assert_string_equal(r->id, action.record_id);
+    assert_string_equal(r->id, action.entry_id);
     journal_entry_free(r);
     action_free(&action);
     evacuate(1);
-    order_follow(&executor);
-    order_end(&executor); /* The operator quits. */
+    executor_advance(&executor);
+    executor_stop(&executor); /* The operator quits. */
     respond_with_cluster_id("5L6g3nShT-eMCtK--X86sw");
     assert_int_equal(sent_count, 4);
-    order_free(&executor);
+    executor_free(&executor);
     journal_free(journal);
     assert_int_equal(state_dir_remove(), 0);
 }
@@ -500,7 +501,7 @@ static void test_unclean_election(void **state)
         panel_contains(&action, "Records that the new leader lacks will be lost permanently."));
     assert_true(panel_contains(&action, "1,2,3; live: 2,3"));
     assert_true(panel_contains(&action, "--election-type unclean --topic orders --partition 0"));
-    action_drawn(&action, true, 0);
+    action_mark_drawn(&action, true, 0);
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     assert_int_equal(action.state, ACTION_TYPING);
     assert_false(action_submit_name(&action, "orders", CONFIRMED_MS));

@@ -180,11 +180,11 @@ static void test_model_faults(void **state)
     assert_int_equal(n.offline, 1);
     assert_int_equal(n.under_min_isr, 1);
     assert_int_equal(n.under_replicated, 1);
-    assert_int_equal(model_judge(m), MODEL_VERDICT_CRITICAL);
+    assert_int_equal(model_evaluate_health(m), MODEL_HEALTH_CRITICAL);
     model_unref(m);
 }
 
-static bool reason_is(const struct model_reason *r, enum model_verdict severity, int64_t count,
+static bool reason_is(const struct model_reason *r, enum model_health severity, int64_t count,
                       const char *what)
 {
     return r->severity == severity && r->count == count && strstr(r->what, what) != NULL &&
@@ -197,13 +197,13 @@ static void test_health_reasons(void **state)
     struct model_reason r[MODEL_MAX_REASONS];
     const struct model *m = fixture_model();
     assert_int_equal(model_reasons(m, r), 7);
-    assert_true(reason_is(&r[0], MODEL_VERDICT_CRITICAL, 1, "offline"));
-    assert_true(reason_is(&r[1], MODEL_VERDICT_WARNING, 1, "log dirs failed"));
-    assert_true(reason_is(&r[2], MODEL_VERDICT_WARNING, 1, "brokers missing"));
-    assert_true(reason_is(&r[3], MODEL_VERDICT_WARNING, 1, "at min ISR"));
-    assert_true(reason_is(&r[4], MODEL_VERDICT_WARNING, 1, "out of sync"));
-    assert_true(reason_is(&r[5], MODEL_VERDICT_WARNING, 2, "disks nearly full"));
-    assert_true(reason_is(&r[6], MODEL_VERDICT_OK, 1, "not preferred"));
+    assert_true(reason_is(&r[0], MODEL_HEALTH_CRITICAL, 1, "offline"));
+    assert_true(reason_is(&r[1], MODEL_HEALTH_WARNING, 1, "log dirs failed"));
+    assert_true(reason_is(&r[2], MODEL_HEALTH_WARNING, 1, "brokers missing"));
+    assert_true(reason_is(&r[3], MODEL_HEALTH_WARNING, 1, "at min ISR"));
+    assert_true(reason_is(&r[4], MODEL_HEALTH_WARNING, 1, "out of sync"));
+    assert_true(reason_is(&r[5], MODEL_HEALTH_WARNING, 2, "disks nearly full"));
+    assert_true(reason_is(&r[6], MODEL_HEALTH_OK, 1, "not preferred"));
 
     /* Start from a healthy cluster, then introduce quorum problems one at a time. */
     struct model *draft = model_copy(m);
@@ -213,7 +213,7 @@ static void test_health_reasons(void **state)
     draft->brokers[0].alive = true;
     draft->brokers[0].dir_count = 0;
     assert_int_equal(model_reasons(draft, r), 0);
-    assert_int_equal(model_judge(draft), MODEL_VERDICT_OK);
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK);
     struct model_voter *voter = draft->quorum.nodes;
     for (int i = 0; voter->node != 2; i++) {
         assert_true(i + 1 < draft->quorum.node_count);
@@ -221,37 +221,38 @@ static void test_health_reasons(void **state)
     }
     voter->last_fetch_ms = FIXTURE_NOW_MS - 10001;
     assert_int_equal(model_reasons(draft, r), 1);
-    assert_true(reason_is(&r[0], MODEL_VERDICT_WARNING, 1, "voters unresponsive"));
+    assert_true(reason_is(&r[0], MODEL_HEALTH_WARNING, 1, "voters unresponsive"));
     assert_string_equal(r[0].named, "voter 2 unresponsive");
-    assert_int_equal(model_judge(draft), MODEL_VERDICT_WARNING);
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_WARNING);
     voter->last_fetch_ms = FIXTURE_NOW_MS;
     voter->last_caught_ms = FIXTURE_NOW_MS - 10001; /* The voter fetches but is not caught up. */
     assert_int_equal(model_reasons(draft, r), 1);
-    assert_true(reason_is(&r[0], MODEL_VERDICT_WARNING, 1, "quorum voters lagging"));
+    assert_true(reason_is(&r[0], MODEL_HEALTH_WARNING, 1, "quorum voters lagging"));
     voter->voter = false; /* A lagging observer is not a health problem. */
-    assert_int_equal(model_judge(draft), MODEL_VERDICT_OK);
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK);
     draft->quorum.leader = MODEL_NO_BROKER;
     assert_true(
-        reason_is(&r[model_reasons(draft, r) - 1], MODEL_VERDICT_CRITICAL, 0, "no quorum leader"));
-    assert_int_equal(model_judge(draft), MODEL_VERDICT_CRITICAL);
+        reason_is(&r[model_reasons(draft, r) - 1], MODEL_HEALTH_CRITICAL, 0, "no quorum leader"));
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_CRITICAL);
     draft->quorum.leader = 1;
-    draft->parts[MODEL_CONFIGS].state = MODEL_REFUSED;
+    draft->parts[MODEL_CONFIGS].state = MODEL_UNAUTHORIZED;
     draft->parts[MODEL_CONFIGS].error = "DescribeConfigs: no";
     assert_int_equal(model_reasons(draft, r), 1);
-    assert_true(reason_is(&r[0], MODEL_VERDICT_UNKNOWN, 0, "DescribeConfigs: no"));
-    assert_int_equal(model_judge(draft), MODEL_VERDICT_OK); /* The readable data is healthy. */
+    assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "DescribeConfigs: no"));
+    assert_int_equal(model_evaluate_health(draft),
+                     MODEL_HEALTH_OK); /* The readable data is healthy. */
     draft->parts[MODEL_CONFIGS].state = MODEL_READ;
     draft->parts[MODEL_QUORUM] = (struct model_part){MODEL_UNREAD, 0, NULL};
     assert_int_equal(model_reasons(draft, r), 1);
-    assert_true(reason_is(&r[0], MODEL_VERDICT_UNKNOWN, 0, "quorum not read yet"));
-    assert_int_equal(model_judge(draft), MODEL_VERDICT_OK);
+    assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "quorum not read yet"));
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK);
     /* With an unresponsive broker, the unread quorum may be down. */
-    draft->brokers[0].silent_ms = 1;
-    assert_int_equal(model_judge(draft), MODEL_VERDICT_UNKNOWN);
-    draft->brokers[0].silent_ms = 0;
+    draft->brokers[0].unresponsive_since_ms = 1;
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_UNKNOWN);
+    draft->brokers[0].unresponsive_since_ms = 0;
     draft->parts[MODEL_QUORUM].state = MODEL_FAILED;
     /* Without the quorum, broker liveness cannot be trusted. */
-    assert_int_equal(model_judge(draft), MODEL_VERDICT_UNKNOWN);
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_UNKNOWN);
     draft->parts[MODEL_QUORUM].state = MODEL_READ;
     /* Without topics there are no topic configs to read. */
     draft->parts[MODEL_CONFIGS].state = MODEL_UNREAD;
@@ -301,12 +302,12 @@ static void test_an_unread_cluster_is_not_a_healthy_one(void **state)
 {
     (void)state;
     struct model *m = model_new();
-    m->parts[MODEL_GROUPS].state = MODEL_REFUSED;
+    m->parts[MODEL_GROUPS].state = MODEL_UNAUTHORIZED;
     model_freeze(m);
     struct model_counts n = model_count(m);
     assert_int_equal(n.brokers, MODEL_UNKNOWN);
     assert_int_equal(n.groups, MODEL_DENIED);
-    assert_int_equal(model_judge(m), MODEL_VERDICT_UNKNOWN);
+    assert_int_equal(model_evaluate_health(m), MODEL_HEALTH_UNKNOWN);
     model_unref(m);
 }
 

@@ -18,11 +18,11 @@ static void test_text_is_sanitized(void **state)
 {
     (void)state;
     char out[TEXT_MAX];
-    assert_string_equal(text_safe("a\033[2Jb\r\n\t\x7f", out), "a?[2Jb????");
-    assert_string_equal(text_safe("\xff\xc3", out), "??");
+    assert_string_equal(text_sanitize("a\033[2Jb\r\n\t\x7f", out), "a?[2Jb????");
+    assert_string_equal(text_sanitize("\xff\xc3", out), "??");
     if (text_is_utf8()) {
-        assert_string_equal(text_safe("\u202ea\u200d", out), "?a?");
-        assert_string_equal(text_safe("\u00e9\u6f22", out), "\u00e9\u6f22");
+        assert_string_equal(text_sanitize("\u202ea\u200d", out), "?a?");
+        assert_string_equal(text_sanitize("\u00e9\u6f22", out), "\u00e9\u6f22");
         assert_int_equal(text_cells("\u00e9\u6f22"), 3);
         assert_string_equal(text_fit("\u6f22\u6f22\u6f22", 4, TEXT_LEFT, out), "\u6f22\u2026 ");
     }

@@ -81,7 +81,7 @@ static void evacuate(void)
     bulk_confirm(&cluster, &action, &spec);
 }
 
-static const struct action_answer success = {.why = ""};
+static const struct action_response success = {.why = ""};
 
 /* Journals and applies one request, then delivers its response and a new snapshot. */
 static void step(int64_t now_ms)
@@ -89,9 +89,9 @@ static void step(int64_t now_ms)
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
     bulk_apply_batch(&cluster, &action);
     journal_write_response(journal, &action, &success);
-    action_answered(&action, &success, now_ms);
+    action_on_response(&action, &success, now_ms);
     bulk_deliver_snapshot(&cluster, &action, now_ms);
-    ledger_follow(journal, &action);
+    journal_write_outcome(journal, &action);
 }
 
 static void run(void)
@@ -114,23 +114,23 @@ static void test_plan_is_written_before_sending(void **state)
 {
     (void)state;
     char name[80];
-    struct action_record *r = NULL;
+    struct journal_entry *r = NULL;
     evacuate();
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
-    assert_true(action.record_id[0] != '\0');
+    assert_true(action.entry_id[0] != '\0');
     json_t *line = line_of("audit.jsonl", true);
     assert_word(line, "event", "sending");
-    assert_word(line, "id", action.record_id);
+    assert_word(line, "id", action.entry_id);
     assert_word(line, "ssh_connection", "192.0.2.1 50000 192.0.2.2 22");
     assert_word(line, "cluster_id", "5L6g3nShT-eMCtK--X86sw");
     assert_non_null(json_string_value(json_object_get(line, "user")));
-    assert_non_null(strstr(json_string_value(json_object_get(line, "inverse")), action.record_id));
+    assert_non_null(strstr(json_string_value(json_object_get(line, "inverse")), action.entry_id));
     const json_t *change = json_array_get(json_object_get(line, "changes"), 0);
     assert_word(change, "topic", "orders");
     assert_int_equal(json_integer_value(json_array_get(json_object_get(change, "old"), 0)), 1);
     assert_int_equal(json_integer_value(json_array_get(json_object_get(change, "new"), 0)), 2);
     json_decref(line);
-    assert_int_equal(journal_read(root, action.record_id, &r, &why), ERR_NONE);
+    assert_int_equal(journal_read(root, action.entry_id, &r, &why), ERR_NONE);
     assert_int_equal(r->row_count, 3);
     assert_int_equal(r->rows[1].partition, 3);
     assert_int_equal(r->rows[1].before, 1);
@@ -138,14 +138,14 @@ static void test_plan_is_written_before_sending(void **state)
     assert_int_equal(r->rows[1].replicas.ids[0], 1);
     assert_int_equal(r->rows[1].to_replicas.ids[2], 1);
     assert_true(uuid_equal(&r->rows[1].topic_id, &action.plan.rows[1].topic_id));
-    assert_string_equal(r->ending, "");
+    assert_string_equal(r->status, "");
     assert_string_equal(r->kind, "evacuate");
     assert_int_equal(r->broker, 1);
     journal_entry_free(r);
     assert_int_equal(mode_of(""), 0700);
     assert_int_equal(mode_of("plans"), 0700);
     assert_int_equal(mode_of("audit.jsonl"), 0600);
-    snprintf(name, sizeof name, "plans/%s.jsonl", action.record_id);
+    snprintf(name, sizeof name, "plans/%s.jsonl", action.entry_id);
     assert_int_equal(mode_of(name), 0600);
 }
 
@@ -154,11 +154,11 @@ static void test_response_is_journaled(void **state)
     (void)state;
     char name[80];
     bool failed[3] = {false, true, false};
-    struct action_answer partly = {.why = "",
-                                   .code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                                   .message = "words",
-                                   .done = 2,
-                                   .failed = failed};
+    struct action_response partly = {.why = "",
+                                     .code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                                     .message = "words",
+                                     .done = 2,
+                                     .failed = failed};
     evacuate();
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
     action_sent(&action);
@@ -172,9 +172,9 @@ static void test_response_is_journaled(void **state)
     assert_true(json_is_false(json_object_get(json_array_get(changes, 0), "failed")));
     assert_true(json_is_true(json_object_get(json_array_get(changes, 1), "failed")));
     json_decref(line);
-    action_answered(&action, &partly, RESPONSE_MS);
-    ledger_follow(journal, &action);
-    snprintf(name, sizeof name, "plans/%s.jsonl", action.record_id);
+    action_on_response(&action, &partly, RESPONSE_MS);
+    journal_write_outcome(journal, &action);
+    snprintf(name, sizeof name, "plans/%s.jsonl", action.entry_id);
     line = line_of(name, true); /* A resumable action has no final status. */
     assert_null(json_object_get(line, "end"));
     json_decref(line);
@@ -184,7 +184,7 @@ static void test_response_is_journaled(void **state)
 static void test_timeout_is_journaled_as_unknown(void **state)
 {
     (void)state;
-    struct action_answer late = {.why = "", .code = KAFKA_REQUEST_TIMED_OUT};
+    struct action_response late = {.why = "", .code = KAFKA_REQUEST_TIMED_OUT};
     evacuate();
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
     action_sent(&action);
@@ -193,7 +193,8 @@ static void test_timeout_is_journaled_as_unknown(void **state)
     assert_word(line, "result", "unknown");
     json_decref(line);
     for (int not_sent = 0; not_sent <= 1; not_sent++) {
-        struct action_answer lost = {.error = ERR_UNREACHABLE, .why = "lost", .not_sent = not_sent};
+        struct action_response lost = {
+            .error = ERR_UNREACHABLE, .why = "lost", .not_sent = not_sent};
         journal_write_response(journal, &action, &lost);
         line = line_of("audit.jsonl", true);
         assert_word(line, "result", not_sent ? "not sent" : "unknown");
@@ -231,7 +232,7 @@ static void interrupt_evacuation(void)
     evacuate();
     step(RESPONSE_MS);
     step(RESPONSE_MS);
-    assert_int_equal(action_tally(&action).done, ACTION_BATCH_ROWS);
+    assert_int_equal(action_progress(&action).done, ACTION_BATCH_ROWS);
     journal_free(journal);
     journal = journal_new();
     action_free(&action);
@@ -247,7 +248,7 @@ static void test_interrupted_action_is_found(void **state)
     assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
     journal_free(journal);
     journal = journal_new();
-    struct action_record *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    struct journal_entry *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
     assert_non_null(r);
     assert_string_equal(r->title, "Evacuate the leaders of broker 1");
     assert_null(journal_find_unfinished(journal, "another"));
@@ -255,7 +256,7 @@ static void test_interrupted_action_is_found(void **state)
     journal_entry_free(r);
     assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
     assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
-    assert_string_equal(r->ending, "given up");
+    assert_string_equal(r->status, "given up");
     journal_entry_free(r);
 }
 
@@ -270,11 +271,11 @@ static void test_resume_prompt_waits_for_typing(void **state)
     ui_key(&ui, ':', 24);
     ui_show(&ui, m);
     model_unref(m);
-    assert_false(recall_offer(&ui, journal));
+    assert_false(journal_lookup_offer_resume(&ui, journal));
     ui_key(&ui, 'c', 24);
     assert_string_equal(ui.prompt.text, "c");
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
-    assert_true(recall_offer(&ui, journal));
+    assert_true(journal_lookup_offer_resume(&ui, journal));
     assert_int_equal(ui.action.state, ACTION_RESUME_PROMPT);
     ui_free(&ui);
 }
@@ -284,22 +285,22 @@ static void test_resume(void **state)
     (void)state;
     struct action_spec spec;
     interrupt_evacuation();
-    struct action_record *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    struct journal_entry *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
     assert_non_null(r);
-    char id[ACTION_RECORD_ID_BYTES];
+    char id[ACTION_ENTRY_ID_BYTES];
     snprintf(id, sizeof id, "%s", r->id);
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_NONE);
     bulk_confirm(&cluster, &action, &spec);
     assert_int_equal(action.plan.change_count, 10);
     run();
     assert_int_equal(action.result, ACTION_DONE);
-    assert_string_equal(action.record_id, id); /* The original entry is reused. */
+    assert_string_equal(action.entry_id, id); /* The original entry is reused. */
     assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
     for (int i = 0; i < 180; i++) {
         assert_int_not_equal(cluster.p[i].leader, 1);
     }
     assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
-    assert_string_equal(r->ending, "done");
+    assert_string_equal(r->status, "done");
     journal_entry_free(r);
 }
 
@@ -318,7 +319,7 @@ static void test_undo(void **state)
     (void)state;
     struct action_spec spec;
     interrupt_evacuation();
-    struct action_record *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    struct journal_entry *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     bulk_confirm(&cluster, &action, &spec);
     assert_int_equal(action.plan.change_count, ACTION_BATCH_ROWS);
@@ -340,9 +341,9 @@ static void test_restore(void **state)
     action_free(&action);
     assert_null(journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 2));
     assert_null(journal_find_evacuation(journal, "another", 1));
-    struct action_record *r = journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 1);
+    struct journal_entry *r = journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 1);
     assert_non_null(r);
-    char id[ACTION_RECORD_ID_BYTES];
+    char id[ACTION_ENTRY_ID_BYTES];
     snprintf(id, sizeof id, "%s", r->id);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     bulk_confirm(&cluster, &action, &spec);
@@ -350,7 +351,7 @@ static void test_restore(void **state)
     assert_initial_state();
     assert_null(journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 1));
     assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
-    assert_string_equal(r->undone_by, action.record_id);
+    assert_string_equal(r->undone_by, action.entry_id);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_UNSUPPORTED);
     assert_non_null(strstr(why.text, "was already undone by"));
     journal_entry_free(r);
@@ -366,7 +367,7 @@ static void test_restore(void **state)
 static void undo_last(void)
 {
     struct action_spec spec;
-    struct action_record *r = NULL;
+    struct journal_entry *r = NULL;
     action_free(&action);
     assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
@@ -397,7 +398,7 @@ static void test_undo_cancels_ongoing_reassignment(void **state)
     cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {4, 2, 1}, .leaving = 1};
     undo_last();
     assert_true(panel_contains(&action, "orders-0  leader 2; replicas 4,2 -> 1,2"));
-    action_drawn(&action, true, 1);
+    action_mark_drawn(&action, true, 1);
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
     run();
@@ -412,7 +413,7 @@ static void test_cancellation_cannot_be_undone(void **state)
 {
     (void)state;
     struct action_spec spec;
-    struct action_record *r = NULL;
+    struct journal_entry *r = NULL;
     cluster.p[0].replicas[0] = 4;
     cluster.p[0].leaving = 3;
     assert_int_equal(action_spec_reassign(&spec, "orders", 0, "cancel", &why), ERR_NONE);
@@ -435,7 +436,7 @@ static void test_undo_skips_modified_partitions(void **state)
     action_free(&action);
     cluster.p[0].replicas[1] = 4; /* The replicas are now 2,4,1. */
     cluster.p[3].out_of_sync = 1; /* The original leader is out of the ISR. */
-    struct action_record *r = NULL;
+    struct journal_entry *r = NULL;
     assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     const struct model *m = bulk_snapshot(&cluster);
@@ -469,10 +470,10 @@ static void test_incomplete_files(void **state)
         "{\"plan\":\"x\",\"rows\":-5}\n{\"row\":0}\n{\"planned\":1}\nnonsense\n",
         "{\"row\":0}\n{\"planned\":1}\n",
     };
-    struct action_record *r = NULL;
+    struct journal_entry *r = NULL;
     assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
-        char id[ACTION_RECORD_ID_BYTES];
+        char id[ACTION_ENTRY_ID_BYTES];
         int fd = -1;
         assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
         assert_int_equal(write(fd, lines[i], strlen(lines[i])), (int)strlen(lines[i]));
@@ -489,9 +490,9 @@ static void test_incomplete_files(void **state)
 static void test_excessive_row_count(void **state)
 {
     (void)state;
-    char id[ACTION_RECORD_ID_BYTES];
+    char id[ACTION_ENTRY_ID_BYTES];
     int fd = -1;
-    struct action_record *r = NULL;
+    struct journal_entry *r = NULL;
     assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
     assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
     dprintf(fd, "{\"plan\":\"x\",\"rows\":10000001}\n");
@@ -507,16 +508,16 @@ static void test_append_after_torn_line(void **state)
 {
     (void)state;
     static const char torn[] = "{\"plan\":\"x\",\"rows\":0}\n{\"planned\":0}\n{\"answered\":\"";
-    char id[ACTION_RECORD_ID_BYTES];
+    char id[ACTION_ENTRY_ID_BYTES];
     int fd = -1;
-    struct action_record *r = NULL;
+    struct journal_entry *r = NULL;
     assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
     assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
     assert_int_equal(write(fd, torn, sizeof torn - 1), (int)sizeof torn - 1);
     assert_int_equal(journal_append(fd, json_pack("{s:s}", "end", "done"), id, &why), ERR_NONE);
     close(fd);
     assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
-    assert_string_equal(r->ending, "done");
+    assert_string_equal(r->status, "done");
     journal_entry_free(r);
 }
 
@@ -525,12 +526,12 @@ static void test_ids_increase_when_clock_goes_back(void **state)
 {
     (void)state;
     static const int64_t clocks[] = {1900000000000, 1800000000000, 1800000001000, 1900000000500};
-    char last[ACTION_RECORD_ID_BYTES] = "";
+    char last[ACTION_ENTRY_ID_BYTES] = "";
     assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
     for (size_t i = 0; i < sizeof clocks / sizeof *clocks; i++) {
-        char id[ACTION_RECORD_ID_BYTES];
+        char id[ACTION_ENTRY_ID_BYTES];
         int fd = -1;
-        clock_hold(clocks[i]);
+        clock_freeze(clocks[i]);
         assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
         close(fd);
         assert_true(strcmp(id, last) > 0);
@@ -542,12 +543,12 @@ static void test_ids_increase_when_clock_goes_back(void **state)
 static void test_group_id_with_nul_round_trips(void **state)
 {
     (void)state;
-    struct action_record *r = NULL;
+    struct journal_entry *r = NULL;
     evacuate();
-    snprintf(action.wish.group, sizeof action.wish.group, "a" UTF8_INTERNAL_NUL "b");
+    snprintf(action.spec.group, sizeof action.spec.group, "a" UTF8_INTERNAL_NUL "b");
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
-    assert_int_equal(journal_read(root, action.record_id, &r, &why), ERR_NONE);
-    assert_string_equal(r->group, action.wish.group);
+    assert_int_equal(journal_read(root, action.entry_id, &r, &why), ERR_NONE);
+    assert_string_equal(r->group, action.spec.group);
     journal_entry_free(r);
 }
 

@@ -91,7 +91,7 @@ static void test_single_row_actions_reject_multiple_marks(void **state)
         keys(tries[i]);
         assert_false(ui.prompt.open);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
-        assert_int_equal(ui.ask, UI_ASK_NOTHING);
+        assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
         assert_non_null(strstr(ui.message, "U: unmark all"));
     }
 }
@@ -104,11 +104,11 @@ static void test_single_mark_overrides_cursor(void **state)
     assert_string_equal(ui.prompt.text, "topic delete orders");
     ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
     keys("2g E");
-    assert_int_equal(ui.ask_broker, 1);
+    assert_int_equal(ui.lookup_broker, 1);
     keys("4g m\n");
     assert_string_equal(ui.action.plan.title, "Reassign the replicas of orders-0");
     keys("n");
-    ui.ask = UI_ASK_NOTHING;
+    ui.lookup = UI_LOOKUP_NOTHING;
 }
 
 static void test_bulk_actions_use_marked_rows(void **state)
@@ -124,7 +124,7 @@ static void test_bulk_actions_use_marked_rows(void **state)
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof elections / sizeof *elections; i++) {
         keys(elections[i].keys);
-        assert_string_equal(ui.action.plan.objects[1].text, elections[i].marked);
+        assert_string_equal(ui.action.plan.details[1].text, elections[i].marked);
         assert_int_equal(ui.action.plan.row_count, elections[i].rows);
         keys("n");
     }
@@ -281,7 +281,7 @@ static void test_preview_keeps_its_target(void **state)
     model_freeze(more);
     ui_show(&ui, more); /* Now orders has no partitions, and a new topic sorts before it. */
     assert_string_equal(ui.action.plan.title, "Elect the preferred leader of orders-1");
-    action_drawn(&ui.action, true, 0);
+    action_mark_drawn(&ui.action, true, 0);
     ui.now_ms = FIXTURE_NOW_MS;
     keys("y");
     ui_show(&ui, more);
@@ -379,10 +379,10 @@ static void test_explicit_and_default_command_targets(void **state)
         keys("n");
     }
     keys("2g:evacuate\n");
-    assert_int_equal(ui.ask_broker, 1);
+    assert_int_equal(ui.lookup_broker, 1);
     keys(":restore 2\n");
-    assert_int_equal(ui.ask_broker, 2);
-    ui.ask = UI_ASK_NOTHING;
+    assert_int_equal(ui.lookup_broker, 2);
+    ui.lookup = UI_LOOKUP_NOTHING;
     static const char *const invalid[][2] = {
         {"1:lead 2\n", "lead needs TOPIC:PARTITION"},
         {"1:reset-offsets latest\n", "reset-offsets needs a group id"},

@@ -67,7 +67,8 @@ static int index_after_keys(const char *text)
         ui_key(&ui, *text, 24);
     }
     playback_update(&playback, &ui);
-    return ui.past == NULL ? RECORDED : (int)((ui.past->taken_ms - FIXTURE_NOW_MS) / INTERVAL_MS);
+    return ui.recorded == NULL ? RECORDED
+                               : (int)((ui.recorded->taken_ms - FIXTURE_NOW_MS) / INTERVAL_MS);
 }
 
 static void test_every_press_counts(void **state)

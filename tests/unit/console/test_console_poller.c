@@ -53,13 +53,13 @@ static void stop_loop(uv_timer_t *timer)
 static void begin(struct run *r, unsigned parts, int rounds)
 {
     struct err_text text;
-    struct poll_want scope = {.everything = true, .parts = parts};
+    struct poll_scope scope = {.everything = true, .parts = parts};
     memset(r, 0, sizeof *r);
     r->rounds_wanted = rounds;
     uv_loop_init(&r->loop);
     assert_int_equal(poll_new(&r->loop, "x", NULL, 30, 1000, &events, r, &r->poll, &text),
                      ERR_NONE);
-    poll_set_want(r->poll, &scope);
+    poll_set_scope(r->poll, &scope);
     uv_run(&r->loop, UV_RUN_DEFAULT);
 }
 
@@ -140,13 +140,14 @@ static void test_connection_error_marks_broker(void **state)
     assert_true(b->alive);
     /* The fake fails DescribeLogDirs with a connection error. */
     assert_string_equal(model_broker_state(b), "no answer");
-    int64_t since_ms = b->silent_ms;
+    int64_t since_ms = b->unresponsive_since_ms;
     poll_now(r.poll);
     r.rounds_wanted = 2; /* The broker is probed again before its log directories are due. */
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    assert_int_equal(model_find_broker(r.model, FOLLOWER)->silent_ms, since_ms);
-    poll_set_want(r.poll, &(struct poll_want){.everything = true,
-                                              .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS});
+    assert_int_equal(model_find_broker(r.model, FOLLOWER)->unresponsive_since_ms, since_ms);
+    poll_set_scope(r.poll,
+                   &(struct poll_scope){.everything = true,
+                                        .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS});
     r.rounds_wanted = 3;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
@@ -188,8 +189,9 @@ static void test_pending_broker_is_skipped(void **state)
      * for it. */
     struct sent_request *pending = &fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)];
     pending->completed = true;
-    pending->request.done(pending->request.ctx,
-                          &(struct client_answer){.error = ERR_TIMEOUT, .why = "no answer"});
+    pending->request.done(
+        pending->request.ctx,
+        &(struct client_result){.error = ERR_TIMEOUT, .error_message = "no answer"});
     r.poll->stage_ms = 3600000;
     r.rounds_wanted = 4;
     poll_now(r.poll);
@@ -222,7 +224,7 @@ static void test_slow_metadata_is_retried(void **state)
     fake->log[0].completed = true;
     fake->log[0].request.done(
         fake->log[0].request.ctx,
-        &(struct client_answer){.why = "", .response = &(struct metadata_response){0}});
+        &(struct client_result){.error_message = "", .response = &(struct metadata_response){0}});
     r.rounds_wanted = 2;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
@@ -329,7 +331,7 @@ static void test_timeout_invalidates_quorum_state(void **state)
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM, 1);
     assert_int_equal(r.model->parts[MODEL_QUORUM].state, MODEL_READ);
     /* The fake's partitions have an empty ISR, which causes a warning. */
-    assert_int_equal(model_judge(r.model), MODEL_VERDICT_WARNING);
+    assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_WARNING);
     fake->quorum_hangs = true;
     r.rounds_wanted = 3;
     poll_now(r.poll);
@@ -338,8 +340,8 @@ static void test_timeout_invalidates_quorum_state(void **state)
         struct sent_request *q = &fake->log[i];
         if (q->request.api_key == WIRE_DESCRIBE_QUORUM && !q->completed) {
             q->completed = true;
-            q->request.done(q->request.ctx,
-                            &(struct client_answer){.error = ERR_TIMEOUT, .why = "no answer"});
+            q->request.done(q->request.ctx, &(struct client_result){.error = ERR_TIMEOUT,
+                                                                    .error_message = "no answer"});
             break; /* Leave the later requests pending. */
         }
     }
@@ -348,12 +350,12 @@ static void test_timeout_invalidates_quorum_state(void **state)
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_int_equal(r.model->parts[MODEL_QUORUM].state, MODEL_FAILED);
     assert_string_equal(r.model->parts[MODEL_QUORUM].error, "DescribeQuorum: no answer");
-    assert_int_equal(model_judge(r.model), MODEL_VERDICT_UNKNOWN);
+    assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_UNKNOWN);
     fake->quorum_hangs = false;
     r.rounds_wanted = 5;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    assert_int_equal(model_judge(r.model), MODEL_VERDICT_WARNING);
+    assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_WARNING);
     end(&r);
 }
 
@@ -382,25 +384,25 @@ static void test_new_partition_triggers_round(void **state)
 {
     (void)state;
     struct run r;
-    struct poll_want scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS};
+    struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS};
     begin(&r, 1u << MODEL_CLUSTER, 1);
     poll_set_interval(r.poll, 3600000);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 0);
-    poll_want_add_partition(&scope, "orders", 0);
-    poll_set_want(r.poll, &scope);
+    poll_scope_add_partition(&scope, "orders", 0);
+    poll_set_scope(r.poll, &scope);
     r.rounds_wanted = 2; /* The next periodic round is an hour away. */
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 1);
     /* A partition that already has data triggers no extra round when it scrolls back into view. */
     scope.parts = 1u << MODEL_CLUSTER;
-    poll_set_want(r.poll, &scope);
+    poll_set_scope(r.poll, &scope);
     r.rounds_wanted = 3;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     int sent = fake->count;
     scope.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS;
-    poll_want_add_partition(&scope, "orders", 0);
-    poll_set_want(r.poll, &scope);
+    poll_scope_add_partition(&scope, "orders", 0);
+    poll_set_scope(r.poll, &scope);
     uv_timer_t limit;
     uv_timer_init(&r.loop, &limit);
     uv_timer_start(&limit, stop_loop, (uint64_t)2 * POLL_MIN_GAP_MS, 0);
@@ -428,25 +430,25 @@ static void test_outage_marks_snapshot_stale(void **state)
     struct run r;
     begin(&r, 1u << MODEL_CLUSTER, 1);
     int64_t taken_ms = r.model->taken_ms;
-    assert_int_equal(r.model->unanswered_ms, 0);
+    assert_int_equal(r.model->unreachable_ms, 0);
     fake->unreachable = true;
     r.rounds_wanted = 2;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    assert_int_equal(r.model->unanswered_ms, 0); /* A single failed round is tolerated. */
+    assert_int_equal(r.model->unreachable_ms, 0); /* A single failed round is tolerated. */
     r.rounds_wanted = 3;
     poll_set_interval(r.poll, 3600000); /* The retry must not wait for this interval. */
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    assert_true(r.model->unanswered_ms >= taken_ms);
+    assert_true(r.model->unreachable_ms >= taken_ms);
     assert_int_equal(r.model->taken_ms, taken_ms);
-    assert_string_equal(r.model->unanswered, "1.2.3.4:9092: connection refused");
+    assert_string_equal(r.model->unreachable_error, "1.2.3.4:9092: connection refused");
     assert_int_equal(r.model->topic_count, 1);
-    assert_int_equal(model_judge(r.model), MODEL_VERDICT_CRITICAL);
+    assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_CRITICAL);
     fake->unreachable = false;
     r.rounds_wanted = 4;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    assert_int_equal(r.model->unanswered_ms, 0);
+    assert_int_equal(r.model->unreachable_ms, 0);
     assert_null(r.model->parts[MODEL_CLUSTER].error);
     end(&r);
 }
@@ -490,13 +492,13 @@ static void test_bootstrap_from_controllers(void **state)
 static void test_config_scope_is_deduplicated(void **state)
 {
     (void)state;
-    struct poll_want scope = {0};
-    poll_want_add_settings(&scope, "orders", MODEL_NO_BROKER);
-    poll_want_add_settings(&scope, NULL, 1);
-    poll_want_add_settings(&scope, NULL, 2);
-    poll_want_add_settings(&scope, "orders", MODEL_NO_BROKER);
+    struct poll_scope scope = {0};
+    poll_scope_add_settings(&scope, "orders", MODEL_NO_BROKER);
+    poll_scope_add_settings(&scope, NULL, 1);
+    poll_scope_add_settings(&scope, NULL, 2);
+    poll_scope_add_settings(&scope, "orders", MODEL_NO_BROKER);
     assert_int_equal(scope.setting_count, 3);
-    poll_want_free(&scope);
+    poll_scope_free(&scope);
 }
 
 int main(void)

@@ -28,7 +28,7 @@ static int silent_voters(const struct model *m)
 {
     int count = 0;
     for (int i = 0; i < m->quorum.node_count; i++) {
-        count += model_reason_of_voter(MODEL_REASON_VOTER_SILENT, m, &m->quorum.nodes[i]);
+        count += model_reason_of_voter(MODEL_REASON_VOTER_UNRESPONSIVE, m, &m->quorum.nodes[i]);
     }
     return count;
 }
@@ -47,7 +47,7 @@ static void test_dead_former_leader_is_detected(void **state)
     assert_int_equal(silent_voters(m), 0);
     set_quorum(m, 2, (int64_t[]){-1, 60001, 60000}, 60001);
     assert_int_equal(silent_voters(m), 1);
-    assert_int_equal(model_count_voters(m).heard, 2);
+    assert_int_equal(model_count_voters(m).active, 2);
     assert_int_equal(model_count_voters(m).all, 3);
     set_quorum(m, 2, (int64_t[]){61000, 61000, 61000}, 61000);
     assert_int_equal(silent_voters(m), 0);

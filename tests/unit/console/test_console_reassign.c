@@ -52,10 +52,10 @@ static struct model *draft_of(const struct cluster_state *s)
     struct model *m = model_new();
     m->cluster_id = "5L6g3nShT-eMCtK--X86sw";
     m->parts[MODEL_CLUSTER] = (struct model_part){MODEL_READ, s->read_ms, NULL};
-    m->parts[MODEL_MOVES] = (struct model_part){MODEL_READ, s->moves_ms, NULL};
+    m->parts[MODEL_REASSIGNMENTS] = (struct model_part){MODEL_READ, s->moves_ms, NULL};
     if (s->denied) {
-        m->parts[MODEL_MOVES] =
-            (struct model_part){MODEL_REFUSED, BEFORE_MS, "reassignments: not authorized"};
+        m->parts[MODEL_REASSIGNMENTS] =
+            (struct model_part){MODEL_UNAUTHORIZED, BEFORE_MS, "reassignments: not authorized"};
     }
     struct model_broker *b = model_set_brokers(m, 5);
     for (int i = 0; i < 5; i++) {
@@ -86,7 +86,7 @@ static const struct model *model_of(struct cluster_state s)
 static void deliver_snapshot(struct action *a, struct cluster_state s)
 {
     const struct model *m = model_of(s);
-    action_show(a, m);
+    action_on_snapshot(a, m);
     model_unref(m);
 }
 
@@ -105,21 +105,21 @@ static struct action opened(struct cluster_state s, const char *words)
 static struct action confirmed(struct cluster_state s, const char *words)
 {
     struct action a = opened(s, words);
-    action_drawn(&a, true, 0);
+    action_mark_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_CHECKING);
     return a;
 }
 
 static struct action responded(struct cluster_state s, const char *words,
-                               struct action_answer reply)
+                               struct action_response reply)
 {
     struct action a = confirmed(s, words);
     s.read_ms = s.moves_ms = AFTER_MS;
     deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_READY);
     action_sent(&a);
-    assert_true(action_answered(&a, &reply, RESPONSE_MS));
+    assert_true(action_on_response(&a, &reply, RESPONSE_MS));
     return a;
 }
 
@@ -167,7 +167,7 @@ static void test_preview(void **state)
             assert_true(panel_contains(&a, cases[i].words[j]));
         }
         assert_true(a.plan.possible);
-        action_drawn(&a, true, 0);
+        action_mark_drawn(&a, true, 0);
         assert_false(action_handle_key(&a, '\n', CONFIRMED_MS));
         action_free(&a);
     }
@@ -203,7 +203,7 @@ static void test_impossible_plan_shows_reason(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct action a = opened(defaults, cases[i].typed);
         assert_true(panel_contains(&a, cases[i].words));
-        action_drawn(&a, true, 0);
+        action_mark_drawn(&a, true, 0);
         assert_false(action_handle_key(&a, 'y', CONFIRMED_MS));
         action_free(&a);
     }
@@ -248,7 +248,7 @@ static void test_ongoing_reassignment(void **state)
     half.removing = 0;
     action_free(&a);
     a = opened(half, "2,3,1,4");
-    assert_true(a.plan.already);
+    assert_true(a.plan.already_applied);
     action_free(&a);
 }
 
@@ -266,8 +266,8 @@ static void test_replacing_a_reassignment(void **state)
     struct action a = opened(s, "1,3"); /* This replaces the ongoing reassignment to 1,4. */
     assert_true(panel_contains(&a, "already in progress and will be replaced."));
     action_free(&a);
-    a = responded(s, "1,2", (struct action_answer){.why = ""});
-    assert_true(a.plan.rows[0].moving);
+    a = responded(s, "1,2", (struct action_response){.why = ""});
+    assert_true(a.plan.rows[0].cancel_first);
     assert_int_equal(a.state, ACTION_VERIFYING);
     s.read_ms = s.moves_ms = LATER_MS;
     deliver_snapshot(&a, s); /* The cancellation has not taken effect yet. */
@@ -276,12 +276,12 @@ static void test_replacing_a_reassignment(void **state)
         .read_ms = LATER_MS, .moves_ms = LATER_MS, .leader = 1, .replicas = {2, 1}};
     deliver_snapshot(&a, back);
     assert_int_equal(a.state, ACTION_READY);
-    assert_false(a.plan.rows[0].moving);
+    assert_false(a.plan.rows[0].cancel_first);
     action_sent(&a);
-    assert_true(action_answered(&a, &(struct action_answer){.why = ""}, LATER_MS));
+    assert_true(action_on_response(&a, &(struct action_response){.why = ""}, LATER_MS));
     assert_true(panel_contains(&a, "Reassignment started: orders-1."));
     action_free(&a);
-    a = responded(s, "1,2", (struct action_answer){.why = ""});
+    a = responded(s, "1,2", (struct action_response){.why = ""});
     struct cluster_state other = s; /* Another client has started a different reassignment. */
     other.replicas[2] = 3;
     other.read_ms = other.moves_ms = LATER_MS;
@@ -337,7 +337,7 @@ static void test_revalidation_needs_newer_snapshot(void **state)
 static void test_outcomes(void **state)
 {
     (void)state;
-    struct action a = responded(defaults, "3,1,4", (struct action_answer){.why = ""});
+    struct action a = responded(defaults, "3,1,4", (struct action_response){.why = ""});
     assert_true(panel_contains(&a, "Reassignment started: orders-1."));
     struct cluster_state s = moving;
     s.read_ms = s.moves_ms = LATER_MS;
@@ -350,7 +350,7 @@ static void test_outcomes(void **state)
     assert_true(panel_contains(&a, "3,1,4, leader 3"));
     assert_false(action_wants_snapshot(&a, LATER_MS));
     action_free(&a);
-    a = responded(moving, "cancel", (struct action_answer){.why = ""});
+    a = responded(moving, "cancel", (struct action_response){.why = ""});
     assert_true(panel_contains(&a, "Reassignment cancelled: orders-1."));
     s = defaults;
     s.read_ms = s.moves_ms = LATER_MS;
@@ -358,7 +358,7 @@ static void test_outcomes(void **state)
     assert_false(action_wants_snapshot(&a, LATER_MS));
     action_free(&a);
     a = responded(defaults, "3,1,4",
-                  (struct action_answer){.why = "", .code = KAFKA_INVALID_REPLICA_ASSIGNMENT});
+                  (struct action_response){.why = "", .code = KAFKA_INVALID_REPLICA_ASSIGNMENT});
     assert_true(panel_contains(&a, "Reassignment failed: INVALID_REPLICA_ASSIGNMENT"));
     assert_true(panel_contains(&a, "rejected the replica list"));
     action_free(&a);
@@ -375,7 +375,7 @@ static void respond_with(int16_t whole, const char *topic, int32_t number, int16
     r.error_message = wire_str("top-level error");
     r.responses.items = &topics;
     r.responses.count = 1;
-    sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
+    sent.done(sent.ctx, &(struct client_result){.error_message = "", .response = &r});
 }
 
 static void test_request_and_responses(void **state)
@@ -407,7 +407,7 @@ static void test_request_and_responses(void **state)
     respond_with(KAFKA_NONE, "orders", 2, KAFKA_NONE); /* A missing result is not a success. */
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
     admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
-    sent.done(sent.ctx, &(struct client_answer){.error = ERR_CLOSED, .why = "gone"});
+    sent.done(sent.ctx, &(struct client_result){.error = ERR_CLOSED, .error_message = "gone"});
     assert_int_equal(last_response.error, ERR_CLOSED);
     action_free(&a);
     a = opened(moving, "cancel");
@@ -438,19 +438,19 @@ static void test_list_reassignments_updates_model(void **state)
         {.name = wire_str("orders"), .partitions = {parts, 2}}, {.name = wire_str("unknown")}};
     struct list_partition_reassignments_response r = {.topics = {topics, 2}};
     apply_reassignments(m, &r, AFTER_MS);
-    assert_int_equal(m->parts[MODEL_MOVES].read_ms, AFTER_MS);
+    assert_int_equal(m->parts[MODEL_REASSIGNMENTS].read_ms, AFTER_MS);
     assert_false(p->replicas[0].removing);
     assert_true(p->replicas[2].removing);
     assert_true(p->replicas[3].adding);
-    assert_true(model_is_moving(p));
+    assert_true(model_is_reassigning(p));
     /* An adding replica does not make the partition under-replicated. */
     assert_int_equal(model_partition_fault(p), MODEL_HEALTHY);
     r.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     apply_reassignments(m, &r, LATER_MS);
-    assert_true(model_is_moving(p)); /* An error keeps the last known state. */
+    assert_true(model_is_reassigning(p)); /* An error keeps the last known state. */
     r = (struct list_partition_reassignments_response){0};
     apply_reassignments(m, &r, LATER_MS);
-    assert_false(model_is_moving(p));
+    assert_false(model_is_reassigning(p));
     model_freeze(m);
     model_unref(m);
 }

@@ -11,7 +11,7 @@
 
 static struct cluster_state cluster;
 static struct action action;
-static const struct action_answer success = {.why = ""};
+static const struct action_response success = {.why = ""};
 
 static int setup(void **state)
 {
@@ -119,7 +119,7 @@ static void test_offline_partitions_are_skipped(void **state)
     assert_false(panel_contains(&action, "orders-0"));
     bulk_init(&cluster, 12);
     preview("drain", "1");
-    action_drawn(&action, true, 12);
+    action_mark_drawn(&action, true, 12);
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     cluster.p[0].leader = MODEL_NO_BROKER; /* The partition goes offline after confirmation. */
     bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
@@ -156,7 +156,7 @@ static void test_expected_under_min_isr_does_not_stop(void **state)
     action_free(&action);
     bulk_confirm(&cluster, &action, &spec);
     bulk_apply_batch(&cluster, &action);
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     cluster.p[0] = (struct bulk_partition){
         .leader = 1, .replicas = {1, 4}, .leaving = 1, .out_of_sync = 4, .moving = true};
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
@@ -176,7 +176,7 @@ static void test_last_batch_is_awaited(void **state)
     bulk_init(&cluster, 3);
     bulk_confirm(&cluster, &action, &spec);
     bulk_apply_batch(&cluster, &action);
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     struct bulk_partition copied = cluster.p[0];
     cluster.p[0].moving = true;
     cluster.p[0].out_of_sync =
@@ -304,7 +304,7 @@ static void test_slow_copy_does_not_time_out(void **state)
     struct action_spec spec = parse_spec("drain", "1");
     bulk_confirm(&cluster, &action, &spec);
     bulk_apply_batch(&cluster, &action);
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     cluster.p[0].moving = true;
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS + 10 * ACTION_VERIFY_TIMEOUT_MS);
     assert_int_equal(action.state, ACTION_VERIFYING);
@@ -323,7 +323,7 @@ static void test_previewed_placement_is_kept(void **state)
     for (int i = 0; i < 2; i++) {
         bulk_init(&cluster, 12);
         preview("drain", "1");
-        action_drawn(&action, true, 12);
+        action_mark_drawn(&action, true, 12);
         assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
         cluster.p[7].leader = 2; /* A leader change does not invalidate the plan. */
         cluster.p[3].replicas[2] = i == 0 ? cluster.p[3].replicas[2] : 4;
@@ -332,7 +332,7 @@ static void test_previewed_placement_is_kept(void **state)
     }
     bulk_init(&cluster, 12);
     preview("drain", "1");
-    action_drawn(&action, true, 12);
+    action_mark_drawn(&action, true, 12);
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     cluster.down = 4; /* The destination broker fails. */
     bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
@@ -348,7 +348,7 @@ static void test_needed_replica_is_not_removed(void **state)
         cluster.p[0].out_of_sync = 3;
         open_replicas("2");
         assert_true(panel_contains(&action, "orders-0  1,2,3 -> 1,2; 1.0 MiB"));
-        action_drawn(&action, true, 12);
+        action_mark_drawn(&action, true, 12);
         assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
         cluster.p[0].out_of_sync = i == 1 ? 2 : i == 2 ? 0 : 3;
         cluster.p[0].leader = i == 2 ? 3 : 1;
@@ -363,7 +363,7 @@ static void test_needed_replica_is_not_removed(void **state)
     bulk_confirm(&cluster, &action, &spec);
     cluster.p[11].out_of_sync = 1;
     bulk_apply_batch(&cluster, &action);
-    action_answered(&action, &success, RESPONSE_MS);
+    action_on_response(&action, &success, RESPONSE_MS);
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_int_equal(action.result, ACTION_PARTIAL);
     assert_true(panel_contains(&action, "orders-11 changed after it was previewed"));
@@ -381,7 +381,7 @@ static void test_external_cancellation_times_out(void **state)
         struct cluster_state before = cluster;
         bulk_confirm(&cluster, &action, &spec);
         bulk_apply_batch(&cluster, &action);
-        action_answered(&action, &success, RESPONSE_MS);
+        action_on_response(&action, &success, RESPONSE_MS);
         cluster.p[0].moving = true;
         bulk_deliver_snapshot(&cluster, &action, ended_ms);
         assert_int_equal(action.state, ACTION_VERIFYING);
@@ -393,7 +393,7 @@ static void test_external_cancellation_times_out(void **state)
         bulk_deliver_snapshot(&cluster, &action, ended_ms + ACTION_VERIFY_TIMEOUT_MS + 1000);
         assert_int_equal(action.state, ACTION_OUTCOME);
         assert_int_equal(action.result, ACTION_PARTIAL);
-        assert_int_equal(action_tally(&action).done, i == 0 ? 9 : 0);
+        assert_int_equal(action_progress(&action).done, i == 0 ? 9 : 0);
     }
 }
 

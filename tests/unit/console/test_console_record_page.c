@@ -39,12 +39,12 @@ static void test_all_compression_types(void **state)
     static const char *const names[] = {NULL, "gzip", "snappy", "lz4", "zstd"};
     for (int codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
         struct bytes data = {0};
-        struct messages *m = messages_new("orders", 3, (struct messages_from){0});
+        struct record_page *m = record_page_new("orders", 3, (struct record_page_start){0});
         add_batch(&data, 40, (enum batch_codec)codec, 0);
         add_batch(&data, 43, (enum batch_codec)codec, 0);
         /* Reading starts in the middle of the first batch and ignores the truncated second
          * batch. */
-        assert_int_equal(messages_add(m, data.data, data.size - 1, 41), 43);
+        assert_int_equal(record_page_add(m, data.data, data.size - 1, 41), 43);
         assert_int_equal(m->count, 2);
         assert_int_equal(m->items[0].offset, 41);
         assert_int_equal(m->items[0].timestamp_ms, 2000);
@@ -56,11 +56,11 @@ static void test_all_compression_types(void **state)
         } else {
             assert_string_equal(m->items[0].codec, names[codec]);
         }
-        assert_int_equal(messages_add(m, data.data, data.size, 43), 46);
+        assert_int_equal(record_page_add(m, data.data, data.size, 43), 46);
         assert_int_equal(m->count, 5);
         assert_string_equal(m->items[2].headers[0].key, "trace");
         assert_memory_equal(m->items[2].headers[0].value.data, "17", 2);
-        messages_unref(m);
+        record_page_unref(m);
         bytes_free(&data);
     }
 }
@@ -69,15 +69,15 @@ static void test_corrupt_batch_is_reported_and_skipped(void **state)
 {
     (void)state;
     struct bytes data = {0};
-    struct messages *m = messages_new("orders", 3, (struct messages_from){0});
+    struct record_page *m = record_page_new("orders", 3, (struct record_page_start){0});
     add_batch(&data, 0, BATCH_NONE, 0);
     data.data[data.size - 2] ^= 1;
     add_batch(&data, 3, BATCH_NONE, 0);
-    assert_int_equal(messages_add(m, data.data, data.size, 0), 6);
+    assert_int_equal(record_page_add(m, data.data, data.size, 0), 6);
     assert_int_equal(m->count, 4);
     assert_string_equal(m->items[0].marker, "unreadable batch: CRC mismatch");
     assert_null(m->items[1].marker);
-    messages_unref(m);
+    record_page_unref(m);
     bytes_free(&data);
 }
 
@@ -85,13 +85,13 @@ static void test_page_size_limit(void **state)
 {
     (void)state;
     struct bytes data = {0};
-    struct messages *m = messages_new("orders", 3, (struct messages_from){0});
-    for (int i = 0; i < MESSAGES_MOST; i++) {
+    struct record_page *m = record_page_new("orders", 3, (struct record_page_start){0});
+    for (int i = 0; i < RECORD_PAGE_MAX_RECORDS; i++) {
         add_batch(&data, 3 * i, BATCH_NONE, 0);
     }
-    assert_int_equal(messages_add(m, data.data, data.size, 0), MESSAGES_MOST);
-    assert_int_equal(m->count, MESSAGES_MOST);
-    messages_unref(m);
+    assert_int_equal(record_page_add(m, data.data, data.size, 0), RECORD_PAGE_MAX_RECORDS);
+    assert_int_equal(m->count, RECORD_PAGE_MAX_RECORDS);
+    record_page_unref(m);
     bytes_free(&data);
 }
 
@@ -101,11 +101,11 @@ static struct message_part part_of(const char *text)
                                  (int32_t)strlen(text)};
 }
 
-static void assert_formatted(struct message_part part, enum messages_format format,
+static void assert_formatted(struct message_part part, enum record_page_format format,
                              const char *expected)
 {
     struct bytes out = {0};
-    messages_lines(part, format, &out);
+    record_page_format_full(part, format, &out);
     bytes_append(&out, "", 1);
     assert_string_equal((const char *)out.data, expected);
     bytes_free(&out);
@@ -115,23 +115,23 @@ static void test_format_detection(void **state)
 {
     (void)state;
     char line[16];
-    assert_true(messages_is_text(part_of("caf\u00e9\t1\n")));
-    assert_false(messages_is_text(part_of("\x1b[2J")));
-    assert_false(messages_is_text(part_of("\xc3(")));
-    assert_false(messages_is_text(part_of("\xc0\x80")));
-    assert_formatted(part_of("plain"), MESSAGES_AUTO, "plain");
-    assert_formatted(part_of("{\"a\":[1,2.50],\"b\":{},\"c\":\"{,\\\"\"}"), MESSAGES_AUTO,
+    assert_true(record_page_is_text(part_of("caf\u00e9\t1\n")));
+    assert_false(record_page_is_text(part_of("\x1b[2J")));
+    assert_false(record_page_is_text(part_of("\xc3(")));
+    assert_false(record_page_is_text(part_of("\xc0\x80")));
+    assert_formatted(part_of("plain"), RECORD_PAGE_AUTO, "plain");
+    assert_formatted(part_of("{\"a\":[1,2.50],\"b\":{},\"c\":\"{,\\\"\"}"), RECORD_PAGE_AUTO,
                      "{\n  \"a\": [\n    1,\n    2.50\n  ],\n  \"b\": {},\n  \"c\": \"{,\\\"\"\n}");
-    assert_formatted(part_of("\x01\x02 A"), MESSAGES_AUTO,
+    assert_formatted(part_of("\x01\x02 A"), RECORD_PAGE_AUTO,
                      "00000000  01 02 20 41"
                      "                                      "
                      " ...A\n");
-    assert_formatted(part_of("{}"), MESSAGES_TEXT, "{}");
-    messages_line(part_of("a\nb"), MESSAGES_AUTO, line, sizeof line);
+    assert_formatted(part_of("{}"), RECORD_PAGE_TEXT, "{}");
+    record_page_format_line(part_of("a\nb"), RECORD_PAGE_AUTO, line, sizeof line);
     assert_string_equal(line, "a b");
-    messages_line(part_of("ab"), MESSAGES_HEX, line, sizeof line);
+    record_page_format_line(part_of("ab"), RECORD_PAGE_HEX, line, sizeof line);
     assert_string_equal(line, "6162");
-    messages_line(part_of("12345678901234567890"), MESSAGES_TEXT, line, sizeof line);
+    record_page_format_line(part_of("12345678901234567890"), RECORD_PAGE_TEXT, line, sizeof line);
     assert_int_equal(strlen(line), 12);
 }
 
@@ -141,7 +141,7 @@ static void test_format_detection(void **state)
 static void assert_time(const char *word, int64_t expected)
 {
     int64_t at = 0;
-    assert_true(moment_read(word, NOW, &at));
+    assert_true(time_parse(word, NOW, &at));
     assert_int_equal(at, expected);
 }
 
@@ -159,14 +159,14 @@ static void test_only_json_is_pretty_printed(void **state)
                                         "a plain, short: line",
                                         "[1"};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-        assert_formatted(part_of(texts[i]), MESSAGES_AUTO, texts[i]);
-        assert_formatted(part_of(texts[i]), MESSAGES_JSON, texts[i]);
+        assert_formatted(part_of(texts[i]), RECORD_PAGE_AUTO, texts[i]);
+        assert_formatted(part_of(texts[i]), RECORD_PAGE_JSON, texts[i]);
     }
-    assert_formatted(part_of(" [ -1.5e3 , true,null ]\n"), MESSAGES_AUTO,
+    assert_formatted(part_of(" [ -1.5e3 , true,null ]\n"), RECORD_PAGE_AUTO,
                      "[\n  -1.5e3,\n  true,\n  null\n]");
     struct message_part truncated = part_of("{\"a\":tr");
-    truncated.whole = 100;
-    assert_formatted(truncated, MESSAGES_AUTO, "{\n  \"a\": tr");
+    truncated.full_size = 100;
+    assert_formatted(truncated, RECORD_PAGE_AUTO, "{\n  \"a\": tr");
 }
 
 static void test_parse_time(void **state)
@@ -195,30 +195,30 @@ static void test_parse_time(void **state)
     assert_time("2026-12-18T11:00Z", NOW - 3600000);
     assert_time("2026-12-18T11:00:00-01:00", NOW);
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
-        assert_false(moment_read(wrong[i], NOW, &at));
+        assert_false(time_parse(wrong[i], NOW, &at));
     }
-    assert_string_equal(moment_text(NOW, text), "2026-12-18 13:00:00");
-    assert_string_equal(moment_utc(NOW, text), "2026-12-18T12:00:00.000");
+    assert_string_equal(time_format_local(NOW, text), "2026-12-18 13:00:00");
+    assert_string_equal(time_format_utc(NOW, text), "2026-12-18T12:00:00.000");
 }
 
 static void test_parse_start_position(void **state)
 {
     (void)state;
-    struct messages_from from;
-    assert_true(messages_read_from("", NOW, &from));
-    assert_int_equal(from.kind, MESSAGES_TAIL);
-    assert_true(messages_read_from("-20", NOW, &from));
-    assert_int_equal(from.kind, MESSAGES_TAIL);
+    struct record_page_start from;
+    assert_true(record_page_parse_start("", NOW, &from));
+    assert_int_equal(from.kind, RECORD_PAGE_TAIL);
+    assert_true(record_page_parse_start("-20", NOW, &from));
+    assert_int_equal(from.kind, RECORD_PAGE_TAIL);
     assert_int_equal(from.value, 20);
-    assert_true(messages_read_from("20", NOW, &from));
-    assert_int_equal(from.kind, MESSAGES_OFFSET);
-    assert_true(messages_read_from("earliest", NOW, &from));
-    assert_int_equal(from.kind, MESSAGES_EARLIEST);
-    assert_true(messages_read_from("2h", NOW, &from));
-    assert_int_equal(from.kind, MESSAGES_TIME);
+    assert_true(record_page_parse_start("20", NOW, &from));
+    assert_int_equal(from.kind, RECORD_PAGE_OFFSET);
+    assert_true(record_page_parse_start("earliest", NOW, &from));
+    assert_int_equal(from.kind, RECORD_PAGE_EARLIEST);
+    assert_true(record_page_parse_start("2h", NOW, &from));
+    assert_int_equal(from.kind, RECORD_PAGE_TIME);
     assert_int_equal(from.value, NOW - 7200000);
-    assert_false(messages_read_from("-0", NOW, &from));
-    assert_false(messages_read_from("soon", NOW, &from));
+    assert_false(record_page_parse_start("-0", NOW, &from));
+    assert_false(record_page_parse_start("soon", NOW, &from));
 }
 
 int main(void)

@@ -19,7 +19,7 @@ static void read_messages(void)
     struct view *v = ui_view(&ui);
     assert_int_equal(v->id, VIEW_MESSAGES);
     assert_true(v->wants_messages);
-    struct messages *m = messages_new(v->scope.topic, v->scope.partition, v->from);
+    struct record_page *m = record_page_new(v->scope.topic, v->scope.partition, v->from);
     m->log_start = 0;
     m->log_end = 100;
     m->items = calloc(3, sizeof *m->items); /* Released with mem_free, which wraps free. */
@@ -36,7 +36,7 @@ static void read_messages(void)
     m->items[2] = (struct message){
         .offset = 99, .timestamp_ms = FIXTURE_NOW_MS, .marker = "transaction commit marker"};
     view_set_messages(v, m);
-    messages_unref(m);
+    record_page_unref(m);
     v->wants_messages = false;
 }
 
@@ -63,17 +63,17 @@ static void test_outdated_fetch_is_ignored(void **state)
     ui_show(&ui, model);
     keys("4g\n");
     struct view *v = ui_view(&ui);
-    struct messages *late = messages_new("orders", 0, v->from);
+    struct record_page *late = record_page_new("orders", 0, v->from);
     keys(":from soon\n");
     assert_true(shows(":from expects earliest, latest"));
     keys("a-20\n");
     assert_int_equal(v->from.value, 20);
     view_set_messages(v, late);
     assert_null(v->messages);
-    messages_unref(late);
+    record_page_unref(late);
     keys("-:messages orders:2 earliest\n");
     assert_int_equal(ui_view(&ui)->scope.partition, 2);
-    assert_int_equal(ui_view(&ui)->from.kind, MESSAGES_EARLIEST);
+    assert_int_equal(ui_view(&ui)->from.kind, RECORD_PAGE_EARLIEST);
     keys("-:messages orders\n");
     assert_true(shows("usage: messages TOPIC:PARTITION"));
     keys("f");
@@ -88,8 +88,8 @@ static void test_contexts_view(void **state)
 {
     (void)state;
     static const struct view_context items[] = {
-        {"prod", "a:9092,b:9092", "partitions offline: 3", MODEL_VERDICT_CRITICAL, 12000, false},
-        {"far", "c:9092", "connect to c:9092: Connection refused", MODEL_VERDICT_UNKNOWN,
+        {"prod", "a:9092,b:9092", "partitions offline: 3", MODEL_HEALTH_CRITICAL, 12000, false},
+        {"far", "c:9092", "connect to c:9092: Connection refused", MODEL_HEALTH_UNKNOWN,
          MODEL_UNKNOWN, true}};
     static const struct view_contexts contexts = {items, 2};
     ui_show(&ui, model);

@@ -85,7 +85,7 @@ static const struct model *snapshot_at(int64_t step)
     m->spark[1] = step;
     m->events = arena_array(&m->arena, 1, sizeof *m->events);
     m->event_count = 1;
-    m->events[0] = (struct model_event){m->taken_ms - 5, MODEL_VERDICT_WARNING, "orders/1", "ISR"};
+    m->events[0] = (struct model_event){m->taken_ms - 5, MODEL_HEALTH_WARNING, "orders/1", "ISR"};
     model_freeze(m);
     return m;
 }
@@ -97,14 +97,14 @@ static void test_codec_round_trip(void **state)
     struct bytes again = {0};
     const struct model *m = snapshot_at(3);
     const struct model *decoded = NULL;
-    tape_encode(m, &encoded);
-    assert_int_equal(tape_decode(encoded.data, encoded.size, &decoded), ERR_NONE);
+    recording_encode(m, &encoded);
+    assert_int_equal(recording_decode(encoded.data, encoded.size, &decoded), ERR_NONE);
     assert_same(m, decoded);
-    tape_encode(decoded, &again);
+    recording_encode(decoded, &again);
     assert_int_equal(again.size, encoded.size);
     assert_memory_equal(again.data, encoded.data, encoded.size);
     assert_string_equal(decoded->groups[1].group, "workers");
-    assert_int_equal(decoded->groups[0].members_state, MODEL_REFUSED);
+    assert_int_equal(decoded->groups[0].members_state, MODEL_UNAUTHORIZED);
     assert_null(decoded->groups[0].type);
     assert_int_equal(decoded->events[0].at_ms, m->taken_ms - 5);
     model_unref(decoded);
@@ -120,16 +120,16 @@ static void test_decode_corrupt_input(void **state)
     const struct model *m = snapshot_at(1);
     const struct model *decoded = NULL;
     int rejected = 0;
-    tape_encode(m, &encoded);
+    recording_encode(m, &encoded);
     for (size_t size = 0; size < encoded.size; size++) {
-        assert_int_equal(tape_decode(encoded.data, size, &decoded), ERR_CORRUPT);
+        assert_int_equal(recording_decode(encoded.data, size, &decoded), ERR_CORRUPT);
     }
     for (size_t i = 0; i < encoded.size; i++) {
         static const uint8_t others[] = {0x00, 0x7f, 0x80, 0xff};
         uint8_t was = encoded.data[i];
         for (size_t k = 0; k < sizeof others; k++) {
             encoded.data[i] = others[k];
-            if (tape_decode(encoded.data, encoded.size, &decoded) == ERR_NONE) {
+            if (recording_decode(encoded.data, encoded.size, &decoded) == ERR_NONE) {
                 free(render(decoded));
                 model_unref(decoded);
             } else {
@@ -161,8 +161,8 @@ static void test_later_writes_do_not_add_lag(void **state)
     assert_true(lag > 0);
     assert_int_equal(model_group_lag(model_find_group(m, "workers")), lag);
     assert_false(model_below_log_start(&model_find_group(m, "workers")->offsets[0]));
-    tape_encode(m, &encoded);
-    assert_int_equal(tape_decode(encoded.data, encoded.size, &decoded), ERR_NONE);
+    recording_encode(m, &encoded);
+    assert_int_equal(recording_decode(encoded.data, encoded.size, &decoded), ERR_NONE);
     assert_int_equal(model_group_lag(model_find_group(decoded, "workers")), lag);
     bytes_free(&encoded);
     model_unref(decoded);
@@ -208,15 +208,15 @@ static int files_in(const char *path, char *last, size_t size)
     return count;
 }
 
-static void expect(struct tape *t, int index, int64_t step)
+static void expect(struct recording *t, int index, int64_t step)
 {
     const struct model *m = NULL;
     const struct model *wanted = snapshot_at(step);
     struct err_text text = {""};
-    if (tape_load(t, index, &m, &text) != ERR_NONE) {
+    if (recording_load(t, index, &m, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
-    assert_int_equal(tape_taken_ms(t, index), wanted->taken_ms);
+    assert_int_equal(recording_taken_ms(t, index), wanted->taken_ms);
     assert_same(m, wanted);
     model_unref(m);
     model_unref(wanted);
@@ -227,20 +227,20 @@ static void test_seek_in_both_directions(void **state)
     (void)state;
     char path[128];
     struct err_text text;
-    struct tape *t = NULL;
+    struct recording *t = NULL;
     record(0, 99);
-    assert_int_equal(tape_open(cluster_folder(path), &t, &text), ERR_NONE);
-    assert_int_equal(tape_count(t), 100);
+    assert_int_equal(recording_open(cluster_folder(path), &t, &text), ERR_NONE);
+    assert_int_equal(recording_count(t), 100);
     for (int i = 99; i >= 0; i -= 7) {
         expect(t, i, i);
     }
     for (int i = 0; i < 100; i++) {
         expect(t, i, i);
     }
-    assert_int_equal(tape_before(t, FIXTURE_NOW_MS), -1);
-    assert_int_equal(tape_before(t, FIXTURE_NOW_MS + 1), 0);
-    assert_int_equal(tape_before(t, INT64_MAX), 99);
-    tape_close(t);
+    assert_int_equal(recording_index_before(t, FIXTURE_NOW_MS), -1);
+    assert_int_equal(recording_index_before(t, FIXTURE_NOW_MS + 1), 0);
+    assert_int_equal(recording_index_before(t, INT64_MAX), 99);
+    recording_close(t);
 }
 
 static void test_file_permissions_and_size(void **state)
@@ -265,7 +265,7 @@ static void test_rolling_and_retention(void **state)
     char path[128];
     char file[512];
     struct err_text text;
-    struct tape *t = NULL;
+    struct recording *t = NULL;
     record(0, 299); /* 300 snapshots span ten minutes. */
     assert_int_equal(files_in(cluster_folder(path), file, sizeof file), 1);
     record(300, 310);
@@ -275,12 +275,12 @@ static void test_rolling_and_retention(void **state)
     }
     int files = files_in(path, file, sizeof file);
     assert_in_range(files, 7, 8);
-    assert_int_equal(tape_open(path, &t, &text), ERR_NONE);
-    assert_int_equal(tape_taken_ms(t, tape_count(t) - 1), FIXTURE_NOW_MS + 3600 * 2000);
-    for (int i = 0; i + 1 < tape_count(t); i++) {
-        assert_true(tape_taken_ms(t, i) < tape_taken_ms(t, i + 1));
+    assert_int_equal(recording_open(path, &t, &text), ERR_NONE);
+    assert_int_equal(recording_taken_ms(t, recording_count(t) - 1), FIXTURE_NOW_MS + 3600 * 2000);
+    for (int i = 0; i + 1 < recording_count(t); i++) {
+        assert_true(recording_taken_ms(t, i) < recording_taken_ms(t, i + 1));
     }
-    tape_close(t);
+    recording_close(t);
 }
 
 static void test_a_torn_record_ends_its_file(void **state)
@@ -294,17 +294,17 @@ static void test_a_torn_record_ends_its_file(void **state)
     files_in(cluster_folder(path), file, sizeof file);
     assert_int_equal(stat(file, &whole), 0);
     int before = 10;
-    for (off_t size = whole.st_size - 1; size > TAPE_KIND_BYTES; size -= 13) {
-        struct tape *t = NULL;
+    for (off_t size = whole.st_size - 1; size > RECORDING_MAGIC_BYTES; size -= 13) {
+        struct recording *t = NULL;
         assert_int_equal(truncate(file, size), 0);
-        if (tape_open(file, &t, &text) != ERR_NONE) {
+        if (recording_open(file, &t, &text) != ERR_NONE) {
             assert_non_null(strstr(text.text, "no recording in a format"));
             break;
         }
-        assert_true(tape_count(t) <= before && tape_count(t) < 10);
-        before = tape_count(t);
+        assert_true(recording_count(t) <= before && recording_count(t) < 10);
+        before = recording_count(t);
         expect(t, before - 1, before - 1);
-        tape_close(t);
+        recording_close(t);
     }
     assert_int_equal(before, 1);
 }
@@ -315,22 +315,22 @@ static void test_corruption_error_names_file(void **state)
     char path[128];
     char file[512];
     struct err_text text;
-    struct tape *t = NULL;
+    struct recording *t = NULL;
     const struct model *m = NULL;
     record(0, 3);
     files_in(cluster_folder(path), file, sizeof file);
     int fd = open(file, O_RDWR);
     uint8_t byte = 0;
-    off_t where = TAPE_KIND_BYTES + TAPE_HEADER_BYTES + 20;
+    off_t where = RECORDING_MAGIC_BYTES + RECORDING_HEADER_BYTES + 20;
     assert_int_equal(pread(fd, &byte, 1, where), 1);
     byte ^= 1;
     assert_int_equal(pwrite(fd, &byte, 1, where), 1);
     close(fd);
-    assert_int_equal(tape_open(file, &t, &text), ERR_NONE);
-    assert_int_equal(tape_load(t, 2, &m, &text), ERR_CORRUPT);
+    assert_int_equal(recording_open(file, &t, &text), ERR_NONE);
+    assert_int_equal(recording_load(t, 2, &m, &text), ERR_CORRUPT);
     assert_non_null(strstr(text.text, file));
-    tape_close(t);
-    assert_int_equal(tape_open("/nowhere/at/all", &t, &text), ERR_NOT_FOUND);
+    recording_close(t);
+    assert_int_equal(recording_open("/nowhere/at/all", &t, &text), ERR_NOT_FOUND);
 }
 
 static void test_write_error_is_reported_once(void **state)
@@ -359,19 +359,19 @@ static void test_find_newest_recording(void **state)
     char path[128];
     char file[512];
     char newest[512];
-    tape_newest(folder, newest, sizeof newest);
+    recording_find_newest(folder, newest, sizeof newest);
     assert_string_equal(newest, "");
     record(0, 3);
     record(4, 5);
-    tape_newest(folder, newest, sizeof newest);
+    recording_find_newest(folder, newest, sizeof newest);
     assert_int_equal(files_in(cluster_folder(path), file, sizeof file), 2);
-    struct tape *t = NULL;
+    struct recording *t = NULL;
     struct err_text text;
-    assert_int_equal(tape_open(newest, &t, &text), ERR_NONE);
-    assert_int_equal(tape_count(t), 6); /* The snapshots of both files are included. */
+    assert_int_equal(recording_open(newest, &t, &text), ERR_NONE);
+    assert_int_equal(recording_count(t), 6); /* The snapshots of both files are included. */
     expect(t, 0, 0);
     expect(t, 5, 5);
-    tape_close(t);
+    recording_close(t);
 }
 
 static void test_a_redacted_snapshot_has_no_names(void **state)
@@ -382,9 +382,9 @@ static void test_a_redacted_snapshot_has_no_names(void **state)
     uint8_t salt[REDACT_SALT_BYTES] = {1};
     const struct model *first = fixture_model();
     struct model *m = model_copy(first);
-    struct model_event events[] = {{FIXTURE_NOW_MS, MODEL_VERDICT_OK, "orders/1", "leader 1 -> 2"},
-                                   {FIXTURE_NOW_MS, MODEL_VERDICT_OK, "group audit", "gone"},
-                                   {FIXTURE_NOW_MS, MODEL_VERDICT_OK, "broker 2", "up -> gone"}};
+    struct model_event events[] = {{FIXTURE_NOW_MS, MODEL_HEALTH_OK, "orders/1", "leader 1 -> 2"},
+                                   {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "group audit", "gone"},
+                                   {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "broker 2", "up -> gone"}};
     m->events = events;
     m->event_count = 3;
     model_freeze(m);
@@ -396,7 +396,7 @@ static void test_a_redacted_snapshot_has_no_names(void **state)
     assert_non_null(strstr(text, "__consumer_offsets"));
     assert_non_null(strstr(text, "broker 2"));
     /* Redaction preserves references between objects, so health and lag are unchanged. */
-    assert_int_equal(model_judge(redacted), model_judge(m));
+    assert_int_equal(model_evaluate_health(redacted), model_evaluate_health(m));
     assert_int_equal(model_group_lag(&redacted->groups[0]) + model_group_lag(&redacted->groups[1]),
                      model_group_lag(&m->groups[0]) + model_group_lag(&m->groups[1]));
     free(text);

@@ -45,7 +45,7 @@ static void test_parsing(void **state)
     struct err_text why;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
         assert_int_equal(action_spec_reset(&w, "readers", good[i].words, NOW_MS, &why), ERR_NONE);
-        assert_int_equal(w.to, good[i].to);
+        assert_int_equal(w.reset_target, good[i].to);
         assert_int_equal(w.offset, good[i].offset);
         assert_string_equal(w.topic, good[i].topic);
         assert_int_equal(w.partition, good[i].partition);
@@ -86,7 +86,7 @@ static void test_preview_rows(void **state)
         assert_true(panel_contains(&a, "readers, state Empty, coordinator 1"));
         assert_true(panel_contains(&a, cases[i].row));
         assert_int_equal(action_row_count(&a), cases[i].rows);
-        action_drawn(&a, true, cases[i].rows);
+        action_mark_drawn(&a, true, cases[i].rows);
         assert_true(panel_contains(&a, "y: reset   Any other key: cancel"));
         action_free(&a);
     }
@@ -111,7 +111,7 @@ static void test_impossible_plan_shows_reason(void **state)
         assert_true(panel_contains(&a, words[i]));
         assert_int_equal(a.plan.pending, i == 1);
         assert_true(panel_contains(&a, "Press any key to close. Nothing will be changed."));
-        action_drawn(&a, true, a.plan.row_count);
+        action_mark_drawn(&a, true, a.plan.row_count);
         assert_false(action_handle_key(&a, 'y', CONFIRMED_MS));
         action_free(&a);
     }
@@ -132,7 +132,7 @@ static void test_confirmation_requires_last_row(void **state)
     (void)state;
     struct action a = {0};
     open_with(&a, defaults, "earliest");
-    action_drawn(&a, true, 2);
+    action_mark_drawn(&a, true, 2);
     assert_true(panel_contains(&a, "Scroll to the end"));
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_PREVIEW);
@@ -142,15 +142,15 @@ static void test_confirmation_requires_last_row(void **state)
     assert_true(
         action_handle_key(&a, 'y', CONFIRMED_MS)); /* The last row has not been drawn yet. */
     assert_int_equal(a.state, ACTION_PREVIEW);
-    action_drawn(&a, false, 0); /* The window is now too small. */
+    action_mark_drawn(&a, false, 0); /* The window is now too small. */
     assert_int_equal(a.rows_seen, 2);
-    action_drawn(&a, true, 2);
+    action_mark_drawn(&a, true, 2);
     assert_true(panel_contains(&a, "y: reset"));
     assert_true(action_handle_key(&a, KEY_CODE_HOME, CONFIRMED_MS));
     assert_int_equal(a.row_top, 0);
     assert_true(action_handle_key(&a, KEY_CODE_PAGE_UP, CONFIRMED_MS));
     assert_int_equal(a.row_top, 0);
-    action_drawn(&a, true, 2);
+    action_mark_drawn(&a, true, 2);
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_CHECKING);
     action_free(&a);
@@ -162,14 +162,14 @@ static void test_scrolling(void **state)
     (void)state;
     struct action a = {0};
     open_with(&a, defaults, "earliest");
-    action_drawn(&a, true, 1);
+    action_mark_drawn(&a, true, 1);
     for (int i = 1; i < 10; i++) {
         assert_true(action_handle_key(&a, i % 2 == 0 ? 'j' : KEY_CODE_PAGE_DOWN, CONFIRMED_MS));
         assert_int_equal(a.row_top, i < 3 ? i : 3);
     }
-    action_drawn(&a, true, 1);
+    action_mark_drawn(&a, true, 1);
     assert_int_equal(a.rows_seen, 4);
-    action_drawn(&a, true, 2); /* The window grows. */
+    action_mark_drawn(&a, true, 2); /* The window grows. */
     assert_int_equal(a.row_top, 2);
     assert_int_equal(a.rows_seen, 4);
     assert_false(action_handle_key(&a, 'n', CONFIRMED_MS));
@@ -256,7 +256,7 @@ static void test_revalidation_needs_newer_snapshot(void **state)
         s.read_ms = AFTER_MS;
         const struct model *m = model_of(s);
         *(i == 0 ? &m->groups[0].members_read_ms : &m->groups[0].offsets_read_ms) = BEFORE_MS;
-        action_show(&a, m);
+        action_on_snapshot(&a, m);
         model_unref(m);
         assert_int_equal(a.state, ACTION_CHECKING);
         action_free(&a);
@@ -277,7 +277,7 @@ static void test_revalidation_needs_newer_snapshot(void **state)
     s.error = "group readers: COORDINATOR_NOT_AVAILABLE";
     const struct model *m = model_of(s);
     m->groups[0].members_read_ms = BEFORE_MS;
-    action_show(&a, m);
+    action_on_snapshot(&a, m);
     model_unref(m);
     assert_true(panel_contains(&a, "Nothing was sent: group readers: COORDINATOR_NOT_AVAILABLE"));
     action_free(&a);
@@ -287,7 +287,7 @@ static void test_outcomes(void **state)
 {
     (void)state;
     static const struct {
-        struct action_answer response;
+        struct action_response response;
         enum action_result result;
         const char *words;
         const char *advice;
@@ -313,7 +313,7 @@ static void test_outcomes(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct action a = {0};
         in_flight(&a, "earliest");
-        assert_true(action_answered(&a, &cases[i].response, RESPONSE_MS));
+        assert_true(action_on_response(&a, &cases[i].response, RESPONSE_MS));
         assert_int_equal(a.result, cases[i].result);
         assert_true(panel_contains(&a, cases[i].words));
         assert_true(panel_contains(&a, cases[i].advice));
@@ -327,7 +327,7 @@ static void test_result_is_verified(void **state)
     struct action a = {0};
     struct cluster_state s = defaults;
     in_flight(&a, "53 a");
-    assert_true(action_answered(&a, &(struct action_answer){.why = ""}, RESPONSE_MS));
+    assert_true(action_on_response(&a, &(struct action_response){.why = ""}, RESPONSE_MS));
     s.moved = 2;
     s.read_ms = AFTER_MS; /* This snapshot predates the response. */
     deliver_snapshot(&a, s);
@@ -338,7 +338,7 @@ static void test_result_is_verified(void **state)
     assert_true(action_wants_snapshot(&a, LATER_MS));
     const struct model *m = model_of(s);
     m->groups[0].offsets[0].committed = 53;
-    action_show(&a, m);
+    action_on_snapshot(&a, m);
     model_unref(m);
     assert_true(panel_contains(&a, "2 of 2 partitions"));
     assert_false(action_wants_snapshot(&a, LATER_MS));
@@ -358,7 +358,7 @@ static void respond_with(int16_t first, int16_t last, int missing)
     topics[1].partitions.items = b;
     topics[1].partitions.count = 1 - missing;
     struct offset_commit_response r = {.topics = {topics, 2}};
-    sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
+    sent.done(sent.ctx, &(struct client_result){.error_message = "", .response = &r});
 }
 
 static void send(struct admin_request *r)
@@ -413,13 +413,13 @@ static void test_request_and_responses(void **state)
     respond_with(KAFKA_NONE, KAFKA_NONE, 1); /* A missing result is not a success. */
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
     send(&r);
-    sent.done(sent.ctx, &(struct client_answer){.error = ERR_BUSY,
+    sent.done(sent.ctx, &(struct client_result){.error = ERR_BUSY,
                                                 .kafka_error = KAFKA_COORDINATOR_NOT_AVAILABLE});
     /* A failed coordinator lookup is a definite rejection. */
     assert_int_equal(last_response.error, ERR_NONE);
     assert_int_equal(last_response.code, KAFKA_COORDINATOR_NOT_AVAILABLE);
     send(&r);
-    sent.done(sent.ctx, &(struct client_answer){.error = ERR_CLOSED, .why = "gone"});
+    sent.done(sent.ctx, &(struct client_result){.error = ERR_CLOSED, .error_message = "gone"});
     assert_int_equal(last_response.error, ERR_CLOSED);
     assert_string_equal(last_response.why, "gone");
 }

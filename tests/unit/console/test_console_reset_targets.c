@@ -24,7 +24,7 @@ static void test_reset_to_timestamp(void **state)
     open_with(&a, defaults, "2h");
     assert_true(panel_contains(&a, "Waiting for the log start and end"));
     assert_false(a.plan.possible);
-    action_drawn(&a, true, a.plan.row_count);
+    action_mark_drawn(&a, true, a.plan.row_count);
     s.found_for_ms = 5; /* This result is for a different timestamp. */
     deliver_snapshot(&a, s);
     assert_false(a.plan.possible);
@@ -98,7 +98,7 @@ static void test_offset_deletion(void **state)
     struct offset_delete_response response = {0};
     response.topics.items = &t;
     response.topics.count = 1;
-    sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &response});
+    sent.done(sent.ctx, &(struct client_result){.error_message = "", .response = &response});
     assert_int_equal(last_response.code, KAFKA_GROUP_SUBSCRIBED_TO_TOPIC);
     assert_int_equal(last_response.done, 1);
     action_free(&a);
@@ -110,7 +110,7 @@ static void test_reset_cannot_be_resumed(void **state)
     (void)state;
     struct action_spec spec;
     struct err_text why;
-    struct action_record *r = record_new();
+    struct journal_entry *r = journal_entry_new();
     r->kind = "reset";
     r->group = "readers";
     r->reversible = true;
@@ -118,7 +118,7 @@ static void test_reset_cannot_be_resumed(void **state)
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_UNSUPPORTED);
     assert_non_null(strstr(why.text, "cannot be resumed"));
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
-    assert_int_equal(spec.to, ACTION_TO_JOURNAL);
+    assert_int_equal(spec.reset_target, ACTION_TO_JOURNAL);
     journal_entry_free(r);
 }
 
@@ -129,7 +129,7 @@ static void test_undo_keeps_created_offsets(void **state)
     struct action a = {0};
     struct action_spec spec;
     struct err_text why;
-    struct action_record *r = record_new();
+    struct journal_entry *r = journal_entry_new();
     r->group = "readers";
     r->reversible = true;
     r->phases = 1u << ACTION_PHASE_OFFSETS;

@@ -97,7 +97,7 @@ static struct action action;
 static void deliver_snapshot(struct cluster_state s)
 {
     const struct model *m = model_of(s);
-    action_show(&action, m);
+    action_on_snapshot(&action, m);
     model_unref(m);
 }
 
@@ -220,7 +220,7 @@ static void test_previews(void **state)
         assert_true(panel_contains(&action, cases[i].words[1]));
         assert_int_equal(action.plan.possible, cases[i].name != NULL);
         if (cases[i].name != NULL) {
-            assert_string_equal(action.plan.type_name, cases[i].name);
+            assert_string_equal(action.plan.confirm_name, cases[i].name);
         }
     }
 }
@@ -246,14 +246,14 @@ static void test_missing_or_unread_resources(void **state)
     assert_true(panel_contains(&action, "retention.ms"));
     assert_true(action.plan.possible);
     assert_false(action.drawn);
-    action_drawn(&action, true, 1);
+    action_mark_drawn(&action, true, 1);
     assert_true(panel_contains(&action, "y: apply (then type the name to confirm)"));
 }
 
 static void ready(struct cluster_state s, const char *words, const char *name)
 {
     assert_int_equal(open_command(s, words), ERR_NONE);
-    action_drawn(&action, true, action_row_count(&action));
+    action_mark_drawn(&action, true, action_row_count(&action));
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     if (name != NULL) {
         assert_int_equal(action.state, ACTION_TYPING);
@@ -270,19 +270,19 @@ static void test_changed_plan_needs_confirmation(void **state)
 {
     (void)state;
     assert_int_equal(open_command(defaults, "config topic orders retention.ms=5000"), ERR_NONE);
-    action_drawn(&action, true, 1);
+    action_mark_drawn(&action, true, 1);
     assert_true(panel_contains(&action, "y: apply   Any"));
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     struct cluster_state s = defaults;
     s.read_ms = AFTER_MS; /* The configs are still stale. */
     const struct model *m = model_of(s);
-    action_show(&action, m);
+    action_on_snapshot(&action, m);
     assert_int_equal(action.state, ACTION_CHECKING);
     model_unref(m);
     s.settings_ms = AFTER_MS;
     s.retention = "7";
     m = model_of(s);
-    action_show(&action, m);
+    action_on_snapshot(&action, m);
     model_unref(m);
     assert_int_equal(action.state, ACTION_PREVIEW);
     assert_true(panel_contains(&action, "retention.ms  7 -> 5000 = 5s"));
@@ -324,7 +324,7 @@ static struct admin_request request;
 
 static void send_plan(void)
 {
-    admin_send_resource_change(&request, NULL, &action.wish, &action.plan, save_response,
+    admin_send_resource_change(&request, NULL, &action.spec, &action.plan, save_response,
                                &last_response);
 }
 
@@ -336,7 +336,7 @@ static void send_command(const char *words, const char *name)
 
 static void reply(const void *response)
 {
-    sent.done(sent.ctx, &(struct client_answer){.why = "", .response = response});
+    sent.done(sent.ctx, &(struct client_result){.error_message = "", .response = response});
 }
 
 static void test_topic_requests(void **state)
@@ -406,7 +406,7 @@ static void test_config_group_and_broker_requests(void **state)
     reply(&(struct unregister_broker_response){.error_code = KAFKA_NONE});
     assert_int_equal(last_response.code, KAFKA_NONE);
     action_sent(&action);
-    action_answered(&action, &last_response, RESPONSE_MS);
+    action_on_response(&action, &last_response, RESPONSE_MS);
     assert_true(panel_contains(&action, "Done: Unregister broker 4."));
 }
 
@@ -470,8 +470,8 @@ static void check_unsent_part(int16_t code, int16_t expected)
 {
     struct incremental_alter_configs_response_response failed = {.error_code = code};
     send_plan();
-    sent.done(sent.ctx,
-              &(struct client_answer){.error = ERR_REFUSED, .why = "down", .not_sent = true});
+    sent.done(sent.ctx, &(struct client_result){
+                            .error = ERR_REFUSED, .error_message = "down", .not_sent = true});
     for (int i = 0; i < 2; i++) {
         reply(&(struct incremental_alter_configs_response){.responses = {&failed, 1}});
     }
@@ -519,21 +519,21 @@ static void test_throttle_requests(void **state)
     assert_string_equal(last_message, "no");
     send_plan();
     reply_success(2);
-    sent.done(sent.ctx,
-              &(struct client_answer){.error = ERR_UNREACHABLE, .why = "far", .not_sent = true});
+    sent.done(sent.ctx, &(struct client_result){
+                            .error = ERR_UNREACHABLE, .error_message = "far", .not_sent = true});
     assert_int_equal(last_response.error, ERR_NONE); /* The change was partly applied. */
     assert_int_equal(last_response.code, KAFKA_BROKER_NOT_AVAILABLE);
     assert_int_equal(last_response.done, 2);
     send_plan();
     reply_success(2);
-    sent.done(sent.ctx, &(struct client_answer){.error = ERR_TIMEOUT, .why = "late"});
+    sent.done(sent.ctx, &(struct client_result){.error = ERR_TIMEOUT, .error_message = "late"});
     /* The broker may have applied the change. */
     assert_int_equal(last_response.code, KAFKA_REQUEST_TIMED_OUT);
     send_plan();
-    sent.done(sent.ctx,
-              &(struct client_answer){.error = ERR_REFUSED, .why = "down", .not_sent = true});
+    sent.done(sent.ctx, &(struct client_result){
+                            .error = ERR_REFUSED, .error_message = "down", .not_sent = true});
     reply(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
-    sent.done(sent.ctx, &(struct client_answer){.error = ERR_TIMEOUT, .why = "late"});
+    sent.done(sent.ctx, &(struct client_result){.error = ERR_TIMEOUT, .error_message = "late"});
     assert_int_equal(last_response.error,
                      ERR_TIMEOUT); /* An unknown outcome overrides definite errors. */
     check_unsent_part(KAFKA_INVALID_CONFIG, KAFKA_BROKER_NOT_AVAILABLE);
@@ -563,7 +563,7 @@ static void test_config_undo(void **state)
     struct action_spec spec;
     struct action_row rows[2] = {{.topic = "retention.ms", .from_text = "5", .to_text = "6"},
                                  {.topic = "cleanup.policy", .to_text = "compact"}};
-    struct action_record *r = record_new();
+    struct journal_entry *r = journal_entry_new();
     r->kind = "config";
     r->topic = "orders";
     r->reversible = true;
@@ -573,7 +573,7 @@ static void test_config_undo(void **state)
     r->row_count = 2;
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_UNSUPPORTED);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
-    assert_string_equal(spec.words, "retention.ms=5\ncleanup.policy");
+    assert_string_equal(spec.configs, "retention.ms=5\ncleanup.policy");
     assert_string_equal(spec.topic, "orders");
     journal_entry_free(r);
 }

@@ -359,7 +359,7 @@ static void test_stale_high_watermark_gives_unknown_lag(void **state)
     model_derive(m);
     struct model_group *g = model_find_group(m, "a");
     assert_int_equal(g->offsets[0].lag, 0);
-    g->offsets_read_ms = 2000 + MODEL_SILENT_MS + 1;
+    g->offsets_read_ms = 2000 + MODEL_UNRESPONSIVE_MS + 1;
     model_derive(m);
     assert_int_equal(g->offsets[0].end_offset, MODEL_UNKNOWN);
     assert_int_equal(g->offsets[0].lag, MODEL_UNKNOWN);
@@ -465,7 +465,7 @@ static void test_group_authorization_error(void **state)
     apply_group_listing(m, &l, all_responded, NULL, 1000);
     commit(m, "a", KAFKA_GROUP_AUTHORIZATION_FAILED, 0);
     const struct model_group *g = model_find_group(m, "a");
-    assert_int_equal(g->offsets_state, MODEL_REFUSED);
+    assert_int_equal(g->offsets_state, MODEL_UNAUTHORIZED);
     assert_string_equal(g->error, "OffsetFetch a: GROUP_AUTHORIZATION_FAILED");
     model_unref(m);
 }

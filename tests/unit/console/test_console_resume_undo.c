@@ -13,7 +13,7 @@
 #include "tests/unit/console/bulk_fixture.h"
 
 static const char fake_cluster_id[] = "5L6g3nShT-eMCtK--X86sw"; /* The fake cluster's id. */
-static const struct action_answer success = {.why = ""};
+static const struct action_response success = {.why = ""};
 static struct cluster_state cluster;
 static struct action action;
 static struct journal *journal;
@@ -44,11 +44,11 @@ static void evacuate(void)
     bulk_confirm(&cluster, &action, &spec);
 }
 
-static void reply(const struct action_answer *with)
+static void reply(const struct action_response *with)
 {
     journal_write_response(journal, &action, with);
-    action_answered(&action, with, RESPONSE_MS);
-    ledger_follow(journal, &action);
+    action_on_response(&action, with, RESPONSE_MS);
+    journal_write_outcome(journal, &action);
 }
 
 static void step(void)
@@ -57,7 +57,7 @@ static void step(void)
     bulk_apply_batch(&cluster, &action);
     reply(&success);
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS);
-    ledger_follow(journal, &action);
+    journal_write_outcome(journal, &action);
 }
 
 static void run(void)
@@ -68,7 +68,7 @@ static void run(void)
     assert_int_equal(action.result, ACTION_DONE);
 }
 
-static struct action_spec parse_spec(struct action_record *entry, bool back)
+static struct action_spec parse_spec(struct journal_entry *entry, bool back)
 {
     struct action_spec spec;
     assert_non_null(entry);
@@ -78,7 +78,7 @@ static struct action_spec parse_spec(struct action_record *entry, bool back)
 
 static void replay(const char *id, bool back)
 {
-    struct action_record *entry = NULL;
+    struct journal_entry *entry = NULL;
     assert_int_equal(journal_load(journal, id, &entry, &why), ERR_NONE);
     struct action_spec spec = parse_spec(entry, back);
     action_free(&action);
@@ -88,7 +88,7 @@ static void replay(const char *id, bool back)
 /* A failed resume leaves the action half applied, so it must stay resumable. */
 static void test_failed_resume_stays_resumable(void **state)
 {
-    static const struct action_answer refused = {
+    static const struct action_response refused = {
         .error = ERR_REFUSED, .why = "refused", .not_sent = true};
     (void)state;
     bulk_init(&cluster, 180);
@@ -102,7 +102,7 @@ static void test_failed_resume_stays_resumable(void **state)
     action_sent(&action);
     reply(&refused);
     assert_int_equal(action.result, ACTION_NOT_SENT);
-    struct action_record *r = journal_find_unfinished(journal, fake_cluster_id);
+    struct journal_entry *r = journal_find_unfinished(journal, fake_cluster_id);
     assert_non_null(r);
     journal_entry_free(r);
     r = journal_find_evacuation(journal, fake_cluster_id, 1);
@@ -113,17 +113,17 @@ static void test_failed_resume_stays_resumable(void **state)
 /* Evacuates, undoes, resumes the original entry, and undoes again. */
 static void test_undo_after_redo(void **state)
 {
-    char id[ACTION_RECORD_ID_BYTES];
+    char id[ACTION_ENTRY_ID_BYTES];
     (void)state;
     evacuate();
     run();
-    snprintf(id, sizeof id, "%s", action.record_id);
+    snprintf(id, sizeof id, "%s", action.entry_id);
     replay(id, true);
     run();
     assert_null(journal_find_evacuation(journal, fake_cluster_id, 1));
     replay(id, false);
     run();
-    struct action_record *r = journal_find_evacuation(journal, fake_cluster_id, 1);
+    struct journal_entry *r = journal_find_evacuation(journal, fake_cluster_id, 1);
     assert_non_null(r);
     journal_entry_free(r);
     replay(id, true);
@@ -134,7 +134,7 @@ static void test_undo_after_redo(void **state)
 /* The action and its undo would otherwise run concurrently. */
 static void test_running_action_cannot_be_undone(void **state)
 {
-    char id[ACTION_RECORD_ID_BYTES];
+    char id[ACTION_ENTRY_ID_BYTES];
     struct journal *other = journal;
     struct action running;
     (void)state;
@@ -144,7 +144,7 @@ static void test_running_action_cannot_be_undone(void **state)
     step();
     running = action;
     memset(&action, 0, sizeof action);
-    snprintf(id, sizeof id, "%s", running.record_id);
+    snprintf(id, sizeof id, "%s", running.entry_id);
     journal = journal_new();
     replay(id, true);
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_BUSY);
@@ -159,9 +159,9 @@ static void press_evacuate(struct ui *ui)
     const struct model *m = bulk_snapshot(&cluster);
     ui_show(ui, m);
     model_unref(m);
-    ui->ask = UI_ASK_EVACUATE;
-    ui->ask_broker = 1;
-    recall_follow(ui, journal);
+    ui->lookup = UI_LOOKUP_EVACUATE;
+    ui->lookup_broker = 1;
+    journal_lookup_run(ui, journal);
 }
 
 /* The evacuate key undoes an earlier evacuation, or starts a new one if that undo is obsolete. */
@@ -173,14 +173,14 @@ static void test_obsolete_evacuation_is_ignored(void **state)
     run();
     ui_init(&ui, "", 2000);
     press_evacuate(&ui);
-    assert_int_equal(ui.action.wish.id, ACTION_REPLAY);
+    assert_int_equal(ui.action.spec.id, ACTION_REPLAY);
     ui_free(&ui);
     bulk_init(&cluster, 9);
     cluster.recreated = 8; /* The topic has been recreated. */
     ui_init(&ui, "", 2000);
     press_evacuate(&ui);
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
-    assert_int_equal(ui.action.wish.id, ACTION_EVACUATE);
+    assert_int_equal(ui.action.spec.id, ACTION_EVACUATE);
     assert_true(ui.action.plan.possible);
     ui_free(&ui);
 }
@@ -188,7 +188,7 @@ static void test_obsolete_evacuation_is_ignored(void **state)
 /* Undoing a completed reassignment copies data, unlike the cancellation that was previewed. */
 static void test_completed_reassignment_changes_undo_plan(void **state)
 {
-    struct action_record *entry = NULL;
+    struct journal_entry *entry = NULL;
     struct action_spec spec;
     (void)state;
     cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {1, 2}};
@@ -202,45 +202,45 @@ static void test_completed_reassignment_changes_undo_plan(void **state)
     const struct model *m = bulk_snapshot(&cluster);
     assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
     model_unref(m);
-    action_drawn(&action, true, 1);
+    action_mark_drawn(&action, true, 1);
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {4, 2}};
     bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
     assert_int_equal(action.state, ACTION_PREVIEW);
-    assert_true(action.anew);
+    assert_true(action.replanned);
 }
 
 /* A new action must not append to the plan file of the previous one. */
 static void test_each_action_gets_own_entry(void **state)
 {
-    char id[ACTION_RECORD_ID_BYTES];
-    struct action_record *r = NULL;
+    char id[ACTION_ENTRY_ID_BYTES];
+    struct journal_entry *r = NULL;
     (void)state;
     evacuate();
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
-    snprintf(id, sizeof id, "%s", action.record_id);
+    snprintf(id, sizeof id, "%s", action.entry_id);
     action.state = ACTION_CLOSED; /* The action closes before its final status is journaled. */
-    action_offer(&action, record_new());
-    ledger_follow(journal, &action);
+    action_offer_resume(&action, journal_entry_new());
+    journal_write_outcome(journal, &action);
     assert_int_equal(action_choose(&action, 'q', &r), ACTION_CHOICE_LATER);
     journal_entry_free(r);
-    ledger_follow(journal, &action);
+    journal_write_outcome(journal, &action);
     evacuate();
     run();
-    assert_string_not_equal(action.record_id, "");
-    assert_string_not_equal(action.record_id, id);
+    assert_string_not_equal(action.entry_id, "");
+    assert_string_not_equal(action.entry_id, id);
     assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
-    assert_string_equal(r->ending, "");
+    assert_string_equal(r->status, "");
     journal_entry_free(r);
 }
 
 /* Another client may since have changed a config that the action skipped. */
 static void test_undo_skips_unchanged_configs(void **state)
 {
-    struct action_record *entry = record_new();
+    struct journal_entry *entry = journal_entry_new();
     struct action_row rows[] = {
         {.topic = "retention.ms", .from_text = "1", .to_text = "2"},
-        {.topic = "segment.ms", .from_text = "3", .to_text = "3", .note = "unchanged"},
+        {.topic = "segment.ms", .from_text = "3", .to_text = "3", .skip_reason = "unchanged"},
         {.topic = "flush.ms", .to_text = "4"},
     };
     (void)state;
@@ -249,7 +249,7 @@ static void test_undo_skips_unchanged_configs(void **state)
     entry->reversible = true;
     entry->rows = rows;
     entry->row_count = 3;
-    assert_string_equal(parse_spec(entry, true).words, "retention.ms=1\nflush.ms");
+    assert_string_equal(parse_spec(entry, true).configs, "retention.ms=1\nflush.ms");
     journal_entry_free(entry);
 }
 
@@ -295,19 +295,19 @@ static void test_resume_keeps_batch_size(void **state)
 /* Repeating a failed `undo last` must target the same action. */
 static void test_last_skips_unsent_actions(void **state)
 {
-    static const struct action_answer refused = {
+    static const struct action_response refused = {
         .error = ERR_REFUSED, .why = "refused", .not_sent = true};
-    char id[ACTION_RECORD_ID_BYTES];
-    struct action_record *r = NULL;
+    char id[ACTION_ENTRY_ID_BYTES];
+    struct journal_entry *r = NULL;
     (void)state;
     evacuate();
     run();
-    snprintf(id, sizeof id, "%s", action.record_id);
+    snprintf(id, sizeof id, "%s", action.entry_id);
     replay("last", true);
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
     action_sent(&action);
     reply(&refused);
-    assert_string_not_equal(action.record_id, id);
+    assert_string_not_equal(action.entry_id, id);
     assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_string_equal(r->id, id);
     journal_entry_free(r);
@@ -316,7 +316,7 @@ static void test_last_skips_unsent_actions(void **state)
 /* The group may have progressed since, so undoing a rejected reset would rewind it. */
 static void test_rejected_reset_cannot_be_undone(void **state)
 {
-    struct action_record *entry = record_new();
+    struct journal_entry *entry = journal_entry_new();
     struct action_row row = {.topic = "orders", .before = 100, .after = 0};
     struct action_spec spec;
     (void)state;
@@ -326,9 +326,9 @@ static void test_rejected_reset_cannot_be_undone(void **state)
     entry->reversible = true;
     entry->rows = &row;
     entry->row_count = 1;
-    entry->ending = "done";
+    entry->status = "done";
     assert_int_equal(action_spec_replay(&spec, entry, true, &why), ERR_NONE);
-    entry->ending = "nothing was changed";
+    entry->status = "nothing was changed";
     assert_int_equal(action_spec_replay(&spec, entry, true, &why), ERR_UNSUPPORTED);
     assert_non_null(strstr(why.text, "changed nothing"));
     journal_entry_free(entry);

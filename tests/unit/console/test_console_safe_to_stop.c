@@ -74,8 +74,8 @@ static void test_unresponsive_brokers_do_not_count(void **state)
     struct model *draft = model_copy(m);
     model_unref(m);
     assert_int_equal(model_find_broker(draft, 1)->stop_offline, 0);
-    model_find_broker(draft, 2)->silent_ms = FIXTURE_NOW_MS - 1000;
-    model_find_broker(draft, 3)->silent_ms = FIXTURE_NOW_MS - 1000;
+    model_find_broker(draft, 2)->unresponsive_since_ms = FIXTURE_NOW_MS - 1000;
+    model_find_broker(draft, 3)->unresponsive_since_ms = FIXTURE_NOW_MS - 1000;
     model_freeze(draft);
     assert_true(model_find_broker(draft, 1)->stop_offline > 0);
     assert_true(model_find_broker(draft, 1)->stop_no_quorum);
@@ -104,8 +104,8 @@ static void test_unresponsive_broker_is_not_up(void **state)
         return;
     }
     struct model *m = model_copy(model);
-    m->brokers[0].silent_ms = m->taken_ms - 12000;
-    m->brokers[1].silent_ms = m->taken_ms - 12000;
+    m->brokers[0].unresponsive_since_ms = m->taken_ms - 12000;
+    m->brokers[1].unresponsive_since_ms = m->taken_ms - 12000;
     model_freeze(m);
     ui_show(&ui, m);
     model_unref(m);
@@ -122,7 +122,7 @@ static void test_unresponsive_leader_is_not_ok(void **state)
 {
     (void)state;
     struct model *m = model_copy(model);
-    m->brokers[0].silent_ms = m->taken_ms - 12000;
+    m->brokers[0].unresponsive_since_ms = m->taken_ms - 12000;
     model_freeze(m);
     ui_show(&ui, model);
     keys("4/offsets\n");
@@ -178,12 +178,12 @@ static void test_unread_list_is_not_shown_empty(void **state)
 static void test_unknown_health_is_a_problem(void **state)
 {
     (void)state;
-    struct view_context x = {.name = "prod", .verdict = MODEL_VERDICT_UNKNOWN, .age_ms = 1000};
+    struct view_context x = {.name = "prod", .health = MODEL_HEALTH_UNKNOWN, .age_ms = 1000};
     struct row row = {.item = &x};
     assert_true(view_contexts.has_problem(&row));
-    x.verdict = MODEL_VERDICT_OK;
+    x.health = MODEL_HEALTH_OK;
     assert_false(view_contexts.has_problem(&row));
-    x.silent = true;
+    x.unreachable = true;
     assert_true(view_contexts.has_problem(&row));
 }
 

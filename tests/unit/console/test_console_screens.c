@@ -16,21 +16,21 @@
 /* Completes the journal lookup as the application would if the broker has not been evacuated. */
 static void complete_journal_lookup(void)
 {
-    assert_int_equal(ui.ask, UI_ASK_EVACUATE);
-    assert_int_equal(ui.ask_broker, 1);
-    ui.ask = UI_ASK_NOTHING;
-    ui_evacuate(&ui, ui.ask_broker);
+    assert_int_equal(ui.lookup, UI_LOOKUP_EVACUATE);
+    assert_int_equal(ui.lookup_broker, 1);
+    ui.lookup = UI_LOOKUP_NOTHING;
+    ui_evacuate(&ui, ui.lookup_broker);
 }
 
 static void offer_resume(void)
 {
-    struct action_record *record = record_new();
+    struct journal_entry *record = journal_entry_new();
     snprintf(record->id, sizeof record->id, "20261123-065131-00");
     record->title = "Evacuate the leaders of broker 1";
     record->user = "anna";
     record->reversible = true;
     record->row_count = 120;
-    action_offer(&ui.action, record);
+    action_offer_resume(&ui.action, record);
 }
 
 static void test_golden(void **state)
@@ -41,7 +41,7 @@ static void test_golden(void **state)
     snprintf(ui.poll_error, sizeof ui.poll_error, "%0100d: is TLS right?", 0);
     assert_true(shows("right?")); /* A long error is wrapped, not truncated. */
     ui_set_poll_error(&ui, "127.0.0.1:9092: connection refused");
-    snprintf(ui.named, sizeof ui.named, "prod, test");
+    snprintf(ui.context_names, sizeof ui.context_names, "prod, test");
     check("connecting-with-contexts");
     ui_set_poll_error(&ui, "");
     ui_show(&ui, model);
@@ -105,7 +105,7 @@ static void test_request_rate_is_shown(void **state)
 {
     (void)state;
     struct model *m = model_copy(model);
-    m->asked_milli = 7500;
+    m->request_rate_milli = 7500;
     model_freeze(m);
     ui_show(&ui, model);
     assert_false(shows("requests/s"));
@@ -179,7 +179,7 @@ static void test_advice_is_not_truncated(void **state)
     struct model *m = model_copy(model);
     m->parts[MODEL_CONFIGS].state = MODEL_UNREAD;
     m->parts[MODEL_CONFIGS].error = NULL;
-    m->unanswered_ms = m->taken_ms + 1000;
+    m->unreachable_ms = m->taken_ms + 1000;
     m->brokers[2].fenced = true;
     m->topics[1].min_insync = 3;
     model_freeze(m);
@@ -289,7 +289,7 @@ static void test_bell_rings_when_health_degrades(void **state)
         healthy->brokers[i].dir_count = 0;
     }
     model_freeze(healthy);
-    assert_int_equal(model_judge(healthy), MODEL_VERDICT_OK);
+    assert_int_equal(model_evaluate_health(healthy), MODEL_HEALTH_OK);
     ui_show(&ui, model); /* The first snapshot never rings the bell. */
     assert_false(ui.bell);
     ui_show(&ui, healthy);
@@ -307,8 +307,8 @@ static void test_unreachable_cluster_is_not_shown_healthy(void **state)
 {
     (void)state;
     struct model *unreachable = model_copy(model);
-    unreachable->unanswered_ms = unreachable->taken_ms + 31000;
-    unreachable->unanswered = "127.0.0.1:9092: connection refused";
+    unreachable->unreachable_ms = unreachable->taken_ms + 31000;
+    unreachable->unreachable_error = "127.0.0.1:9092: connection refused";
     model_freeze(unreachable);
     ui_show(&ui, model);
     assert_true(shows("health   critical")); /* The fixture has an offline partition. */
@@ -427,26 +427,26 @@ static void test_interrupted_change_is_offered(void **state)
     ui_show(&ui, model);
     offer_resume();
     keys("c");
-    assert_int_equal(ui.ask, UI_ASK_NOTHING);
+    assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
     assert_true(shows("postponed; use :resume, :undo or :forget 20261123"));
     offer_resume();
     assert_true(shows("r: resume   b: undo   c: forget"));
     keys("c");
-    assert_int_equal(ui.ask, UI_ASK_FORGET);
-    assert_string_equal(ui.ask_id, "20261123-065131-00");
-    ui.ask = UI_ASK_NOTHING;
+    assert_int_equal(ui.lookup, UI_LOOKUP_FORGET);
+    assert_string_equal(ui.lookup_id, "20261123-065131-00");
+    ui.lookup = UI_LOOKUP_NOTHING;
     offer_resume();
     free(dump());
     keys("r"); /* The entry belongs to a different cluster. */
     assert_true(shows("20261123-065131-00 was run on another cluster"));
     keys(":undo 20261123-065131-00\n");
-    assert_int_equal(ui.ask, UI_ASK_UNDO);
+    assert_int_equal(ui.lookup, UI_LOOKUP_UNDO);
     keys(":restore 2\n");
-    assert_int_equal(ui.ask, UI_ASK_RESTORE);
-    assert_int_equal(ui.ask_broker, 2);
-    ui.ask = UI_ASK_NOTHING;
+    assert_int_equal(ui.lookup, UI_LOOKUP_RESTORE);
+    assert_int_equal(ui.lookup_broker, 2);
+    ui.lookup = UI_LOOKUP_NOTHING;
     keys(":evacuate x\n4E");
-    assert_int_equal(ui.ask, UI_ASK_NOTHING);
+    assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
     assert_true(shows("select a broker in the brokers view (2)"));
 }
 
@@ -462,7 +462,7 @@ static void test_a_read_only_console_changes_nothing(void **state)
     for (size_t i = 0; i < sizeof tries / sizeof *tries; i++) {
         keys(tries[i]);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
-        assert_int_equal(ui.ask, UI_ASK_NOTHING);
+        assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
         assert_true(shows("this console is read-only; actions are disabled"));
         keys("g");
     }
@@ -542,7 +542,7 @@ static void test_background_result_appears_in_message_line(void **state)
     assert_false(shows("nothing was changed"));
     keys("e");
     assert_true(shows("still running: Elect the preferred leader of orders-1"));
-    ui_deliver_response(&ui, &(struct action_answer){.why = ""});
+    ui_deliver_response(&ui, &(struct action_response){.why = ""});
     keys("j"); /* An immediate key press must not clear the result. */
     assert_true(shows("Elected: broker 2 leads orders-1."));
     assert_true(ui.refresh);

@@ -145,7 +145,7 @@ static struct model *draft_of(const struct fixture *s)
     if (s->arrived > 0) {
         r[1].adding = true;
         r[1].size_bytes = s->arrived;
-        model_set_pace(m, &r[1])->size_ms = s->now_ms;
+        model_set_replica_progress(m, &r[1])->size_ms = s->now_ms;
     }
     p->stable_offset = s->stable == 0 ? MODEL_UNKNOWN : s->stable;
     add_group(m, s);
@@ -207,9 +207,9 @@ static struct model_lag lag(const struct fixture *s)
     return model_lag_of(partition(s), &partition(s)->replicas[1]);
 }
 
-static const struct model_pace *progress(const struct fixture *s)
+static const struct model_replica_progress *progress(const struct fixture *s)
 {
-    return model_pace_of(&partition(s)->replicas[1]);
+    return model_replica_progress_of(&partition(s)->replicas[1]);
 }
 
 static const struct model_offset *offset(const struct fixture *s)
@@ -293,7 +293,7 @@ static void test_unresponsive_follower_has_no_margin(void **state)
 {
     (void)state;
     struct fixture s = begin();
-    s.follower_early = MODEL_SILENT_MS + 1000;
+    s.follower_early = MODEL_UNRESPONSIVE_MS + 1000;
     for (int i = 0; i < 5; i++) {
         step(&s, 100, i == 0 ? 100 : 0, 100); /* 250 records are written between the two samples. */
     }
@@ -556,9 +556,9 @@ static void test_mass_changes_are_summarized(void **state)
     assert_int_equal(after->event_count, 9);
     assert_string_equal(after->events[0].object, "orders/0");
     assert_string_equal(after->events[0].what, "leader 1 -> none");
-    assert_int_equal(after->events[0].severity, MODEL_VERDICT_CRITICAL);
+    assert_int_equal(after->events[0].severity, MODEL_HEALTH_CRITICAL);
     assert_string_equal(after->events[8].what, "992 more changed leader at the same time");
-    assert_int_equal(after->events[8].severity, MODEL_VERDICT_CRITICAL);
+    assert_int_equal(after->events[8].severity, MODEL_HEALTH_CRITICAL);
     model_unref(after);
     model_unref(before);
 }

@@ -45,7 +45,7 @@ void unfence(struct cluster *cluster, int32_t id)
 void restart(struct cluster *cluster, int32_t id, bool clean)
 {
     cluster->fixture.unclean = !clean;
-    controller_broker_unheard(cluster->fixture.controller, id, cluster->epochs[id]);
+    controller_broker_disconnected(cluster->fixture.controller, id, cluster->epochs[id]);
     assert_int_equal(fixture_register(&cluster->fixture, id, NULL, 9000 + ++cluster->restart_count,
                                       &cluster->epochs[id]),
                      0);

@@ -71,7 +71,7 @@ static void new_incarnation_waits_for_old_session_to_expire(void **state)
     assert_int_equal(fixture_register(&fixture, 1, NULL, 9999, &second),
                      KAFKA_DUPLICATE_BROKER_REGISTRATION);
     /* A disconnect for another broker epoch has no effect. */
-    controller_broker_unheard(fixture.controller, 1, first - 1);
+    controller_broker_disconnected(fixture.controller, 1, first - 1);
     assert_int_equal(fixture_register(&fixture, 1, NULL, 9999, &second),
                      KAFKA_DUPLICATE_BROKER_REGISTRATION);
     sim_run_for(fixture.sim, 9000);
@@ -104,7 +104,7 @@ static void restart_with_same_listeners_and_directory_does_not_wait(void **state
             fixture.epoch = 2;
             controller_activate(fixture.controller, 2);
         } else {
-            controller_broker_unheard(fixture.controller, 1, first);
+            controller_broker_disconnected(fixture.controller, 1, first);
         }
         /* A broker with a different log directory could be another machine, so it must wait. */
         struct uuid other = uuid_from_number(6001);
@@ -122,7 +122,7 @@ static void restart_with_same_listeners_and_directory_does_not_wait(void **state
         assert_int_equal(fixture_register(&fixture, 1, NULL, 9998, &first),
                          KAFKA_DUPLICATE_BROKER_REGISTRATION);
         /* The current incarnation is also protected after it reconnects. */
-        controller_broker_unheard(fixture.controller, 1, second);
+        controller_broker_disconnected(fixture.controller, 1, second);
         assert_int_equal(fixture_heartbeat(&fixture, 1, second, false, false, NULL), 0);
         assert_int_equal(fixture_register(&fixture, 1, NULL, 9998, &first),
                          KAFKA_DUPLICATE_BROKER_REGISTRATION);
@@ -136,7 +136,7 @@ static void restart_with_different_listeners_waits(void **state)
     struct fixture fixture;
     fixture_start(&fixture, NULL, true);
     int64_t first = fixture_add_broker(&fixture, 1, NULL);
-    controller_broker_unheard(fixture.controller, 1, first);
+    controller_broker_disconnected(fixture.controller, 1, first);
     static const struct {
         const char *name;
         const char *host;
@@ -433,7 +433,7 @@ static void unclean_election_follows_the_static_default(void **state)
     (void)state;
     struct controller_config config = controller_config_default();
     config.node_id = 100;
-    config.settings.default_value = always_true;
+    config.config_hooks.default_value = always_true;
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
     struct fixture fixture;
     fixture_start(&fixture, &config, true);

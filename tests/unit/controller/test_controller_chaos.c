@@ -1,7 +1,7 @@
 /* Sends the controller random, often invalid broker and admin requests. The controller must not
  * crash or resign without cause, and its images must stay consistent. A replica that may lack
  * acknowledged records must not be elected unless the partition is marked as recovering. */
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "tests/unit/controller/durability_checker.h"
 #include "tests/unit/metadata/records.h"
 
@@ -204,7 +204,7 @@ static void send_registration(struct chaos *c)
     for (int32_t i = 0; i < r->log_dirs.count; i++) {
         r->log_dirs.items[i] = uuid_from_number(5000 + 10 * (uint64_t)r->broker_id + (uint64_t)i);
     }
-    controller_broker_unheard(c->fixture.controller, r->broker_id, c->epochs[r->broker_id]);
+    controller_broker_disconnected(c->fixture.controller, r->broker_id, c->epochs[r->broker_id]);
     send(c, WIRE_BROKER_REGISTRATION, 4, r);
 }
 
@@ -446,7 +446,7 @@ static void check_snapshot_and_replay(struct chaos *c)
     struct image *replayed = image_new();
     struct err_text text = {{0}};
     assert_int_equal(image_write(image, apply_record, written), ERR_NONE);
-    image_stand_at(written, image_offset(image), image_epoch(image), 1);
+    image_set_position(written, image_offset(image), image_epoch(image), 1);
     assert_true(image_equal(written, image));
     for (size_t i = 0; i < c->fixture.committed; i++) {
         const struct bytes *batch = &c->fixture.batches[i].bytes;
@@ -487,7 +487,7 @@ static void crash_broker(struct chaos *c)
 {
     int32_t id = 1 + (int32_t)random_below(c, BROKERS);
     int64_t now = env_now_ms(c->fixture.env);
-    controller_broker_silent(c->fixture.controller, id, now - (int64_t)random_below(c, 9000));
+    controller_broker_unresponsive(c->fixture.controller, id, now - (int64_t)random_below(c, 9000));
     (void)controller_broker_died(c->fixture.controller, id, c->epochs[id], now,
                                  "crash simulated by the test");
     if (!c->commits_suspended) {

@@ -355,7 +355,7 @@ static void replica_recreated_in_new_directory_leaves_elr(void **state)
     /* Broker 3 restarts with an extra log directory, then reports its original directory
      * offline. */
     struct uuid dirs[] = {uuid_from_number(8000), uuid_from_number(5003)};
-    controller_broker_unheard(cluster.fixture.controller, 3, cluster.epochs[3]);
+    controller_broker_disconnected(cluster.fixture.controller, 3, cluster.epochs[3]);
     assert_int_equal(fixture_register_dirs(&cluster.fixture, 3, 9901, dirs, 2, &cluster.epochs[3]),
                      0);
     unfence(&cluster, 3);

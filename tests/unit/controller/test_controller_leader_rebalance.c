@@ -14,7 +14,7 @@ static void cluster_start(struct cluster *cluster, int64_t interval_ms)
     config.node_id = 100;
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
     config.session_timeout_ms = 1000000000; /* These tests send no periodic heartbeats. */
-    config.balance_interval_ms = interval_ms;
+    config.leader_rebalance_interval_ms = interval_ms;
     fixture_start(&cluster->fixture, &config, true);
     for (int32_t id = 1; id <= BROKERS; id++) {
         cluster->epochs[id] = fixture_add_broker(&cluster->fixture, id, NULL);

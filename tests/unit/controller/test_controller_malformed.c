@@ -27,7 +27,7 @@ static void resource_name_with_nul_is_rejected(void **state)
     struct controller_config config = controller_config_default();
     config.node_id = 100;
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
-    config.settings.check_topic = accept_topic_configs;
+    config.config_hooks.check_topic = accept_topic_configs;
     struct fixture fixture;
     fixture_start(&fixture, &config, true);
     fixture_add_broker(&fixture, 1, NULL);
@@ -105,7 +105,7 @@ static void oversized_registration_is_rejected(void **state)
     cluster_start(&cluster, "1");
     cluster.fixture.batch_bytes_max = 500;
     int64_t epoch = -1;
-    controller_broker_unheard(cluster.fixture.controller, 1, cluster.epochs[1]);
+    controller_broker_disconnected(cluster.fixture.controller, 1, cluster.epochs[1]);
     assert_int_equal(fixture_register(&cluster.fixture, 1, rack, 1, &epoch),
                      KAFKA_POLICY_VIOLATION);
     assert_int_equal(cluster.fixture.resigned, 0);
@@ -172,7 +172,7 @@ static void resigned_controller_rejects_requests(void **state)
     (void)state;
     struct cluster cluster;
     cluster_start(&cluster, "1");
-    controller_broker_unheard(cluster.fixture.controller, 1, cluster.epochs[1]);
+    controller_broker_disconnected(cluster.fixture.controller, 1, cluster.epochs[1]);
     cluster.fixture.fail_appends = true;
     assert_int_equal(fixture_register(&cluster.fixture, 1, NULL, 1, NULL), KAFKA_NOT_CONTROLLER);
     assert_int_equal(cluster.fixture.resigned, 1);

@@ -101,10 +101,10 @@ static void unresponsive_voter_gets_a_shorter_session(void **state)
     fixture.epoch = 2;
     controller_activate(fixture.controller, 2);
     int64_t now_ms = env_now_ms(fixture.env);
-    controller_broker_silent(fixture.controller, 1, now_ms - 3000);
+    controller_broker_unresponsive(fixture.controller, 1, now_ms - 3000);
     /* A session is shortened by at most half its timeout. */
-    controller_broker_silent(fixture.controller, 2, now_ms - 50000);
-    controller_broker_silent(fixture.controller, 9, now_ms - 50000);
+    controller_broker_unresponsive(fixture.controller, 2, now_ms - 50000);
+    controller_broker_unresponsive(fixture.controller, 9, now_ms - 50000);
     static const int fenced_at_ms[] = {6000, 4500, 9000};
     for (int at_ms = 100; at_ms <= 9100; at_ms += 100) {
         sim_run_for(fixture.sim, 100);
@@ -155,7 +155,7 @@ static void a_broker_known_to_have_died_is_fenced_now(void **state)
     fixture_stop(&fixture);
 }
 
-static void collect_line(void *ctx, enum trace_level level, const char *line)
+static void collect_line(void *ctx, enum logger_level level, const char *line)
 {
     (void)level;
     bytes_printf(ctx, "%s\n", line);
@@ -171,8 +171,8 @@ static void failures_are_logged_as_warnings(void **state)
     fixture_create_topic_on(&fixture, "a", 2, (int32_t[]){1, 2}, 2);
     assert_int_equal(fixture_heartbeat(&fixture, 2, two, true, false, NULL), 0);
     struct bytes log = {0};
-    *(struct trace *)(uintptr_t)env_trace(fixture.env) =
-        (struct trace){TRACE_WARN, collect_line, &log};
+    *(struct logger *)(uintptr_t)env_logger(fixture.env) =
+        (struct logger){LOGGER_WARN, collect_line, &log};
     sim_run_for(fixture.sim, 9000);
     assert_int_equal(fixture_heartbeat(&fixture, 2, two, false, false, NULL), 0);
     assert_non_null(strstr((const char *)log.data, "fenced broker 1"));

@@ -27,10 +27,10 @@ struct seen {
 static void collect_records(const uint8_t *data, size_t size, struct seen *seen,
                             struct bytes *values)
 {
-    struct record_walk w;
+    struct record_iterator w;
     struct record record;
-    assert_int_equal(record_walk_init(&w, data, size, 1 << 20, NULL), ERR_NONE);
-    while (record_walk_next(&w, &record)) {
+    assert_int_equal(record_iterator_init(&w, data, size, 1 << 20, NULL), ERR_NONE);
+    while (record_iterator_next(&w, &record)) {
         assert_int_equal(record.key.size, 4);
         struct seen_record item = {.offset = record.offset,
                                    .timestamp = record.timestamp,
@@ -44,7 +44,7 @@ static void collect_records(const uint8_t *data, size_t size, struct seen *seen,
         *MEM_PUSH(seen->items, seen->count, seen->capacity) = item;
     }
     assert_int_equal(w.in.error, ERR_NONE);
-    record_walk_free(&w);
+    record_iterator_free(&w);
 }
 
 /* Points each record at its value. The values are stored consecutively in `values`. */

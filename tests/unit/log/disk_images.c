@@ -17,7 +17,7 @@ static void add_file(void *ctx, const char *path, const uint8_t *data, size_t si
     bytes_append(&file->content, data, size);
 }
 
-void dir_image_take(struct dir_image *image, struct sim_node *node, const char *root)
+void dir_image_save(struct dir_image *image, struct sim_node *node, const char *root)
 {
     *image = (struct dir_image){.node = node};
     snprintf(image->root, sizeof image->root, "%s", root);
@@ -33,7 +33,7 @@ void dir_image_free(struct dir_image *image)
     image->count = 0;
 }
 
-void dir_image_put(const struct dir_image *image)
+void dir_image_restore(const struct dir_image *image)
 {
     sim_disk_remove(image->node, image->root);
     sim_disk_mkdir(image->node, image->root);
@@ -85,7 +85,7 @@ static void compare_file(void *ctx, const char *path, const uint8_t *data, size_
     }
 }
 
-void dir_image_same(const struct dir_image *image, const char *suffix)
+void dir_image_assert_unchanged(const struct dir_image *image, const char *suffix)
 {
     struct comparison c = {.image = image, .suffix = suffix};
     sim_disk_walk(image->node, image->root, compare_file, &c);

@@ -19,13 +19,13 @@ struct dir_image {
     int count;
 };
 
-void dir_image_take(struct dir_image *image, struct sim_node *node, const char *root);
+void dir_image_save(struct dir_image *image, struct sim_node *node, const char *root);
 void dir_image_free(struct dir_image *image);
 /* Replaces the directory with the saved copy. The node must be stopped. */
-void dir_image_put(const struct dir_image *image);
+void dir_image_restore(const struct dir_image *image);
 /* Asserts that files whose names end in `suffix` are unchanged. Ignores the clean shutdown marker,
  * the segment manifest and the lock file. */
-void dir_image_same(const struct dir_image *image, const char *suffix);
+void dir_image_assert_unchanged(const struct dir_image *image, const char *suffix);
 struct file_image *dir_image_find(struct dir_image *image, const char *path);
 
 #endif

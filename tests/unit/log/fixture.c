@@ -133,7 +133,7 @@ bool fixture_run(struct log_fixture *fx, int64_t for_ms)
     return !fx->crashed;
 }
 
-static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct log_fixture *fx = ctx;
     (void)dir;
@@ -151,7 +151,7 @@ static void on_done(void *ctx, enum err error, const struct err_text *text)
     fx->completed = true;
 }
 
-static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void on_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct log_fixture *fx = ctx;
     fx->opened = *opened;
@@ -420,7 +420,7 @@ struct buf *fixture_read(struct log_fixture *fx, int64_t offset, uint32_t max_by
     struct log_read read = {.offset = offset,
                             .limit_offset = log_end(fx->log),
                             .max_bytes = max_bytes,
-                            .whole_first = true,
+                            .min_one_batch = true,
                             .want_bytes = rng_below(&fx->rng, 2) == 0,
                             .copy_max_bytes = (uint32_t)rng_below(&fx->rng, 3) * 600,
                             .done = on_read,

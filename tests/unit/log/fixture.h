@@ -3,7 +3,7 @@
 #define TESTS_UNIT_LOG_FIXTURE_H
 
 #include "broker/log/log.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/wire/batch.h"
 #include "tests/sim/env/sim.h"
 
@@ -54,8 +54,8 @@ struct log_fixture {
     bool completed; /* The awaited callback has run. */
     enum err error;
     struct err_text text;
-    struct log_dir_found found;
-    struct log_opened opened;
+    struct log_dir_open_result found;
+    struct log_open_result opened;
     int written_events;
     int durable_events;
     int failed_events;

@@ -97,9 +97,9 @@ struct log_fixture *open_keyed_log(bool compacted)
 void roll_and_compact(struct log_fixture *fx)
 {
     assert_true(fixture_wait_durable(fx));
-    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
     assert_true(fixture_run(fx, 2 * HOUR_MS));
-    log_tend(fx->log, log_durable_end(fx->log));
+    log_apply_retention(fx->log, log_durable_end(fx->log));
     assert_true(fixture_run(fx, 200000));
 }
 
@@ -113,14 +113,14 @@ const char *describe_log(struct log_fixture *fx)
         struct buf *bytes = fixture_read(fx, offset, 100000, &next);
         assert_int_equal(fx->error, ERR_NONE);
         for (size_t i = 0; bytes != NULL && i < bytes->size;) {
-            struct record_walk iterator;
+            struct record_iterator iterator;
             struct record record;
             struct batch b;
             size_t before = at;
             assert_int_equal(batch_parse(bytes->data + i, bytes->size - i, &b, NULL), ERR_NONE);
-            bool decodable =
-                record_walk_init(&iterator, bytes->data + i, bytes->size - i, 1 << 20, NULL) == 0;
-            while (decodable && record_walk_next(&iterator, &record)) {
+            bool decodable = record_iterator_init(&iterator, bytes->data + i, bytes->size - i,
+                                                  1 << 20, NULL) == 0;
+            while (decodable && record_iterator_next(&iterator, &record)) {
                 at += (size_t)snprintf(text + at, sizeof text - at, "%s%c%lld", at > 0 ? " " : "",
                                        record.key.data[0] - (record.value.size < 0 ? 32 : 0),
                                        (long long)record.offset);
@@ -131,7 +131,7 @@ const char *describe_log(struct log_fixture *fx)
                                        at > 0 ? " " : "", brackets[0], (int)b.base_offset,
                                        (int)batch_last_offset(&b), brackets[1]);
             }
-            record_walk_free(&iterator);
+            record_iterator_free(&iterator);
             i += b.size;
         }
         bool more = bytes != NULL && next > offset;

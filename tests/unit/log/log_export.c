@@ -60,14 +60,14 @@ int main(int argc, char **argv)
         good = good && (i % 10 != 0 || fixture_run(fx, (int64_t)rng_below(&fx->rng, 100)));
         if (compacted && i % 300 == 299) {
             good = good && fixture_wait_durable(fx);
-            log_note_high_watermark(fx->log, log_end(fx->log));
+            log_set_high_watermark(fx->log, log_end(fx->log));
             good = good && fixture_run(fx, 80000) && fixture_check_compacted(fx);
         } else if (i == 500) {
             fixture_truncate(fx, fx->model.items[fx->model.count - 60].base);
             good = good && fixture_run(fx, 1000);
         }
     }
-    log_note_high_watermark(fx->log, log_end(fx->log));
+    log_set_high_watermark(fx->log, log_end(fx->log));
     good = good && fixture_wait_durable(fx) && fixture_run(fx, 70000) &&
            (compacted ? fixture_check_compacted(fx) : fixture_check_exact(fx));
     for (int i = 0; good && i < 6; i++) {

@@ -16,12 +16,12 @@
 
 #define SIM_LOG_DIR "/data/logs"
 
-static struct log_opened opened;
+static struct log_open_result opened;
 static bool dir_opened;
 static bool open_done;
 static bool read_done;
 
-static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     (void)ctx;
     (void)dir;
@@ -32,7 +32,7 @@ static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *f
     }
 }
 
-static void on_log(void *ctx, struct log *log, const struct log_opened *result)
+static void on_log(void *ctx, struct log *log, const struct log_open_result *result)
 {
     (void)ctx;
     (void)log;
@@ -110,7 +110,7 @@ static int64_t count_records(struct sim *sim, struct log *log, int64_t at)
         struct log_read read = {.offset = at,
                                 .limit_offset = log_end(log),
                                 .max_bytes = 100000,
-                                .whole_first = true,
+                                .min_one_batch = true,
                                 .want_bytes = true,
                                 .done = on_read};
         read_done = log_read(log, &read);
@@ -166,7 +166,8 @@ int main(int argc, char **argv)
     } else {
         records = count_records(sim, log, log_start(log));
         printf("%lld %lld %lld %lld %lld\n", (long long)log_start(log), (long long)log_end(log),
-               (long long)records, (long long)opened.recovered_bytes, (long long)opened.cut_bytes);
+               (long long)records, (long long)opened.recovered_bytes,
+               (long long)opened.truncated_bytes);
     }
     sim_node_crash(node, SIM_KILL);
     log_free(log);

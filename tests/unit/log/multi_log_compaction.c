@@ -18,10 +18,10 @@ struct latest {
 static void scan_batch(struct latest keys[FIXTURE_KEYS], const uint8_t *data, size_t size,
                        int64_t from, int64_t to)
 {
-    struct record_walk iterator;
+    struct record_iterator iterator;
     struct record record;
-    assert_int_equal(record_walk_init(&iterator, data, size, 1 << 20, NULL), ERR_NONE);
-    while (record_walk_next(&iterator, &record)) {
+    assert_int_equal(record_iterator_init(&iterator, data, size, 1 << 20, NULL), ERR_NONE);
+    while (record_iterator_next(&iterator, &record)) {
         uint32_t key = 0;
         assert_int_equal(record.key.size, sizeof key);
         memcpy(&key, record.key.data, sizeof key);
@@ -34,7 +34,7 @@ static void scan_batch(struct latest keys[FIXTURE_KEYS], const uint8_t *data, si
         }
     }
     assert_int_equal(iterator.in.error, ERR_NONE);
-    record_walk_free(&iterator);
+    record_iterator_free(&iterator);
 }
 
 static void compare(const struct partition *p, const struct latest *expected,

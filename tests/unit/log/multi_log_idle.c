@@ -30,9 +30,9 @@ void check_idle_state(struct scenario *s)
         if (p->log != NULL && p->log->state == LOG_OPEN && !p->log->failed &&
             !log_is_truncating(p->log)) {
             int64_t durable = log_durable_end(p->log);
-            log_note_high_watermark(p->log, durable);
+            log_set_high_watermark(p->log, durable);
             p->high_watermark = p->high_watermark > durable ? p->high_watermark : durable;
-            log_tend(p->log, durable);
+            log_apply_retention(p->log, durable);
         }
     }
     assert_true(fixture_run(s->fx, 150000));
@@ -42,10 +42,11 @@ void check_idle_state(struct scenario *s)
             continue;
         }
         for (size_t k = 0; k + 1 < log->segment_count; k++) {
-            assert_true(log->segments[k]->settled && !log->segments[k]->working);
+            assert_true(log->segments[k]->flushed && !log->segments[k]->busy);
         }
         bool due = log->segment_count > 1 && log->segments[1]->base_offset <= log->start;
         assert_false(due && log->cleaning.compaction == NULL); /* No deletion is overdue. */
-        assert_true(!log->creation.done || log->entry->kept_recovery_point == log_shown_end(log));
+        assert_true(!log->creation.done ||
+                    log->entry->checkpointed_recovery_point == log_recoverable_end(log));
     }
 }

@@ -126,7 +126,7 @@ static void on_bytes(struct reader *reader)
         check_bytes(reader->partition, read->offset, copy->data, copy->size);
         buf_unref(copy);
         reader->held = read->file;
-    } else if (read->whole_first && read->limit_offset == INT64_MAX && log_is_unchanged(reader)) {
+    } else if (read->min_one_batch && read->limit_offset == INT64_MAX && log_is_unchanged(reader)) {
         const struct model_batches *now = &reader->partition->model.current;
         size_t i = model_index_of(&reader->partition->model, read->offset);
         assert_true(i == now->count || now->items[i].last >= reader->end);
@@ -145,22 +145,22 @@ static int64_t find_time(const struct reader *reader, int64_t timestamp_ms)
     int64_t found = -1;
     int64_t latest = timestamp_ms == LOG_MAX_TIMESTAMP ? -1 : timestamp_ms - 1;
     for (size_t i = model_index_of(entry, reader->start); i < entry->current.count; i++) {
-        struct record_walk iterator;
+        struct record_iterator iterator;
         struct record record;
         const struct buf *bytes = entry->current.items[i].bytes;
         if (entry->current.items[i].max_timestamp <= latest) {
             continue;
         }
-        assert_int_equal(record_walk_init(&iterator, bytes->data, bytes->size, 1 << 20, NULL),
+        assert_int_equal(record_iterator_init(&iterator, bytes->data, bytes->size, 1 << 20, NULL),
                          ERR_NONE);
-        while (record_walk_next(&iterator, &record)) {
+        while (record_iterator_next(&iterator, &record)) {
             if (record.offset >= reader->start && record.offset < reader->end &&
                 record.timestamp > latest) {
                 found = record.offset;
                 latest = timestamp_ms == LOG_MAX_TIMESTAMP ? record.timestamp : INT64_MAX;
             }
         }
-        record_walk_free(&iterator);
+        record_iterator_free(&iterator);
     }
     return found;
 }
@@ -209,7 +209,7 @@ void start_reader(struct partition *p)
         .offset = log_start(p->log) + (int64_t)random_below(s, length + 1),
         .limit_offset = random_below(s, 2) == 0 ? INT64_MAX : log_durable_end(p->log),
         .max_bytes = (uint32_t)random_below(s, 6000),
-        .whole_first = random_below(s, 2) == 0,
+        .min_one_batch = random_below(s, 2) == 0,
         .want_bytes = random_below(s, 4) == 0,
         .copy_max_bytes = (uint32_t)random_below(s, 3) * 700,
         .done = on_read,

@@ -17,9 +17,9 @@ static void add_segment(struct log_fixture *fx, const char *keys, int64_t age_ms
 {
     assert_int_equal(put_at(fx, keys, env_wall_ms(fx->env) - age_ms), 0);
     assert_true(fixture_wait_durable(fx));
-    log_note_high_watermark(fx->log, log_end(fx->log));
-    queue_roll(fx->log, log_end(fx->log));
-    queue_flush_soon(fx->log);
+    log_set_high_watermark(fx->log, log_end(fx->log));
+    write_queue_roll(fx->log, log_end(fx->log));
+    write_queue_schedule(fx->log);
 }
 
 /* Opens a log in which only max.compaction.lag.ms can trigger compaction. */
@@ -71,7 +71,7 @@ static void test_no_backoff_between_logs(void **state)
     assert_true(fixture_wait(fx));
     add_segment(fx, "bb", 0);
     assert_true(fixture_run(fx, ONE_BACKOFF_MS));
-    assert_int_equal(first->entry->cleaned, 2);
+    assert_int_equal(first->entry->first_dirty_offset, 2);
     assert_string_equal(describe_log(fx), "b1");
     fixture_crash(fx, SIM_KILL);
     log_free(first);
@@ -93,12 +93,12 @@ static void test_power_loss_at_every_operation(void **state)
         fixture_crash_at(fx, op, SIM_POWER);
         finished = fixture_run(fx, ONE_BACKOFF_MS);
         if (finished) {
-            assert_int_equal(fx->log->entry->cleaned, 3);
+            assert_int_equal(fx->log->entry->first_dirty_offset, 3);
             fixture_crash(fx, SIM_POWER);
         }
         fixture_restart(fx);
         assert_true(fixture_open(fx));
-        log_note_high_watermark(fx->log, log_end(fx->log));
+        log_set_high_watermark(fx->log, log_end(fx->log));
         assert_non_null(strstr(describe_log(fx), "a1 b2"));
         fixture_free(fx);
     }

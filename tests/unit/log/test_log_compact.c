@@ -29,22 +29,22 @@ static void test_siphash(void **state)
 static void test_offset_map(void **state)
 {
     (void)state;
-    struct keymap map;
+    struct offset_map map;
     const uint64_t secret[2] = {1, 2};
-    keymap_init(&map, 4096 * sizeof(struct keymap_slot), secret);
+    offset_map_init(&map, 4096 * sizeof(struct offset_map_slot), secret);
     int32_t i = 0;
-    while (keymap_put(&map, &i, sizeof i, i)) {
+    while (offset_map_put(&map, &i, sizeof i, i)) {
         i++;
     }
     assert_int_equal(i, 3072);
     for (int32_t k = 0; k < i; k += 3) {
-        assert_true(keymap_put(&map, &k, sizeof k, 10000 + k));
+        assert_true(offset_map_put(&map, &k, sizeof k, 10000 + k));
     }
     for (int32_t k = 0; k < i; k++) {
-        assert_int_equal(keymap_get(&map, &k, sizeof k), k % 3 == 0 ? 10000 + k : k);
+        assert_int_equal(offset_map_get(&map, &k, sizeof k), k % 3 == 0 ? 10000 + k : k);
     }
-    assert_int_equal(keymap_get(&map, &i, sizeof i), -1);
-    keymap_free(&map);
+    assert_int_equal(offset_map_get(&map, &i, sizeof i), -1);
+    offset_map_free(&map);
 }
 
 static struct log_fixture *open_compacted_log(uint64_t seed)
@@ -69,7 +69,7 @@ static void fill(struct log_fixture *fx, int batches)
             0);
     }
     assert_true(fixture_wait_durable(fx));
-    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
 }
 
 static void test_latest_record_is_retained(void **state)
@@ -79,7 +79,7 @@ static void test_latest_record_is_retained(void **state)
         struct log_fixture *fx = open_compacted_log(seed);
         if (seed % 4 == 0) {
             /* Use the smallest possible offset map. */
-            struct log_cleaner cleaner = log_cleaner_default();
+            struct log_cleaner_config cleaner = log_cleaner_config_default();
             cleaner.dedupe_buffer_bytes = 1;
             log_dir_configure_cleaner(fx->dir, &cleaner);
         }
@@ -124,7 +124,7 @@ static void test_more_keys_than_memory(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_compacted_log(9);
-    struct log_cleaner cleaner = log_cleaner_default();
+    struct log_cleaner_config cleaner = log_cleaner_config_default();
     cleaner.dedupe_buffer_bytes = 1;
     log_dir_configure_cleaner(fx->dir, &cleaner);
     int32_t segment_bytes = fx->config.segment_bytes;
@@ -151,10 +151,10 @@ static void test_bounds(void **state)
     struct log_fixture *fx = open_compacted_log(3);
     fill(fx, 300);
     int64_t before = log_bytes(fx->log);
-    log_note_high_watermark(fx->log, 5); /* No whole segment is below offset 5. */
+    log_set_high_watermark(fx->log, 5); /* No whole segment is below offset 5. */
     assert_true(fixture_run(fx, 80000));
     assert_int_equal(log_bytes(fx->log), before);
-    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
     fx->config.min_compaction_lag_ms = 1000000;
     log_configure(fx->log, &fx->config);
     assert_true(fixture_run(fx, 80000));
@@ -240,7 +240,7 @@ static void test_producers(void **state)
         assert_int_equal(fixture_append(fx, 5, 50, -1), 0);
     }
     assert_true(fixture_wait_durable(fx));
-    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
     assert_true(fixture_run(fx, 80000));
     fixture_check_compacted(fx);
     fixture_crash(fx, SIM_KILL);
@@ -267,7 +267,7 @@ static void test_throttled_and_cancelled(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_compacted_log(6);
-    struct log_cleaner cleaner = log_cleaner_default();
+    struct log_cleaner_config cleaner = log_cleaner_config_default();
     cleaner.io_max_bytes_per_second = 500;
     log_dir_configure_cleaner(fx->dir, &cleaner);
     fill(fx, 300);
@@ -275,7 +275,7 @@ static void test_throttled_and_cancelled(void **state)
     assert_true(fixture_run(fx, 80000));
     assert_int_equal(log_bytes(fx->log), before); /* The offset map is still being built. */
     fixture_truncate(fx, fx->model.items[fx->model.count - 20].base);
-    log_note_high_watermark(fx->log, 0);
+    log_set_high_watermark(fx->log, 0);
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000) && fixture_check_exact(fx));
     assert_true(fixture_close(fx) && fixture_open(fx) && fixture_check_exact(fx));
     fixture_free(fx);
@@ -286,7 +286,7 @@ static void test_policy_change_cancels_compaction(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_compacted_log(6);
-    struct log_cleaner cleaner = log_cleaner_default();
+    struct log_cleaner_config cleaner = log_cleaner_config_default();
     cleaner.io_max_bytes_per_second = 20000;
     log_dir_configure_cleaner(fx->dir, &cleaner);
     fill(fx, 300);
@@ -358,7 +358,7 @@ static void test_cancel_deletes_cleaned_file(void **state)
     (void)state;
     static const char *const cleaned_path = "/data/logs/topic-3/00000000000000000000.log.cleaned";
     struct log_fixture *fx = open_compacted_log(6);
-    struct log_cleaner cleaner = log_cleaner_default();
+    struct log_cleaner_config cleaner = log_cleaner_config_default();
     cleaner.io_max_bytes_per_second = 20000;
     log_dir_configure_cleaner(fx->dir, &cleaner);
     fill(fx, 300);
@@ -378,7 +378,7 @@ static void test_gaps_after_cancel_are_valid(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_compacted_log(6);
-    struct log_cleaner cleaner = log_cleaner_default();
+    struct log_cleaner_config cleaner = log_cleaner_config_default();
     cleaner.io_max_bytes_per_second = 20000;
     log_dir_configure_cleaner(fx->dir, &cleaner);
     fill(fx, 300);
@@ -462,7 +462,7 @@ static void test_truncate_while_swap_waits(void **state)
         sim_disk_heal(fx->node);
         assert_true(fixture_run(fx, 5000));
         assert_false(log_failed(fx->log));
-        assert_in_range(fx->log->entry->cleaned + 1, 0, 6);
+        assert_in_range(fx->log->entry->first_dirty_offset + 1, 0, 6);
         fixture_free(fx);
     }
 }

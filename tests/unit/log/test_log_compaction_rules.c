@@ -64,14 +64,14 @@ static void first_batch(struct log_fixture *fx, int64_t offset, struct batch *b)
     assert_non_null(bytes);
     assert_int_equal(batch_parse(bytes->data, bytes->size, b, NULL), ERR_NONE);
     assert_true(batch_crc_ok(bytes->data, b));
-    struct record_walk iterator;
+    struct record_iterator iterator;
     struct record record;
-    assert_int_equal(record_walk_init(&iterator, bytes->data, bytes->size, 1 << 20, NULL),
+    assert_int_equal(record_iterator_init(&iterator, bytes->data, bytes->size, 1 << 20, NULL),
                      ERR_NONE);
-    while (record_walk_next(&iterator, &record)) {
+    while (record_iterator_next(&iterator, &record)) {
         assert_int_equal(record.timestamp, b->max_timestamp);
     }
-    record_walk_free(&iterator);
+    record_iterator_free(&iterator);
     buf_unref(bytes);
 }
 
@@ -221,7 +221,7 @@ static void test_truncation_resets_dirty_offset(void **state)
     assert_int_equal(put(fx, "ab"), 0);
     assert_int_equal(put(fx, "cd"), 0);
     roll_and_compact(fx);
-    log_note_high_watermark(fx->log, 2);
+    log_set_high_watermark(fx->log, 2);
     log_truncate(fx->log, 2);
     log_begin_epoch(fx->log, 1);
     assert_int_equal(put(fx, "ee"), 0);
@@ -266,7 +266,7 @@ static void test_transactions_stay(void **state)
         append_as_follower(fx, &s);
         if (i == 3 || i == 5) {
             assert_true(fixture_wait_durable(fx) && fixture_run(fx, 2 * HOUR_MS));
-            log_tend(fx->log, 0);
+            log_apply_retention(fx->log, 0);
         }
     }
     roll_and_compact(fx);
@@ -373,7 +373,7 @@ static void test_emptied_segments(void **state)
         assert_int_equal(put(fx, "ab"), 0);
     }
     assert_true(fixture_wait_durable(fx));
-    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
     assert_true(fixture_run(fx, 200000));
     assert_string_equal(describe_log(fx), "a34 b35 a36 b37 a38 b39");
     assert_true(segment_count(fx) > 3);

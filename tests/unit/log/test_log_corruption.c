@@ -58,7 +58,7 @@ static struct scenario scenario_new(uint64_t seed, bool clean)
     fill(fx, 12);
     log_begin_epoch(fx->log, ++fx->epoch);
     fill(fx, 12);
-    log_note_high_watermark(fx->log, log_end(fx->log));
+    log_set_high_watermark(fx->log, log_end(fx->log));
     s.checkpointed = log_end(fx->log);
     assert_true(fixture_run(fx, 130000)); /* Wait for the checkpoints. */
     fill(fx, 20);
@@ -70,7 +70,7 @@ static struct scenario scenario_new(uint64_t seed, bool clean)
                      "{\"version\":0,\"brokerEpoch\":9}", 29);
     }
     fixture_crash(fx, SIM_KILL);
-    dir_image_take(&s.image, fx->node, "/data/logs");
+    dir_image_save(&s.image, fx->node, "/data/logs");
     sim_disk_walk(fx->node, "/data/logs", find_last, &s);
     assert_true(s.last_base > s.checkpointed || clean);
     return s;
@@ -126,12 +126,12 @@ static void test_last_segment_torn_at_every_byte(void **state)
             good = length;
             whole_batches++;
         }
-        dir_image_put(&s.image);
+        dir_image_restore(&s.image);
         sim_disk_put(fx->node, s.last_path, whole.data, length);
         for (int run = 0; run < 2; run++) { /* The second recovery must truncate nothing. */
             fixture_restart(fx);
             assert_true(fixture_open(fx));
-            assert_int_equal(fx->opened.cut_bytes, run == 0 ? length - good : 0);
+            assert_int_equal(fx->opened.truncated_bytes, run == 0 ? length - good : 0);
             check_first(fx, whole_batches);
             struct bytes now = {0};
             assert_true(sim_disk_get(fx->node, s.last_path, &now));
@@ -211,21 +211,21 @@ static void check_rejected(struct scenario *s, const char *path, const struct di
     if (strstr(fx->text.text, path) == NULL) {
         fail_msg("the error message does not mention %s: %s", path, fx->text.text);
     }
-    dir_image_same(damaged, "");
+    dir_image_assert_unchanged(damaged, "");
 }
 
 static void open_damaged(struct scenario *s, int file, enum expectation expectation)
 {
     struct log_fixture *fx = s->fx;
     struct dir_image damaged;
-    dir_image_take(&damaged, fx->node, "/data/logs");
+    dir_image_save(&damaged, fx->node, "/data/logs");
     fixture_restart(fx);
     switch (expectation) {
     case REBUILT:
     case AS_IF_ABSENT:
     case AS_IF_INTACT:
         assert_true(fixture_open(fx));
-        assert_int_equal(fx->opened.cut_bytes, 0);
+        assert_int_equal(fx->opened.truncated_bytes, 0);
         check_intact(fx);
         break;
     case LOG_REJECTED:
@@ -264,7 +264,7 @@ static void truncate_each_file(bool clean)
                 break;
             }
             seen[expectation]++;
-            dir_image_put(&s.image);
+            dir_image_restore(&s.image);
             sim_disk_put(s.fx->node, file->path, file->content.data, length);
             open_damaged(&s, i, expectation);
         }
@@ -383,9 +383,9 @@ static void open_flipped(struct scenario *s, const struct flip *flip, struct out
     struct log_fixture *fx = s->fx;
     struct dir_image damaged;
     int64_t base = fx->model.items[flip->batch].base;
-    dir_image_put(&s->image);
+    dir_image_restore(&s->image);
     assert_true(sim_disk_flip(fx->node, flip->file->path, flip->at, flip->mask));
-    dir_image_take(&damaged, fx->node, "/data/logs");
+    dir_image_save(&damaged, fx->node, "/data/logs");
     fixture_restart(fx);
     assert_true(fixture_open_dir(fx));
     if (!fixture_open_log(fx)) {
@@ -393,16 +393,16 @@ static void open_flipped(struct scenario *s, const struct flip *flip, struct out
         assert_non_null(strstr(fx->text.text, flip->file->path));
         assert_non_null(strstr(fx->text.text, "offset"));
         assert_true(base < s->checkpointed);
-        dir_image_same(&damaged, ".log");
+        dir_image_assert_unchanged(&damaged, ".log");
         outcome->rejected++;
-    } else if (fx->opened.cut_bytes > 0) {
+    } else if (fx->opened.truncated_bytes > 0) {
         assert_true(base >= s->checkpointed);
         check_first(fx, flip->batch);
         outcome->truncated++;
     } else if (read_up_to_damage(s, flip)) {
         assert_true(fixture_run(fx, 10));
         assert_true(log_failed(fx->log) && !log_dir_failed(fx->dir));
-        dir_image_same(&damaged, ".log");
+        dir_image_assert_unchanged(&damaged, ".log");
         outcome->found++;
     } else {
         assert_true(flip->position < 8 || (flip->position >= 12 && flip->position < 16));

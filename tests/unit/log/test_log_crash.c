@@ -59,7 +59,7 @@ static void resume(struct log_fixture *fx)
     assert_true(fixture_open(fx));
     assert_true(fx->found.clean_shutdown);
     assert_int_equal(fx->opened.recovered_bytes, 0);
-    assert_int_equal(fx->opened.cut_bytes, 0);
+    assert_int_equal(fx->opened.truncated_bytes, 0);
     assert_true(fixture_check_exact(fx));
 }
 
@@ -106,7 +106,7 @@ static void test_random_crashes(void **state)
                 } else if (action == 14 && end > log_start(fx->log)) {
                     log_advance_start(fx->log, log_start(fx->log) + 1);
                 } else if (action == 15) {
-                    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+                    log_set_high_watermark(fx->log, log_durable_end(fx->log));
                     (void)fixture_run(fx, 6000);
                 } else if (action == 16) {
                     (void)fixture_run(fx, 61000);
@@ -228,7 +228,7 @@ static void test_deletion_out_of_order(void **state)
     int64_t second = fill_segment(fx, 0);
     (void)fill_segment(fx, 0);
     int64_t start = fill_segment(fx, 0);
-    log_note_high_watermark(fx->log, log_end(fx->log));
+    log_set_high_watermark(fx->log, log_end(fx->log));
     assert_true(fixture_run(fx, 6000)); /* Wait for the high watermark checkpoint. */
     fixture_crash(fx, SIM_POWER);
     snprintf(line, sizeof line, "0\n1\ntopic 3 %lld\n", (long long)start);
@@ -267,7 +267,7 @@ static void test_deletion_order_on_full_disk(void **state)
     int64_t end = log_end(fx->log);
     assert_true(sim_disk_get(fx->node, paths[0], &first));
     sim_disk_fail(fx->node, 1U << SIM_WRITE, "checkpoint", 1, ERR_NO_SPACE, true);
-    dir_full(fx->dir, &full);
+    disk_space_mark_full(fx->dir, &full);
     log_advance_start(fx->log, fx->log->segments[3]->base_offset);
     while (sim_disk_exists(fx->node, paths[1])) {
         if (sim_disk_exists(fx->node, paths[0])) {
@@ -299,7 +299,7 @@ static void test_producer_at_the_start(void **state)
     log_begin_epoch(fx->log, fx->epoch);
     assert_int_equal(fixture_append(fx, 10, 10, 0), 0);
     assert_true(fixture_wait_durable(fx));
-    log_note_high_watermark(fx->log, 10);
+    log_set_high_watermark(fx->log, 10);
     log_advance_start(fx->log, 5);
     assert_true(fixture_run(fx, 70000)); /* Wait for the checkpoints. */
     fixture_crash(fx, SIM_POWER);
@@ -323,7 +323,7 @@ static void test_stop_while_recovering(void **state)
     fixture_restart(fx);
     assert_true(fixture_open_dir(fx));
     uint64_t before = sim_disk_segment_reads(fx->node);
-    log_dir_hurry(fx->dir);
+    log_dir_begin_shutdown(fx->dir);
     assert_false(fixture_open_log(fx));
     assert_int_equal(fx->opened.error, ERR_CANCELLED);
     assert_int_equal(sim_disk_segment_reads(fx->node), before);

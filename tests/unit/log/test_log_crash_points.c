@@ -52,7 +52,7 @@ static bool append_and_truncate(struct log_fixture *fx)
     if (!append_some(fx, 25) || !fixture_wait_durable(fx) || !append_some(fx, 5)) {
         return false;
     }
-    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
     if (!wait_for_checkpoints(fx) || !append_some(fx, 8)) {
         return false;
     }
@@ -73,7 +73,7 @@ static bool apply_retention(struct log_fixture *fx)
     }
     fx->config.retention_bytes = 6000;
     log_configure(fx->log, &fx->config);
-    log_tend(fx->log, log_durable_end(fx->log));
+    log_apply_retention(fx->log, log_durable_end(fx->log));
     if (!wait_for_checkpoints(fx)) {
         return false;
     }
@@ -84,7 +84,7 @@ static bool apply_retention(struct log_fixture *fx)
         return false;
     }
     int64_t before = log_start(fx->log);
-    log_tend(fx->log, log_durable_end(fx->log));
+    log_apply_retention(fx->log, log_durable_end(fx->log));
     bool done = wait_for_checkpoints(fx);
     assert_true(!done || log_start(fx->log) > before); /* All segments expired. */
     fx->config.retention_ms = -1;
@@ -195,7 +195,7 @@ static void resume(struct log_fixture *fx, uint64_t second_crash_op, enum sim_cr
     must(fx, fixture_open(fx), "open after a clean close");
     assert_true(fx->found.clean_shutdown);
     assert_int_equal(fx->opened.recovered_bytes, 0);
-    assert_int_equal(fx->opened.cut_bytes, 0);
+    assert_int_equal(fx->opened.truncated_bytes, 0);
     assert_true(fixture_check_exact(fx));
 }
 
@@ -216,7 +216,7 @@ static bool run_compaction_scenario(struct log_fixture *fx)
         if (!append_some(fx, 40) || !fixture_wait_durable(fx)) {
             return false;
         }
-        log_note_high_watermark(fx->log, log_durable_end(fx->log));
+        log_set_high_watermark(fx->log, log_durable_end(fx->log));
         int64_t before = log_bytes(fx->log);
         if (!fixture_run(fx, 80000) || !fixture_check_compacted(fx)) {
             return false;
@@ -248,7 +248,7 @@ static void resume_compacted(struct log_fixture *fx, uint64_t second_crash_op, e
     assert_true(fixture_check_compacted(fx));
     log_begin_epoch(fx->log, ++fx->epoch);
     assert_true(append_some(fx, 20) && fixture_wait_durable(fx));
-    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
     assert_true(fixture_run(fx, 80000) && fixture_check_compacted(fx) && fixture_close(fx));
     fixture_check_files(fx);
     must(fx, fixture_open(fx), "open after a clean close");

@@ -87,7 +87,7 @@ static void test_other_logs_are_notified(void **state)
     assert_true(fixture_run(fx, 1));
     assert_int_equal(fixture_append(fx, 1, 10, -1), 0); /* Queued behind the first write. */
     struct err_text text = {"another log ran out of disk space"};
-    dir_full(fx->dir, &text);
+    disk_space_mark_full(fx->dir, &text);
     assert_true(fixture_run(fx, 3000));
     assert_int_equal(log_end(fx->log), 3);
     assert_true(fx->full_events > 0);
@@ -121,7 +121,7 @@ static void test_retention_frees_space(void **state)
     sim_disk_limit(fx->node, 40000);
     fill_up(fx);
     sim_disk_fail(fx->node, ALLOCATING_OPS, "checkpoint.tmp", 1, ERR_NO_SPACE, true);
-    log_tend(fx->log, log_end(fx->log));
+    log_apply_retention(fx->log, log_end(fx->log));
     assert_true(fixture_run(fx, 3000));
     sim_disk_heal(fx->node);
     assert_true(fixture_run(fx, 1500));
@@ -148,11 +148,11 @@ static void test_retention_frees_active_segment(void **state)
     }
     sim_disk_fail(fx->node, ALLOCATING_OPS, "checkpoint.tmp", 1, ERR_NO_SPACE, false);
     int64_t end = log_end(fx->log);
-    log_note_high_watermark(fx->log, end);
+    log_set_high_watermark(fx->log, end);
     assert_true(fixture_run(fx, 6000) && log_dir_full(fx->dir));
     /* The roll fails once. */
     sim_disk_fail(fx->node, 1U << SIM_OPEN, ".log", 1, ERR_NO_SPACE, false);
-    log_tend(fx->log, end);
+    log_apply_retention(fx->log, end);
     assert_true(fixture_run(fx, 2500));
     assert_false(log_dir_full(fx->dir));
     assert_int_equal(log_start(fx->log), end);
@@ -382,7 +382,7 @@ static bool run_with_enospc_at(uint64_t k, bool persistent)
     sim_disk_fail(fx->node, ALLOCATING_OPS, NULL, k, ERR_NO_SPACE, persistent);
     append_with_retries(fx, 60);
     wait_for_space(fx);
-    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
     assert_true(fixture_run(fx, 70000));
     wait_for_space(fx);
     fixture_truncate(fx, fx->model.items[fx->model.count / 2].base);

@@ -23,7 +23,7 @@ static void fill_up(struct log_fixture *fx)
     }
 }
 
-static void note_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void note_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     (void)log;
     assert_int_equal(opened->error, ERR_NONE);
@@ -85,9 +85,9 @@ static void test_partial_files_are_removed(void **state)
         if (variant == ROLL) {
             fx->config.segment_ms = 1;
             log_configure(fx->log, &fx->config);
-            log_tend(fx->log, 0);
+            log_apply_retention(fx->log, 0);
         } else {
-            log_note_high_watermark(fx->log, log_end(fx->log));
+            log_set_high_watermark(fx->log, log_end(fx->log));
         }
         assert_true(fixture_run(fx, 10000));
         assert_true(log_dir_full(fx->dir));
@@ -116,7 +116,7 @@ static void test_partial_directory_is_removed(void **state)
     fixture_free(fx);
 }
 
-static void on_line(void *ctx, enum trace_level level, const char *line)
+static void on_line(void *ctx, enum logger_level level, const char *line)
 {
     (void)level;
     *(int *)ctx += strstr(line, "is full") != NULL || strstr(line, "accepts writes again") != NULL;
@@ -130,9 +130,9 @@ static void test_no_inode(void **state)
     int lines = 0;
     struct log_fixture *fx = fixture_new(8);
     assert_true(fixture_open(fx));
-    fx->env->trace->level = TRACE_INFO;
-    fx->env->trace->sink = on_line;
-    fx->env->trace->ctx = &lines;
+    fx->env->logger->level = LOGGER_INFO;
+    fx->env->logger->sink = on_line;
+    fx->env->logger->ctx = &lines;
     sim_disk_fail(fx->node, 1U << SIM_MKDIR, "topic-3", 1, ERR_NO_SPACE, true);
     assert_int_equal(fixture_append(fx, 2, 300, -1), 0);
     assert_true(fixture_run(fx, 600000));

@@ -8,7 +8,7 @@
 #include "broker/log/log_internal.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
-static void become_leader_on_open(void *ctx, struct log *log, const struct log_opened *opened)
+static void become_leader_on_open(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct log_fixture *fx = ctx;
     assert_int_equal(opened->error, ERR_NONE);
@@ -43,7 +43,7 @@ static void test_epoch_begun_while_others_are_saved(void **state)
         assert_true(fixture_wait_durable(fx) && fixture_run(fx, 500));
     }
     assert_true(fx->log->segment_count > 3);
-    assert_int_equal(fx->log->entry->kept_recovery_point, log_durable_end(fx->log));
+    assert_int_equal(fx->log->entry->checkpointed_recovery_point, log_durable_end(fx->log));
     fixture_free(fx);
 }
 

@@ -109,7 +109,7 @@ static void test_flush_ms_after_a_roll(void **state)
     assert_true(fixture_open(fx));
     fill(fx, 1);
     assert_true(fixture_run(fx, 200));
-    log_tend(fx->log, log_end(fx->log)); /* Rolls, because segment.ms has passed. */
+    log_apply_retention(fx->log, log_end(fx->log)); /* Rolls, because segment.ms has passed. */
     durable_after(fx, 100, 2);
     durable_after(fx, 150, 2);
     fill(fx, 1);
@@ -118,7 +118,7 @@ static void test_flush_ms_after_a_roll(void **state)
     fixture_free(fx);
 }
 
-static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void on_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     (void)ctx;
     (void)log;

@@ -244,7 +244,7 @@ static void test_producer_rules(void **state)
     producers_expire(&p, 90499, 500);
     assert_int_equal(producers_count(&p), 2);
     producers_expire(&p, 90500, 500);
-    assert_false(producers_know(&p, 2));
+    assert_false(producers_contain(&p, 2));
     assert_int_equal(producers_count(&p), 1);
     producers_expire(&p, 90600, 500);
     assert_int_equal(producers_count(&p), 0);
@@ -321,7 +321,7 @@ static void test_transactions(void **state)
     update(&p, marker_of(1, 8, false));
     assert_int_equal(producers_stable_offset(&p, 8), 0); /* The marker is not replicated yet. */
     assert_int_equal(producers_stable_offset(&p, 9), 9);
-    producers_pass(&p, 9);
+    producers_on_high_watermark(&p, 9);
     assert_int_equal(producers_stable_offset(&p, 9), 9);
     txns_encode(&p.aborted, 0, 100, &out);
     assert_int_equal(out.size, sizeof bytes);

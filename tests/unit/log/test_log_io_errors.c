@@ -56,7 +56,7 @@ static bool run_scenario(struct log_fixture *fx)
     if (!append_some(fx, 14)) {
         return false;
     }
-    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
     assert_true(fixture_run(fx, 70000));
     if (log_failed(fx->log)) {
         return false;
@@ -171,7 +171,7 @@ static bool end_with_fault_at(uint64_t k, enum err error, bool deleted)
     assert_true(fixture_open(fx));
     log_begin_epoch(fx->log, fx->epoch);
     assert_true(append_some(fx, 14));
-    log_note_high_watermark(fx->log, log_durable_end(fx->log));
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
     assert_true(fixture_run(fx, 70000));
     sim_disk_fail(fx->node, SIM_ANY_OP, NULL, k, error, true);
     fixture_truncate(fx, fx->model.items[fx->model.count / 2].base);
@@ -207,7 +207,7 @@ static void test_close_and_delete_always_complete(void **state)
     assert_true(closing > 20 && deleting > 2);
 }
 
-static void note_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void note_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     (void)log;
     assert_int_equal(opened->error, ERR_NONE);

@@ -150,9 +150,9 @@ static void test_retention(void **state)
     assert_true(fixture_open(fx));
     fill(fx, 40);
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 20000));
-    log_tend(fx->log, 10);
+    log_apply_retention(fx->log, 10);
     assert_int_equal(log_start(fx->log), 0); /* No whole segment is committed yet. */
-    log_tend(fx->log, log_end(fx->log));
+    log_apply_retention(fx->log, log_end(fx->log));
     assert_int_equal(log_start(fx->log), log_end(fx->log));
     assert_true(fixture_run(fx, 300));
     assert_false(sim_disk_exists(fx->node, SEGMENT_0));
@@ -174,7 +174,7 @@ static void test_retention(void **state)
         assert_int_equal(fixture_append(fx, 2, 100, -1), 0);
     }
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 100));
-    log_tend(fx->log, log_end(fx->log));
+    log_apply_retention(fx->log, log_end(fx->log));
     assert_true(fixture_run(fx, 2000));
     assert_true(log_bytes(fx->log) >= 9000 && log_bytes(fx->log) < 13000);
     assert_true(fixture_check_exact(fx));
@@ -189,7 +189,7 @@ static void test_corruption_is_not_a_torn_tail(void **state)
     struct log_fixture *fx = open_new_log(8);
     fill(fx, 10);
     assert_true(fixture_wait_durable(fx));
-    log_note_high_watermark(fx->log, log_end(fx->log));
+    log_set_high_watermark(fx->log, log_end(fx->log));
     assert_true(fixture_run(fx, 6000));
     int64_t last = fx->model.items[9].base;
     fixture_crash(fx, SIM_KILL);
@@ -211,7 +211,7 @@ static void test_corruption_is_not_a_torn_tail(void **state)
     fixture_free(fx);
 }
 
-static void on_other(void *ctx, struct log *log, const struct log_opened *opened)
+static void on_other(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     (void)log;
     assert_int_equal(opened->error, ERR_NONE);
@@ -287,7 +287,7 @@ static void test_torn_tail(void **state)
         assert_true(fixture_open(fx));
         int full = length == ends[6] ? 6 : length >= ends[5] ? 5 : length >= ends[4] ? 4 : 3;
         assert_int_equal(log_end(fx->log), full * 2);
-        assert_int_equal(fx->opened.cut_bytes, length - ends[full]);
+        assert_int_equal(fx->opened.truncated_bytes, length - ends[full]);
         fixture_crash(fx, SIM_KILL);
     }
     bytes_free(&whole);
@@ -395,7 +395,7 @@ static void test_truncate_below_start_offset(void **state)
         struct log_fixture *fx = open_new_log(13);
         fill(fx, 60);
         assert_true(fixture_wait_durable(fx));
-        log_note_high_watermark(fx->log, log_end(fx->log));
+        log_set_high_watermark(fx->log, log_end(fx->log));
         log_advance_start(fx->log, 100);
         assert_true(fixture_run(fx, 130000));
         fixture_crash_at(fx, k, SIM_POWER);
@@ -425,7 +425,7 @@ static void test_checkpoint_excludes_unsynced_data(void **state)
     assert_true(fixture_open(fx));
     fill(fx, 10);
     assert_true(fixture_wait_written(fx));
-    log_note_high_watermark(fx->log, log_end(fx->log));
+    log_set_high_watermark(fx->log, log_end(fx->log));
     assert_true(fixture_run(fx, 6000));
     fixture_crash(fx, SIM_POWER);
     sim_disk_put(fx->node, SEGMENT_0, "", 0);
@@ -498,7 +498,7 @@ static void test_delete_and_recreate(void **state)
     fixture_free(fx);
 }
 
-static void note_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void note_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     (void)log;
     assert_int_equal(opened->error, ERR_NONE);

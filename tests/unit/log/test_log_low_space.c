@@ -28,9 +28,9 @@ static void recover_and_apply_retention(bool disk_full)
     assert_true(fx->log->segment_count > 4);
     assert_true(fixture_run(fx, 10000));
     log_advance_start(fx->log, log_end(fx->log));
-    log_tend(fx->log, log_end(fx->log));
+    log_apply_retention(fx->log, log_end(fx->log));
     assert_true(fixture_run(fx, 100000));
-    log_tend(fx->log, log_end(fx->log));
+    log_apply_retention(fx->log, log_end(fx->log));
     assert_true(fixture_run(fx, 100000));
     assert_int_equal(fx->log->segment_count, 1);
     fixture_free(fx);
@@ -61,7 +61,7 @@ static void test_gaps_outlast_a_stop(void **state)
         assert_int_equal(fixture_append(fx, 2, 100, -1), 0);
         assert_true(fixture_wait_durable(fx));
     }
-    log_note_high_watermark(fx->log, log_end(fx->log));
+    log_set_high_watermark(fx->log, log_end(fx->log));
     assert_true(fixture_run(fx, 300000));
     fx->config.compacted = false;
     log_configure(fx->log, &fx->config);
@@ -78,7 +78,7 @@ static void test_gaps_outlast_a_stop(void **state)
     }
     log_truncate_fully(fx->log, log_end(fx->log) + 10);
     assert_true(fixture_run(fx, 1000));
-    assert_int_equal(fx->log->entry->cleaned, -1); /* No longer marked compacted. */
+    assert_int_equal(fx->log->entry->first_dirty_offset, -1); /* No longer marked compacted. */
     fixture_free(fx);
 }
 
@@ -96,10 +96,10 @@ static void test_reserved_space(void **state)
         assert_true(fixture_run(fx, 300)); /* Let index and snapshot writes finish. */
     }
     int64_t left = total - sim_disk_used(fx->node);
-    assert_in_range(left, log_room_kept(total), 2 * log_room_kept(total));
+    assert_in_range(left, log_reserved_bytes(total), 2 * log_reserved_bytes(total));
     sim_disk_limit(fx->node, INT64_C(1) << 30);
     assert_true(fixture_run(fx, 2000) && fixture_wait_durable(fx));
-    sim_disk_limit(fx->node, sim_disk_used(fx->node) + log_room_kept(total));
+    sim_disk_limit(fx->node, sim_disk_used(fx->node) + log_reserved_bytes(total));
     assert_true(fixture_run(fx, 6000));
     assert_int_equal(fixture_append(fx, 2, 300, -1), 0);
     assert_true(fixture_close(fx));

@@ -174,7 +174,7 @@ struct log_set {
     bool few_files;
 };
 
-static void log_set_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void log_set_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct member *m = ctx;
     if (opened->error != ERR_NONE) {

@@ -34,7 +34,7 @@ static void mark_closed(struct partition *p)
     p->closing = false;
 }
 
-static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void on_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct partition *p = ctx;
     if (opened->error != ERR_NONE) {
@@ -85,7 +85,7 @@ static void note_start(struct partition *p)
 /* Records the offsets to expect when the log is reopened after a close, deletion or crash. */
 static void note_end(struct partition *p, bool is_exact)
 {
-    int64_t durable = log_shown_end(p->log);
+    int64_t durable = log_recoverable_end(p->log);
     if (p->log->truncation.state == TRUNCATION_FULL) {
         durable = 0; /* The old records may reappear. */
         p->has_old_producers = true;
@@ -207,7 +207,7 @@ static struct buf *build(struct partition *p, int *producer)
         const struct model_batch *last = model_last_batch_of(&p->model, 1000 + *producer);
         fx->next_sequence[*producer] = last == NULL ? 0 : next_sequence(p, last);
         if (last == NULL && (p->has_old_producers || compacted) &&
-            log_knows_producer(p->log, 1000 + *producer)) {
+            log_has_producer(p->log, 1000 + *producer)) {
             *producer = -1;
         }
     }
@@ -226,7 +226,7 @@ static void append(struct partition *p)
         assert_false(result.duplicate);
         model_add(&p->model, buf);
     } else if (result.error != KAFKA_RECORD_LIST_TOO_LARGE) {
-        bool expected = s->full || s->broken || (producer >= 0 && !p->log->producers_known);
+        bool expected = s->full || s->broken || (producer >= 0 && !p->log->producers_loaded);
         if (result.error != KAFKA_KAFKA_STORAGE_ERROR || !expected) {
             fail_msg("log %d: append rejected with error code %d", p->number, result.error);
         }
@@ -307,10 +307,10 @@ static void move_start(struct partition *p)
     int64_t start = log_start(p->log);
     /* Without an fsync per write, the high watermark can exceed the durable offset. */
     int64_t durable = random_below(p->scenario, 2) == 0 ? log_durable_end(p->log) : log_end(p->log);
-    log_note_high_watermark(p->log, durable);
+    log_set_high_watermark(p->log, durable);
     p->high_watermark = higher(p->high_watermark, durable);
     if (random_below(p->scenario, 2) == 0) {
-        log_tend(p->log, durable);
+        log_apply_retention(p->log, durable);
     } else if (durable > start) {
         log_advance_start(p->log,
                           start + (int64_t)random_below(p->scenario, (uint64_t)(durable - start)));
@@ -337,7 +337,7 @@ static void run_random_action(struct partition *p)
     } else if (action == 56 && random_below(p->scenario, 2) == 0) {
         delete_log(p);
     } else if (action == 57) {
-        log_sync_apart(p->log, random_below(p->scenario, 2) == 0);
+        log_set_separate_commit(p->log, random_below(p->scenario, 2) == 0);
     } else if (action < 62) {
         retry_last_batch(p);
     } else if (action < 85) {
@@ -481,7 +481,7 @@ static void end_run(struct scenario *s)
 static void run_workload(struct scenario *s, bool fills, bool breaks)
 {
     struct log_fixture *fx = s->fx;
-    struct log_cleaner cleaner = log_cleaner_default();
+    struct log_cleaner_config cleaner = log_cleaner_config_default();
     cleaner.backoff_ms = 100;
     cleaner.io_max_bytes_per_second =
         random_below(s, 3) == 0 ? 50000 : cleaner.io_max_bytes_per_second;

@@ -170,7 +170,7 @@ static void test_failure_where_the_log_begins(void **state)
             assert_int_equal(fixture_append_at(fx, 2, 50, -1, 1000 + 10 * i), 0);
         }
         assert_true(fixture_wait_durable(fx));
-        log_note_high_watermark(fx->log, log_end(fx->log));
+        log_set_high_watermark(fx->log, log_end(fx->log));
         log_advance_start(fx->log, 5);
         if (damaged) {
             const char *path = "/data/logs/topic-3/00000000000000000000.log";

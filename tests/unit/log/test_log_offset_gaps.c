@@ -135,7 +135,7 @@ static void test_truncation_ends_below_target(void **state)
             replicate_at(fx, base);
         }
         assert_true(fixture_wait_durable(fx));
-        log_note_high_watermark(fx->log, log_end(fx->log));
+        log_set_high_watermark(fx->log, log_end(fx->log));
         log_advance_start(fx->log, variant % 3 == 0 ? 5 : 0); /* Past the surviving records. */
         assert_true(fixture_run(fx, 70000) && fixture_close(fx) && fixture_open(fx));
         log_truncate(fx->log, variant % 3 == 1 ? 41 : 10);
@@ -172,11 +172,11 @@ static void test_two_truncations_end_below_target(void **state)
     while (log_is_truncating(fx->log)) {
         assert_true(fixture_run(fx, 1));
     }
-    assert_int_equal(log_shown_end(fx->log), 2);
+    assert_int_equal(log_recoverable_end(fx->log), 2);
     log_truncate(fx->log, 5);
-    assert_int_equal(log_shown_end(fx->log), 2);
+    assert_int_equal(log_recoverable_end(fx->log), 2);
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
-    assert_int_equal(log_shown_end(fx->log), 5);
+    assert_int_equal(log_recoverable_end(fx->log), 5);
     /* The recoverable end offset advances again once later batches are durable. */
     replicate_at(fx, 60);
     assert_true(fixture_wait_durable(fx));
@@ -184,7 +184,7 @@ static void test_two_truncations_end_below_target(void **state)
     assert_true(fixture_run(fx, 1000));
     replicate_at(fx, 5);
     assert_true(fixture_wait_durable(fx));
-    assert_int_equal(log_shown_end(fx->log), 7);
+    assert_int_equal(log_recoverable_end(fx->log), 7);
     fixture_free(fx);
 }
 
@@ -213,7 +213,7 @@ static void test_power_loss_after_two_truncations(void **state)
         while (log_is_truncating(fx->log)) {
             assert_true(fixture_run(fx, 1));
         }
-        log_note_high_watermark(fx->log, log_durable_end(fx->log));
+        log_set_high_watermark(fx->log, log_durable_end(fx->log));
         assert_true(fixture_run(fx, (int64_t)rng_below(&fx->rng, 300)));
         fixture_crash(fx, SIM_POWER);
         fixture_restart(fx);
@@ -289,13 +289,13 @@ static void test_gap_wider_than_a_segment(void **state)
             assert_true(fixture_run(fx, 100));
         } else if (variant % 3 == 2) {
             assert_true(fixture_wait_durable(fx) && fixture_run(fx, 2 * HOUR_MS));
-            log_tend(fx->log, 0); /* Rolls the segment. */
+            log_apply_retention(fx->log, 0); /* Rolls the segment. */
         }
         replicate_at(fx, 5000000000);
         replicate_at(fx, 5000000002);
         replicate_at(fx, 9000000000);
         assert_true(fixture_wait_durable(fx));
-        log_note_high_watermark(fx->log, log_durable_end(fx->log));
+        log_set_high_watermark(fx->log, log_durable_end(fx->log));
         assert_true(fixture_run(fx, 10000));
         const char *all = "a0 b1 a5000000000 b5000000001 a5000000002 b5000000003 a9000000000 "
                           "b9000000001";
@@ -309,7 +309,7 @@ static void test_gap_wider_than_a_segment(void **state)
         }
         assert_true(fixture_open(fx));
         assert_string_equal(describe_log(fx), all);
-        log_note_high_watermark(fx->log, log_end(fx->log));
+        log_set_high_watermark(fx->log, log_end(fx->log));
         log_advance_start(fx->log, 9000000000);
         replicate_at(fx, 20000000000);
         assert_true(fixture_wait_durable(fx) && fixture_run(fx, 200000) && fixture_close(fx) &&
@@ -328,8 +328,8 @@ static void test_deleted_all_then_gap(void **state)
         struct log_fixture *fx = open_keyed_log(false);
         replicate_at(fx, 0);
         assert_true(fixture_wait_durable(fx) && fixture_run(fx, 2 * HOUR_MS));
-        log_note_high_watermark(fx->log, log_end(fx->log));
-        log_tend(fx->log, 0); /* Rolls the segment. */
+        log_set_high_watermark(fx->log, log_end(fx->log));
+        log_apply_retention(fx->log, 0); /* Rolls the segment. */
         sim_disk_latency(fx->node, SIM_OPEN,
                          (struct sim_latency){.min_us = 20000, .max_us = 20000});
         log_advance_start(fx->log, 2);
@@ -401,12 +401,12 @@ static void test_rolled_in_a_gap(void **state)
         replicate_at(fx, 20);
         replicate_at(fx, 40);
         assert_true(fixture_wait_durable(fx));
-        log_note_high_watermark(fx->log, 42);
+        log_set_high_watermark(fx->log, 42);
         log_advance_start(fx->log, 30);
         log_truncate(fx->log, 35);
         assert_true(fixture_wait_durable(fx) && fixture_run(fx, 2 * HOUR_MS));
         assert_int_equal(log_end(fx->log), 30);
-        log_tend(fx->log, 0); /* Rolls the segment. */
+        log_apply_retention(fx->log, 0); /* Rolls the segment. */
         replicate_at(fx, 30);
         assert_true(fixture_wait_durable(fx) && fixture_run(fx, variant * 70000));
         fixture_crash(fx, SIM_POWER);
@@ -427,7 +427,7 @@ static void test_truncation_lowers_high_watermark(void **state)
     assert_int_equal(put(fx, "ab"), 0);
     assert_int_equal(put(fx, "cd"), 0);
     assert_true(fixture_wait_durable(fx));
-    log_note_high_watermark(fx->log, 4);
+    log_set_high_watermark(fx->log, 4);
     log_truncate(fx->log, 2);
     assert_int_equal(put(fx, "ef"), 0);
     assert_true(fixture_wait_durable(fx) && fixture_close(fx) && fixture_open(fx));
@@ -472,10 +472,10 @@ static void test_truncate_during_epoch_checkpoint(void **state)
     log_truncate(fx->log, 6);
     assert_true(fixture_run(fx, 70000));
     assert_int_equal(log_durable_end(fx->log), 6);
-    assert_int_equal(fx->log->entry->kept_recovery_point, 6);
+    assert_int_equal(fx->log->entry->checkpointed_recovery_point, 6);
     fx->epoch = 3;
     assert_int_equal(fixture_append(fx, 1, 10, -1), 0);
-    assert_true(epochs_wait(fx->log, 7)); /* Epoch 3 is not checkpointed yet. */
+    assert_true(log_has_unsaved_epoch(fx->log, 7)); /* Epoch 3 is not checkpointed yet. */
     fixture_free(fx);
 }
 
@@ -528,7 +528,7 @@ static void test_read_while_it_is_deleted(void **state)
     assert_true(fixture_wait_durable(fx) && fixture_close(fx) && fixture_open(fx));
     struct log_read read = {.limit_offset = 4,
                             .max_bytes = 1000,
-                            .whole_first = true,
+                            .min_one_batch = true,
                             .want_bytes = true,
                             .done = on_deleted_read,
                             .ctx = fx};

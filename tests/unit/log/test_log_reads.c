@@ -21,7 +21,7 @@ struct log_set {
     int errors;
 };
 
-static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void on_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct log_set *s = ctx;
     (void)log;
@@ -118,7 +118,7 @@ static void read_from_all(struct log_set *s, uint32_t copy_max_bytes, bool whole
         s->reads[i] = (struct log_read){.offset = 0,
                                         .limit_offset = log_end(s->logs[i]),
                                         .max_bytes = 1 << 20,
-                                        .whole_first = whole_first,
+                                        .min_one_batch = whole_first,
                                         .copy_max_bytes = copy_max_bytes,
                                         .done = on_read,
                                         .ctx = s};
@@ -418,7 +418,7 @@ static void test_used_file_stays_open(void **state)
     for (int i = 0; i < 10; i++) {
         append_batch(&s, s.logs[0]);
         assert_true(fixture_run(s.fx, IDLE_MS / 4));
-        assert_non_null(log_active(s.logs[0])->file);
+        assert_non_null(log_active_segment(s.logs[0])->file);
     }
     log_set_free(&s);
 }

@@ -19,7 +19,7 @@ static void test_roll_by_time(void **state)
     assert_int_equal(put_at(fx, "a", past), 0);
     assert_int_equal(put_at(fx, "b", past + HOUR_MS), 0);
     assert_true(fixture_wait_durable(fx));
-    log_tend(fx->log, 2);
+    log_apply_retention(fx->log, 2);
     assert_int_equal(put_at(fx, "c", past), 0);
     assert_true(fixture_wait_durable(fx));
     assert_int_equal(segment_count(fx), 1);
@@ -27,12 +27,12 @@ static void test_roll_by_time(void **state)
     assert_true(fixture_wait_durable(fx));
     assert_int_equal(segment_count(fx), 2);
     assert_true(fixture_run(fx, HOUR_MS - 1000));
-    log_tend(fx->log, 4);
+    log_apply_retention(fx->log, 4);
     assert_true(fixture_run(fx, 2000));
     assert_int_equal(put_at(fx, "e", past), 0);
     assert_true(fixture_wait_durable(fx));
     assert_int_equal(segment_count(fx), 2);
-    log_tend(fx->log, 5);
+    log_apply_retention(fx->log, 5);
     assert_int_equal(put_at(fx, "f", past), 0);
     assert_true(fixture_wait_durable(fx));
     assert_int_equal(segment_count(fx), 3);
@@ -71,14 +71,14 @@ static void test_records_without_time(void **state)
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 8 * (int64_t)HOUR_MS));
     assert_int_equal(put_at(fx, "b", -1), 0);
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 8 * (int64_t)HOUR_MS));
-    log_tend(fx->log, 2);
+    log_apply_retention(fx->log, 2);
     assert_int_equal(log_start(fx->log), 0);
     assert_true(fixture_close(fx) && fixture_run(fx, HOUR_MS) && fixture_open(fx));
-    log_tend(fx->log, 2);
+    log_apply_retention(fx->log, 2);
     assert_true(fixture_run(fx, 100));
     assert_int_equal(log_start(fx->log), 0);
     assert_true(fixture_run(fx, HOUR_MS + 1000));
-    log_tend(fx->log, 2);
+    log_apply_retention(fx->log, 2);
     assert_true(fixture_run(fx, 100));
     assert_int_equal(log_start(fx->log), 2);
     fixture_free(fx);
@@ -107,14 +107,14 @@ static void test_retention_of_compacted(void **state)
                         "p63");
     assert_int_equal(segment_count(fx), 4); /* The first is empty; the second ends in a gap. */
     assert_true(fixture_close(fx) && fixture_open(fx) && fixture_run(fx, 8 * (int64_t)HOUR_MS));
-    log_tend(fx->log, log_durable_end(fx->log));
+    log_apply_retention(fx->log, log_durable_end(fx->log));
     assert_int_equal(log_start(fx->log), 0);
     fx->config.retention_ms = 5 * (int64_t)HOUR_MS;
     log_configure(fx->log, &fx->config);
-    log_tend(fx->log, 31);
+    log_apply_retention(fx->log, 31);
     assert_true(fixture_run(fx, 100));
     assert_int_equal(log_start(fx->log), 16);
-    log_tend(fx->log, log_durable_end(fx->log));
+    log_apply_retention(fx->log, log_durable_end(fx->log));
     assert_true(fixture_run(fx, 100));
     assert_int_equal(log_start(fx->log), 32);
     assert_true(fixture_run(fx, 100000));
@@ -137,7 +137,7 @@ static void test_checkpoint_intervals(void **state)
             log_dir_configure_checkpoints(fx->dir, quick ? 300 : 5000, quick ? 300 : 60000);
             assert_int_equal(put(fx, "a"), 0);
             assert_true(fixture_wait_durable(fx));
-            log_note_high_watermark(fx->log, log_end(fx->log));
+            log_set_high_watermark(fx->log, log_end(fx->log));
             char wanted[64];
             snprintf(wanted, sizeof wanted, "0\n1\ntopic 3 %d\n", (int)log_end(fx->log));
             for (int late = 0; late < 2; late++) {
@@ -164,14 +164,14 @@ static void test_zero_retention_bytes(void **state)
     assert_true(fixture_wait_durable(fx));
     fx->config.retention_bytes = 1;
     log_configure(fx->log, &fx->config);
-    log_tend(fx->log, log_durable_end(fx->log));
+    log_apply_retention(fx->log, log_durable_end(fx->log));
     assert_int_equal(log_start(fx->log), 0);
     fx->config.retention_bytes = 0;
     log_configure(fx->log, &fx->config);
-    log_tend(fx->log, 1); /* Retention stops at the high watermark. */
+    log_apply_retention(fx->log, 1); /* Retention stops at the high watermark. */
     assert_int_equal(log_start(fx->log), 0);
     for (int again = 0; again < 3; again++) {
-        log_tend(fx->log, 2);
+        log_apply_retention(fx->log, 2);
         assert_int_equal(log_start(fx->log), 2);
         assert_true(fixture_run(fx, 100000));
         assert_int_equal(log_bytes(fx->log), 0);
@@ -192,7 +192,7 @@ static void test_deleted_before_it_was_rolled(void **state)
         struct log_fixture *fx = open_keyed_log(compacted != 0);
         assert_int_equal(put(fx, "ab"), 0);
         assert_true(fixture_wait_durable(fx));
-        log_note_high_watermark(fx->log, 2);
+        log_set_high_watermark(fx->log, 2);
         log_advance_start(fx->log, 2);
         roll_and_compact(fx);
         assert_int_equal(log_bytes(fx->log), 0);

@@ -18,7 +18,7 @@ enum { SEGMENTS_MAX = 64 };
 
 struct layout {
     size_t count;
-    struct known_segment segments[SEGMENTS_MAX];
+    struct manifest_entry segments[SEGMENTS_MAX];
 };
 
 static void capture_layout(const struct log_fixture *fx, struct layout *out)
@@ -27,14 +27,14 @@ static void capture_layout(const struct log_fixture *fx, struct layout *out)
     assert_in_range(out->count, 3, SEGMENTS_MAX);
     for (size_t i = 0; i < out->count; i++) {
         const struct segment *s = fx->log->segments[i];
-        out->segments[i] = (struct known_segment){s->base_offset,
-                                                  s->end_offset,
-                                                  s->size,
-                                                  s->max_timestamp,
-                                                  s->max_timestamp_offset,
-                                                  s->first_timestamp,
-                                                  s->unindexed_bytes,
-                                                  0};
+        out->segments[i] = (struct manifest_entry){s->base_offset,
+                                                   s->end_offset,
+                                                   s->size,
+                                                   s->max_timestamp,
+                                                   s->max_timestamp_offset,
+                                                   s->first_timestamp,
+                                                   s->unindexed_bytes,
+                                                   0};
     }
 }
 
@@ -83,7 +83,7 @@ static void test_reads_nothing(void **state)
             }
             assert_true(fixture_close(fx));
             fixture_check_files(fx);
-            assert_true(sim_disk_exists(fx->node, ROOT DIR_KNOWN_FILE));
+            assert_true(sim_disk_exists(fx->node, ROOT DIR_MANIFEST_FILE));
         }
         fixture_free(fx);
     }
@@ -129,12 +129,12 @@ static void test_damaged(void **state)
     (void)state;
     struct layout before;
     struct log_fixture *fx = create_closed_log(31, &before);
-    rewrite(fx, ROOT DIR_KNOWN_FILE, " 0 ", " 1 ");
+    rewrite(fx, ROOT DIR_MANIFEST_FILE, " 0 ", " 1 ");
     check_manifest_is_ignored(fx, &before);
     fx = create_closed_log(32, &before);
     struct bytes content = {0};
-    assert_true(sim_disk_get(fx->node, ROOT DIR_KNOWN_FILE, &content));
-    sim_disk_put(fx->node, ROOT DIR_KNOWN_FILE, content.data, content.size - 20);
+    assert_true(sim_disk_get(fx->node, ROOT DIR_MANIFEST_FILE, &content));
+    sim_disk_put(fx->node, ROOT DIR_MANIFEST_FILE, content.data, content.size - 20);
     bytes_free(&content);
     check_manifest_is_ignored(fx, &before);
 }
@@ -167,7 +167,7 @@ static void test_size_mismatch(void **state)
         for (int more = 0; more < 2; more++) {
             struct layout before;
             struct log_fixture *fx = create_closed_log(34, &before);
-            const struct known_segment *k = &before.segments[last ? before.count - 1 : 1];
+            const struct manifest_entry *k = &before.segments[last ? before.count - 1 : 1];
             char path[100];
             snprintf(path, sizeof path, TOPIC_DIR "%020lld.log", (long long)k->base_offset);
             struct bytes content = {0};
@@ -205,7 +205,7 @@ static void test_crash(void **state)
     struct layout before;
     struct log_fixture *fx = create_closed_log(35, &before);
     assert_int_equal(reads_of_opening(fx), 0);
-    assert_false(sim_disk_exists(fx->node, ROOT DIR_KNOWN_FILE));
+    assert_false(sim_disk_exists(fx->node, ROOT DIR_MANIFEST_FILE));
     assert_int_equal(fixture_append(fx, 2, 100, 1), 0);
     assert_true(fixture_wait_durable(fx));
     fixture_crash(fx, SIM_POWER);

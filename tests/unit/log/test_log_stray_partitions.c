@@ -27,7 +27,7 @@ static struct log_fixture *filled_and_closed(uint64_t seed, int batches)
     assert_true(fixture_open(fx));
     log_begin_epoch(fx->log, 0);
     fill(fx, batches);
-    log_note_high_watermark(fx->log, log_end(fx->log));
+    log_set_high_watermark(fx->log, log_end(fx->log));
     assert_true(fixture_close(fx));
     return fx;
 }
@@ -79,13 +79,13 @@ static void test_open_during_rename(void **state)
     struct rename_result result = {false, ERR_NONE};
     struct log_fixture *fx = filled_and_closed(1, 10);
     assert_true(fixture_open_dir(fx));
-    assert_true(log_dir_holds(fx->dir, "topic", 3, &fx->topic_id));
-    log_dir_set_aside(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
-    assert_false(log_dir_holds(fx->dir, "topic", 3, &fx->topic_id));
+    assert_true(log_dir_has_partition(fx->dir, "topic", 3, &fx->topic_id));
+    log_dir_rename_stray(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
+    assert_false(log_dir_has_partition(fx->dir, "topic", 3, &fx->topic_id));
     fixture_clear_model(fx);
     assert_true(fixture_open_log(fx));
     /* An inherited recovery point could skip leader epochs that are not yet checkpointed. */
-    assert_int_equal(fx->log->entry->saved_recovery_point, 0);
+    assert_int_equal(fx->log->entry->submitted_recovery_point, 0);
     assert_true(fx->opened.created);
     assert_int_equal(log_end(fx->log), 0);
     assert_int_equal(log_recovered_high_watermark(fx->log), 0);
@@ -110,7 +110,7 @@ static void test_crashes(void **state)
         struct log_fixture *fx = filled_and_closed(20 + k, 10);
         assert_true(fixture_open_dir(fx));
         fixture_crash_at(fx, k, SIM_POWER);
-        log_dir_set_aside(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
+        log_dir_rename_stray(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
         bool survived = fixture_run(fx, 500);
         if (survived) {
             fixture_crash(fx, SIM_POWER);
@@ -135,7 +135,7 @@ static void test_rename_enospc(void **state)
     struct log_fixture *fx = filled_and_closed(3, 10);
     assert_true(fixture_open_dir(fx));
     sim_disk_fail(fx->node, 1U << SIM_RENAME, "topic-3", 1, ERR_NO_SPACE, false);
-    log_dir_set_aside(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
+    log_dir_rename_stray(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
     assert_true(fixture_open_log(fx)); /* The original log is intact. */
     assert_true(result.completed);
     assert_int_equal(result.error, ERR_NO_SPACE);
@@ -153,7 +153,7 @@ static void test_directory_sync_enospc(void **state)
     struct log_fixture *fx = filled_and_closed(6, 10);
     assert_true(fixture_open_dir(fx));
     sim_disk_fail(fx->node, 1U << SIM_SYNC_DIR, "/data/logs", 1, ERR_NO_SPACE, true);
-    log_dir_set_aside(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
+    log_dir_rename_stray(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
     assert_true(fixture_run(fx, 500) && result.completed);
     assert_true(strays_of(fx).bytes > 1000);
     sim_disk_heal(fx->node);
@@ -178,9 +178,9 @@ static void test_shutdown_on_full_disk(void **state)
     assert_true(fixture_open_dir(fx));
     sim_disk_fail(fx->node, 1U << SIM_WRITE, "checkpoint", 1, ERR_NO_SPACE, true);
     sim_disk_limit(fx->node, sim_disk_used(fx->node) + 10);
-    dir_full(fx->dir, &full);
-    log_dir_set_aside(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
-    log_dir_hurry(fx->dir);
+    disk_space_mark_full(fx->dir, &full);
+    log_dir_rename_stray(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
+    log_dir_begin_shutdown(fx->dir);
     assert_false(fixture_open_log(fx));
     assert_true(result.completed);
     assert_int_equal(fx->error, ERR_CANCELLED);
@@ -247,7 +247,7 @@ static void test_crash_during_deletion(void **state)
         assert_true(fixture_open(fx));
         log_begin_epoch(fx->log, 0);
         fill(fx, 5);
-        log_note_high_watermark(fx->log, log_end(fx->log));
+        log_set_high_watermark(fx->log, log_end(fx->log));
         assert_true(fixture_run(fx, 70000));
         sim_disk_fail(fx->node, 1U << SIM_RENAME, "topic-3", 1, ERR_NO_SPACE, true);
         fx->ready = false;
@@ -280,7 +280,7 @@ static void test_empty_directory_means_data_loss(void **state)
         assert_true(fixture_open(fx));
         log_begin_epoch(fx->log, 0);
         fill(fx, 5);
-        log_note_high_watermark(fx->log, log_end(fx->log));
+        log_set_high_watermark(fx->log, log_end(fx->log));
         log_dir_mark_synced(fx->dir, 5);
         assert_true(fixture_run(fx, 10000));
         fixture_crash(fx, SIM_KILL);
@@ -292,7 +292,7 @@ static void test_empty_directory_means_data_loss(void **state)
         }
         fixture_restart(fx);
         assert_true(fixture_open_dir(fx));
-        assert_int_equal(fx->found.whole_broker_epoch, variant == INTACT ? 5 : -1);
+        assert_int_equal(fx->found.intact_broker_epoch, variant == INTACT ? 5 : -1);
         fixture_free(fx);
     }
 }

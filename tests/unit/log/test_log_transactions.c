@@ -34,10 +34,10 @@ static void scan_batch(struct txn_scan *f, const uint8_t *data, const struct bat
         *open = begins ? batch->base_offset : *open;
         return;
     }
-    struct record_walk iterator;
+    struct record_iterator iterator;
     struct record record;
-    assert_int_equal(record_walk_init(&iterator, data, batch->size, 1000, NULL), ERR_NONE);
-    assert_true(record_walk_next(&iterator, &record));
+    assert_int_equal(record_iterator_init(&iterator, data, batch->size, 1000, NULL), ERR_NONE);
+    assert_true(record_iterator_next(&iterator, &record));
     if (*open >= 0 && record_control_type(record.key) == CONTROL_ABORT) {
         assert_true(f->count < ABORTED_MAX);
         f->producer[f->count] = batch->producer_id;
@@ -46,7 +46,7 @@ static void scan_batch(struct txn_scan *f, const uint8_t *data, const struct bat
         f->empty_marker[batch->producer_id - 1000] = batch->base_offset;
     }
     *open = -1;
-    record_walk_free(&iterator);
+    record_iterator_free(&iterator);
 }
 
 static void match_aborted_txn(void *ctx, int64_t producer_id, int64_t first_offset)
@@ -86,7 +86,7 @@ static void check(struct log_fixture *fx)
         stable = f.open[i] >= 0 && f.open[i] < stable ? f.open[i] : stable;
     }
     assert_int_equal(log_last_stable_offset(fx->log, end), stable);
-    size_t reported = log_aborted(fx->log, 0, RANGE, match_aborted_txn, &f);
+    size_t reported = log_each_aborted_txn(fx->log, 0, RANGE, match_aborted_txn, &f);
     assert_int_equal(reported, f.count + f.empty_count);
 }
 
@@ -118,7 +118,7 @@ static bool compact(struct log_fixture *fx)
         append(fx, i, i == 0 ? TXN_COMMIT : TXN_ABORT);
     }
     assert_true(fixture_wait_durable(fx));
-    log_note_high_watermark(fx->log, log_end(fx->log));
+    log_set_high_watermark(fx->log, log_end(fx->log));
     int32_t segment_bytes = fx->config.segment_bytes;
     fx->config.segment_bytes = 10 * segment_bytes; /* Makes the cleaner merge segments. */
     log_configure(fx->log, &fx->config);
@@ -205,11 +205,11 @@ static void test_marker_is_to_be_replicated(void **state)
     assert_int_equal(log_last_stable_offset(fx->log, 1), 1);
     assert_int_equal(log_last_stable_offset(fx->log, 2), 1);
     assert_int_equal(log_last_stable_offset(fx->log, 3), 3);
-    log_note_high_watermark(fx->log, 4);
+    log_set_high_watermark(fx->log, 4);
     assert_int_equal(log_last_stable_offset(fx->log, 4), 4);
-    assert_int_equal(log_aborted(fx->log, 0, 1, NULL, NULL), 0);
-    assert_int_equal(log_aborted(fx->log, 0, 2, NULL, NULL), 1);
-    assert_int_equal(log_aborted(fx->log, 3, 4, NULL, NULL), 0);
+    assert_int_equal(log_each_aborted_txn(fx->log, 0, 1, NULL, NULL), 0);
+    assert_int_equal(log_each_aborted_txn(fx->log, 0, 2, NULL, NULL), 1);
+    assert_int_equal(log_each_aborted_txn(fx->log, 3, 4, NULL, NULL), 0);
     fixture_free(fx);
 }
 
@@ -241,11 +241,11 @@ static void test_truncated_marker(void **state)
     append(fx, 0, TXN_DATA);
     append(fx, 0, TXN_ABORT);
     assert_true(fixture_wait_durable(fx) && fixture_close(fx) && fixture_open(fx));
-    assert_int_equal(log_aborted(fx->log, 0, 2, NULL, NULL), 1);
+    assert_int_equal(log_each_aborted_txn(fx->log, 0, 2, NULL, NULL), 1);
     log_truncate(fx->log, 1);
     append(fx, 0, TXN_COMMIT);
     assert_true(fixture_wait_durable(fx) && fixture_close(fx) && fixture_open(fx));
-    assert_int_equal(log_aborted(fx->log, 0, 2, NULL, NULL), 0);
+    assert_int_equal(log_each_aborted_txn(fx->log, 0, 2, NULL, NULL), 0);
     fixture_free(fx);
 }
 

@@ -18,7 +18,7 @@ struct log_set {
     int waiting;
 };
 
-static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void on_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct log_set *s = ctx;
     (void)log;
@@ -120,7 +120,7 @@ static struct op_counts measure_appends(int logs)
 static void test_few_partitions(void **state)
 {
     (void)state;
-    for (int logs = 1; logs < TOGETHER_MIN; logs++) {
+    for (int logs = 1; logs < SYNCFS_MIN_FILES; logs++) {
         struct op_counts c = measure_appends(logs);
         assert_int_equal(c.of[SIM_WRITE], logs);
         assert_int_equal(c.of[SIM_SYNC], logs);
@@ -140,14 +140,14 @@ static void test_many_partitions(void **state)
                       (int)c.of[SIM_WRITE], (int)c.of[SIM_SYNC], (int)c.of[SIM_SYNC_ALL]);
         assert_int_equal(c.of[SIM_WRITE], counts[i]);
         assert_true(c.of[SIM_SYNC_ALL] >= 1);
-        assert_true(c.of[SIM_SYNC] + c.of[SIM_SYNC_ALL] < 2 * TOGETHER_MIN);
+        assert_true(c.of[SIM_SYNC] + c.of[SIM_SYNC_ALL] < 2 * SYNCFS_MIN_FILES);
         assert_int_equal(c.all, c.of[SIM_WRITE] + c.of[SIM_SYNC] + c.of[SIM_SYNC_ALL]);
     }
 }
 
 struct blocker {
     struct env_job job;
-    struct env_lane *lane;
+    struct env_queue *queue;
     bool *until;
 };
 
@@ -164,7 +164,7 @@ static void block_worker(struct env_job *job, struct env_fs *fs)
 static void on_unblocked(struct env_job *job)
 {
     struct blocker *h = CONTAINER_OF(job, struct blocker, job);
-    h->lane = NULL;
+    h->queue = NULL;
 }
 
 static bool has_index(const struct log_fixture *fx)
@@ -185,11 +185,11 @@ static void test_rolls_do_not_block_appends(void **state)
     log_begin_epoch(fx->log, 0);
     for (int i = 0; i < BLOCKERS; i++) {
         blockers[i].until = &released;
-        blockers[i].lane = env_lane_open(fx->env, ENV_WORKER_BULK);
+        blockers[i].queue = env_queue_open(fx->env, ENV_WORKER_BULK);
         blockers[i].job.run = block_worker;
         blockers[i].job.done = on_unblocked;
-        env_job_submit(fx->env, blockers[i].lane, &blockers[i].job);
-        env_lane_close(fx->env, blockers[i].lane);
+        env_job_submit(fx->env, blockers[i].queue, &blockers[i].job);
+        env_queue_close(fx->env, blockers[i].queue);
     }
     assert_true(fixture_run(fx, 10));
     for (int i = 0; i < 60; i++) {
@@ -197,12 +197,12 @@ static void test_rolls_do_not_block_appends(void **state)
         assert_true(fixture_wait_durable(fx));
     }
     assert_true(fx->log->segment_count > 4);
-    assert_int_equal(log_first_unsettled(fx->log), 0);
+    assert_int_equal(log_first_unflushed(fx->log), 0);
     assert_false(has_index(fx));
     released = true;
     assert_true(fixture_run(fx, 2000));
     assert_true(has_index(fx));
-    assert_int_equal(log_first_unsettled(fx->log), fx->log->segment_count - 1);
+    assert_int_equal(log_first_unflushed(fx->log), fx->log->segment_count - 1);
     assert_true(fixture_check_exact(fx) && fixture_close(fx));
     fixture_free(fx);
 }

@@ -9,14 +9,14 @@
 #include "broker/log/log_internal.h"
 #include "tests/unit/log/fixture.h"
 
-enum { LOGS = 3 * TOGETHER_MIN, SYNC_US = 100000 };
+enum { LOGS = 3 * SYNCFS_MIN_FILES, SYNC_US = 100000 };
 
 struct log_set {
     struct log_fixture *fx;
     struct log *logs[LOGS];
 };
 
-static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
+static void on_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     (void)ctx;
     (void)log;
@@ -100,8 +100,8 @@ static void check_commit_fails(struct log_set *f, enum sim_op op)
 static void test_partition_creation_consumes_syncfs_error(void **state)
 {
     (void)state;
-    struct log_set f = lose_a_write(TOGETHER_MIN, ENV_WORKER_COMMIT);
-    append(&f, TOGETHER_MIN, LOGS, 30);
+    struct log_set f = lose_a_write(SYNCFS_MIN_FILES, ENV_WORKER_COMMIT);
+    append(&f, SYNCFS_MIN_FILES, LOGS, 30);
     check_commit_fails(&f, SIM_SYNC_ALL);
 }
 
@@ -111,8 +111,8 @@ static void test_segment_roll_consumes_fdatasync_error(void **state)
     static const enum env_worker workers[] = {ENV_WORKER_COMMIT, ENV_WORKER_META};
     for (size_t i = 0; i < sizeof workers / sizeof *workers; i++) {
         struct log_set f = lose_a_write(1, workers[i]);
-        queue_roll(f.logs[0], 2);
-        queue_flush_soon(f.logs[0]);
+        write_queue_roll(f.logs[0], 2);
+        write_queue_schedule(f.logs[0]);
         assert_true(fixture_run(f.fx, 30));
         check_commit_fails(&f, SIM_SYNC);
     }

@@ -36,7 +36,7 @@ static int64_t log_start_after(struct log_fixture *fx, int64_t delay_ms)
     fx->config.retention_ms = HOUR_MS;
     log_configure(fx->log, &fx->config);
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, delay_ms));
-    log_tend(fx->log, log_end(fx->log));
+    log_apply_retention(fx->log, log_end(fx->log));
     assert_true(fixture_run(fx, 1000));
     return log_start(fx->log);
 }

@@ -245,15 +245,15 @@ static void test_large_record_is_streamed(void **state)
     (void)state;
     for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
         struct fixture f = fixture_new(codec, 1, VALUE_BYTES_MAX);
-        struct record_walk walk;
+        struct record_iterator walk;
         struct record record;
         assert_false(
             validate_batch(f.bytes.data, f.bytes.size, &f.config, NOW_MS, 256 << 10, &f.result));
-        record_walk_stream(&walk, f.bytes.data, &f.header, (struct record_stream_options){0});
-        assert_true(record_walk_next(&walk, &record));
+        record_iterator_stream(&walk, f.bytes.data, &f.header, (struct record_stream_options){0});
+        assert_true(record_iterator_next(&walk, &record));
         assert_int_equal(record.value.size, VALUE_BYTES_MAX);
         assert_true(walk.window.capacity <= 128 << 10);
-        record_walk_free(&walk);
+        record_iterator_free(&walk);
         fixture_free(&f);
     }
 }

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "broker/metadata/image.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/wire/messages.h"
 #include "tests/unit/metadata/records.h"
 #include "tests/support/metadata_inspect.h"
@@ -24,7 +24,7 @@ static enum err apply(struct image *image, struct image_delta *delta, struct rec
     enum err error = image_apply_batches(image, delta, batch.data, batch.size, text);
     next_offset += (int64_t)list->count;
     bytes_free(&batch);
-    record_list_cut(list, 0);
+    record_list_truncate(list, 0);
     return error;
 }
 

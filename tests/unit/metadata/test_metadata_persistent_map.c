@@ -10,7 +10,7 @@
 
 #include "broker/metadata/persistent_map.h"
 #include "common/base/mem.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 
 enum { KEYS = 300, CLONES = 6, STEPS = 40000 };
 

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "broker/metadata/image.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/wire/messages.h"
 #include "tests/unit/metadata/records.h"
 #include "tests/support/metadata_inspect.h"
@@ -163,7 +163,7 @@ static void snapshot_round_trips(void **state)
         assert_int_equal(image_write(image, apply_to_copy, &copy), ERR_NONE);
         /* The copy's offset and epoch have not been set yet. */
         assert_false(image_equal(image, copy.image));
-        image_stand_at(copy.image, image_offset(image), image_epoch(image), 77);
+        image_set_position(copy.image, image_offset(image), image_epoch(image), 77);
         assert_true(image_equal(image, copy.image));
         assert_int_equal(image_timestamp_ms(copy.image), 77);
         uint64_t order[] = {RECORD_FEATURE_LEVEL,       RECORD_FEATURE_LEVEL,
@@ -249,7 +249,7 @@ static void delta_between_images_lists_all_changes(void **state)
     image_delta_clear(&delta);
 
     struct image *holder = image_clone(from);
-    image_take(holder, to);
+    image_replace(holder, to);
     struct uuid id = id_of(33);
     assert_ptr_equal(image_topic_by_id(holder, &id), image_topic_by_name(holder, "topic3"));
     image_free(holder);

@@ -66,7 +66,7 @@ void *fixture_accepted(void *ctx, struct net_conn *conn, const struct net_peer *
     return &f->server;
 }
 
-static void on_line(void *ctx, enum trace_level level, const char *line)
+static void on_line(void *ctx, enum logger_level level, const char *line)
 {
     struct fixture *f = ctx;
     (void)level;
@@ -83,14 +83,14 @@ static void on_guard(uv_timer_t *timer)
 
 struct fixture *fixture_new(void)
 {
-    static struct trace trace;
+    static struct logger logger;
     struct fixture *f = mem_zalloc(sizeof *f);
-    trace = (struct trace){.level = TRACE_DEBUG, .sink = on_line, .ctx = f};
+    logger = (struct logger){.level = LOGGER_DEBUG, .sink = on_line, .ctx = f};
     assert_int_equal(uv_loop_init(&f->loop), 0);
     uv_timer_init(&f->loop, &f->guard);
     uv_timer_start(&f->guard, on_guard, 60000, 0);
     f->server.f = f->client.f = f;
-    f->net = net_new(&f->loop, &trace);
+    f->net = net_new(&f->loop, &logger);
     struct net_service service = {.events = &side_events,
                                   .max_frame_bytes = MAX_FRAME,
                                   .accepted = fixture_accepted,
@@ -123,7 +123,7 @@ void fixture_free(struct fixture *f)
 
 void side_connect(struct side *side, const char *host, uint16_t port)
 {
-    side->conn = net_dial(side->f->net, host, port, MAX_FRAME, &side_events, side);
+    side->conn = net_connect(side->f->net, host, port, MAX_FRAME, &side_events, side);
     assert_int_equal(side->connected + side->closed, 0);
 }
 

@@ -168,7 +168,7 @@ static void prefetch_finish(struct prefetch *w)
     struct net_wait *wait = w->wait;
     assert_non_null(wait);
     w->wait = NULL;
-    net_warmed(wait);
+    net_prefetch_done(wait);
 }
 
 /* A file range is prefetched one window at a time, and output stops until each window is ready.
@@ -183,8 +183,11 @@ static void a_range_waits_until_it_is_in_memory(void **state)
     struct prefetch w = {0};
     uint8_t length[4];
     length_of(SIZE + 2, length);
-    struct net_piece range = {
-        .fd = fd, .size = SIZE, .release = prefetch_release, .owner = &w, .warm = prefetch_start};
+    struct net_piece range = {.fd = fd,
+                              .size = SIZE,
+                              .release = prefetch_release,
+                              .owner = &w,
+                              .prefetch = prefetch_start};
     struct net_piece pieces[] = {piece_of(buf_copy(length, 4)), range, piece_of(buf_copy("ok", 2))};
     net_send(f->server.conn, pieces, 3);
     for (int i = 1; i <= SIZE / WINDOW; i++) {

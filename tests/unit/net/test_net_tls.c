@@ -44,11 +44,11 @@ static struct net_tls_store store_of(const char *name, const char *pem, const ch
 
 static struct net_tls *create_context(const struct tls_fixture *s, const char *keystore)
 {
-    struct net_tls_options o = {.trusted = store_of("ca.pem", s->ca_pem, NULL)};
+    struct net_tls_options o = {.truststore = store_of("ca.pem", s->ca_pem, NULL)};
     struct net_tls *tls = NULL;
     struct err_text text = {""};
     if (keystore != NULL) {
-        o.own = store_of("client.pem", keystore, NULL);
+        o.keystore = store_of("client.pem", keystore, NULL);
     }
     assert_int_equal(net_tls_new(&o, &tls, &text), ERR_NONE);
     return tls;
@@ -181,7 +181,8 @@ static void test_hostname_verification_disabled(void **state)
 {
     struct tls_fixture *s = *state;
     struct tls_server *server = tls_server_new(&(struct tls_server_options){.cert = &s->good});
-    struct net_tls_options o = {.trusted = store_of("ca.pem", s->ca_pem, NULL), .any_name = true};
+    struct net_tls_options o = {.truststore = store_of("ca.pem", s->ca_pem, NULL),
+                                .skip_hostname_verification = true};
     struct net_tls *tls = NULL;
     assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
     connect_tls(s, tls, tls_server_port(server), "kafka-1.example");
@@ -258,21 +259,21 @@ static void test_stores(void **state)
     char *other_pem = cert_pem(&other, true, NULL);
     char both[8192];
     snprintf(both, sizeof both, "%s%s", keyless, other_pem);
-    struct net_tls_options o = {.trusted = store_of("t", "nothing", NULL)};
+    struct net_tls_options o = {.truststore = store_of("t", "nothing", NULL)};
     assert_bad_store(&o, "t: the format is neither PEM nor PKCS 12");
-    o.trusted = store_of("t", "-----BEGIN PRIVATE KEY-----", NULL);
+    o.truststore = store_of("t", "-----BEGIN PRIVATE KEY-----", NULL);
     assert_bad_store(&o, "t: no certificate found");
-    o.trusted = (struct net_tls_store){"t", "\xfe\xed\xfe\xed\0\0\0\2", 8, NULL};
+    o.truststore = (struct net_tls_store){"t", "\xfe\xed\xfe\xed\0\0\0\2", 8, NULL};
     assert_bad_store(&o, "keytool -importkeystore");
-    o.trusted = store_of("t", s->ca_pem, NULL);
-    o.own = store_of("k", keyless, NULL);
+    o.truststore = store_of("t", s->ca_pem, NULL);
+    o.keystore = store_of("k", keyless, NULL);
     assert_bad_store(&o, "k: cannot read the private key: it is missing, or encrypted");
-    o.own = store_of("k", locked, "wrong");
+    o.keystore = store_of("k", locked, "wrong");
     assert_bad_store(&o, "ssl.key.password is wrong");
-    o.own = store_of("k", both, NULL);
+    o.keystore = store_of("k", both, NULL);
     assert_bad_store(&o, "the private key does not match the first certificate");
     struct net_tls *tls = NULL;
-    o.own = store_of("k", locked, "secret");
+    o.keystore = store_of("k", locked, "secret");
     assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
     net_tls_free(tls);
     mem_free(locked);
@@ -288,10 +289,10 @@ static void test_pkcs12(void **state)
     uint8_t *trusted = NULL;
     size_t keystore_size = cert_pkcs12(&s->good, true, "secret", &keystore);
     size_t trusted_size = cert_pkcs12(&s->ca, false, "open", &trusted);
-    struct net_tls_options o = {.trusted = {"t", trusted, trusted_size, "wrong"},
-                                .own = {"k", keystore, keystore_size, "secret"}};
+    struct net_tls_options o = {.truststore = {"t", trusted, trusted_size, "wrong"},
+                                .keystore = {"k", keystore, keystore_size, "secret"}};
     assert_bad_store(&o, "t: cannot open the store: the password is wrong or missing");
-    o.trusted.password = "open";
+    o.truststore.password = "open";
     struct net_tls *tls = NULL;
     assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
     struct tls_server *server =

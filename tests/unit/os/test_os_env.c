@@ -14,7 +14,7 @@
 
 #include "broker/os/os.h"
 #include "common/base/mem.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 
 enum { CLIENTS = 40, REQUESTS = 60, MAX_BYTES = 200000, MAX_FRAME = 1 << 20 };
 
@@ -23,8 +23,8 @@ static struct env *env;
 
 static struct {
     struct env_listener listener;
-    struct env_lane *append;
-    struct env_lane *commit;
+    struct env_queue *append;
+    struct env_queue *commit;
     struct env_file *file;
     int64_t end;
     int writing;
@@ -60,7 +60,7 @@ static void commit_done(struct env_job *job)
     struct buf *head = buf_new(4);
     head->size = 4;
     put_length(head->data, (uint32_t)w->frame->size);
-    struct env_piece pieces[] = {
+    struct env_send_part pieces[] = {
         {.bytes = slice_of(head, 0, 4)},
         {.file = env_file_ref(broker.file), .at = w->at, .size = (uint32_t)w->frame->size}};
     buf_unref(head);
@@ -123,8 +123,8 @@ static void broker_open(const char *path)
     memset(&broker, 0, sizeof broker);
     broker.listener = (struct env_listener){.events = &broker_events, .max_frame_bytes = MAX_FRAME};
     broker.listener.accepted = broker_accepted;
-    broker.append = env_lane_open(env, ENV_WORKER_APPEND);
-    broker.commit = env_lane_open(env, ENV_WORKER_COMMIT);
+    broker.append = env_queue_open(env, ENV_WORKER_APPEND);
+    broker.commit = env_queue_open(env, ENV_WORKER_COMMIT);
     int flags = ENV_OPEN_WRITE | ENV_OPEN_CREATE;
     assert_int_equal(env_fs_open(os_fs(os), path, flags, &broker.file, NULL), ERR_NONE);
     assert_int_equal(env_listen(env, &broker.listener, "127.0.0.1", 0, NULL), ERR_NONE);
@@ -159,7 +159,7 @@ static void send_request(struct client *c)
     memmove(b->data + 4, b->data, size);
     put_length(b->data, (uint32_t)size);
     b->size = size + 4;
-    struct env_piece piece = {.bytes = slice_of(b, 0, b->size)};
+    struct env_send_part piece = {.bytes = slice_of(b, 0, b->size)};
     buf_unref(b);
     env_send(env, c->conn, &piece, 1);
     c->sent++;
@@ -236,8 +236,8 @@ static void echo_server_handles_disconnects(void **state)
         c->number = i;
         c->disconnects_early = i % 3 == 0;
         c->hang_up.fire = client_hang_up;
-        c->conn = env_dial(env, i % 2 ? "127.0.0.1" : "localhost", broker.listener.bound_port,
-                           MAX_FRAME, &client_events, c);
+        c->conn = env_connect(env, i % 2 ? "127.0.0.1" : "localhost", broker.listener.bound_port,
+                              MAX_FRAME, &client_events, c);
     }
     assert_int_equal(os_run(os), 0);
     assert_int_equal(broker.writing, 0);
@@ -245,8 +245,8 @@ static void echo_server_handles_disconnects(void **state)
         assert_true(clients[i].disconnects_early || clients[i].received == REQUESTS);
     }
     env_unlisten(env, &broker.listener);
-    env_lane_close(env, broker.append);
-    env_lane_close(env, broker.commit);
+    env_queue_close(env, broker.append);
+    env_queue_close(env, broker.commit);
     env_file_unref(broker.file);
     os_free(os);
     close(fd);

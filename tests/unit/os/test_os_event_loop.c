@@ -35,7 +35,7 @@ static struct os *open_os(void)
 enum { QUEUES = 10, JOBS = 200 };
 
 struct queue_state {
-    struct env_lane *queue;
+    struct env_queue *queue;
     int next_run; /* Needs no lock, because a queue runs one job at a time. */
     int next_done;
     _Atomic int running;
@@ -86,7 +86,7 @@ static void a_queue_runs_jobs_serially_in_order(void **state)
     memset(logs, 0, sizeof logs);
     struct numbered *jobs = mem_array((size_t)QUEUES * JOBS, sizeof *jobs);
     for (int q = 0; q < QUEUES; q++) {
-        logs[q].queue = env_lane_open(os_env(the_os), (enum env_worker)(q % ENV_WORKERS));
+        logs[q].queue = env_queue_open(os_env(the_os), (enum env_worker)(q % ENV_WORKERS));
     }
     for (int j = 0; j < JOBS; j++) {
         for (int q = 0; q < QUEUES; q++) {
@@ -99,7 +99,7 @@ static void a_queue_runs_jobs_serially_in_order(void **state)
     }
     assert_int_equal(done_count, 0);
     for (int q = 0; q < QUEUES; q++) {
-        env_lane_close(os_env(the_os), logs[q].queue); /* The queue is freed after its last job. */
+        env_queue_close(os_env(the_os), logs[q].queue); /* The queue is freed after its last job. */
     }
     os_run(the_os);
     assert_int_equal(done_count, QUEUES * JOBS);
@@ -115,7 +115,7 @@ enum { TIMEOUT_S = 20 };
 
 struct rendezvous {
     struct env_job jobs[2];
-    struct env_lane *queues[2];
+    struct env_queue *queues[2];
     struct env_job before;
     pthread_mutex_t lock;
     pthread_cond_t came;
@@ -184,13 +184,13 @@ static void queues_run_concurrently(void **state)
     pthread_mutex_init(&m.lock, NULL);
     pthread_cond_init(&m.came, NULL);
     for (int i = 0; i < 2; i++) {
-        m.queues[i] = env_lane_open(os_env(the_os), ENV_WORKER_BULK);
+        m.queues[i] = env_queue_open(os_env(the_os), ENV_WORKER_BULK);
     }
     env_job_submit(os_env(the_os), m.queues[0], &m.before);
     os_run(the_os);
     assert_int_equal(m.present, 2);
     for (int i = 0; i < 2; i++) {
-        env_lane_close(os_env(the_os), m.queues[i]);
+        env_queue_close(os_env(the_os), m.queues[i]);
     }
     os_free(the_os);
     pthread_cond_destroy(&m.came);
@@ -199,7 +199,7 @@ static void queues_run_concurrently(void **state)
 
 struct relay {
     struct env_job job;
-    struct env_lane *queue;
+    struct env_queue *queue;
     int left;
 };
 
@@ -222,7 +222,7 @@ static void a_stop_waits_for_jobs_and_what_they_submit(void **state)
 {
     (void)state;
     the_os = open_os();
-    struct relay r = {.left = 5, .queue = env_lane_open(os_env(the_os), ENV_WORKER_BULK)};
+    struct relay r = {.left = 5, .queue = env_queue_open(os_env(the_os), ENV_WORKER_BULK)};
     r.job.run = run_nothing;
     r.job.done = relay_done;
     env_job_submit(os_env(the_os), r.queue, &r.job);
@@ -230,7 +230,7 @@ static void a_stop_waits_for_jobs_and_what_they_submit(void **state)
     os_stop(the_os, 8);
     assert_int_equal(os_run(the_os), 7);
     assert_int_equal(r.left, 0);
-    env_lane_close(os_env(the_os), r.queue);
+    env_queue_close(os_env(the_os), r.queue);
     os_free(the_os);
 }
 
@@ -239,7 +239,7 @@ static void threads_start_with_the_first_job_and_end_with_the_os(void **state)
     (void)state;
     the_os = open_os();
     assert_int_equal(worker_threads(), 0);
-    struct relay r = {.left = 1, .queue = env_lane_open(os_env(the_os), ENV_WORKER_META)};
+    struct relay r = {.left = 1, .queue = env_queue_open(os_env(the_os), ENV_WORKER_META)};
     assert_int_equal(worker_threads(), 0);
     r.job.run = run_nothing;
     r.job.done = relay_done;
@@ -247,7 +247,7 @@ static void threads_start_with_the_first_job_and_end_with_the_os(void **state)
     assert_int_equal(worker_threads(), 1);
     os_stop(the_os, 0);
     os_run(the_os);
-    env_lane_close(os_env(the_os), r.queue);
+    env_queue_close(os_env(the_os), r.queue);
     os_free(the_os);
     while (worker_threads() > 0) {
         sched_yield(); /* A joined thread can remain in /proc/self/task briefly. */
@@ -287,7 +287,7 @@ static void *pair_accepted(void *ctx, env_conn conn, const struct env_peer *peer
     (void)ctx;
     (void)peer;
     pair.server = conn;
-    struct env_piece piece = {.bytes = {.data = (const uint8_t *)"\0\0\0\1x", .size = 5}};
+    struct env_send_part piece = {.bytes = {.data = (const uint8_t *)"\0\0\0\1x", .size = 5}};
     env_send(os_env(the_os), conn, &piece, 1);
     os_stop(the_os, 0);
     return NULL;
@@ -320,7 +320,7 @@ static void after_a_stop_connections_are_silent_and_handles_stale(void **state)
     pair = (struct pair){.listener = {.events = &events, .max_frame_bytes = 100}};
     pair.listener.accepted = pair_accepted;
     assert_int_equal(env_listen(env, &pair.listener, "127.0.0.1", 0, &text), ERR_NONE);
-    pair.client = env_dial(env, "127.0.0.1", pair.listener.bound_port, 100, &events, NULL);
+    pair.client = env_connect(env, "127.0.0.1", pair.listener.bound_port, 100, &events, NULL);
     os_run(the_os);
     assert_int_equal(pair.events, 0);
     assert_int_equal(env_conn_queued(env, pair.server), 0);
@@ -329,7 +329,7 @@ static void after_a_stop_connections_are_silent_and_handles_stale(void **state)
     env_close(env, pair.client, false);
     struct buf *late = buf_new(10);
     late->size = 10;
-    struct env_piece piece = {.bytes = slice_of(late, 0, 10)};
+    struct env_send_part piece = {.bytes = slice_of(late, 0, 10)};
     env_send(env, pair.client, &piece, 1);
     assert_int_equal(atomic_load(&late->refs), 1);
     buf_unref(late);
@@ -364,9 +364,9 @@ static void a_stale_handle_does_not_affect_a_reused_slot(void **state)
     struct env_listener listener = {.events = &events, .max_frame_bytes = 100};
     listener.accepted = ignore_accepted;
     assert_int_equal(env_listen(env, &listener, "127.0.0.1", 0, NULL), ERR_NONE);
-    env_conn first = env_dial(env, "127.0.0.1", listener.bound_port, 100, &events, &connected);
+    env_conn first = env_connect(env, "127.0.0.1", listener.bound_port, 100, &events, &connected);
     env_close(env, first, false);
-    env_conn second = env_dial(env, "127.0.0.1", listener.bound_port, 100, &events, &connected);
+    env_conn second = env_connect(env, "127.0.0.1", listener.bound_port, 100, &events, &connected);
     assert_int_equal(first.index, second.index);
     assert_false(env_conn_equal(first, second));
     env_close(env, first, false);
@@ -384,7 +384,7 @@ static void *send_and_stop(void *ctx, env_conn conn, const struct env_peer *peer
     struct buf *b = buf_new(QUEUED_BYTES);
     memset(b->data, 'x', QUEUED_BYTES);
     b->size = QUEUED_BYTES;
-    struct env_piece piece = {.bytes = slice_of(b, 0, QUEUED_BYTES)};
+    struct env_send_part piece = {.bytes = slice_of(b, 0, QUEUED_BYTES)};
     buf_unref(b);
     env_send(os_env(the_os), conn, &piece, 1);
     os_stop(the_os, 0);
@@ -493,9 +493,9 @@ static void capture_log(bool journal, char *out, size_t size)
                  (unsigned long long)st.st_ino);
         setenv("JOURNAL_STREAM", stream, 1);
     }
-    struct trace trace = os_trace(TRACE_INFO);
-    trace_warn(&trace, "disk %d is slow", 3);
-    trace_debug(&trace, "this debug message must be filtered out");
+    struct logger logger = os_logger(LOGGER_INFO);
+    logger_warn(&logger, "disk %d is slow", 3);
+    logger_debug(&logger, "this debug message must be filtered out");
     dup2(before, STDERR_FILENO);
     close(before);
     ssize_t n = pread(fd, out, size - 1, 0);

@@ -253,11 +253,11 @@ static void whole_files_are_replaced(void **state)
     struct bytes back = {0};
     assert_int_equal(env_fs_replace(fs, path("whole"), "first", 5, NULL), ERR_NONE);
     assert_int_equal(env_fs_replace(fs, path("whole"), "second", 6, NULL), ERR_NONE);
-    assert_int_equal(env_fs_slurp(fs, path("whole"), 100, &back, NULL), ERR_NONE);
+    assert_int_equal(env_fs_read_file(fs, path("whole"), 100, &back, NULL), ERR_NONE);
     assert_int_equal(back.size, 6);
     assert_memory_equal(back.data, "second", 6);
     bytes_free(&back);
-    assert_int_equal(env_fs_slurp(fs, path("whole"), 5, &back, NULL), ERR_TOO_LARGE);
+    assert_int_equal(env_fs_read_file(fs, path("whole"), 5, &back, NULL), ERR_TOO_LARGE);
     int64_t free_bytes = 0;
     int64_t total_bytes = 0;
     assert_int_equal(env_fs_space(fs, dir, &free_bytes, &total_bytes, NULL), ERR_NONE);

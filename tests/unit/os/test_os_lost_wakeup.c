@@ -19,7 +19,7 @@ int __real_pthread_cond_signal(pthread_cond_t *cond);
 int __wrap_pthread_cond_signal(pthread_cond_t *cond);
 
 static struct os *the_os;
-static struct env_lane *queues[2];
+static struct env_queue *queues[2];
 static struct env_job jobs[3];
 static int done_count;
 static bool drop_signals;
@@ -56,7 +56,7 @@ static void next_job_recovers_a_lost_wakeup(void **state)
     assert_non_null(the_os);
     for (int i = 0; i < 2; i++) {
         /* This pool has a single thread. */
-        queues[i] = env_lane_open(os_env(the_os), ENV_WORKER_META);
+        queues[i] = env_queue_open(os_env(the_os), ENV_WORKER_META);
     }
     for (int i = 0; i < 3; i++) {
         jobs[i] = (struct env_job){.run = run, .done = done};
@@ -67,7 +67,7 @@ static void next_job_recovers_a_lost_wakeup(void **state)
     alarm(0);
     assert_int_equal(done_count, 2);
     for (int i = 0; i < 2; i++) {
-        env_lane_close(os_env(the_os), queues[i]);
+        env_queue_close(os_env(the_os), queues[i]);
     }
     os_free(the_os);
 }

@@ -77,7 +77,7 @@ static void on_frame(void *ctx, env_conn conn, struct buf *frame)
 {
     (void)ctx;
     buf_unref(frame);
-    struct env_piece piece = {.file = env_file_ref(file), .at = FROM, .size = SIZE};
+    struct env_send_part piece = {.file = env_file_ref(file), .at = FROM, .size = SIZE};
     env_send(os_env(os), conn, &piece, 1);
 }
 
@@ -120,8 +120,8 @@ static void test_event_loop_does_not_read_from_disk(void **state)
     struct err_text text;
     pthread_t thread;
     write_file();
-    struct trace trace = os_trace(TRACE_WARN);
-    os = os_open(&trace, &text);
+    struct logger logger = os_logger(LOGGER_WARN);
+    os = os_open(&logger, &text);
     assert_non_null(os);
     assert_int_equal(env_fs_open(os_fs(os), path, ENV_OPEN_WRITE, &file, &text), ERR_NONE);
     bool evicted = !os_file_resident(file, FROM, 100) && !os_file_resident(file, SIZE / 2, 4096);

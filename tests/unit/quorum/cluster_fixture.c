@@ -174,7 +174,8 @@ static void start_quorum(struct member *member)
                                    .cluster_id = "test",
                                    .listener = "CONTROLLER",
                                    .endpoint_count = 1,
-                                   .may_vote = member->id <= cluster->voters || cluster->may_join,
+                                   .is_controller =
+                                       member->id <= cluster->voters || cluster->may_join,
                                    .voter_count = cluster->dynamic ? 0 : cluster->voters,
                                    .bootstrap_count = cluster->dynamic ? cluster->voters : 0,
                                    .auto_join = cluster->auto_join,
@@ -199,10 +200,10 @@ static void start_quorum(struct member *member)
         config.voters[i].port = CLUSTER_PORT;
         snprintf(config.voters[i].host, sizeof config.voters[i].host, "%s", hosts[i]);
     }
-    member->peers = node_peers_new(member->env, "test-cluster");
-    config.peers = node_peers_sender(member->peers);
+    member->peers = quorum_client_new(member->env, "test-cluster");
+    config.peers = quorum_client_sender(member->peers);
     member->quorum = quorum_open(member->env, member->dir, &config, &events, member);
-    node_peers_attach(member->peers, member->quorum);
+    quorum_client_attach(member->peers, member->quorum);
     member_listen(member);
 }
 
@@ -213,7 +214,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
     start_quorum(ctx);
 }
 
-static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct member *member = ctx;
     if (found->error != ERR_NONE) {
@@ -260,7 +261,7 @@ void member_start(struct member *member)
 static void free_member_state(struct member *member, bool crashed)
 {
     member_close_connections(member, crashed);
-    node_peers_free(member->peers);
+    quorum_client_free(member->peers);
     quorum_free(member->quorum);
     log_dir_free(member->dir);
     member->peers = NULL;
@@ -332,7 +333,7 @@ void member_close(struct member *member)
     sim_node_crash(member->node, SIM_KILL);
 }
 
-static void trace_to_stderr(void *ctx, const char *line)
+static void logger_to_stderr(void *ctx, const char *line)
 {
     (void)ctx;
     fprintf(stderr, "%s\n", line);
@@ -344,7 +345,7 @@ void cluster_init(struct cluster *cluster, uint64_t seed, int voters, int observ
     assert_true(voters + observers <= CLUSTER_MAX);
     struct sim_options options = {.seed = seed};
     if (getenv("BARNABAS_TEST_LOG") != NULL) {
-        options.sink = trace_to_stderr;
+        options.sink = logger_to_stderr;
     }
     cluster->sim = sim_new(&options);
     sim_net_timeouts(cluster->sim, 8000, 3000);
@@ -385,7 +386,8 @@ static void check_member(struct cluster *cluster, struct member *member)
     }
     int64_t before = member->high_watermark;
     member->high_watermark = high_watermark;
-    if (quorum_role(member->quorum) != QUORUM_LEADER || !quorum_lead_recorded(member->quorum)) {
+    if (quorum_role(member->quorum) != QUORUM_LEADER ||
+        !quorum_leadership_is_durable(member->quorum)) {
         return;
     }
     cluster_check_majority(cluster, member, before);

@@ -52,7 +52,7 @@ struct member {
     struct env *env;
     struct log_dir *dir;
     struct quorum *quorum;
-    struct node_peers *peers;
+    struct quorum_client *peers;
     struct env_listener listener;
     struct list conns;
     struct env_timer load;
@@ -73,7 +73,7 @@ struct member {
     struct uuid lost_directory; /* directory ID before the wipe */
     int64_t lost_durable;
     struct env_job format_job;
-    struct env_lane *format_queue;
+    struct env_queue *format_queue;
 };
 
 struct cluster {

@@ -50,7 +50,8 @@ static void flush(struct conn *conn)
             return;
         }
         struct buf *buf = buf_copy(reply->out.data, reply->out.size);
-        struct env_piece piece = {.bytes = {.owner = buf, .data = buf->data, .size = buf->size}};
+        struct env_send_part piece = {
+            .bytes = {.owner = buf, .data = buf->data, .size = buf->size}};
         env_send(conn->member->env, conn->handle, &piece, 1);
         reply_free(reply);
     }

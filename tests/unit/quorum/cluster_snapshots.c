@@ -24,7 +24,7 @@ void member_on_snapshot_due(void *ctx)
 {
     struct member *member = ctx;
     struct cluster *cluster = member->cluster;
-    assert_int_equal(quorum_delivered(member->quorum), member->expected_offset);
+    assert_int_equal(quorum_delivered_offset(member->quorum), member->expected_offset);
     size_t count = 0;
     while (count < cluster->committed_count &&
            cluster->committed[count].base_offset < member->expected_offset) {
@@ -47,24 +47,24 @@ void member_on_snapshot_due(void *ctx)
 static void check_batch(struct member *member, const uint8_t *data, const struct batch *batch)
 {
     struct cluster *cluster = member->cluster;
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
     struct err_text text;
     if ((batch->attributes & BATCH_CONTROL) != 0) {
         return;
     }
-    assert_int_equal(record_walk_init(&walk, data, batch->size, 1 << 20, &text), ERR_NONE);
-    while (record_walk_next(&walk, &record)) {
+    assert_int_equal(record_iterator_init(&walk, data, batch->size, 1 << 20, &text), ERR_NONE);
+    while (record_iterator_next(&walk, &record)) {
         assert_int_equal(record.value.size, sizeof(struct cluster_batch));
         assert_true(member->loaded < cluster->committed_count);
         assert_memory_equal(record.value.data, &cluster->committed[member->loaded],
                             sizeof(struct cluster_batch));
         member->loaded++;
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
 }
 
-void member_on_snapshot(void *ctx, const struct quorum_snapshot_part *part)
+void member_on_snapshot(void *ctx, const struct quorum_snapshot_chunk *part)
 {
     struct member *member = ctx;
     struct cluster *cluster = member->cluster;

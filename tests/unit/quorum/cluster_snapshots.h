@@ -6,6 +6,6 @@
 
 /* The snapshot_due and snapshot callbacks of struct quorum_events. */
 void member_on_snapshot_due(void *ctx);
-void member_on_snapshot(void *ctx, const struct quorum_snapshot_part *part);
+void member_on_snapshot(void *ctx, const struct quorum_snapshot_chunk *part);
 
 #endif

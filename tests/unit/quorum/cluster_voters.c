@@ -39,7 +39,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
 static void written(struct env_job *job)
 {
     struct member *member = CONTAINER_OF(job, struct member, format_job);
-    env_lane_close(member->env, member->format_queue);
+    env_queue_close(member->env, member->format_queue);
     log_dir_format(member->dir, &member->meta, on_formatted, member);
 }
 
@@ -54,7 +54,7 @@ void member_format(struct member *member, const struct log_dir_meta *meta)
     }
     member->meta.directory_id = uuid_from_number((uint64_t)(1000 + member->id));
     member->format_job = (struct env_job){.run = write_voters, .done = written};
-    member->format_queue = env_lane_open(member->env, ENV_WORKER_META);
+    member->format_queue = env_queue_open(member->env, ENV_WORKER_META);
     env_job_submit(member->env, member->format_queue, &member->format_job);
 }
 
@@ -198,20 +198,20 @@ static void remember_voters(struct cluster *cluster, int64_t offset, struct wire
 void cluster_voters_committed(struct member *member, const uint8_t *data, size_t size)
 {
     struct batch batch;
-    struct record_walk walk;
+    struct record_iterator walk;
     struct record record;
     struct err_text text;
     assert_int_equal(batch_parse(data, size, &batch, &text), ERR_NONE);
     if ((batch.attributes & BATCH_CONTROL) == 0) {
         return;
     }
-    assert_int_equal(record_walk_init(&walk, data, batch.size, 1 << 20, &text), ERR_NONE);
-    while (record_walk_next(&walk, &record)) {
+    assert_int_equal(record_iterator_init(&walk, data, batch.size, 1 << 20, &text), ERR_NONE);
+    while (record_iterator_next(&walk, &record)) {
         if (record_control_type(record.key) == CONTROL_KRAFT_VOTERS) {
             remember_voters(member->cluster, record.offset, record.value);
         }
     }
-    record_walk_free(&walk);
+    record_iterator_free(&walk);
 }
 
 void cluster_check_majority(struct cluster *cluster, struct member *member, int64_t before)

@@ -1,6 +1,6 @@
 #include "tests/unit/quorum/fake_peers.h"
 
-static void on_send(void *ctx, const struct quorum_send *send)
+static void on_send(void *ctx, const struct quorum_outbound_request *send)
 {
     struct fake_peers *fake = ctx;
     fake->last_request[send->to & (PEERS - 1)] = *send;
@@ -43,7 +43,7 @@ static void on_failed(void *ctx, enum err error, const struct err_text *text)
     ((struct fake_peers *)ctx)->failed = true;
 }
 
-static void on_part(void *ctx, const struct quorum_snapshot_part *part)
+static void on_part(void *ctx, const struct quorum_snapshot_chunk *part)
 {
     assert_non_null(ctx);
     assert_non_null(part);
@@ -66,7 +66,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
                                    .directory_id = *log_dir_id(fake->dir),
                                    .cluster_id = "cluster",
                                    .voter_count = 3,
-                                   .may_vote = true,
+                                   .is_controller = true,
                                    .peers = {on_send, fake},
                                    .election_timeout_ms = 1000,
                                    .fetch_timeout_ms = 2000,
@@ -77,7 +77,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
     fake->quorum = quorum_open(fake->env, fake->dir, &config, &events, fake);
 }
 
-static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     assert_int_equal(found->error, ERR_NONE);
     struct log_dir_meta meta = {.cluster_id = "cluster", .node_id = 1};
@@ -146,7 +146,7 @@ static void respond(struct fake_peers *fake, const void *response)
 {
     uint64_t token = fake->fetch;
     fake->fetch = 0;
-    quorum_answered(fake->quorum, token, ERR_NONE, response);
+    quorum_on_response(fake->quorum, token, ERR_NONE, response);
     assert_true(sim_run_until(fake->sim, has_sent_fetch, fake, 10000, 0));
 }
 

@@ -29,8 +29,8 @@ struct fake_peers {
     bool failed;
     bool may_lead;
     bool leads;
-    uint64_t fetch;                         /* token of the pending fetch to the leader, or 0 */
-    struct quorum_send last_request[PEERS]; /* the latest request sent to each peer */
+    uint64_t fetch; /* token of the pending fetch to the leader, or 0 */
+    struct quorum_outbound_request last_request[PEERS]; /* the latest request sent to each peer */
 };
 
 /* Starts the voter and runs until it follows LEADER and has sent its first Fetch. */

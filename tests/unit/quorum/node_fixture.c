@@ -3,7 +3,7 @@
 #include "common/base/crc32c.h"
 #include "tests/support/metadata_inspect.h"
 
-static void on_registered(struct controller_call *call);
+static void on_registered(struct api_call *call);
 
 static enum err append(void *ctx, int32_t epoch, const struct controller_record *records,
                        size_t count, int64_t *last_offset, struct err_text *text)
@@ -98,7 +98,7 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
 }
 
 struct registration {
-    struct controller_call call;
+    struct api_call call;
     struct broker_registration_request request;
     struct broker_registration_response response;
     struct broker_heartbeat_request heartbeat;
@@ -118,16 +118,16 @@ static void send_heartbeat(void)
     registration.heartbeat.broker_id = 1;
     registration.heartbeat.broker_epoch = registration.response.broker_epoch;
     registration.heartbeat.current_metadata_offset = image_offset(registration.fixture->image);
-    registration.call = (struct controller_call){.api_key = 63,
-                                                 .version = 1,
-                                                 .request = &registration.heartbeat,
-                                                 .response = &registration.heartbeat_response,
-                                                 .arena = &registration.arena,
-                                                 .done = on_registered};
+    registration.call = (struct api_call){.api_key = 63,
+                                          .version = 1,
+                                          .request = &registration.heartbeat,
+                                          .response = &registration.heartbeat_response,
+                                          .arena = &registration.arena,
+                                          .done = on_registered};
     controller_submit(registration.fixture->controller, &registration.call);
 }
 
-static void on_registered(struct controller_call *call)
+static void on_registered(struct api_call *call)
 {
     if (call->api_key == 62) {
         assert_int_equal(registration.response.error_code, 0);
@@ -164,12 +164,12 @@ static void submit_registration(struct node_fixture *fixture)
     registration.dir = *log_dir_id(fixture->dir);
     request->log_dirs.items = &registration.dir;
     request->log_dirs.count = 1;
-    registration.call = (struct controller_call){.api_key = 62,
-                                                 .version = 4,
-                                                 .request = request,
-                                                 .response = &registration.response,
-                                                 .arena = &registration.arena,
-                                                 .done = on_registered};
+    registration.call = (struct api_call){.api_key = 62,
+                                          .version = 4,
+                                          .request = request,
+                                          .response = &registration.response,
+                                          .arena = &registration.arena,
+                                          .done = on_registered};
     controller_submit(fixture->controller, &registration.call);
 }
 
@@ -208,7 +208,7 @@ static void on_snapshot_due(void *ctx)
     fail_msg("unexpected snapshot request at offset %lld", (long long)fixture->expected_offset);
 }
 
-static void on_snapshot(void *ctx, const struct quorum_snapshot_part *part)
+static void on_snapshot(void *ctx, const struct quorum_snapshot_chunk *part)
 {
     (void)ctx;
     fail_msg("unexpected snapshot ending at offset %lld", (long long)part->last_offset);
@@ -235,7 +235,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
     start_quorum(ctx);
 }
 
-static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct node_fixture *fixture = ctx;
     if (found->error != ERR_NONE) {
@@ -342,7 +342,7 @@ bool fixture_until_active(struct node_fixture *fixture, int64_t for_ms)
     return sim_run_until(fixture->sim, is_active, fixture, for_ms, 0) && fixture->active;
 }
 
-static void created(struct controller_call *call)
+static void created(struct api_call *call)
 {
     struct fixture_create *create = CONTAINER_OF(call, struct fixture_create, call);
     struct node_fixture *fixture = create->fixture;
@@ -367,12 +367,12 @@ void fixture_create_topic(struct node_fixture *fixture)
     create->topic.replication_factor = 1;
     create->request.topics.items = &create->topic;
     create->request.topics.count = 1;
-    create->call = (struct controller_call){.api_key = 19,
-                                            .version = 7,
-                                            .request = &create->request,
-                                            .response = &create->response,
-                                            .arena = &create->arena,
-                                            .done = created};
+    create->call = (struct api_call){.api_key = 19,
+                                     .version = 7,
+                                     .request = &create->request,
+                                     .response = &create->response,
+                                     .arena = &create->arena,
+                                     .done = created};
     controller_submit(fixture->controller, &create->call);
 }
 

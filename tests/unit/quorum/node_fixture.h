@@ -27,7 +27,7 @@ struct fixture_batch {
 };
 
 struct fixture_create {
-    struct controller_call call;
+    struct api_call call;
     struct create_topics_request request;
     struct create_topics_response response;
     __typeof__(((struct create_topics_request *)0)->topics.items[0]) topic;

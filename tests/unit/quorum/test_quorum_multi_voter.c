@@ -194,10 +194,10 @@ static void isolated_leader_resigns_and_isolated_follower_is_harmless(void **sta
     const struct member *third = cluster_other_voter(&cluster, leader, next);
     int64_t now_ms = env_now_ms(next->env); /* each node has its own clock */
     int64_t isolated_for_ms = env_now_ms(leader->env) - isolated_at_ms;
-    assert_in_range(now_ms - quorum_answered_at_ms(next->quorum, leader->id), isolated_for_ms - 100,
-                    isolated_for_ms + 1000);
-    assert_in_range(now_ms - quorum_answered_at_ms(next->quorum, third->id), 0, 1000);
-    assert_int_equal(quorum_answered_at_ms(next->quorum, 9), -1);
+    assert_in_range(now_ms - quorum_last_response_ms(next->quorum, leader->id),
+                    isolated_for_ms - 100, isolated_for_ms + 1000);
+    assert_in_range(now_ms - quorum_last_response_ms(next->quorum, third->id), 0, 1000);
+    assert_int_equal(quorum_last_response_ms(next->quorum, 9), -1);
     cluster_heal(&cluster);
     cluster_expect_progress(&cluster, 20000);
     assert_ptr_not_equal(cluster_leader(&cluster), leader);

@@ -1,6 +1,6 @@
 /* Sends random requests and responses to a voter and checks that it never crashes. */
 #include "common/base/mem.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "tests/unit/quorum/fake_peers.h"
 
 enum { SEEDS = 400, STEPS = 300 };
@@ -228,7 +228,7 @@ static void fill_snapshot_chunk(struct chaos *c, struct exchange *exchange,
  * APIs get default values. */
 static void send_random_response(struct chaos *c)
 {
-    struct quorum_send *request = &c->fake.last_request[random_below(c, PEERS)];
+    struct quorum_outbound_request *request = &c->fake.last_request[random_below(c, PEERS)];
     struct exchange *exchange = mem_zalloc(sizeof *exchange);
     struct bytes records = {0};
     uint64_t token = request->token;
@@ -275,8 +275,8 @@ static void send_random_response(struct chaos *c)
                             epoch);
     }
     request->token = 0;
-    quorum_answered(c->fake.quorum, token, random_below(c, 10) == 0 ? ERR_REFUSED : ERR_NONE,
-                    response);
+    quorum_on_response(c->fake.quorum, token, random_below(c, 10) == 0 ? ERR_REFUSED : ERR_NONE,
+                       response);
     bytes_free(&records);
     exchange_free(exchange);
 }

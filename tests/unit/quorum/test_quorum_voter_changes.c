@@ -484,12 +484,12 @@ static void single_voter_serves_only_after_persisting_its_epoch(void **state)
         sim_disk_latency(voter->node, SIM_SYNC,
                          (struct sim_latency){.min_us = 900000, .max_us = 900001});
     }
-    assert_false(quorum_lead_recorded(voter->quorum));
+    assert_false(quorum_leadership_is_durable(voter->quorum));
     for (int i = 0; i < 10000 && log_assigned_end(quorum_log(other->quorum)) == end_before; i++) {
         cluster_run(&cluster, NULL, 1);
     }
     assert_true(log_assigned_end(quorum_log(other->quorum)) > end_before);
-    assert_true(quorum_lead_recorded(voter->quorum));
+    assert_true(quorum_leadership_is_durable(voter->quorum));
     stop_cluster();
 }
 

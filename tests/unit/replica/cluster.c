@@ -42,7 +42,7 @@ static void start_replica_manager(struct node *node)
                                      .topic_settings = cluster_settings,
                                      .throttle_rates = throttle_rates,
                                      .ctx = node,
-                                     .links = node->transport,
+                                     .transport = node->transport,
                                      .replication = {.lag_time_max_ms = LAG_MS,
                                                      .fetch_wait_max_ms = 100,
                                                      .fetch_max_bytes = 3000,
@@ -62,7 +62,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
     start_replica_manager(ctx);
 }
 
-static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct node *node = ctx;
     assert_int_equal(found->error, ERR_NONE);

@@ -18,7 +18,7 @@
 #include "broker/metadata/record.h"
 #include "broker/replica/replica.h"
 #include "common/base/mem.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
@@ -49,7 +49,7 @@ struct node {
     enum phase phase;
     struct log_dir *dir;
     struct image *image;
-    struct replicas *replicas;
+    struct replica_manager *replicas;
     struct env_listener listener;
     struct list inbound; /* Accepted connections. */
     struct connection links[BROKERS + 1][REPLICA_CHANNELS];
@@ -62,7 +62,7 @@ struct node {
     struct list produces;         /* Appends that wait for an acknowledgement. */
     int64_t
         high_watermarks[PARTS_MAX]; /* The last high watermarks seen since the broker started. */
-    struct replica_links *transport;
+    struct replica_transport *transport;
 };
 
 struct part { /* The controller's state of a partition, and the offsets that the checks track. */
@@ -141,7 +141,7 @@ struct node *cluster_leader(struct cluster *c, int part);
 bool cluster_reachable(const struct node *a, const struct node *b);
 void cluster_settings(void *ctx, const char *topic, struct replica_settings *out);
 
-struct replica_links *cluster_transport(struct node *node);
+struct replica_transport *cluster_transport(struct node *node);
 void cluster_transport_init(struct node *node);
 void cluster_transport_drop(struct node *node); /* Call after replicas_free. */
 void cluster_drop_inbound(struct node *node);   /* Call before replicas_free. */

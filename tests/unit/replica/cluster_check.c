@@ -260,7 +260,7 @@ static struct bytes read_log(struct cluster *c, int index, struct replica *repli
         struct log_read read = {.offset = at,
                                 .limit_offset = log_end(log),
                                 .max_bytes = 1 << 20,
-                                .whole_first = true,
+                                .min_one_batch = true,
                                 .want_bytes = true,
                                 .done = on_read,
                                 .ctx = &done};
@@ -283,19 +283,19 @@ static uint64_t *numbers_of(struct cluster *c, int index, const struct bytes *lo
     uint64_t *numbers = mem_array((size_t)end + 1, sizeof *numbers);
     int64_t next = -1;
     for (size_t at = 0; at < log->size;) {
-        struct record_walk walk;
+        struct record_iterator walk;
         struct record record;
-        assert_int_equal(record_walk_init(&walk, log->data + at, log->size - at, 1 << 20, NULL),
+        assert_int_equal(record_iterator_init(&walk, log->data + at, log->size - at, 1 << 20, NULL),
                          ERR_NONE);
         CHECK(c, index, next < 0 || walk.batch.base_offset == next,
               "a batch at %lld follows offset %lld\n", (long long)walk.batch.base_offset,
               (long long)next - 1);
-        while (record_walk_next(&walk, &record)) {
+        while (record_iterator_next(&walk, &record)) {
             numbers[record.offset] = strtoull((const char *)record.value.data, NULL, 10);
         }
         next = batch_next_offset(&walk.batch);
         at += walk.batch.size;
-        record_walk_free(&walk);
+        record_iterator_free(&walk);
     }
     CHECK(c, index, next == end || log->size == 0, "the log ends at %lld, not %lld\n",
           (long long)next, (long long)end);

@@ -270,7 +270,7 @@ static void pump_node(struct cluster *c, struct node *node)
         (node->image_at < c->batch_count && rng_below(&c->rng, c->metadata_one_in) == 0)) {
         deliver(node);
     }
-    if (c->fenced[node->id] && replicas_settled(node->replicas) &&
+    if (c->fenced[node->id] && replicas_logs_opened(node->replicas) &&
         node->image_at >= node->publish_at && now >= c->fenced_until_us[node->id]) {
         unfence(c, node->id);
     }

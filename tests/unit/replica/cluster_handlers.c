@@ -130,10 +130,11 @@ static bool evaluate_partition(struct delayed_fetch *p, struct delayed_partition
     out->error_code = fetch->error;
     out->high_watermark = fetch->high_watermark;
     out->last_stable_offset = fetch->high_watermark;
-    out->log_start_offset = fetch->log_start_offset_here;
+    out->log_start_offset = fetch->leader_log_start_offset;
     out->diverging_epoch.epoch = fetch->diverging_epoch;
     out->diverging_epoch.end_offset = fetch->diverging_end_offset;
-    p->ready = p->ready || fetch->error != KAFKA_NONE || fetch->diverging_epoch >= 0 || fetch->news;
+    p->ready = p->ready || fetch->error != KAFKA_NONE || fetch->diverging_epoch >= 0 ||
+               fetch->offsets_changed;
     return more;
 }
 
@@ -168,7 +169,7 @@ static void continue_pass(struct delayed_fetch *p)
         p->read = (struct log_read){.offset = part->fetch.fetch_offset,
                                     .limit_offset = part->fetch.limit_offset,
                                     .max_bytes = (uint32_t)part->requested->partition_max_bytes,
-                                    .whole_first = true,
+                                    .min_one_batch = true,
                                     .want_bytes = true,
                                     .done = on_read};
         if (!log_read(replica_log(replica), &p->read)) {

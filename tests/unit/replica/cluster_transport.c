@@ -27,7 +27,7 @@ static void send_frame(struct env *env, env_conn conn, struct wire_out *out)
 {
     wire_patch_i32(out, 0, (int32_t)out->bytes.size - 4);
     struct buf *buf = buf_copy(out->bytes.data, out->bytes.size);
-    struct env_piece piece = {.bytes = slice_of(buf, 0, buf->size)};
+    struct env_send_part piece = {.bytes = slice_of(buf, 0, buf->size)};
     buf_unref(buf);
     wire_out_free(out);
     env_send(env, conn, &piece, 1);
@@ -41,12 +41,12 @@ static void sent_free(struct pending_call *sent)
     mem_free(sent);
 }
 
-static void finish(struct pending_call *sent, const struct replica_answer *result)
+static void finish(struct pending_call *sent, const struct replica_call_result *result)
 {
     struct replica_call *call = sent->call;
     sent_free(sent);
     if (call != NULL) {
-        call->link = NULL;
+        call->transport_state = NULL;
         call->done(call, result);
     }
 }
@@ -59,7 +59,7 @@ static void fail_all(struct connection *connection, enum err error, const char *
     connection->opened = false;
     connection->connected = false;
     while (!list_empty(&failed)) {
-        struct replica_answer result = {.error = error, .why = why};
+        struct replica_call_result result = {.error = error, .reason = why};
         finish(CONTAINER_OF(failed.next, struct pending_call, node), &result);
     }
 }
@@ -69,7 +69,7 @@ static void send_queued(struct connection *connection)
     LIST_FOREACH(node, &connection->calls) {
         struct pending_call *sent = CONTAINER_OF(node, struct pending_call, node);
         if (sent->frame != NULL) {
-            struct env_piece piece = {.bytes = slice_of(sent->frame, 0, sent->frame->size)};
+            struct env_send_part piece = {.bytes = slice_of(sent->frame, 0, sent->frame->size)};
             buf_unref(sent->frame);
             sent->frame = NULL;
             env_send(connection->node->env, connection->conn, &piece, 1);
@@ -107,8 +107,8 @@ static void on_response(void *ctx, env_conn conn, struct buf *frame)
         void *response = arena_alloc(&arena, wire_message_size(api->response));
         assert_int_equal(wire_decode(api->response, sent->version, &in, response, &arena),
                          ERR_NONE);
-        struct replica_answer result = {
-            .why = "", .version = sent->version, .response = response, .frame = frame};
+        struct replica_call_result result = {
+            .reason = "", .version = sent->version, .response = response, .frame = frame};
         finish(sent, &result);
         cluster_check_node(connection->node);
         break;
@@ -156,7 +156,7 @@ static void transport_send(void *ctx, struct replica_call *call)
     sent->correlation = ++node->next_correlation;
     sent->version = call->max_version;
     sent->api_key = call->api_key;
-    call->link = sent;
+    call->transport_state = sent;
     wire_put_i32(&out, 0);
     wire_put_i16(&out, call->api_key);
     wire_put_i16(&out, call->max_version);
@@ -170,8 +170,8 @@ static void transport_send(void *ctx, struct replica_call *call)
     env_timer_after(node->env, &sent->timer, call->timeout_ms);
     if (!connection->opened) {
         connection->opened = true;
-        connection->conn = env_dial(node->env, sim_node_name(node->cluster->nodes[peer].sim),
-                                    BROKER_PORT, FRAME_MAX, &out_events, connection);
+        connection->conn = env_connect(node->env, sim_node_name(node->cluster->nodes[peer].sim),
+                                       BROKER_PORT, FRAME_MAX, &out_events, connection);
     } else if (connection->connected) {
         send_queued(connection);
     }
@@ -179,18 +179,18 @@ static void transport_send(void *ctx, struct replica_call *call)
 
 static void transport_cancel(void *ctx, struct replica_call *call)
 {
-    struct pending_call *sent = call->link;
+    struct pending_call *sent = call->transport_state;
     (void)ctx;
     assert_ptr_equal(sent->call, call);
     sent->call = NULL;
-    call->link = NULL;
+    call->transport_state = NULL;
 }
 
-struct replica_links *cluster_transport(struct node *node)
+struct replica_transport *cluster_transport(struct node *node)
 {
-    struct replica_links *links = mem_zalloc(sizeof *links);
+    struct replica_transport *links = mem_zalloc(sizeof *links);
     *links =
-        (struct replica_links){.send = transport_send, .cancel = transport_cancel, .ctx = node};
+        (struct replica_transport){.send = transport_send, .cancel = transport_cancel, .ctx = node};
     return links;
 }
 

@@ -54,7 +54,7 @@ static void on_logs_opened(void *ctx)
     ((struct fixture *)ctx)->settled++;
 }
 
-static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct fixture *f = ctx;
     (void)dir;
@@ -80,8 +80,8 @@ void fixture_open(struct fixture *f)
                                      .topic_settings = topic_settings,
                                      .became_leader = became_leader,
                                      .lost_leadership = lost_leadership,
-                                     .settled = on_logs_opened,
-                                     .links = f->links,
+                                     .logs_opened = on_logs_opened,
+                                     .transport = f->links,
                                      .ctx = f};
     f->completed = false;
     f->dir = log_dir_open(f->env, "/data/logs", on_dir, f);
@@ -190,7 +190,7 @@ struct uuid fixture_topic(struct fixture *f, const char *name, int32_t partition
     }
     fixture_apply(f, &list);
     fixture_run(f, 1000);
-    assert_true(replicas_settled(f->replicas));
+    assert_true(replicas_logs_opened(f->replicas));
     return id;
 }
 

@@ -25,10 +25,10 @@ struct fixture {
     struct env *env;
     struct log_dir *dir;
     struct image *image;
-    struct replicas *replicas;
+    struct replica_manager *replicas;
     struct groups *groups; /* If set, receives leadership changes of __consumer_offsets. */
     int64_t next_record;
-    const struct replica_links *links; /* Used by the next fixture_open. */
+    const struct replica_transport *links; /* Used by the next fixture_open. */
     int32_t min_isr;
     int64_t flush_messages; /* Applies to topics whose names start with "any". */
     bool completed;

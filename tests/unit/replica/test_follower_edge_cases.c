@@ -6,7 +6,7 @@ static const int32_t pair[] = {1, LEADER};
 
 struct peer {
     struct fixture *w;
-    struct replica_links links;
+    struct replica_transport links;
     struct replica_call *fetch;
     struct replica_call *lookup;
     int32_t session; /* The session ID to put in Fetch responses. */
@@ -41,7 +41,7 @@ static bool has_pending_fetch(void *ctx)
 static void reply(struct replica_call **place, const void *response)
 {
     struct replica_call *call = *place;
-    struct replica_answer result = {.why = "", .version = 0, .response = response};
+    struct replica_call_result result = {.reason = "", .version = 0, .response = response};
     assert_non_null(call);
     *place = NULL;
     call->done(call, &result);
@@ -128,7 +128,7 @@ static void test_become_leader_during_truncation(void **state)
     (void)state;
     struct fixture *f = fixture_new(1);
     struct peer peer = {.w = f};
-    peer.links = (struct replica_links){on_send, on_cancel, &peer};
+    peer.links = (struct replica_transport){on_send, on_cancel, &peer};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     append_batch(f, fixture_replica(f, id, 0), 1);
     append_batch(f, fixture_replica(f, id, 0), RECORDS);
@@ -165,7 +165,7 @@ static void test_later_epoch_batches_are_ignored(void **state)
     (void)state;
     struct fixture *f = fixture_new(3);
     struct peer peer = {.w = f};
-    peer.links = (struct replica_links){on_send, on_cancel, &peer};
+    peer.links = (struct replica_transport){on_send, on_cancel, &peer};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     fixture_close(f);
     f->links = &peer.links;
@@ -201,7 +201,7 @@ static void test_rejoined_partition_stays_in_session(void **state)
     (void)state;
     struct fixture *f = fixture_new(4);
     struct peer peer = {.w = f, .session = 5};
-    peer.links = (struct replica_links){on_send, on_cancel, &peer};
+    peer.links = (struct replica_transport){on_send, on_cancel, &peer};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     fixture_close(f);
     f->links = &peer.links;
@@ -229,7 +229,7 @@ struct two_dirs {
     bool formatted;
 };
 
-static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct two_dirs *two = ctx;
     assert_int_equal(found->error != ERR_NONE, dir == two->dirs[1]);
@@ -256,7 +256,7 @@ static void settings(void *ctx, const char *topic, struct replica_settings *out)
     out->min_insync_replicas = 1;
 }
 
-static void on_misplaced(void *ctx, const struct replica_place *place)
+static void on_misplaced(void *ctx, const struct replica_dir_assignment *place)
 {
     assert_false(uuid_is_zero(&place->topic_id));
     (*(int *)ctx)++;

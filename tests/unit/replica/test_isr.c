@@ -9,7 +9,7 @@ static const int32_t three_brokers[] = {1, 2, 3};
 static const int32_t with_another[] = {1, 3};
 
 struct isr_test {
-    struct replica_links links;
+    struct replica_transport links;
     struct replica_call *alter;
     struct fixture *w;
     struct uuid id;
@@ -135,7 +135,7 @@ static void respond(struct isr_test *test, int16_t error, int32_t leader_epoch,
     topic.partitions.count = 1;
     response.topics.items = &topic;
     response.topics.count = 1;
-    struct replica_answer result = {.why = "", .response = &response};
+    struct replica_call_result result = {.reason = "", .response = &response};
     struct replica_call *call = test->alter;
     assert_non_null(call);
     test->alter = NULL;
@@ -185,7 +185,7 @@ static void test_read_replica_candidates(void **state)
 {
     (void)state;
     struct isr_test test;
-    struct replica_reader readers[2];
+    struct read_replica readers[2];
     set_up(&test, 4);
     struct replica *replica = orders(&test);
     for (int i = 0; i < 3; i++) {
@@ -199,12 +199,14 @@ static void test_read_replica_candidates(void **state)
                                   .last_fetched_epoch = -1,
                                   .known_high_watermark = INT64_MAX};
     assert_true(replica_follower_fetch(replica, &fetch));
-    assert_int_equal(replica_readers(replica, 1, readers), 0); /* Broker 2 is not in the ISR. */
+    assert_int_equal(replica_list_read_replicas(replica, 1, readers),
+                     0); /* Broker 2 is not in the ISR. */
     struct record_list list = {0};
     put_isr(&list, test.id, 0, pair, 2);
     fixture_apply(test.w, &list);
     for (int64_t offset = 0; offset <= 3; offset++) {
-        assert_int_equal(replica_readers(replica, offset, readers), offset == 1 || offset == 2);
+        assert_int_equal(replica_list_read_replicas(replica, offset, readers),
+                         offset == 1 || offset == 2);
     }
     tear_down(&test);
 }
@@ -275,12 +277,13 @@ static void test_leader_isolation(void **state)
     struct isr_test test;
     struct record_list list = {0};
     set_up(&test, 8);
-    struct replicas *all = test.w->replicas;
-    replicas_stand(all, env_now_ms(test.w->env), 2000);
+    struct replica_manager *all = test.w->replicas;
+    replicas_renew_session(all, env_now_ms(test.w->env), 2000);
     for (int i = 0; i < 5; i++) {
         fetch_at(&test, EPOCH + 1, 0);
         fixture_run(test.w, 1000);
-        assert_false(replicas_doubt(all, &test.id, 0)); /* Broker 1 is the only ISR member. */
+        assert_false(
+            replicas_leader_is_isolated(all, &test.id, 0)); /* Broker 1 is the only ISR member. */
     }
     put_isr(&list, test.id, 0, with_another, 2);
     fixture_apply(test.w, &list);
@@ -289,11 +292,11 @@ static void test_leader_isolation(void **state)
         fixture_run(test.w, 1000);
     }
     /* Broker 3 does not fetch, and broker 2 is not in the ISR. */
-    assert_true(replicas_doubt(all, &test.id, 0));
+    assert_true(replicas_leader_is_isolated(all, &test.id, 0));
     put_isr(&list, test.id, 0, pair, 2);
     fixture_apply(test.w, &list);
     fetch_at(&test, EPOCH, 0);
-    assert_false(replicas_doubt(all, &test.id, 0));
+    assert_false(replicas_leader_is_isolated(all, &test.id, 0));
     tear_down(&test);
 }
 

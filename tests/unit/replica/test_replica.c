@@ -441,7 +441,7 @@ static void test_delete_and_recreate_many(void **state)
         }
         fixture_apply(f, &list);
         fixture_run(f, 5000);
-        assert_true(replicas_settled(f->replicas));
+        assert_true(replicas_logs_opened(f->replicas));
     }
     assert_int_equal(f->lost, MANY);
     assert_int_equal(f->elected, 2 * MANY);
@@ -471,7 +471,7 @@ static void test_stray(void **state)
         }
         fixture_apply(f, &list);
         fixture_run(f, 3000);
-        assert_true(replicas_settled(f->replicas));
+        assert_true(replicas_logs_opened(f->replicas));
         struct replica *replica = fixture_replica(f, id, 0);
         if (stuck) { /* A failed rename takes the replica offline and is not retried. */
             assert_int_equal(replica_check(replica, -1, true), KAFKA_KAFKA_STORAGE_ERROR);

@@ -288,7 +288,7 @@ static void restart_broker(struct scenario *s)
         fill_disk(s);
     }
     fixture_apply_all(f);
-    replicas_set_strays_aside(f->replicas);
+    replicas_rename_strays(f->replicas);
 }
 
 static void run_seed(uint64_t seed)

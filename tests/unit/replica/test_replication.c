@@ -58,7 +58,7 @@ static void test_fetch_validation(void **state)
     assert_false(replica_follower_fetch(replica, &fetch));
     assert_int_equal(fetch.error, KAFKA_NONE);
     assert_int_equal(fetch.high_watermark, end);
-    assert_false(fetch.news);
+    assert_false(fetch.offsets_changed);
 
     fetch = fetch_of(c, 2, replica);
     fetch.fetch_offset = 0;

@@ -70,7 +70,7 @@ static void test_large_send_delays_later_sends(void **state)
 
 static bool is_throttled(const char *list, int32_t partition)
 {
-    struct replicas manager = {.config = {.broker_id = 1}};
+    struct replica_manager manager = {.config = {.broker_id = 1}};
     struct replica replica = {.manager = &manager, .key = {.partition = partition}};
     replica.settings.leader_throttled = list;
     throttle_apply_config(&replica);

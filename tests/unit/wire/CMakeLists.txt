@@ -1,8 +1,8 @@
 # Generates and compares messages of any schema. The fuzzers use this library too.
 add_library(wire_random_message STATIC random_message.c)
-target_link_libraries(wire_random_message PUBLIC wire)
+target_link_libraries(wire_random_message PUBLIC wire test_rng)
 add_library(wire_hex STATIC hex.c)
-target_link_libraries(wire_hex PUBLIC base PkgConfig::CMOCKA)
+target_link_libraries(wire_hex PUBLIC base PkgConfig::CMOCKA test_rng)
 
 file(GLOB tests CONFIGURE_DEPENDS test_*.c)
 foreach(file ${tests})

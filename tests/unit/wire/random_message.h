@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_WIRE_RANDOM_MESSAGE_H
 #define TESTS_UNIT_WIRE_RANDOM_MESSAGE_H
 
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/wire/wire.h"
 
 /* Sets the fields of `version` to random values, biased toward boundary values, and all other

@@ -72,13 +72,13 @@ static struct bytes plain_bytes(void)
 /* Asserts that a batch, with any codec, contains the three reference records. */
 static void assert_records(const uint8_t *data, size_t size)
 {
-    struct record_walk iterator;
+    struct record_iterator iterator;
     struct record r;
     struct record_header h;
     char many[41] = {0};
     memset(many, 'a', 40);
-    assert_int_equal(record_walk_init(&iterator, data, size, LIMIT_BYTES, NULL), ERR_NONE);
-    assert_true(record_walk_next(&iterator, &r));
+    assert_int_equal(record_iterator_init(&iterator, data, size, LIMIT_BYTES, NULL), ERR_NONE);
+    assert_true(record_iterator_next(&iterator, &r));
     assert_int_equal(r.offset, 100);
     assert_int_equal(r.timestamp, 1000);
     assert_text(r.key, "k");
@@ -91,19 +91,19 @@ static void assert_records(const uint8_t *data, size_t size)
     assert_true(wire_str_is(h.key, "n"));
     assert_text(h.value, NULL);
     assert_false(record_next_header(&r, &h));
-    assert_true(record_walk_next(&iterator, &r));
+    assert_true(record_iterator_next(&iterator, &r));
     assert_int_equal(r.offset, 101);
     assert_int_equal(r.timestamp, 1005);
     assert_text(r.key, NULL);
     assert_text(r.value, NULL);
-    assert_true(record_walk_next(&iterator, &r));
+    assert_true(record_iterator_next(&iterator, &r));
     assert_int_equal(r.offset, 102);
     assert_int_equal(r.timestamp, 900);
     assert_text(r.key, "");
     assert_text(r.value, many);
-    assert_false(record_walk_next(&iterator, &r));
+    assert_false(record_iterator_next(&iterator, &r));
     assert_int_equal(iterator.in.error, ERR_NONE);
-    record_walk_free(&iterator);
+    record_iterator_free(&iterator);
 }
 
 static void assert_header(const struct batch *b, enum batch_codec codec)
@@ -148,18 +148,18 @@ static void test_control_batch(void **state)
     (void)state;
     struct bytes bytes = hex_bytes(commit_marker);
     struct batch b;
-    struct record_walk iterator;
+    struct record_iterator iterator;
     struct record r;
     assert_int_equal(batch_parse(bytes.data, bytes.size, &b, NULL), ERR_NONE);
     assert_true(batch_crc_ok(bytes.data, &b));
     assert_int_equal(b.attributes, BATCH_TRANSACTIONAL | BATCH_CONTROL);
     assert_int_equal(batch_last_sequence(&b), -1);
-    assert_int_equal(record_walk_init(&iterator, bytes.data, bytes.size, 0, NULL), ERR_NONE);
-    assert_true(record_walk_next(&iterator, &r));
+    assert_int_equal(record_iterator_init(&iterator, bytes.data, bytes.size, 0, NULL), ERR_NONE);
+    assert_true(record_iterator_next(&iterator, &r));
     assert_int_equal(record_control_type(r.key), CONTROL_COMMIT);
     assert_int_equal(record_control_type((struct wire_bytes){r.key.data, 3}), -1);
     assert_int_equal(record_control_type((struct wire_bytes){NULL, -1}), -1);
-    record_walk_free(&iterator);
+    record_iterator_free(&iterator);
     bytes_free(&bytes);
 }
 
@@ -261,15 +261,15 @@ static void test_timestamps_of_any_distance(void **state)
     batch_builder_add(&b, INT64_MIN, text_bytes(NULL), text_bytes(NULL), NULL, 0);
     batch_builder_add(&b, INT64_MAX, text_bytes(NULL), text_bytes(NULL), NULL, 0);
     struct bytes out = {0};
-    struct record_walk iterator;
+    struct record_iterator iterator;
     struct record r;
     assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
-    assert_int_equal(record_walk_init(&iterator, out.data, out.size, 0, NULL), ERR_NONE);
-    assert_true(record_walk_next(&iterator, &r));
+    assert_int_equal(record_iterator_init(&iterator, out.data, out.size, 0, NULL), ERR_NONE);
+    assert_true(record_iterator_next(&iterator, &r));
     assert_true(r.timestamp == INT64_MIN);
-    assert_true(record_walk_next(&iterator, &r));
+    assert_true(record_iterator_next(&iterator, &r));
     assert_true(r.timestamp == INT64_MAX);
-    record_walk_free(&iterator);
+    record_iterator_free(&iterator);
     bytes_free(&out);
     batch_builder_free(&b);
 }
@@ -289,25 +289,25 @@ static void test_lengths_at_their_limits(void **state)
         batch_builder_add(&b, sizes[i], long_bytes, text_bytes(""), &header, 1);
         batch_builder_add(&b, -sizes[i], text_bytes("k"), text_bytes(NULL), &header, 1);
         struct bytes out = {0};
-        struct record_walk iterator;
+        struct record_iterator iterator;
         struct record r;
         struct record_header h;
         assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
-        assert_int_equal(record_walk_init(&iterator, out.data, out.size, 0, NULL), ERR_NONE);
-        assert_true(record_walk_next(&iterator, &r));
+        assert_int_equal(record_iterator_init(&iterator, out.data, out.size, 0, NULL), ERR_NONE);
+        assert_true(record_iterator_next(&iterator, &r));
         assert_int_equal(r.value.size, sizes[i]);
-        assert_true(record_walk_next(&iterator, &r));
+        assert_true(record_iterator_next(&iterator, &r));
         assert_int_equal(r.key.size, sizes[i]);
         assert_int_equal(r.timestamp, sizes[i]);
         assert_true(record_next_header(&r, &h));
         assert_int_equal(h.key.size, sizes[i]);
-        assert_true(record_walk_next(&iterator, &r));
+        assert_true(record_iterator_next(&iterator, &r));
         assert_int_equal(r.timestamp, -sizes[i]);
         assert_true(record_next_header(&r, &h));
         assert_int_equal(h.value.size, sizes[i]);
-        assert_false(record_walk_next(&iterator, &r));
+        assert_false(record_iterator_next(&iterator, &r));
         assert_int_equal(iterator.in.error, ERR_NONE);
-        record_walk_free(&iterator);
+        record_iterator_free(&iterator);
         bytes_free(&out);
         batch_builder_free(&b);
     }
@@ -331,7 +331,7 @@ static void test_append_time(void **state)
     (void)state;
     struct bytes bytes = plain_bytes();
     struct batch b;
-    struct record_walk iterator;
+    struct record_iterator iterator;
     struct record r;
     assert_int_equal(batch_parse(bytes.data, bytes.size, &b, NULL), ERR_NONE);
     batch_set_append_time(bytes.data, &b, 777777);
@@ -340,14 +340,14 @@ static void test_append_time(void **state)
     assert_int_equal(b.attributes, BATCH_TRANSACTIONAL | BATCH_LOG_APPEND_TIME);
     assert_int_equal(b.base_timestamp, 1000);
     assert_int_equal(b.max_timestamp, 777777);
-    assert_int_equal(record_walk_init(&iterator, bytes.data, bytes.size, 0, NULL), ERR_NONE);
+    assert_int_equal(record_iterator_init(&iterator, bytes.data, bytes.size, 0, NULL), ERR_NONE);
     int records = 0;
-    while (record_walk_next(&iterator, &r)) {
+    while (record_iterator_next(&iterator, &r)) {
         assert_int_equal(r.timestamp, 777777);
         records++;
     }
     assert_int_equal(records, 3);
-    record_walk_free(&iterator);
+    record_iterator_free(&iterator);
     bytes_free(&bytes);
 }
 

@@ -47,22 +47,22 @@ static struct bytes batch_around(const char *records_hex, int32_t count)
 /* Iterates over a batch and returns the number of records read. Sets *error to the final status. */
 static int read_all_records(const void *data, size_t size, size_t limit, enum err *error)
 {
-    struct record_walk iterator;
+    struct record_iterator iterator;
     struct record r;
     struct record_header h;
     int count = 0;
-    *error = record_walk_init(&iterator, data, size, limit, NULL);
+    *error = record_iterator_init(&iterator, data, size, limit, NULL);
     if (*error != ERR_NONE) {
         return 0;
     }
-    while (record_walk_next(&iterator, &r)) {
+    while (record_iterator_next(&iterator, &r)) {
         count++;
         while (record_next_header(&r, &h)) {
             assert_true(h.key.size >= 0 && h.value.size >= -1);
         }
     }
     *error = iterator.in.error;
-    record_walk_free(&iterator);
+    record_iterator_free(&iterator);
     return count;
 }
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/wire/compress.h"
 #include "tests/unit/wire/hex.h"
 

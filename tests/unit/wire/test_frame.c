@@ -5,7 +5,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/wire/frame.h"
 #include "tests/unit/wire/hex.h"
 

@@ -1,4 +1,4 @@
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 
 #include "common/base/assert.h"
 

@@ -1,6 +1,6 @@
 /* A seeded xoshiro256** generator for simulation and jitter. It is not cryptographically secure. */
-#ifndef COMMON_BASE_RNG_H
-#define COMMON_BASE_RNG_H
+#ifndef TESTS_SUPPORT_RNG_H
+#define TESTS_SUPPORT_RNG_H
 
 #include <stdint.h>
 
