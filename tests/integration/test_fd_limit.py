@@ -120,7 +120,7 @@ class FileDescriptorLimit(unittest.TestCase):
         self.assertEqual({error for error, _ in found.values()}, {0})
         self.assertGreater(len(served), FILES // 4)
         slow.sock.close()
-        for message in 'Too many open files', 'damaged', 'STORAGE':
+        for message in 'Too many open files', 'corrupt', 'STORAGE':
             self.assertNotIn(message, self.broker.log())
         self.broker.stop()
 

@@ -20,7 +20,7 @@ def checkpoints(broker):
 
 def log_start(broker):
     """Returns the metadata log start offset that the broker logged last."""
-    starts = re.findall(r'begins (?:at|anew at) offset (\d+)', broker.log())
+    starts = re.findall(r'metadata log of node \d+ .*starts at offset (\d+)', broker.log())
     return int(starts[-1]) if starts else 0
 
 
@@ -45,7 +45,7 @@ class Snapshots(unittest.TestCase):
         return {'topic%d' % (i + 1) for i in range(self.topics)}
 
     def wait_trimmed(self, brokers, beyond):
-        self.cluster.until('logs begin beyond %d' % beyond, lambda: all(log_start(b) > beyond for b in brokers))
+        self.cluster.until('log start offsets exceed %d' % beyond, lambda: all(log_start(b) > beyond for b in brokers))
 
     def wait_known(self, broker):
         self.cluster.until('broker %d knows every topic' % broker.node_id,

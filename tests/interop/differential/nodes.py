@@ -173,5 +173,5 @@ def start_nodes(apis, jars, barnabasd):
 
     barnabas = Node('Barnabas', apis, process_of(cluster.Cluster(1, *SETTINGS, 'cluster.id=' + CLUSTER_ID)))
     kafka = process_of(apache.ApacheCluster(1, *SETTINGS, *KAFKA_SETTINGS))
-    kafka.format_words = ['--feature=' + feature for feature in KAFKA_FEATURES]
+    kafka.format_args = ['--feature=' + feature for feature in KAFKA_FEATURES]
     return Node('Kafka', apis, kafka), barnabas

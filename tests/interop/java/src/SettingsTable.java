@@ -13,7 +13,7 @@ import org.apache.kafka.storage.internals.log.LogConfig;
 
 public class SettingsTable {
     static final Pattern ENTRY = Pattern.compile(
-        "^(?<name>\\S+) = (?<default>.*?) +\\((?<type>\\w+): (?<valid>.*)\\)\\n"
+        "^(?<name>\\S+) = (?<default>.*?) *\\((?<type>\\w+): (?<valid>.*)\\)\\n"
         + " +\\[(?:implemented|ignored|unsupported), (?<mode>[a-z-]+)(?<internal>, internal)?\\]", Pattern.MULTILINE);
     static final Pattern RANGE = Pattern.compile("(\\S+?)\\.\\.(\\S+).*");
     static final Pattern CHOICES = Pattern.compile("(?:one|a list) of (.*)");
@@ -85,14 +85,17 @@ public class SettingsTable {
 
     static void compareTable(String help, Map<String, ConfigKey> keys, boolean ofBroker) {
         Map<String, ConfigKey> remaining = new HashMap<>(keys);
-        for (Matcher entry = ENTRY.matcher(help); entry.find();) {
+        // The help is wrapped at 80 columns, even inside a long default. No default contains a space.
+        String unwrapped = help.replaceAll("\n +(?=[^ \\[])", " ");
+        for (Matcher entry = ENTRY.matcher(unwrapped); entry.find();) {
             ConfigKey key = remaining.remove(entry.group("name"));
             if (key == null) {
                 found.put(entry.group("name") + " extra", "unknown to Kafka");
                 continue;
             }
             String value = key.hasDefault() ? ConfigDef.convertToString(key.defaultValue, key.type) : null;
-            compare(key, "default", ordered(key, entry.group("default")), ordered(key, Objects.toString(value, "")));
+            String ourDefault = entry.group("default").replace(" ", "");
+            compare(key, "default", ordered(key, ourDefault), ordered(key, Objects.toString(value, "")));
             compare(key, "type", entry.group("type"), key.type.name().toLowerCase(Locale.ROOT));
             compare(key, "internal", entry.group("internal") != null, key.internalConfig);
             if (ofBroker) compare(key, "mode", entry.group("mode"), MODES.getOrDefault(key.name, "read-only"));
