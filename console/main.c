@@ -8,7 +8,7 @@
 
 #include "console/app/app.h"
 #include "console/app/health_check.h"
-#include "console/app/print_snapshot.h"
+#include "console/app/print_view_once.h"
 #include "console/app/options.h"
 #include "console/app/run_action.h"
 #include "console/cluster/config/context.h"

@@ -15,7 +15,7 @@
 
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
 
 const struct action_ops *action_ops_of(const struct action *a)

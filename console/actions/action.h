@@ -11,7 +11,7 @@
  * Requests are never retried. If a request may or may not have been applied, the outcome is
  * reported as unknown.
  *
- * Large plans run in batches, with health checks in between; see batch_runner.c. */
+ * Large plans run in batches, with health checks in between; see run_plan_in_batches.c. */
 #ifndef CONSOLE_ACTIONS_ACTION_H
 #define CONSOLE_ACTIONS_ACTION_H
 

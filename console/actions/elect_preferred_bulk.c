@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
 
 enum err action_spec_elect_many(struct action_spec *spec, const char *topic, int32_t broker,

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 
 enum err action_spec_unclean(struct action_spec *spec, const char *topic, int32_t partition,
                              struct err_text *text)

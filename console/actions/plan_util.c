@@ -3,7 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 
 char *action_add_detail(struct action_plan *plan, const char *label)
 {

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 
 static bool parse_replicas(struct action_spec *spec, const char *words)
 {

@@ -10,7 +10,7 @@
 
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 #include "console/actions/broker_load.h"
 
 enum { ASSUMED_BYTES_PER_S = 50 << 20 };

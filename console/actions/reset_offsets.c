@@ -7,7 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
 #include "console/actions/offsets_csv.h"
 #include "console/model/time_format.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS };

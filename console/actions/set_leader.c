@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 
 enum err action_spec_set_leader(struct action_spec *spec, const char *topic, int32_t partition,
                                 int32_t broker, struct err_text *text)

@@ -13,20 +13,20 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/app/context_monitor.h"
+#include "console/app/multi_cluster_monitor.h"
 #include "console/mock/mock.h"
 #include "console/model/clock.h"
-#include "console/actions/requests/executor.h"
+#include "console/actions/requests/action_executor.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller.h"
 #include "console/app/record_loader.h"
 #include "console/app/journal_lookup.h"
-#include "console/app/playback.h"
+#include "console/app/recording_playback.h"
 #include "console/term/screen.h"
-#include "console/app/script.h"
-#include "console/app/export.h"
+#include "console/app/script_runner.h"
+#include "console/app/export_table.h"
 #include "console/ui/ui.h"
-#include "console/app/poll_scope.h"
+#include "console/app/select_data_to_poll.h"
 
 enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 250, SIGNAL_COUNT = 6 };
 

@@ -1,6 +1,6 @@
 #include "console/app/health_check.h"
 
-#include "console/app/print_snapshot.h"
+#include "console/app/print_view_once.h"
 #include "console/model/text.h"
 #include "console/app/json_output.h"
 

@@ -7,7 +7,7 @@
 #include "common/base/manpage.h"
 #include "console/cluster/config/client_config.h"
 #include "console/term/key_table.h"
-#include "console/app/script.h"
+#include "console/app/script_runner.h"
 #include "console/ui/ui.h"
 
 static const char *parse_confirm(struct options *o, const char *value)

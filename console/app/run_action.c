@@ -14,11 +14,11 @@
 #include "console/actions/action.h"
 #include "console/actions/offsets_csv.h"
 #include "console/model/clock.h"
-#include "console/actions/requests/executor.h"
+#include "console/actions/requests/action_executor.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller.h"
 #include "console/app/json_output.h"
-#include "console/app/poll_scope.h"
+#include "console/app/select_data_to_poll.h"
 
 struct action_run {
     const struct options *options;

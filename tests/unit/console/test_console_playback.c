@@ -7,7 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/playback.h"
+#include "console/app/recording_playback.h"
 #include "tests/unit/console/fixture.h"
 
 enum { INTERVAL_MS = 10000, RECORDED = 30 }; /* Five minutes of snapshots. */

@@ -1,6 +1,6 @@
 /* Steps the UI through recorded snapshots, either from a live session or with --replay. */
-#ifndef CONSOLE_APP_PLAYBACK_H
-#define CONSOLE_APP_PLAYBACK_H
+#ifndef CONSOLE_APP_RECORDING_PLAYBACK_H
+#define CONSOLE_APP_RECORDING_PLAYBACK_H
 
 #include "console/model/recording/recording.h"
 #include "console/ui/ui.h"

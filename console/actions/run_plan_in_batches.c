@@ -10,7 +10,7 @@
 
 #include "common/base/assert.h"
 #include "common/wire/wire.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 
 bool action_brokers_equal(struct action_brokers a, struct action_brokers b)
 {

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 #include "console/model/time_format.h"
 
 /* Appends one shell word, quoted if necessary. A group id can contain any character. */

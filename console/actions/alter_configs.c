@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
 
 enum err action_spec_undo_config(struct action_spec *spec, const struct journal_entry *entry,

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 
 enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text)
 {

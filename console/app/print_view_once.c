@@ -1,4 +1,4 @@
-#include "console/app/print_snapshot.h"
+#include "console/app/print_view_once.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -6,11 +6,11 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/app/context_monitor.h"
+#include "console/app/multi_cluster_monitor.h"
 #include "console/model/clock.h"
 #include "console/cluster/record_fetcher.h"
 #include "console/cluster/admin_client.h"
-#include "console/app/playback.h"
+#include "console/app/recording_playback.h"
 #include "console/model/text.h"
 #include "console/app/json_output.h"
 

@@ -3,7 +3,7 @@
  *
  * Failure modes: nothing is sent if the journal cannot be written, no broker responds, or the
  * bootstrap address now resolves to a different cluster. */
-#include "console/actions/requests/executor.h"
+#include "console/actions/requests/action_executor.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* Polls the health of every cluster in console.ini at a low rate.
  *
  * Each cluster has its own connections, so an unreachable cluster does not delay the others. */
-#ifndef CONSOLE_APP_CONTEXT_MONITOR_H
-#define CONSOLE_APP_CONTEXT_MONITOR_H
+#ifndef CONSOLE_APP_MULTI_CLUSTER_MONITOR_H
+#define CONSOLE_APP_MULTI_CLUSTER_MONITOR_H
 
 #include <stdbool.h>
 

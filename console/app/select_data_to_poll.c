@@ -1,4 +1,4 @@
-#include "console/app/poll_scope.h"
+#include "console/app/select_data_to_poll.h"
 
 #include "console/actions/journal_entry.h"
 

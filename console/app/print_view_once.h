@@ -1,6 +1,6 @@
 /* Implements --once: fetches one snapshot and prints a view of it. */
-#ifndef CONSOLE_APP_PRINT_SNAPSHOT_H
-#define CONSOLE_APP_PRINT_SNAPSHOT_H
+#ifndef CONSOLE_APP_PRINT_VIEW_ONCE_H
+#define CONSOLE_APP_PRINT_VIEW_ONCE_H
 
 #include "console/app/options.h"
 #include "console/cluster/poller.h"

@@ -1,6 +1,6 @@
 /* Exports rows from the current view to the clipboard or to a file. */
-#ifndef CONSOLE_APP_EXPORT_H
-#define CONSOLE_APP_EXPORT_H
+#ifndef CONSOLE_APP_EXPORT_TABLE_H
+#define CONSOLE_APP_EXPORT_TABLE_H
 
 #include "console/ui/ui.h"
 

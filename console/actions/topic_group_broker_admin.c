@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
 
 static bool parse_number(const char *word, int64_t max, int32_t *out)

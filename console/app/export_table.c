@@ -1,4 +1,4 @@
-#include "console/app/export.h"
+#include "console/app/export_table.h"
 
 #include <errno.h>
 #include <fcntl.h>

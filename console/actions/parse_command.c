@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 
 static enum err read_broker(const char *word, int32_t *out, struct err_text *text)
 {

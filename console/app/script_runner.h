@@ -3,8 +3,8 @@
  * Each line is a step; blank lines and lines starting with # are ignored. A step runs only after
  * all pending responses have been received and drawn, so scripts need no sleeps. With --mock the
  * clock is frozen between steps, which makes the output deterministic. */
-#ifndef CONSOLE_APP_SCRIPT_H
-#define CONSOLE_APP_SCRIPT_H
+#ifndef CONSOLE_APP_SCRIPT_RUNNER_H
+#define CONSOLE_APP_SCRIPT_RUNNER_H
 
 #include "common/base/err.h"
 #include "console/ui/ui.h"

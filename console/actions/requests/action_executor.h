@@ -1,6 +1,6 @@
 /* Executes a confirmed action: journals each batch and sends it to the cluster. */
-#ifndef CONSOLE_ACTIONS_REQUESTS_EXECUTOR_H
-#define CONSOLE_ACTIONS_REQUESTS_EXECUTOR_H
+#ifndef CONSOLE_ACTIONS_REQUESTS_ACTION_EXECUTOR_H
+#define CONSOLE_ACTIONS_REQUESTS_ACTION_EXECUTOR_H
 
 #include "console/actions/journal.h"
 #include "console/actions/requests/admin_request.h"

@@ -8,7 +8,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/actions/action_ops.h"
+#include "console/actions/action_type_interface.h"
 
 void action_spec_evacuate(struct action_spec *spec, int32_t broker)
 {

@@ -1,6 +1,6 @@
 /* Determines which cluster data the current view and the open action need. */
-#ifndef CONSOLE_APP_POLL_SCOPE_H
-#define CONSOLE_APP_POLL_SCOPE_H
+#ifndef CONSOLE_APP_SELECT_DATA_TO_POLL_H
+#define CONSOLE_APP_SELECT_DATA_TO_POLL_H
 
 #include "console/cluster/poller.h"
 #include "console/ui/ui.h"

@@ -1,4 +1,4 @@
-#include "console/app/playback.h"
+#include "console/app/recording_playback.h"
 
 #include <stdio.h>
 #include <string.h>

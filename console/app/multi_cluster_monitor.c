@@ -1,4 +1,4 @@
-#include "console/app/context_monitor.h"
+#include "console/app/multi_cluster_monitor.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
  * drawn after each key.
  * Failure modes: a syntax error (no step runs); an output file cannot be written; a wait times
  * out. */
-#include "console/app/script.h"
+#include "console/app/script_runner.h"
 
 #include <errno.h>
 #include <jansson.h>

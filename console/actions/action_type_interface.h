@@ -1,6 +1,6 @@
 /* The interface that each type of action implements, and the helpers that the types share. */
-#ifndef CONSOLE_ACTIONS_ACTION_OPS_H
-#define CONSOLE_ACTIONS_ACTION_OPS_H
+#ifndef CONSOLE_ACTIONS_ACTION_TYPE_INTERFACE_H
+#define CONSOLE_ACTIONS_ACTION_TYPE_INTERFACE_H
 
 #include "console/actions/action.h"
 
