@@ -132,7 +132,7 @@ void controller_activate(struct controller *controller, int32_t epoch);
  * commit fail with NOT_CONTROLLER. */
 void controller_deactivate(struct controller *controller);
 
-/* Returns true if the controller handles this API. The table of APIs is in dispatch.c. */
+/* Returns true if the controller handles this API. The table of APIs is in request_dispatch.c. */
 bool controller_handles(int16_t api_key);
 /* Fills in an error response for the whole request, without submitting the call or running
  * `done`. */

@@ -1,12 +1,13 @@
-/* State and helpers shared by the files of the controller module. A request enters in dispatch.c,
- * and every change to a partition's leader, ISR or replicas goes through partition_change.c. */
+/* State and helpers shared by the files of the controller module. A request enters in
+ * request_dispatch.c, and every change to a partition's leader, ISR or replicas goes through
+ * partition_change.c. */
 #ifndef BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 #define BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 
 #include "broker/controller/controller.h"
 #include "common/base/hash.h"
 #include "broker/metadata/persistent_map.h"
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
@@ -47,7 +48,7 @@ struct session {
 };
 
 /* The numbers of leaders and replicas that this controller has placed on a broker since it became
- * active. See placement.c. */
+ * active. See replica_placement.c. */
 struct broker_load {
     int32_t broker_id;
     int64_t leader_count;

@@ -1,8 +1,9 @@
 /* The metadata image: the cluster's topics, nodes, configs and features at one offset of the
  * metadata log. It corresponds to Kafka's MetadataImage.
  *
- * An image is built by applying metadata records (record.h). Brokers read an image that contains
- * only committed records. The active controller has another that includes its uncommitted records.
+ * An image is built by applying metadata records (record_serde.h). Brokers read an image that
+ * contains only committed records. The active controller has another that includes its uncommitted
+ * records.
  *
  * Images are copy-on-write. Their contents are reference-counted and never modified while shared,
  * so image_clone costs O(1) and a change copies only the nodes that it touches. Pointers into an

@@ -65,7 +65,8 @@ struct image {
     struct pmap controllers;
     struct pmap configs;
     struct pmap features;
-    struct pmap broker_index; /* index from brokers to their partitions; see broker_index.c */
+    struct pmap
+        broker_index; /* index from brokers to their partitions; see partitions_by_broker.c */
     int64_t next_producer_id;
     size_t partition_count;
     int64_t offset;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 #include "common/wire/messages.h"
 
 /* The metadata.version levels that added fields to the records. */

@@ -1,12 +1,13 @@
 /* Private declarations of the quorum module.
  *
- * role.c makes all role transitions and poll.c drives the current role, which candidate.c, leader.c
- * and follower.c implement. dispatch.c routes inbound requests to handle_*.c, outbound.c sends
- * requests, and listener.c notifies the owner. state.h defines the state of each part. */
+ * role_transitions.c makes all role transitions and state_machine.c drives the current role, which
+ * candidate.c, leader.c and follower.c implement. request_dispatch.c routes inbound requests to
+ * handle_*.c, outbound_requests.c sends requests, and event_delivery.c notifies the owner.
+ * state_types.h defines the state of each part. */
 #ifndef BROKER_QUORUM_QUORUM_INTERNAL_H
 #define BROKER_QUORUM_QUORUM_INTERNAL_H
 
-#include "broker/quorum/state.h"
+#include "broker/quorum/state_types.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
@@ -283,6 +284,6 @@ void quorum_batch_add_leader_change(struct batch_builder *batch, int64_t timesta
 void quorum_batch_add_voters(struct batch_builder *batch, int64_t timestamp_ms, int16_t version,
                              const struct quorum_voter_set *voters);
 
-#include "broker/quorum/voters.h"
+#include "broker/quorum/voter_set.h"
 
 #endif

@@ -8,7 +8,7 @@
  * Failure modes: unsupported or unreadable metadata stops the node with exit code 3. The local log
  * may be stale, so unsupported feature levels are accepted if another controller reports newer,
  * supported ones; metadata_publisher.c checks again once the node has caught up. */
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 #include "broker/server/bootstrap_checkpoint.h"
 #include "broker/server/metadata_support.h"
 #include "broker/server/server_internal.h"

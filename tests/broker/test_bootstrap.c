@@ -3,7 +3,7 @@
 #include "broker/server/server_internal.h"
 #include "tests/broker/one_broker.h"
 
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 
 #define FILE_PATH "/data/a/bootstrap.checkpoint"
 

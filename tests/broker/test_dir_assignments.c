@@ -1,7 +1,7 @@
 /* Tests the AssignReplicasToDirs requests (KIP-858) that a broker with two log directories sends to
  * a fake controller. */
 #include "broker/log/log_internal.h"
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 #include "tests/broker/one_broker.h"
 #include "tests/broker/fake_voters.h"
 

@@ -1,7 +1,7 @@
 /* Tests broker registration, heartbeats and controller registration against a fake controller. See
  * test_controlled_shutdown.c for shutdown. */
 #include "broker/log/log_internal.h"
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 #include "tests/broker/one_broker.h"
 #include "tests/broker/fake_voters.h"
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/replica_client.h"
 #include "common/base/mem.h"

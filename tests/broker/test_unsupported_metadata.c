@@ -1,6 +1,6 @@
 /* Unsupported metadata stops a node with exit code 3; at a start, before any file changes. Feature
  * levels and record type numbers are those of Apache Kafka 4.4.0. */
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/crc32c.h"

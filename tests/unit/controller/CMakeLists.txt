@@ -1,4 +1,4 @@
-set(fixture fixture.c ../metadata/records.c ../metadata/broker_index_checker.c)
+set(fixture fixture.c ../metadata/record_builders.c ../metadata/broker_index_checker.c)
 unit_test(test_controller_topics SOURCES test_controller_topics.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_placement SOURCES test_controller_placement.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_brokers SOURCES test_controller_brokers.c ${fixture} USES controller metadata_inspect metadata simenv wire base)

@@ -1,6 +1,6 @@
 #include "tests/unit/controller/fixture.h"
 
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 #include "tests/unit/metadata/broker_index_checker.h"
 
 enum { FIXTURE_BROKERS = 8, FIXTURE_NODE = 100 };

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "broker/controller/controller.h"
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"

@@ -1,7 +1,7 @@
 /* Tests broker registration, fencing, leader failover and controlled shutdown. */
 #include "tests/unit/controller/fixture.h"
 
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 
 static const struct image *image_of(const struct fixture *fixture)
 {

@@ -3,7 +3,7 @@
  * acknowledged records must not be elected unless the partition is marked as recovering. */
 #include "tests/support/rng.h"
 #include "tests/unit/controller/durability_checker.h"
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 
 enum { STEPS = 400, SEEDS = 200, HELD = 6 };
 

@@ -2,7 +2,7 @@
  * that partition. */
 #include "tests/unit/controller/fixture.h"
 
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 
 /* Brokers 1 and 2 have one log directory each. Topic "alone" is on broker 1. Topics "both" and
  * "last" are on both brokers, but only broker 1 is in the ISR of "last". */

@@ -1,7 +1,7 @@
 /* Tests enabling and disabling eligible leader replicas (KIP-966), and the feature's restrictions
  * on min.insync.replicas. */
 #include "tests/unit/controller/elr_fixture.h"
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 
 enum { ALTER_CONFIGS = 33, UPDATE = 57, UP = 1, DOWN = 2 };
 #define ELR "eligible.leader.replicas.version"

@@ -1,7 +1,7 @@
 /* Tests UpdateFeatures and UnregisterBroker. */
 #include "broker/controller/controller_internal.h"
 #include "tests/unit/controller/fixture.h"
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 
 enum { UPDATE = 57, UNREGISTER = 64, UP = 1, DOWN = 2, UNSAFE = 3, V0_DOWNGRADE = 0 };
 

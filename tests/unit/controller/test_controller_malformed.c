@@ -1,6 +1,6 @@
 /* Tests malformed and oversized requests, and failures to append to the metadata log. */
 #include "tests/unit/controller/elr_fixture.h"
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 #include "common/base/utf8.h"
 
 enum { UPDATE_FEATURES = 57, INCREMENTAL = 44 };

@@ -8,7 +8,7 @@
 
 #include "broker/metadata/image.h"
 #include "common/wire/messages.h"
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 #include "tests/unit/metadata/broker_index_checker.h"
 
 enum { BROKERS = 6, TOPICS = 5, PARTITIONS = 1300, STEPS = 3000, CLONES = 8 };

@@ -11,7 +11,7 @@
 #include "broker/metadata/image.h"
 #include "tests/support/rng.h"
 #include "common/wire/messages.h"
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 #include "tests/support/metadata_inspect.h"
 
 static int64_t next_offset;

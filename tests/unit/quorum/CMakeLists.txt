@@ -2,7 +2,7 @@ unit_test(test_quorum_lifecycle
   SOURCES test_quorum_lifecycle.c node_fixture.c
   USES quorum controller metadata_inspect metadata log simenv env wire base)
 # The cluster fixture sends its requests through the server's real quorum client.
-set(cluster cluster_fixture.c cluster_listener.c cluster_snapshots.c cluster_voters.c
+set(cluster cluster_fixture.c cluster_fixture_listener.c cluster_fixture_snapshots.c cluster_fixture_voters.c
   ${PROJECT_SOURCE_DIR}/broker/server/quorum_client.c
   ${PROJECT_SOURCE_DIR}/broker/server/node_client.c)
 unit_test(test_quorum_multi_voter

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "tests/unit/quorum/cluster_listener.h"
-#include "tests/unit/quorum/cluster_snapshots.h"
-#include "tests/unit/quorum/cluster_voters.h"
+#include "tests/unit/quorum/cluster_fixture_listener.h"
+#include "tests/unit/quorum/cluster_fixture_snapshots.h"
+#include "tests/unit/quorum/cluster_fixture_voters.h"
 
 static const char *const hosts[CLUSTER_MAX] = {"10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4",
                                                "10.0.0.5", "10.0.0.6", "10.0.0.7"};

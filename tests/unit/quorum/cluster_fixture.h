@@ -80,7 +80,7 @@ struct cluster {
     struct sim *sim;
     int voters;
     int count;                              /* number of voters plus observers */
-    bool dynamic;                           /* uses kraft.version 1; see cluster_voters.h */
+    bool dynamic;                           /* uses kraft.version 1; see cluster_fixture_voters.h */
     bool may_join;                          /* observers are controllers and can become voters */
     bool auto_join;                         /* controller.quorum.auto.join.enable */
     struct cluster_voters committed_voters; /* the latest committed voter set */

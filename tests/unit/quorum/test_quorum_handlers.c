@@ -3,7 +3,7 @@
 
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
-#include "tests/unit/quorum/cluster_voters.h"
+#include "tests/unit/quorum/cluster_fixture_voters.h"
 
 static struct cluster cluster;
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "common/wire/kafka_error.h"
-#include "tests/unit/quorum/cluster_voters.h"
+#include "tests/unit/quorum/cluster_fixture_voters.h"
 
 enum { SEEDS = 24, ACTIONS = 60, OTHERS = 3 };
 

@@ -2,7 +2,7 @@
  * kraft.version upgrade. */
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
-#include "tests/unit/quorum/cluster_voters.h"
+#include "tests/unit/quorum/cluster_fixture_voters.h"
 
 static struct cluster cluster;
 static struct voter_change request;

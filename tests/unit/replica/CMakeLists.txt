@@ -1,17 +1,17 @@
-unit_test(test_replica SOURCES test_replica.c fixture.c ../metadata/records.c
+unit_test(test_replica SOURCES test_replica.c fixture.c ../metadata/record_builders.c
   USES coordinator replica log metadata simenv env wire base)
 set(CLUSTER cluster.c cluster_transport.c cluster_handlers.c cluster_controller.c cluster_check.c
-  ../metadata/records.c)
+  ../metadata/record_builders.c)
 unit_test(test_replication_chaos SOURCES test_replication_chaos.c ${CLUSTER}
   USES replica log metadata simenv env wire base)
 unit_test(test_replication SOURCES test_replication.c ${CLUSTER}
   USES replica log metadata simenv env wire base)
 unit_test(test_throttle SOURCES test_throttle.c USES replica log metadata env wire base)
-unit_test(test_follower_edge_cases SOURCES test_follower_edge_cases.c fixture.c ../metadata/records.c
+unit_test(test_follower_edge_cases SOURCES test_follower_edge_cases.c fixture.c ../metadata/record_builders.c
   USES coordinator replica log metadata simenv env wire base)
-unit_test(test_replica_disk_full SOURCES test_replica_disk_full.c fixture.c ../metadata/records.c
+unit_test(test_replica_disk_full SOURCES test_replica_disk_full.c fixture.c ../metadata/record_builders.c
   USES coordinator replica log metadata simenv env wire base)
-unit_test(test_isr SOURCES test_isr.c fixture.c ../metadata/records.c
+unit_test(test_isr SOURCES test_isr.c fixture.c ../metadata/record_builders.c
   USES coordinator replica log metadata simenv env wire base)
-unit_test(test_replica_random_lifecycle SOURCES test_replica_random_lifecycle.c fixture.c ../metadata/records.c
+unit_test(test_replica_random_lifecycle SOURCES test_replica_random_lifecycle.c fixture.c ../metadata/record_builders.c
   USES coordinator replica log metadata simenv env wire base)

@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 #include "broker/replica/replica.h"
 #include "common/base/mem.h"
 #include "tests/support/rng.h"

@@ -1,6 +1,6 @@
 /* A fake controller that handles fencing, leader election and ISR changes. It writes real metadata
  * records, which the brokers apply after a random delay. */
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 #include "tests/unit/replica/cluster.h"
 
 static void commit(struct cluster *c, struct record_list *list)

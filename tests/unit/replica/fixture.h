@@ -15,7 +15,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 #include "tests/sim/env/sim.h"
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 
 struct groups;
 

@@ -1,7 +1,7 @@
 /* Serialisation of metadata records. As in Kafka's MetadataRecordSerde, the body is preceded by a
  * frame of three unsigned varints: frame version (1), record type and record version. */
-#ifndef BROKER_METADATA_RECORD_H
-#define BROKER_METADATA_RECORD_H
+#ifndef BROKER_METADATA_RECORD_SERDE_H
+#define BROKER_METADATA_RECORD_SERDE_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "tests/unit/quorum/cluster_voters.h"
+#include "tests/unit/quorum/cluster_fixture_voters.h"
 
 #include "common/wire/batch.h"
 

@@ -1,6 +1,6 @@
 /* The cluster fixture's controller listeners. */
-#ifndef TESTS_UNIT_QUORUM_CLUSTER_LISTENER_H
-#define TESTS_UNIT_QUORUM_CLUSTER_LISTENER_H
+#ifndef TESTS_UNIT_QUORUM_CLUSTER_FIXTURE_LISTENER_H
+#define TESTS_UNIT_QUORUM_CLUSTER_FIXTURE_LISTENER_H
 
 #include "tests/unit/quorum/cluster_fixture.h"
 

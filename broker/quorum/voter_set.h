@@ -1,7 +1,7 @@
 /* Internal interface for voter sets, their history and the peer table. quorum_internal.h includes
  * this file. */
-#ifndef BROKER_QUORUM_VOTERS_H
-#define BROKER_QUORUM_VOTERS_H
+#ifndef BROKER_QUORUM_VOTER_SET_H
+#define BROKER_QUORUM_VOTER_SET_H
 
 #include "broker/quorum/quorum_internal.h"
 

@@ -1,6 +1,6 @@
 /* Snapshot support for the cluster fixture. */
-#ifndef TESTS_UNIT_QUORUM_CLUSTER_SNAPSHOTS_H
-#define TESTS_UNIT_QUORUM_CLUSTER_SNAPSHOTS_H
+#ifndef TESTS_UNIT_QUORUM_CLUSTER_FIXTURE_SNAPSHOTS_H
+#define TESTS_UNIT_QUORUM_CLUSTER_FIXTURE_SNAPSHOTS_H
 
 #include "tests/unit/quorum/cluster_fixture.h"
 

@@ -1,4 +1,4 @@
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 
 #include <inttypes.h>
 

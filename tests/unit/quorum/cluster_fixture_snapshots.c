@@ -1,6 +1,6 @@
 /* The cluster fixture's snapshots list the offsets and CRC of every committed batch, so that a
  * loaded snapshot can be compared with the committed log. */
-#include "tests/unit/quorum/cluster_snapshots.h"
+#include "tests/unit/quorum/cluster_fixture_snapshots.h"
 
 #include "common/wire/batch.h"
 

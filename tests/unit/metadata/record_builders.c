@@ -1,4 +1,4 @@
-#include "tests/unit/metadata/records.h"
+#include "tests/unit/metadata/record_builders.h"
 
 #include <string.h>
 

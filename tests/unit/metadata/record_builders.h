@@ -1,8 +1,8 @@
 /* Builds metadata records and batches for tests. */
-#ifndef TESTS_UNIT_METADATA_RECORDS_H
-#define TESTS_UNIT_METADATA_RECORDS_H
+#ifndef TESTS_UNIT_METADATA_RECORD_BUILDERS_H
+#define TESTS_UNIT_METADATA_RECORD_BUILDERS_H
 
-#include "broker/metadata/record.h"
+#include "broker/metadata/record_serde.h"
 #include "common/base/uuid.h"
 
 void put_topic(struct record_list *list, const char *name, struct uuid id);

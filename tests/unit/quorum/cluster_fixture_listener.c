@@ -1,5 +1,5 @@
 /* A minimal controller listener that decodes requests and passes them to a member's quorum. */
-#include "tests/unit/quorum/cluster_listener.h"
+#include "tests/unit/quorum/cluster_fixture_listener.h"
 
 struct reply {
     struct list node; /* in conn->replies, in request order */

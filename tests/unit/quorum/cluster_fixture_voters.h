@@ -1,8 +1,8 @@
 /* Dynamic voters (KIP-853) for the cluster fixture. It adds two invariants: consecutive committed
  * voter sets differ by at most one voter, and the high watermark advances only to an offset that a
  * majority has fsynced. */
-#ifndef TESTS_UNIT_QUORUM_CLUSTER_VOTERS_H
-#define TESTS_UNIT_QUORUM_CLUSTER_VOTERS_H
+#ifndef TESTS_UNIT_QUORUM_CLUSTER_FIXTURE_VOTERS_H
+#define TESTS_UNIT_QUORUM_CLUSTER_FIXTURE_VOTERS_H
 
 #include "tests/unit/quorum/cluster_fixture.h"
 

@@ -1,7 +1,7 @@
 /* The state of each part of the quorum: roles, peers, inbound requests, snapshots and the
  * quorum-state file. struct quorum in quorum_internal.h combines them. */
-#ifndef BROKER_QUORUM_STATE_H
-#define BROKER_QUORUM_STATE_H
+#ifndef BROKER_QUORUM_STATE_TYPES_H
+#define BROKER_QUORUM_STATE_TYPES_H
 
 #include "broker/env/task.h"
 #include "broker/quorum/quorum.h"
