@@ -7,7 +7,7 @@ else()
   set(calls syscalls_posix.c)
 endif()
 module(net
-  SOURCES addr.c ${calls} conn.c connect.c layers.c listen.c net.c output.c
+  SOURCES addr.c ${calls} conn.c connect.c tls_socks_handshake.c listen.c net.c send_queue.c
   USES wire base
   LINKS PkgConfig::LIBUV)
 

@@ -8,7 +8,7 @@
 
 #include "common/base/min_heap.h"
 #include "common/base/list.h"
-#include "common/net/layer.h"
+#include "common/net/handshake_layer.h"
 #include "common/net/net.h"
 #include "common/wire/frame.h"
 

@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "common/net/layer.h"
+#include "common/net/handshake_layer.h"
 
 /* Creates a layer that tunnels to `host`, an IP address or a name of up to 255 bytes. */
 struct net_layer *net_socks_layer(const char *host, uint16_t port);

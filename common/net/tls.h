@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "common/base/err.h"
-#include "common/net/layer.h"
+#include "common/net/handshake_layer.h"
 
 struct net_tls;
 

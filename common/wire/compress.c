@@ -10,7 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/wire.h"
-#include "common/wire/xerial.h"
+#include "common/wire/snappy_framing.h"
 
 enum { BLOCK_BYTES = 32 << 10, GZIP_WINDOW_BITS = 15 + 16, KAFKA_LZ4_DEFAULT_LEVEL = 9 };
 

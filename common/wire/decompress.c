@@ -11,7 +11,7 @@
 #include "common/base/mem.h"
 #include "common/wire/compress.h"
 #include "common/wire/wire.h"
-#include "common/wire/xerial.h"
+#include "common/wire/snappy_framing.h"
 
 enum { CHUNK_BYTES = 64 << 10, GZIP_WINDOW_BITS = 15 + 16, ZSTD_WINDOW_LOG_LIMIT = 27 };
 

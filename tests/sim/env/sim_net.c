@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "tests/sim/env/sim_link.h"
+#include "tests/sim/env/sim_tcp_connection.h"
 
 enum { CONNECT_RETRY_US = 500000, FIRST_FREE_PORT = 32768 };
 

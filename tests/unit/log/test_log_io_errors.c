@@ -3,7 +3,7 @@
  * must find all durable data. ENOSPC is fatal only during an fsync.
  *
  * The log distinguishes three errors: EIO (which includes EMFILE and ENOMEM), EROFS and ENOSPC.
- * Short writes and EINTR are handled in broker/os and tested in tests/env_contract. */
+ * Short writes and EINTR are handled in broker/os and tested in tests/real_and_simulated_io. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* The contract suite on the simulated env, under several seeds. */
-#include "tests/env_contract/suite.h"
+#include "tests/real_and_simulated_io/shared_tests.h"
 #include "tests/sim/env/sim.h"
 
 #include <stdio.h>

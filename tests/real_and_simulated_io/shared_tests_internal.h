@@ -1,6 +1,6 @@
 /* Helpers shared by the env contract tests. */
-#ifndef TESTS_ENV_CONTRACT_SUITE_INTERNAL_H
-#define TESTS_ENV_CONTRACT_SUITE_INTERNAL_H
+#ifndef TESTS_REAL_AND_SIMULATED_IO_SHARED_TESTS_INTERNAL_H
+#define TESTS_REAL_AND_SIMULATED_IO_SHARED_TESTS_INTERNAL_H
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "tests/env_contract/suite.h"
+#include "tests/real_and_simulated_io/shared_tests.h"
 
 struct suite_test {
     const char *name;

@@ -2,8 +2,8 @@
  *
  * Each implementation supplies a factory, and suite_run creates a fresh fixture per test. Tests
  * wait for conditions with a generous timeout instead of assuming how long an operation takes. */
-#ifndef TESTS_ENV_CONTRACT_SUITE_H
-#define TESTS_ENV_CONTRACT_SUITE_H
+#ifndef TESTS_REAL_AND_SIMULATED_IO_SHARED_TESTS_H
+#define TESTS_REAL_AND_SIMULATED_IO_SHARED_TESTS_H
 
 #include "broker/env/env.h"
 

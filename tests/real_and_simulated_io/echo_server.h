@@ -3,8 +3,8 @@
  *
  * The file holds records of {int32 size, uint32 crc32c, bytes}; a torn tail is truncated at
  * startup. Frames that arrive during a write are batched into the next one (group commit). */
-#ifndef TESTS_ENV_CONTRACT_ECHO_H
-#define TESTS_ENV_CONTRACT_ECHO_H
+#ifndef TESTS_REAL_AND_SIMULATED_IO_ECHO_SERVER_H
+#define TESTS_REAL_AND_SIMULATED_IO_ECHO_SERVER_H
 
 #include "broker/env/env.h"
 

@@ -1,6 +1,6 @@
 /* Runs the echo server and several clients in a single env. */
-#include "tests/env_contract/echo.h"
-#include "tests/env_contract/suite_internal.h"
+#include "tests/real_and_simulated_io/echo_server.h"
+#include "tests/real_and_simulated_io/shared_tests_internal.h"
 
 enum { CLIENTS = 4, FRAMES = 150 };
 

@@ -1,5 +1,5 @@
 /* Contract tests for the blocking file API, env_fs. Each test body runs inside a job. */
-#include "tests/env_contract/suite_internal.h"
+#include "tests/real_and_simulated_io/shared_tests_internal.h"
 
 enum { WRITE_NEW = ENV_OPEN_WRITE | ENV_OPEN_CREATE, MEGABYTE = 1 << 20 };
 

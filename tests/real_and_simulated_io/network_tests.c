@@ -1,5 +1,5 @@
 /* Contract tests for listening, connecting and framing. The client and server share one env. */
-#include "tests/env_contract/suite_internal.h"
+#include "tests/real_and_simulated_io/shared_tests_internal.h"
 
 enum { MAX_FRAME = 8 << 20, FRAMES_KEPT = 512 };
 

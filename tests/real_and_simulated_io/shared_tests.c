@@ -1,6 +1,6 @@
-#include "tests/env_contract/suite.h"
+#include "tests/real_and_simulated_io/shared_tests.h"
 
-#include "tests/env_contract/suite_internal.h"
+#include "tests/real_and_simulated_io/shared_tests_internal.h"
 
 int suite_depth;
 

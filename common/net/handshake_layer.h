@@ -3,8 +3,8 @@
  *
  * After the socket connects, the layers perform their handshakes in the order in which they were
  * added. The `connected` event follows the last handshake. No operation blocks. */
-#ifndef COMMON_NET_LAYER_H
-#define COMMON_NET_LAYER_H
+#ifndef COMMON_NET_HANDSHAKE_LAYER_H
+#define COMMON_NET_HANDSHAKE_LAYER_H
 
 #include <stdbool.h>
 #include <stddef.h>

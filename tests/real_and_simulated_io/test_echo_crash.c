@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
-#include "tests/env_contract/echo.h"
+#include "tests/real_and_simulated_io/echo_server.h"
 #include "tests/sim/env/sim.h"
 
 enum { CLIENTS = 2, PORT = 9092 };

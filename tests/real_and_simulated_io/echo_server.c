@@ -2,7 +2,7 @@
  * starts the next job.
  * Failure modes: after a failed write or sync, the server drops queued frames and closes any
  * connection that sends another. */
-#include "tests/env_contract/echo.h"
+#include "tests/real_and_simulated_io/echo_server.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "tests/sim/env/sim_link.h"
+#include "tests/sim/env/sim_tcp_connection.h"
 
 enum { WINDOW_BYTES = 256 * 1024, SEGMENT_BYTES = 64 * 1024, RETRY_US = 200000 };
 

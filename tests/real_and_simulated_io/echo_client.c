@@ -2,7 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "tests/env_contract/echo.h"
+#include "tests/real_and_simulated_io/echo_server.h"
 
 enum { WINDOW = 16, RECONNECT_MS = 20 };
 

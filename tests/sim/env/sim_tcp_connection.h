@@ -1,6 +1,6 @@
 /* A simulated connection: two endpoints and the packets in flight between them. */
-#ifndef TESTS_SIM_ENV_SIM_LINK_H
-#define TESTS_SIM_ENV_SIM_LINK_H
+#ifndef TESTS_SIM_ENV_SIM_TCP_CONNECTION_H
+#define TESTS_SIM_ENV_SIM_TCP_CONNECTION_H
 
 #include "tests/sim/env/sim_internal.h"
 

@@ -6,7 +6,7 @@
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "tests/env_contract/suite.h"
+#include "tests/real_and_simulated_io/shared_tests.h"
 
 struct real {
     struct env_fixture fixture; /* Must be the first member. */
