@@ -33,7 +33,8 @@ enum { API_DECODED_MAX_BYTES = 64 << 20 };
 
 enum api_listener { API_BROKER = 1, API_CONTROLLER = 2 };
 
-/* The number of rejected producer batches that the sequence guard (sequence_guard.c) remembers. */
+/* The number of rejected producer batches that the sequence guard (producer_sequence_guard.c)
+ * remembers. */
 enum { SEQUENCE_GUARD_MAX = 256 };
 
 struct sequence_guard_key {

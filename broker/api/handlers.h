@@ -27,7 +27,7 @@ void *api_response(struct request *request);
 struct replica *api_replica(struct request *request, const struct image_topic *topic, bool by_id,
                             int32_t partition, int16_t *error);
 /* The sequence guard keeps an idempotent producer's batches in order after a retriable error; see
- * sequence_guard.c. Times come from the monotonic clock. */
+ * producer_sequence_guard.c. Times come from the monotonic clock. */
 uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id);
 void sequence_guard_add(struct sequence_guard *refused, const struct sequence_guard_key *key,
                         int32_t sequence, int64_t now_ms);

@@ -5,7 +5,7 @@
  * watermark, which is unavailable just after an election (KIP-207). For the debugging replica id
  * -2, any replica returns its log end offset; tools use this to measure follower lag. */
 #include "broker/api/handlers.h"
-#include "broker/api/validation_job.h"
+#include "broker/api/batch_validation_job.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 

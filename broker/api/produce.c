@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #include "broker/api/handlers.h"
-#include "broker/api/validation_job.h"
+#include "broker/api/batch_validation_job.h"
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 
@@ -303,8 +303,8 @@ static bool reports_log_start(int16_t error)
 }
 
 /* Appends or rejects the next part. `result` is NULL if the part failed before validation. A log
- * accepts any sequence from an unknown producer, so sequence_guard.c enforces that producer's
- * order. */
+ * accepts any sequence from an unknown producer, so producer_sequence_guard.c enforces that
+ * producer's order. */
 static void complete_next_part(struct produce *produce, const struct validation_result *result)
 {
     struct produce_part *part = &produce->parts[produce->next_part];

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "broker/config/config_internal.h"
-#include "broker/config/tables.h"
+#include "broker/config/settings_tables.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 

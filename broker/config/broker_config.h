@@ -1,7 +1,7 @@
 /* Broker and topic settings, with the names, types and defaults of Apache Kafka 4.4.0.
  *
  * One table holds every key of Kafka's KafkaConfig and another every key of its LogConfig. Each
- * setting is implemented, ignored or unsupported; table_macros.h defines these classes.
+ * setting is implemented, ignored or unsupported; settings_table_macros.h defines these classes.
  *
  * Call broker_settings_new, settings_load, broker_settings_set and broker_settings_check in that
  * order. Read values that have no parsed field with the getters of common/base/config.h. */

@@ -136,9 +136,10 @@ enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env
  * those writes: the kernel may forget the write-back error of a closed file.
  *
  * A failed sync may have lost data and cannot be retried. The kernel reports the error to one
- * caller only, so env repeats it (sync_tracker.h): concurrent and later syncs of the same file by
- * this process fail too, through any handle, until the file is opened with ENV_OPEN_TRUNCATE.
- * An error consumed by another process before the file was opened is not reported. */
+ * caller only, so env repeats it (fsync_error_tracker.h): concurrent and later syncs of the same
+ * file by this process fail too, through any handle, until the file is opened with
+ * ENV_OPEN_TRUNCATE. An error consumed by another process before the file was opened is not
+ * reported. */
 enum err env_fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text);
 enum err env_fs_truncate(struct env_fs *fs, struct env_file *file, int64_t size,
                          struct err_text *text);

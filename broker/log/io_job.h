@@ -2,7 +2,7 @@
 #ifndef BROKER_LOG_IO_JOB_H
 #define BROKER_LOG_IO_JOB_H
 
-#include "broker/env/task.h"
+#include "broker/env/worker_task.h"
 
 struct task {
     struct env_task base;

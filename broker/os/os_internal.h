@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <uv.h>
 
-#include "broker/env/sync_tracker.h"
+#include "broker/env/fsync_error_tracker.h"
 #include "broker/os/os.h"
 #include "common/net/net.h"
 

@@ -3,7 +3,7 @@
 #ifndef BROKER_QUORUM_STATE_TYPES_H
 #define BROKER_QUORUM_STATE_TYPES_H
 
-#include "broker/env/task.h"
+#include "broker/env/worker_task.h"
 #include "broker/quorum/quorum.h"
 
 enum {

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "broker/server/metadata_support.h"
+#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 

@@ -17,7 +17,7 @@
  * leaderships and the other brokers have seen the change. If several nodes stop together, the
  * active controller stops last. The broker stops anyway after SHUTDOWN_SILENCE_MS without a
  * response, or after SHUTDOWN_MAX_MS in total. */
-#include "broker/server/metadata_support.h"
+#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 

@@ -13,7 +13,7 @@
 
 #include "broker/server/server_internal.h"
 #include "broker/server/quorum_client.h"
-#include "broker/server/voter_query.h"
+#include "broker/server/query_all_voters.h"
 #include "common/base/mem.h"
 
 enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320, FIRST_WARNING_MS = 2000, ENDPOINT_CONTROLLERS = 2 };

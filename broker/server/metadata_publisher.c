@@ -4,7 +4,7 @@
  * registration, the whole image is published, and after that each committed batch. */
 
 #include "broker/server/endpoint_verifier.h"
-#include "broker/server/metadata_support.h"
+#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

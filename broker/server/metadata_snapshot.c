@@ -1,5 +1,5 @@
 /* Loads the metadata image from the quorum's snapshots, and writes it to them. */
-#include "broker/server/metadata_support.h"
+#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 

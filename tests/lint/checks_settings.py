@@ -6,7 +6,7 @@ from tree import Finding
 
 MODULE = "broker/config/"
 SYNONYMS = MODULE + "topic_config.c"
-NOT_READERS = (MODULE + "table_", MODULE + "validate.c")
+NOT_READERS = (MODULE + "settings_", MODULE + "validate.c")
 ROW = re.compile(r"^    (?:TEXT|CHOICE|NUMBER|REAL)\(\"([a-zA-Z0-9._]+)\"")
 STRING_LITERAL = re.compile(r'"(?:[^"\\]|\\.)*"')
 KEY = re.compile(r'"([a-zA-Z0-9._]+)"')
@@ -17,7 +17,7 @@ PAIR = re.compile(r'\{"([a-zA-Z0-9._]+)",\s*\{((?:\s*\{"[^"]+",[^}]*\},?)+)\}')
 def rows(tree):
     """Yields (path, line, key, support status) for each entry in the settings tables."""
     for path in tree.c_files():
-        if not path.startswith(MODULE + "table_"):
+        if not path.startswith(MODULE + "settings_"):
             continue
         at = None
         for number, line in tree.lines(path):

@@ -75,13 +75,13 @@ class LintTest(unittest.TestCase):
     def test_settings(self):
         rows = '    TEXT("a.b", BOOL, "true", IMPLEMENTED, 0,\n         "Is IGNORED."),\n'
         rows += '    NUMBER("c.d", INT, "1", 0, 9, "ms",\n           IGNORED, 0, "Is IMPLEMENTED."),\n'
-        self.write("broker/config/table_x.c", rows)
-        self.expect(("setting", "broker/config/table_x.c", 1))
+        self.write("broker/config/settings_x.c", rows)
+        self.expect(("setting", "broker/config/settings_x.c", 1))
         self.add("broker/high/high.c", '/* */ const char *high[] = {"c.d", "e.f"};\n')
         self.write("broker/config/topic_config.c", '    {"e.f", {{"a.b", 1}}},\n')
-        self.expect(("setting", "broker/config/table_x.c", 1))
+        self.expect(("setting", "broker/config/settings_x.c", 1))
         self.add("broker/high/high.c", 'const char *higher[] = {\n    "e.f",\n    "c.d",\n};\n')
-        self.expect(("setting", "broker/config/table_x.c", 3))
+        self.expect(("setting", "broker/config/settings_x.c", 3))
 
     def test_extern(self):
         self.add("broker/high/high.c", "extern int somewhere;\n/* extern is a word here */\n")

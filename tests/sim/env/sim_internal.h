@@ -2,7 +2,7 @@
 #ifndef TESTS_SIM_ENV_SIM_INTERNAL_H
 #define TESTS_SIM_ENV_SIM_INTERNAL_H
 
-#include "broker/env/sync_tracker.h"
+#include "broker/env/fsync_error_tracker.h"
 #include "common/wire/frame.h"
 #include "tests/sim/env/sim.h"
 

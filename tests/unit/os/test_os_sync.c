@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "broker/env/sync_tracker.h"
+#include "broker/env/fsync_error_tracker.h"
 #include "broker/os/os.h"
 
 static const char *release = "5.8.0";

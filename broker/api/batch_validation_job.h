@@ -1,7 +1,7 @@
 /* Validates produced batches on a worker thread. Private to the api module; event-loop thread only.
  * A job holds its own reference to the request's frame, so it may outlive the request. */
-#ifndef BROKER_API_VALIDATION_JOB_H
-#define BROKER_API_VALIDATION_JOB_H
+#ifndef BROKER_API_BATCH_VALIDATION_JOB_H
+#define BROKER_API_BATCH_VALIDATION_JOB_H
 
 #include "broker/api/api.h"
 #include "broker/log/validator.h"

@@ -1,5 +1,5 @@
 /* Both lists are short: one call per worker thread, and failures take a log directory offline. */
-#include "broker/env/sync_tracker.h"
+#include "broker/env/fsync_error_tracker.h"
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"

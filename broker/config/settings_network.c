@@ -1,7 +1,7 @@
 /* Broker settings: sockets, requests, quotas and metrics. Sorted by name. */
-#include "broker/config/tables.h"
+#include "broker/config/settings_tables.h"
 
-#include "broker/config/table_macros.h"
+#include "broker/config/settings_table_macros.h"
 
 const struct setting_def table_server[] = {
     TEXT("advertised.listeners", LIST, NULL, IMPLEMENTED, 0,

@@ -9,8 +9,8 @@
  * Calls still run in parallel, but a successful call waits for the overlapping calls on the same
  * target, and fails if any call on that target has failed. Different targets never wait for each
  * other, so partition logs cannot delay the metadata log. All functions are thread-safe. */
-#ifndef BROKER_ENV_SYNC_TRACKER_H
-#define BROKER_ENV_SYNC_TRACKER_H
+#ifndef BROKER_ENV_FSYNC_ERROR_TRACKER_H
+#define BROKER_ENV_FSYNC_ERROR_TRACKER_H
 
 #include "broker/env/env.h"
 

@@ -1,5 +1,5 @@
 /* Allocation, completion and cleanup of owned worker jobs. */
-#include "broker/env/task.h"
+#include "broker/env/worker_task.h"
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"

@@ -1,7 +1,7 @@
 /* Broker settings: TLS, SASL, delegation tokens and authorization. Sorted by name. */
-#include "broker/config/tables.h"
+#include "broker/config/settings_tables.h"
 
-#include "broker/config/table_macros.h"
+#include "broker/config/settings_table_macros.h"
 
 const struct setting_def table_security[] = {
     TEXT("allow.everyone.if.no.acl.found", BOOL, "false", IGNORED, UNLISTED,

@@ -1,7 +1,7 @@
 /* Topic settings, sorted by name. Their broker-level synonyms are in topic_config.c. */
-#include "broker/config/tables.h"
+#include "broker/config/settings_tables.h"
 
-#include "broker/config/table_macros.h"
+#include "broker/config/settings_table_macros.h"
 
 const struct setting_def table_topic[] = {
     CHOICE("cleanup.policy", LIST, "delete", "compact|delete", IMPLEMENTED, 0,

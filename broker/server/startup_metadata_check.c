@@ -10,9 +10,9 @@
  * supported ones; metadata_publisher.c checks again once the node has caught up. */
 #include "broker/metadata/record_serde.h"
 #include "broker/server/bootstrap_checkpoint.h"
-#include "broker/server/metadata_support.h"
+#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
-#include "broker/server/voter_query.h"
+#include "broker/server/query_all_voters.h"
 #include "common/base/mem.h"
 
 struct node_preflight {

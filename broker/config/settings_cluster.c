@@ -1,7 +1,7 @@
 /* Broker settings: the node, its quorum and its replicas. Sorted by name. */
-#include "broker/config/tables.h"
+#include "broker/config/settings_tables.h"
 
-#include "broker/config/table_macros.h"
+#include "broker/config/settings_table_macros.h"
 
 const struct setting_def table_cluster[] = {
     NUMBER("alter.log.dirs.replication.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,

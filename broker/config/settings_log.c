@@ -1,7 +1,7 @@
 /* Broker settings: logs and topics. Sorted by name. */
-#include "broker/config/tables.h"
+#include "broker/config/settings_tables.h"
 
-#include "broker/config/table_macros.h"
+#include "broker/config/settings_table_macros.h"
 
 const struct setting_def table_log[] = {
     TEXT("auto.create.topics.enable", BOOL, "true", IMPLEMENTED, 0,

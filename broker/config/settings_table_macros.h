@@ -1,4 +1,4 @@
-/* Macros for the rows of table_*.c. The range 0, 0 means the full range of the type.
+/* Macros for the rows of settings_*.c. The range 0, 0 means the full range of the type.
  *
  * Every row is in one of three classes:
  *   IMPLEMENTED          The broker acts on the value.
@@ -7,8 +7,8 @@
  *                        Reclassify a feature's rows when implementing the feature.
  *   UNSUPPORTED(reason)  A value other than the default asks for security, a policy, a limit or a
  *                        data guarantee that the broker would not provide, and is rejected. */
-#ifndef BROKER_CONFIG_TABLE_MACROS_H
-#define BROKER_CONFIG_TABLE_MACROS_H
+#ifndef BROKER_CONFIG_SETTINGS_TABLE_MACROS_H
+#define BROKER_CONFIG_SETTINGS_TABLE_MACROS_H
 
 #include "common/base/config.h"
 

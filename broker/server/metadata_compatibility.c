@@ -1,4 +1,4 @@
-#include "broker/server/metadata_support.h"
+#include "broker/server/metadata_compatibility.h"
 
 #include <string.h>
 

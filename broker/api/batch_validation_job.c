@@ -1,6 +1,6 @@
 /* Runs validate_batch on the CPU thread pool. Each job has a queue of its own, so the jobs of
  * different connections run in parallel. */
-#include "broker/api/validation_job.h"
+#include "broker/api/batch_validation_job.h"
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"

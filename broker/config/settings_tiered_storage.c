@@ -1,7 +1,7 @@
 /* Broker settings: remote (tiered) storage. Sorted by name. */
-#include "broker/config/tables.h"
+#include "broker/config/settings_tables.h"
 
-#include "broker/config/table_macros.h"
+#include "broker/config/settings_table_macros.h"
 
 const struct setting_def table_remote[] = {
     TEXT("follower.fetch.last.tiered.offset.enable", BOOL, "false", IGNORED, CLUSTER,

@@ -2,8 +2,8 @@
  *
  * A task stays in its owner's list until it completes. The owner can therefore wait for the list
  * to drain before it closes, and can free unfinished tasks after a simulated crash. */
-#ifndef BROKER_ENV_TASK_H
-#define BROKER_ENV_TASK_H
+#ifndef BROKER_ENV_WORKER_TASK_H
+#define BROKER_ENV_WORKER_TASK_H
 
 #include "broker/env/env.h"
 

@@ -1,7 +1,7 @@
 /* Decides whether this build supports a cluster's metadata, and stops the node with exit code 3 and
  * a remedy if it does not. `source` is the subject of the message, such as "the cluster". */
-#ifndef BROKER_SERVER_METADATA_SUPPORT_H
-#define BROKER_SERVER_METADATA_SUPPORT_H
+#ifndef BROKER_SERVER_METADATA_COMPATIBILITY_H
+#define BROKER_SERVER_METADATA_COMPATIBILITY_H
 
 #include "broker/metadata/image.h"
 #include "common/wire/wire.h"

@@ -1,7 +1,7 @@
 /* Broker settings: groups, share groups and transactions. Sorted by name. */
-#include "broker/config/tables.h"
+#include "broker/config/settings_tables.h"
 
-#include "broker/config/table_macros.h"
+#include "broker/config/settings_table_macros.h"
 
 const struct setting_def table_group[] = {
     NUMBER("add.partitions.to.txn.retry.backoff.max.ms", INT, "100", 0, INT32_MAX, "ms", IGNORED, 0,

@@ -1,6 +1,6 @@
 /* The tables of setting definitions. Each ends with a row whose name is NULL. */
-#ifndef BROKER_CONFIG_TABLES_H
-#define BROKER_CONFIG_TABLES_H
+#ifndef BROKER_CONFIG_SETTINGS_TABLES_H
+#define BROKER_CONFIG_SETTINGS_TABLES_H
 
 #include "common/base/config.h"
 

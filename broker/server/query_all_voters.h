@@ -1,6 +1,6 @@
 /* Sends one request to every other configured controller, before this node's quorum is open. */
-#ifndef BROKER_SERVER_VOTER_QUERY_H
-#define BROKER_SERVER_VOTER_QUERY_H
+#ifndef BROKER_SERVER_QUERY_ALL_VOTERS_H
+#define BROKER_SERVER_QUERY_ALL_VOTERS_H
 
 #include "broker/env/env.h"
 #include "broker/config/broker_config.h"

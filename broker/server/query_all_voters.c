@@ -1,4 +1,4 @@
-#include "broker/server/voter_query.h"
+#include "broker/server/query_all_voters.h"
 
 #include <stdio.h>
 
