@@ -11,9 +11,9 @@
 #include "console/app/print_view_once.h"
 #include "console/app/options.h"
 #include "console/app/run_action.h"
-#include "console/cluster/config/context.h"
+#include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 
 static int print_help(const struct options *o)
 {

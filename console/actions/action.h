@@ -22,7 +22,7 @@
 #include "common/base/err.h"
 #include "console/model/model.h"
 #include "console/model/command_table.h"
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 
 enum {
     ACTION_TOPIC_BYTES = 250, /* Kafka limits topic names to 249 bytes. */

@@ -22,7 +22,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/journal_files.h"
 #include "console/model/clock.h"
-#include "console/model/json_text.h"
+#include "console/model/json_strings.h"
 
 enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };
 

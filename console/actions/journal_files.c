@@ -13,7 +13,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/model/clock.h"
-#include "console/model/json_text.h"
+#include "console/model/json_strings.h"
 
 enum { MAX_FILE_BYTES = 256 << 20, MAX_ROWS = 10000000, TRIES = 100 };
 

@@ -1,7 +1,7 @@
 #include "console/app/health_check.h"
 
 #include "console/app/print_view_once.h"
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 #include "console/app/json_output.h"
 
 enum { RECHECK_TIMEOUT_MS = 1500, RECHECK_INTERVAL_MS = 250 };

@@ -5,7 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/model/json_text.h"
+#include "console/model/json_strings.h"
 
 static json_t *number_of(int64_t value)
 {

@@ -9,7 +9,7 @@
 #include "common/base/config.h"
 #include "console/model/clock.h"
 #include "console/cluster/poller.h"
-#include "console/cluster/config/context.h"
+#include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
 
 enum { FIRST_REFRESH_MS = 300, REFRESH_INTERVAL_MS = 1000, MESSAGE_BYTES = 300 };

@@ -6,7 +6,7 @@
 
 #include "common/base/manpage.h"
 #include "console/cluster/config/client_config.h"
-#include "console/term/key_table.h"
+#include "console/term/key_bindings.h"
 #include "console/app/script_runner.h"
 #include "console/ui/ui.h"
 

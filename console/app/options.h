@@ -8,7 +8,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
-#include "console/cluster/config/context.h"
+#include "console/cluster/config/cluster_context.h"
 #include "console/model/command_table.h"
 #include "console/ui/views/view.h"
 

@@ -11,7 +11,7 @@
 #include "console/cluster/record_fetcher.h"
 #include "console/cluster/admin_client.h"
 #include "console/app/recording_playback.h"
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 #include "console/app/json_output.h"
 
 enum { ONCE_TOPIC_BYTES = 250 };

@@ -6,7 +6,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/list.h"
-#include "console/model/trends.h"
+#include "console/model/rate_and_lag_trends.h"
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/admin_client.h"
@@ -105,8 +105,8 @@ void poll_stage_begin(struct poll *p, enum stage stage);
 void poll_request_configs(struct poll *p);
 void poll_request_settings(struct poll *p);
 void poll_request_log_dirs(struct poll *p);
-/* Optional requests (poll_details.c) for eligible leader replicas, the sizes of replicas being
- * reassigned, and the records at a group's committed offsets. */
+/* Optional requests (poll_partition_details.c) for eligible leader replicas, the sizes of replicas
+ * being reassigned, and the records at a group's committed offsets. */
 void poll_request_eligible(struct poll *p);
 void poll_request_reassignment_sizes(struct poll *p);
 void poll_request_records(struct poll *p);

@@ -3,7 +3,7 @@
 #define CONSOLE_MOCK_HANDLERS_H
 
 #include "common/wire/messages.h"
-#include "console/mock/cluster.h"
+#include "console/mock/cluster_state.h"
 
 #define MOCK_HOST "127.0.0.1"
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 
 static const struct command table[] = {
     {"elect ", COMMAND_ELECT, 0, 1, "[TOPIC[:PARTITION]]",

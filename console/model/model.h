@@ -146,7 +146,7 @@ struct model_broker {
 /* A replica counts as unresponsive if its sample is this much older than the leader's. */
 enum { MODEL_UNRESPONSIVE_MS = 4000 };
 
-/* A replica's replication progress, computed from several snapshots (trends.h). */
+/* A replica's replication progress, computed from several snapshots (rate_and_lag_trends.h). */
 struct model_replica_progress {
     int64_t lag_ms; /* Time since the leader was at this replica's log end offset. */
     enum model_trend lag_trend;
@@ -173,7 +173,7 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
 struct model_topic;
 
 /* Rates are in thousandths of a record per second. They are MODEL_UNKNOWN until enough snapshots
- * have been taken (trends.h). */
+ * have been taken (rate_and_lag_trends.h). */
 struct model_partition {
     const struct model_topic *topic;
     int32_t partition;

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 
 #define TIME_FORMAT_USAGE "2h (ago), 14:30, 2026-12-18T14:30"
 

@@ -5,7 +5,7 @@
 #include <wchar.h>
 
 #include "common/base/assert.h"
-#include "console/term/key_table.h"
+#include "console/term/key_bindings.h"
 
 void prompt_open(struct prompt *p, char lead, const char *text, const char *(*word)(int index))
 {

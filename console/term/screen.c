@@ -16,8 +16,8 @@
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
-#include "console/term/key_table.h"
-#include "console/model/text.h"
+#include "console/term/key_bindings.h"
+#include "console/model/text_format.h"
 #include "console/term/tty.h"
 
 /* Curses key codes for the bracketed-paste delimiters that tty.c enables. */

@@ -35,9 +35,9 @@ int screen_rows(const struct screen *s);
 int screen_columns(const struct screen *s);
 
 enum screen_input { SCREEN_KEY, SCREEN_PASTED, SCREEN_EMPTY, SCREEN_GONE };
-/* Reads the next pending key (key_table.h). Call it until it returns SCREEN_EMPTY, because buffered
- * keys do not make the descriptor readable again. SCREEN_PASTED means that the key was pasted, and
- * SCREEN_GONE that the terminal has disconnected. */
+/* Reads the next pending key (key_bindings.h). Call it until it returns SCREEN_EMPTY, because
+ * buffered keys do not make the descriptor readable again. SCREEN_PASTED means that the key was
+ * pasted, and SCREEN_GONE that the terminal has disconnected. */
 enum screen_input screen_next_key(struct screen *s, int *key);
 /* Resizes the screen to the terminal's current size. */
 void screen_resized(struct screen *s);

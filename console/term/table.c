@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/model/model.h"
-#include "console/term/layout.h"
+#include "console/term/column_layout.h"
 #include "console/term/screen.h"
 
 void table_init(struct table *t, const struct column *columns, int column_count)

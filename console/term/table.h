@@ -11,9 +11,9 @@
 #include <stdio.h>
 
 #include "common/base/err.h"
-#include "console/term/key_table.h"
-#include "console/term/selection.h"
-#include "console/model/text.h"
+#include "console/term/key_bindings.h"
+#include "console/term/row_selection.h"
+#include "console/model/text_format.h"
 #include "console/term/theme.h"
 
 struct screen;

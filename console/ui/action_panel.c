@@ -6,7 +6,7 @@
 #include "common/base/assert.h"
 #include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
-#include "console/term/key_table.h"
+#include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
 
 struct lines {

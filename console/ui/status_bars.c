@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "console/term/screen.h"
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 #include "console/ui/ui.h"
 
 static void draw_title(const struct ui *ui, struct screen *s)

@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 #include "console/ui/action_dialog.h"
 #include "console/ui/ui_internal.h"
 

@@ -11,7 +11,7 @@
 
 #include "console/ui/action_panel.h"
 #include "console/model/model.h"
-#include "console/term/key_table.h"
+#include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
 #include "console/term/theme.h"
 #include "console/ui/views/view.h"

@@ -1,7 +1,7 @@
 /* Records the last hour of snapshots on disk for playback.
  *
  * Files are named FOLDER/<start time in ms>-<pid>.tape, have mode 0600, and roll every ten minutes
- * or 8 MiB. A file starts with a magic string. Each entry is a little-endian header (format.h)
+ * or 8 MiB. A file starts with a magic string. Each entry is a little-endian header (file_format.h)
  * followed by a snapshot (codec.h), compressed by zstd with the previous snapshot as dictionary.
  * Every 32nd snapshot is a keyframe, which has no dictionary.
  *

@@ -20,7 +20,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
 #include "console/model/recording/codec.h"
-#include "console/model/recording/format.h"
+#include "console/model/recording/file_format.h"
 #include "console/model/recording/redact.h"
 #include "console/model/recording/recording.h"
 

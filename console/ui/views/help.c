@@ -1,6 +1,6 @@
 /* The help view, generated from the key and command tables. */
 #include "console/model/command_table.h"
-#include "console/term/key_table.h"
+#include "console/term/key_bindings.h"
 #include "console/ui/views/view.h"
 
 enum { IS_KEY, IS_COMMAND }; /* The kind of row, stored in row_id.number. */

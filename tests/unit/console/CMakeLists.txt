@@ -1,25 +1,25 @@
 add_compile_definitions(GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 
-unit_test(test_console_input_output
-  SOURCES test_console_input_output.c fixture.c
+unit_test(test_console_formatting_and_prompt
+  SOURCES test_console_formatting_and_prompt.c cluster_snapshot_fixture.c
   USES console_app console_ui console_views console_term console_model base)
 
-foreach(test test_console_screens test_console_record_views test_console_safe_to_stop)
+foreach(test test_console_screens test_console_record_views test_console_broker_safe_to_stop)
   unit_test(${test}
-    SOURCES ${test}.c screen_fixture.c fixture.c
+    SOURCES ${test}.c screen_fixture.c cluster_snapshot_fixture.c
     USES console_ui console_views console_term console_model base)
 endforeach()
 
 unit_test(test_console_health
-  SOURCES test_console_health.c fixture.c
+  SOURCES test_console_health.c cluster_snapshot_fixture.c
   USES console_model base)
 
 unit_test(test_console_options
   SOURCES test_console_options.c
   USES console_app base)
 
-unit_test(test_console_layout
-  SOURCES test_console_layout.c
+unit_test(test_console_column_layout
+  SOURCES test_console_column_layout.c
   USES console_term console_model base)
 
 unit_test(test_console_record_page
@@ -27,7 +27,7 @@ unit_test(test_console_record_page
   USES console_ui console_model wire base)
 
 unit_test(test_console_keys
-  SOURCES test_console_keys.c fixture.c
+  SOURCES test_console_keys.c cluster_snapshot_fixture.c
   USES console_ui console_views console_term console_model base)
 
 unit_test(test_console_context
@@ -66,27 +66,27 @@ unit_test(test_console_resource_actions
   SOURCES test_console_resource_actions.c action_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_rebalance
-  SOURCES test_console_rebalance.c action_fixture.c bulk_fixture.c
+  SOURCES test_console_rebalance.c action_fixture.c bulk_action_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
-unit_test(test_console_evacuate
-  SOURCES test_console_evacuate.c action_fixture.c bulk_fixture.c
+unit_test(test_console_evacuate_leaders
+  SOURCES test_console_evacuate_leaders.c action_fixture.c bulk_action_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 unit_test(test_console_journal
-  SOURCES test_console_journal.c action_fixture.c bulk_fixture.c
+  SOURCES test_console_journal.c action_fixture.c bulk_action_fixture.c
   USES console_app console_actions console_ui console_model client wire base
   LINKS PkgConfig::JANSSON)
 unit_test(test_console_resume_undo
-  SOURCES test_console_resume_undo.c action_fixture.c bulk_fixture.c
+  SOURCES test_console_resume_undo.c action_fixture.c bulk_action_fixture.c
   USES console_app console_actions console_ui console_model client wire base)
 unit_test(test_console_reset_offsets
   SOURCES test_console_reset_offsets.c action_fixture.c group_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
-unit_test(test_console_reset_targets
-  SOURCES test_console_reset_targets.c action_fixture.c group_fixture.c
+unit_test(test_console_reset_offsets_targets
+  SOURCES test_console_reset_offsets_targets.c action_fixture.c group_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_playback
-  SOURCES test_console_playback.c fixture.c
+  SOURCES test_console_playback.c cluster_snapshot_fixture.c
   USES console_app console_recording console_ui console_model base)
 
 unit_test(test_console_trends
@@ -94,5 +94,5 @@ unit_test(test_console_trends
   USES console_model base)
 
 unit_test(test_console_recording
-  SOURCES test_console_recording.c fixture.c
+  SOURCES test_console_recording.c cluster_snapshot_fixture.c
   USES console_recording console_app console_ui console_views console_term console_model base)

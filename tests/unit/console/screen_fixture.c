@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "console/term/screen.h"
-#include "console/model/text.h"
-#include "tests/unit/console/fixture.h"
+#include "console/model/text_format.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 struct screen *screen;
 struct ui ui;

@@ -9,7 +9,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/requests/admin_request.h"
-#include "console/term/key_table.h"
+#include "console/term/key_bindings.h"
 #include "tests/unit/console/action_fixture.h"
 
 struct cluster_state {

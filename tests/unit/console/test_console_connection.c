@@ -10,7 +10,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "console/cluster/config/context.h"
+#include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/jaas.h"
 #include "console/cluster/config/properties.h"
 #include "console/cluster/config/client_config.h"

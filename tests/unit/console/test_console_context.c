@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <cmocka.h>
 
-#include "console/cluster/config/context.h"
+#include "console/cluster/config/cluster_context.h"
 
 static char folder[64];
 static struct target options;

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "tests/unit/console/fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 static void test_model_order_and_search(void **state)
 {

@@ -17,7 +17,7 @@
 #include "console/model/clock.h"
 #include "console/app/journal_lookup.h"
 #include "tests/unit/console/action_fixture.h"
-#include "tests/unit/console/bulk_fixture.h"
+#include "tests/unit/console/bulk_action_fixture.h"
 #include "common/base/utf8.h"
 
 static struct cluster_state cluster;

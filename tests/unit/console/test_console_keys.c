@@ -7,7 +7,7 @@
 
 #include "console/ui/ui_internal.h"
 #include "console/ui/ui.h"
-#include "tests/unit/console/fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 enum { ROWS = 24 };
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "console/app/recording_playback.h"
-#include "tests/unit/console/fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 enum { INTERVAL_MS = 10000, RECORDED = 30 }; /* Five minutes of snapshots. */
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "tests/unit/console/action_fixture.h"
-#include "tests/unit/console/bulk_fixture.h"
+#include "tests/unit/console/bulk_action_fixture.h"
 
 static struct cluster_state cluster;
 static struct action action;

@@ -8,7 +8,7 @@
 
 #include "console/term/screen.h"
 #include "tests/unit/console/screen_fixture.h"
-#include "tests/unit/console/fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 /* Delivers three records to the view, as the record loader would. */
 static void read_messages(void)

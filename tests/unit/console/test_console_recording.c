@@ -13,12 +13,12 @@
 
 #include "common/base/buf.h"
 #include "console/model/recording/codec.h"
-#include "console/model/recording/format.h"
+#include "console/model/recording/file_format.h"
 #include "console/model/recording/redact.h"
 #include "console/model/recording/recording.h"
 #include "console/app/json_output.h"
 #include "console/ui/views/view.h"
-#include "tests/unit/console/fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 static char folder[64];
 

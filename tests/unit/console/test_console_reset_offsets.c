@@ -7,7 +7,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/requests/admin_request.h"
-#include "console/term/key_table.h"
+#include "console/term/key_bindings.h"
 #include "tests/unit/console/group_fixture.h"
 
 static void test_parsing(void **state)

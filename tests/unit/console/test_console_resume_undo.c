@@ -10,7 +10,7 @@
 #include "console/actions/journal.h"
 #include "console/app/journal_lookup.h"
 #include "tests/unit/console/action_fixture.h"
-#include "tests/unit/console/bulk_fixture.h"
+#include "tests/unit/console/bulk_action_fixture.h"
 
 static const char fake_cluster_id[] = "5L6g3nShT-eMCtK--X86sw"; /* The fake cluster's id. */
 static const struct action_response success = {.why = ""};

@@ -9,9 +9,9 @@
 
 #include "console/actions/journal_entry.h"
 #include "console/term/screen.h"
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 #include "tests/unit/console/screen_fixture.h"
-#include "tests/unit/console/fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 /* Completes the journal lookup as the application would if the broker has not been evacuated. */
 static void complete_journal_lookup(void)

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/model/trends.h"
+#include "console/model/rate_and_lag_trends.h"
 #include "console/model/time_series.h"
-#include "tests/unit/console/fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 enum { TICK_MS = 2000 };
 

@@ -1,6 +1,6 @@
 /* A hand-built snapshot of a small cluster with many kinds of health problem. */
-#ifndef TESTS_UNIT_CONSOLE_FIXTURE_H
-#define TESTS_UNIT_CONSOLE_FIXTURE_H
+#ifndef TESTS_UNIT_CONSOLE_CLUSTER_SNAPSHOT_FIXTURE_H
+#define TESTS_UNIT_CONSOLE_CLUSTER_SNAPSHOT_FIXTURE_H
 
 #include "console/model/model.h"
 

@@ -1,6 +1,6 @@
 /* The on-disk framing of a recording, shared by the writer and the reader. */
-#ifndef CONSOLE_MODEL_RECORDING_FORMAT_H
-#define CONSOLE_MODEL_RECORDING_FORMAT_H
+#ifndef CONSOLE_MODEL_RECORDING_FILE_FORMAT_H
+#define CONSOLE_MODEL_RECORDING_FILE_FORMAT_H
 
 #include <stdbool.h>
 #include <stdint.h>

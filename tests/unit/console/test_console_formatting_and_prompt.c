@@ -7,12 +7,12 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/term/key_table.h"
+#include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 #include "console/app/json_output.h"
 #include "console/ui/views/view.h"
-#include "tests/unit/console/fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 static void test_text_is_sanitized(void **state)
 {

@@ -1,4 +1,4 @@
-#include "console/model/text.h"
+#include "console/model/text_format.h"
 
 #include <inttypes.h>
 #include <langinfo.h>

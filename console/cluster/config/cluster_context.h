@@ -4,8 +4,8 @@
  *   bootstrap.servers = a:9092,b:9092
  *   protected = true
  *   security.protocol = SASL_SSL */
-#ifndef CONSOLE_CLUSTER_CONFIG_CONTEXT_H
-#define CONSOLE_CLUSTER_CONFIG_CONTEXT_H
+#ifndef CONSOLE_CLUSTER_CONFIG_CLUSTER_CONTEXT_H
+#define CONSOLE_CLUSTER_CONFIG_CLUSTER_CONTEXT_H
 
 #include <stdbool.h>
 

@@ -1,4 +1,4 @@
-#include "console/term/key_table.h"
+#include "console/term/key_bindings.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -12,7 +12,7 @@
 #include "console/actions/requests/action_executor.h"
 #include "console/ui/ui.h"
 #include "tests/unit/console/action_fixture.h"
-#include "tests/unit/console/bulk_fixture.h"
+#include "tests/unit/console/bulk_action_fixture.h"
 
 static struct cluster_state cluster;
 static struct action action;

@@ -1,7 +1,7 @@
 /* A fake cluster for tests of batched actions: brokers 1 to 4 and one topic with replication factor
  * 3. It applies each batch immediately. */
-#ifndef TESTS_UNIT_CONSOLE_BULK_FIXTURE_H
-#define TESTS_UNIT_CONSOLE_BULK_FIXTURE_H
+#ifndef TESTS_UNIT_CONSOLE_BULK_ACTION_FIXTURE_H
+#define TESTS_UNIT_CONSOLE_BULK_ACTION_FIXTURE_H
 
 #include "console/actions/action.h"
 

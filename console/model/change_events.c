@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "console/model/trends.h"
+#include "console/model/rate_and_lag_trends.h"
 
 enum { MAX_LISTED = 8 }; /* Partition events listed per kind of change and comparison. */
 

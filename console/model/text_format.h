@@ -4,8 +4,8 @@
  * invalid bytes and zero-width characters (bidirectional and combining marks) become '?', so that a
  * name cannot move the cursor, change colours or shift a column. Functions that take `out` and
  * return a string return `out`. */
-#ifndef CONSOLE_MODEL_TEXT_H
-#define CONSOLE_MODEL_TEXT_H
+#ifndef CONSOLE_MODEL_TEXT_FORMAT_H
+#define CONSOLE_MODEL_TEXT_FORMAT_H
 
 #include <stdbool.h>
 #include <stddef.h>

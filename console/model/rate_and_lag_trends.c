@@ -4,7 +4,7 @@
  * written to the draft. Objects that were not sampled keep their previous values.
  * Failure modes: a series restarts when its log is truncated or recreated. The series of deleted
  * objects expire after about an hour. */
-#include "console/model/trends.h"
+#include "console/model/rate_and_lag_trends.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "console/cluster/config/context.h"
+#include "console/cluster/config/cluster_context.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "console/model/json_text.h"
+#include "console/model/json_strings.h"
 
 #include <string.h>
 

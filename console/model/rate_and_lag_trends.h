@@ -3,8 +3,8 @@
  *
  * Time lag is how long ago the log ended at the reader's current offset. It is interpolated between
  * samples, and unknown if the samples do not go back far enough. */
-#ifndef CONSOLE_MODEL_TRENDS_H
-#define CONSOLE_MODEL_TRENDS_H
+#ifndef CONSOLE_MODEL_RATE_AND_LAG_TRENDS_H
+#define CONSOLE_MODEL_RATE_AND_LAG_TRENDS_H
 
 #include "console/model/model.h"
 

@@ -1,7 +1,7 @@
 /* json_text: JSON strings for text in the internal form of common/base/utf8.h. A name survives the
  * round trip exactly, so a journal entry or a script never refers to a different object. */
-#ifndef CONSOLE_MODEL_JSON_TEXT_H
-#define CONSOLE_MODEL_JSON_TEXT_H
+#ifndef CONSOLE_MODEL_JSON_STRINGS_H
+#define CONSOLE_MODEL_JSON_STRINGS_H
 
 #include <jansson.h>
 

@@ -2,8 +2,8 @@
  *
  * A key code is a Unicode character, KEY_CTRL(letter) or a KEY_CODE constant. screen.c translates
  * curses input into these codes. */
-#ifndef CONSOLE_TERM_KEY_TABLE_H
-#define CONSOLE_TERM_KEY_TABLE_H
+#ifndef CONSOLE_TERM_KEY_BINDINGS_H
+#define CONSOLE_TERM_KEY_BINDINGS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* Decides which table columns fit on the screen and how wide they are. */
-#ifndef CONSOLE_TERM_LAYOUT_H
-#define CONSOLE_TERM_LAYOUT_H
+#ifndef CONSOLE_TERM_COLUMN_LAYOUT_H
+#define CONSOLE_TERM_COLUMN_LAYOUT_H
 
 #include "console/term/table.h"
 

@@ -1,4 +1,4 @@
-#include "console/term/layout.h"
+#include "console/term/column_layout.h"
 
 static int total_cells(const struct table *t)
 {

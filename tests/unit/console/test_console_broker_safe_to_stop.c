@@ -7,7 +7,7 @@
 
 #include "console/term/screen.h"
 #include "tests/unit/console/screen_fixture.h"
-#include "tests/unit/console/fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 static void test_impact_of_stopping_a_broker(void **state)
 {

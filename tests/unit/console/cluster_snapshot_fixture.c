@@ -1,4 +1,4 @@
-#include "tests/unit/console/fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
 
 static void add_partition(struct model *m, struct model_partition *p, int32_t number,
                           int32_t leader, int64_t end)

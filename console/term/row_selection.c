@@ -1,4 +1,4 @@
-#include "console/term/selection.h"
+#include "console/term/row_selection.h"
 
 #include <string.h>
 

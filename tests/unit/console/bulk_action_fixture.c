@@ -1,4 +1,4 @@
-#include "tests/unit/console/bulk_fixture.h"
+#include "tests/unit/console/bulk_action_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* The set of rows that the operator has marked, keyed by row id rather than by position. */
-#ifndef CONSOLE_TERM_SELECTION_H
-#define CONSOLE_TERM_SELECTION_H
+#ifndef CONSOLE_TERM_ROW_SELECTION_H
+#define CONSOLE_TERM_ROW_SELECTION_H
 
 #include <stdbool.h>
 #include <stddef.h>
