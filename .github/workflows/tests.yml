@@ -23,5 +23,5 @@ jobs:
       - name: Compiler warnings and clang-tidy
         run: |
           apt-get install -y --no-install-recommends clang-14 clang-tidy-14
-          tests/lint/warnings.sh
+          tests/lint/compiler_warnings.sh
           tests/lint/clang_tidy.sh

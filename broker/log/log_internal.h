@@ -10,8 +10,8 @@
 #define BROKER_LOG_LOG_INTERNAL_H
 
 #include "broker/log/batch_position_cache.h"
-#include "broker/log/dir/dir.h"
-#include "broker/log/policy.h"
+#include "broker/log/dir/log_dir.h"
+#include "broker/log/segment_policy.h"
 
 enum log_state { LOG_OPENING, LOG_OPEN, LOG_CLOSING, LOG_CLOSED, LOG_DELETING, LOG_BROKEN };
 

@@ -1,5 +1,5 @@
 /* Reads the records that startup would replay, without opening the metadata log. */
-#include "broker/log/inspect.h"
+#include "broker/log/offline_reader.h"
 
 #include <stdio.h>
 

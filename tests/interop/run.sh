@@ -207,7 +207,7 @@ dump_logs() {
     local tool=("${JAVA[@]}" org.apache.kafka.tools.DumpLogSegments)
     local data=() meta=()
     mkdir -p "$WORK/plain" "$WORK/compacted"
-    "$BUILD"/tests/unit/log/log_export "$WORK/plain" && "$BUILD"/tests/unit/log/log_export "$WORK/compacted" compacted || return 1
+    "$BUILD"/tests/unit/log/write_log_for_kafka "$WORK/plain" && "$BUILD"/tests/unit/log/write_log_for_kafka "$WORK/compacted" compacted || return 1
     for file in "$WORK"/data/interop-*/*.log "$WORK"/data/interop-*/*.index "$WORK"/data/interop-*/*.timeindex \
         "$WORK"/data/interop-*/*.snapshot "$WORK"/data/__consumer_offsets-*/*.log "$WORK"/{plain,compacted}/topic-3/0*; do
         [ -s "$file" ] && data+=("$file")
@@ -226,9 +226,9 @@ dump_logs() {
 packages_need $PACKAGES_BUILD $PACKAGES_TEST || exit 2
 if [ -n "$PRESET" ]; then
     [ -f "$BUILD/build.ninja" ] || cmake --preset "$PRESET" >"$WORK/configure.out" 2>&1 || { cat "$WORK/configure.out"; exit 1; }
-    cmake --build --preset "$PRESET" --target barnabasd barnabas sequence_producer log_export log_import tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
+    cmake --build --preset "$PRESET" --target barnabasd barnabas sequence_producer write_log_for_kafka read_log_from_kafka tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
 fi
-export TLS_FILES=$BUILD/tests/support/tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas SEQUENCE_PRODUCER=$BUILD/tests/integration/sequence_producer LOG_IMPORT=$BUILD/tests/unit/log/log_import
+export TLS_FILES=$BUILD/tests/support/tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas SEQUENCE_PRODUCER=$BUILD/tests/integration/sequence_producer LOG_IMPORT=$BUILD/tests/unit/log/read_log_from_kafka
 export CACHE JARS=$CACHE/java/jars CLASSES=$WORK/classes
 mkdir -p "$CACHE"
 start_broker

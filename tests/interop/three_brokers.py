@@ -29,7 +29,7 @@ from cluster import Broker, Cluster  # noqa: E402
 from test_cluster import create  # noqa: E402
 
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/asan/tests/integration/sequence_producer')
-LOG_IMPORT = os.environ.get('LOG_IMPORT', 'build/asan/tests/unit/log/log_import')
+LOG_IMPORT = os.environ.get('LOG_IMPORT', 'build/asan/tests/unit/log/read_log_from_kafka')
 JAVA = ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.showDateTime=true',
         '-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS']
 

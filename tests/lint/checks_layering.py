@@ -4,7 +4,7 @@ import os
 import re
 import subprocess
 
-from tree import Finding
+from source_tree import Finding
 
 INCLUDE = re.compile(r'\s*#\s*include\s+"([^"]+)"')
 NET_USERS = ("broker/os", "console", "tests")

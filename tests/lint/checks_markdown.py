@@ -4,7 +4,7 @@ import glob
 import os
 import re
 
-from tree import Finding
+from source_tree import Finding
 
 LINK = re.compile(r"\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 CODE_SPAN = re.compile(r"`([^`]+)`")

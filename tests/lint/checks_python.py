@@ -3,7 +3,7 @@
 import ast
 import os
 
-from tree import Finding
+from source_tree import Finding
 
 
 def defined_names(body):

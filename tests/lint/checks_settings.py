@@ -2,7 +2,7 @@
 
 import re
 
-from tree import Finding
+from source_tree import Finding
 
 MODULE = "broker/config/"
 SYNONYMS = MODULE + "topic_config.c"

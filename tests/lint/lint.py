@@ -16,8 +16,8 @@ import checks_python
 import checks_layering
 import checks_markdown
 import checks_settings
-import checks_text
-from tree import Finding, Tree
+import checks_source_style
+from source_tree import Finding, Tree
 
 EXCEPTIONS = "tests/lint/exceptions.txt"
 ADVISORY = {"file-length"}
@@ -59,7 +59,7 @@ class Exceptions:
 
 def run(root, build=None):
     tree = Tree(root, os.path.join(build, "modules.txt") if build else None)
-    checks = (checks_text.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
+    checks = (checks_source_style.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
               + checks_settings.CHECKS + checks_markdown.CHECKS)
     if build:
         checks = checks + checks_layering.MODULE_CHECKS

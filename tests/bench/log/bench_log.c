@@ -12,7 +12,7 @@
 #include "common/base/mem.h"
 #include "tests/support/rng.h"
 #include "common/wire/batch.h"
-#include "tests/bench/log/baseline.h"
+#include "tests/bench/log/raw_disk_io.h"
 
 enum { LOGS_MAX = 256, LATENCIES_MAX = 2000000 };
 

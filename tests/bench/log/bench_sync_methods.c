@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
-#include "tests/bench/log/baseline.h"
+#include "tests/bench/log/raw_disk_io.h"
 
 enum {
     FILES_MAX = 256,

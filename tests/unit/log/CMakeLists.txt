@@ -30,6 +30,6 @@ unit_test(test_log_transactions SOURCES test_log_transactions.c txn_batches.c fi
 unit_test(test_log_write_batching SOURCES test_log_write_batching.c fixture.c USES log simenv env wire base)
 unit_test(test_log_multi_log SOURCES test_log_multi_log.c multi_log_reads.c multi_log_compaction.c multi_log_idle.c reference_model.c
   fixture.c USES log simenv env wire base)
-program(log_export SOURCES log_export.c txn_batches.c fixture.c compaction_checker.c USES log simenv env wire base LINKS PkgConfig::CMOCKA)
-program(log_import SOURCES log_import.c USES log simenv env wire base)
+program(write_log_for_kafka SOURCES write_log_for_kafka.c txn_batches.c fixture.c compaction_checker.c USES log simenv env wire base LINKS PkgConfig::CMOCKA)
+program(read_log_from_kafka SOURCES read_log_from_kafka.c USES log simenv env wire base)
 set_tests_properties(test_log_crash_points test_log_multi_log PROPERTIES TIMEOUT 900)

@@ -1,7 +1,7 @@
 /* Decides when segments are rolled, deleted and compacted. These are pure functions of a topic
  * config and a list of segments. */
-#ifndef BROKER_LOG_POLICY_H
-#define BROKER_LOG_POLICY_H
+#ifndef BROKER_LOG_SEGMENT_POLICY_H
+#define BROKER_LOG_SEGMENT_POLICY_H
 
 #include "broker/log/log.h"
 #include "broker/log/segment.h"

@@ -1,4 +1,4 @@
-#include "broker/log/inspect.h"
+#include "broker/log/offline_reader.h"
 
 #include "broker/log/format/segment_file.h"
 

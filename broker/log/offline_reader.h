@@ -1,7 +1,7 @@
 /* Reads the batches of a log that is not open, without locking or changing anything. These
  * functions block, so they may only be called on a worker thread. */
-#ifndef BROKER_LOG_INSPECT_H
-#define BROKER_LOG_INSPECT_H
+#ifndef BROKER_LOG_OFFLINE_READER_H
+#define BROKER_LOG_OFFLINE_READER_H
 
 #include "broker/env/env.h"
 #include "common/wire/batch.h"

@@ -1,6 +1,6 @@
 /* Timing helpers, and baseline I/O measurements that use plain system calls instead of the log. */
-#ifndef TESTS_BENCH_LOG_BASELINE_H
-#define TESTS_BENCH_LOG_BASELINE_H
+#ifndef TESTS_BENCH_LOG_RAW_DISK_IO_H
+#define TESTS_BENCH_LOG_RAW_DISK_IO_H
 
 #include <stdint.h>
 

@@ -2,8 +2,8 @@
  *
  * Validation depends only on its arguments, so it may run on any thread.
  * Source: Kafka's LogValidator and UnifiedLog.analyzeAndValidateRecords; KIP-467. */
-#ifndef BROKER_LOG_VALIDATOR_H
-#define BROKER_LOG_VALIDATOR_H
+#ifndef BROKER_LOG_BATCH_VALIDATOR_H
+#define BROKER_LOG_BATCH_VALIDATOR_H
 
 #include "broker/log/log.h"
 

@@ -1,4 +1,4 @@
-/* Usage: log_import DIR TOPIC PARTITION
+/* Usage: read_log_from_kafka DIR TOPIC PARTITION
  *
  * Copies a partition written by Apache Kafka to a simulated disk, opens it and reads every batch.
  * Prints "START END RECORDS RECOVERED_BYTES TRUNCATED_BYTES". On failure, prints an error and exits
@@ -146,7 +146,7 @@ int main(int argc, char **argv)
     char from[4096];
     char to[4096];
     if (argc != 4) {
-        fprintf(stderr, "usage: log_import DIR TOPIC PARTITION\n");
+        fprintf(stderr, "usage: read_log_from_kafka DIR TOPIC PARTITION\n");
         return 2;
     }
     struct sim *sim = sim_new(&options);

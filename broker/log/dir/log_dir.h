@@ -1,8 +1,8 @@
 /* A log directory and the resources that its logs share. Private to the log module. */
-#ifndef BROKER_LOG_DIR_DIR_H
-#define BROKER_LOG_DIR_DIR_H
+#ifndef BROKER_LOG_DIR_LOG_DIR_H
+#define BROKER_LOG_DIR_LOG_DIR_H
 
-#include "broker/log/dir/sync_group.h"
+#include "broker/log/dir/fsync_batching.h"
 #include "broker/log/log.h"
 #include "broker/log/segment.h"
 

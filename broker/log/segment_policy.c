@@ -1,5 +1,5 @@
 /* Roll, retention and compaction policies. */
-#include "broker/log/policy.h"
+#include "broker/log/segment_policy.h"
 
 int64_t policy_roll_after_ms(const struct log_config *config, const struct segment *segment)
 {

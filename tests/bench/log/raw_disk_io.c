@@ -1,4 +1,4 @@
-#include "tests/bench/log/baseline.h"
+#include "tests/bench/log/raw_disk_io.h"
 
 #include <fcntl.h>
 #include <stdbool.h>

@@ -2,8 +2,8 @@
  * partition creation and leader epoch checkpoints each use a sync group.
  *
  * A group runs one round at a time. Logs that join during a round form the next one. */
-#ifndef BROKER_LOG_DIR_SYNC_GROUP_H
-#define BROKER_LOG_DIR_SYNC_GROUP_H
+#ifndef BROKER_LOG_DIR_FSYNC_BATCHING_H
+#define BROKER_LOG_DIR_FSYNC_BATCHING_H
 
 #include "broker/log/io_job.h"
 #include "common/base/buf.h"

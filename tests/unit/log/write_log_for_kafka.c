@@ -1,4 +1,4 @@
-/* Usage: log_export DIR [compacted]
+/* Usage: write_log_for_kafka DIR [compacted]
  *
  * Writes a sample log directory into the existing DIR for Apache Kafka's tools to verify. The log
  * has several segments, compressed batches, idempotent producers, leader epochs, a truncation and
@@ -40,7 +40,7 @@ int main(int argc, char **argv)
 {
     bool compacted = argc == 3 && strcmp(argv[2], "compacted") == 0;
     if (argc != 2 && !compacted) {
-        fprintf(stderr, "usage: log_export DIR [compacted]\n");
+        fprintf(stderr, "usage: write_log_for_kafka DIR [compacted]\n");
         return 2;
     }
     struct log_fixture *fx = fixture_new(11);

@@ -4,7 +4,7 @@ import re
 import subprocess
 import os
 
-from tree import Finding
+from source_tree import Finding
 
 FILE_LINES = 600
 FUNCTION_LINES = 70
