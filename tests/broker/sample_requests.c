@@ -1,5 +1,5 @@
 /* Builds non-empty sample requests for the client APIs, at any version. */
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 static struct wire_str names[] = {{"t", 1}, {"nowhere", 7}};
 

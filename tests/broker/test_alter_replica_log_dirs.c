@@ -1,7 +1,7 @@
 /* Tests AlterReplicaLogDirs, which can choose the directory of a replica that does not exist yet
  * but cannot move an existing replica. */
 #include "broker/server/server_internal.h"
-#include "tests/broker/three_brokers.h"
+#include "tests/broker/three_broker_fixture.h"
 
 enum { TARGET = 3 };
 

@@ -1,7 +1,7 @@
 /* Tests that a new cluster takes its feature levels from bootstrap.checkpoint, and that an invalid
  * file prevents startup. */
 #include "broker/server/server_internal.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 #include "broker/metadata/record_serde.h"
 

@@ -1,6 +1,6 @@
 /* Tests the client APIs of a single broker over the wire protocol, including response ordering and
  * backpressure. main() also runs the cases in the other test_client_apis files. */
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 /* Sends every version of every API twice: once empty and once with sample content. */
 static void test_every_version(void **state)

@@ -1,7 +1,7 @@
 /* Tests dynamic per-broker, cluster-wide and topic configs (KIP-226). */
 #include "broker/controller/controller_internal.h"
 #include "broker/server/server_internal.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { TOPIC = 2, BROKER = 4, LOGGER = 8, SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 

@@ -1,5 +1,5 @@
 /* Tests DeleteRecords and time-based retention on a single broker. */
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 static void produce(struct raw_conn *c, int count)
 {

@@ -1,5 +1,5 @@
 /* Tests DescribeTopicPartitions pagination and the authorized operations in describe responses. */
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { KEY = 75 };
 

@@ -1,7 +1,7 @@
 /* Tests that wall-clock jumps of an hour and clock drift cause no fencing, no leader election and
  * no produce failure. */
 #include "broker/server/server_internal.h"
-#include "tests/broker/three_brokers.h"
+#include "tests/broker/three_broker_fixture.h"
 
 enum { HOUR_MS = 60 * 60 * 1000, SLEW_PPM = 500, JUMPS = 300, JUMP_EVERY_MS = 70 };
 

@@ -3,7 +3,7 @@
  * and never changes a stored id. */
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 #define VOTERS "1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093"
 #define NAMED  "1@host1:9093,2@host2:9093,3@host3:9093"

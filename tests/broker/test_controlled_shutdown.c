@@ -2,7 +2,7 @@
  * requests of broker 2. */
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 static const char *const two_listeners[] = {
     "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",

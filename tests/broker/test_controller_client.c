@@ -1,7 +1,7 @@
 /* Tests requests from a broker to the active controller: lost and late responses, controller
  * changes, timeouts, and cancellation in every phase. */
 #include "common/base/mem.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 #include "tests/broker/fake_voters.h"
 
 enum { SHORT_MS = 200, CLIENT_CORRELATION = 4711 };

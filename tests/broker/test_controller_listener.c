@@ -1,6 +1,6 @@
 /* Tests the controller listener: Envelope requests that brokers forward for clients (KIP-590), and
  * controller endpoints in DescribeCluster (KIP-919). */
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 #include "broker/api/api.h"
 
 static const char *const two_listeners[] = {

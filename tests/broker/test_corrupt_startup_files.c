@@ -7,7 +7,7 @@
 #include "common/base/mem.h"
 #include "tests/support/rng.h"
 #include "tests/unit/log/disk_images.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { STRIDE = 41 }; /* Test every 41st byte, or every byte if LOG_FLIPS is set. */
 

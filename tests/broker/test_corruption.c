@@ -1,7 +1,7 @@
 /* Tests how brokers handle replicas with corrupt files, and partition directories that are not in
  * the cluster metadata. */
 #include "broker/server/server_internal.h"
-#include "tests/broker/three_brokers.h"
+#include "tests/broker/three_broker_fixture.h"
 
 enum { RECORDS = 20, CHECKPOINT_MS = 6000, IN_BODY = 70, IN_HEADER = 16 };
 

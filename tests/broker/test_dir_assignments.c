@@ -2,7 +2,7 @@
  * a fake controller. */
 #include "broker/log/log_internal.h"
 #include "broker/metadata/record_serde.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 #include "tests/broker/fake_voters.h"
 
 enum { SHORT_MS = 200, EPOCH = 5 };

@@ -2,7 +2,7 @@
  * request, and cache eviction. */
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { MANY = 1000 };
 

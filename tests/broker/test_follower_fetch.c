@@ -3,7 +3,7 @@
 #include "common/base/mem.h"
 #include "broker/controller/controller.h"
 #include "broker/server/server_internal.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { WAIT_MS = 20000 };
 

@@ -1,6 +1,6 @@
 /* Tests leadership and availability when disks are full. */
 #include "broker/server/server_internal.h"
-#include "tests/broker/three_brokers.h"
+#include "tests/broker/three_broker_fixture.h"
 
 static const char second_dir[] = "/data/b";
 

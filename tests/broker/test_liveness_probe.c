@@ -4,7 +4,7 @@
 #include "broker/server/endpoint_verifier.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 #include "tests/support/metadata_inspect.h"
 
 enum { SOON_MS = 600, SESSION_MS = 9000, PEER_PORT = 9092, FAR_US = 200000 };

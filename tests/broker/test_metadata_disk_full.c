@@ -1,7 +1,7 @@
 /* Tests brokers whose metadata is stale because the disk of their metadata log is full. */
 #include "broker/server/server_internal.h"
 #include "broker/replica/replica_internal.h"
-#include "tests/broker/three_brokers.h"
+#include "tests/broker/three_broker_fixture.h"
 
 /* A broker that cannot write metadata never learns that it was elected. When the leader restarts or
  * loses its log directory, another in-sync replica must take over. */

@@ -4,7 +4,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 struct batch_spec {
     const char *topic;

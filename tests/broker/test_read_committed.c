@@ -2,7 +2,7 @@
 #include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/unit/log/txn_batches.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { ABORTED = 1000, OPEN = 1001 };
 

@@ -1,7 +1,7 @@
 /* Tests that unsupported features return errors that clients treat as fatal. Otherwise a client
  * would retry forever without notifying its application. */
 #include "common/wire/kafka_error.h"
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { KEY_TRANSACTION = 1 };
 

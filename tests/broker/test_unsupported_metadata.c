@@ -4,7 +4,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/crc32c.h"
-#include "tests/broker/three_brokers.h"
+#include "tests/broker/three_broker_fixture.h"
 
 #define LOG_DIR       "/data/a/__cluster_metadata-0"
 #define SEGMENT       LOG_DIR "/00000000000000000000.log"

@@ -1,10 +1,10 @@
 /* Test fixture: a simulated cluster of combined broker and controller nodes with ids 1 to 3. Each
  * has the log directories /data/a, which holds the metadata log, and /data/b. Functions that take a
  * topic operate on its partition 0. */
-#ifndef TESTS_BROKER_THREE_BROKERS_H
-#define TESTS_BROKER_THREE_BROKERS_H
+#ifndef TESTS_BROKER_THREE_BROKER_FIXTURE_H
+#define TESTS_BROKER_THREE_BROKER_FIXTURE_H
 
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { ONE_BROKER = 1, THREE_BROKERS = 3, TEST_TOPIC_NAME_BYTES = 240 };
 

@@ -1,6 +1,6 @@
 /* Test fixture: a real broker on a simulated host, and raw Kafka protocol connections to it. */
-#ifndef TESTS_BROKER_ONE_BROKER_H
-#define TESTS_BROKER_ONE_BROKER_H
+#ifndef TESTS_BROKER_SINGLE_BROKER_FIXTURE_H
+#define TESTS_BROKER_SINGLE_BROKER_FIXTURE_H
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "tests/broker/three_brokers.h"
+#include "tests/broker/three_broker_fixture.h"
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"

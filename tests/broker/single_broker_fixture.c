@@ -1,4 +1,4 @@
-#include "tests/broker/one_broker.h"
+#include "tests/broker/single_broker_fixture.h"
 
 #include "common/base/mem.h"
 
