@@ -75,8 +75,8 @@ run_namespaces() {
     build release
     echo "Injecting network partitions, crashes and pauses, ${ROUNDS:-5} rounds, seed $SIM_FIRST"
     BARNABASD=build/release/broker/barnabasd BARNABAS=build/release/console/barnabas \
-        HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/network \
-        ROUNDS=${ROUNDS:-5} SEED=$SIM_FIRST python3 -B tests/integration/test_namespaces.py
+        HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/faulty_switch \
+        ROUNDS=${ROUNDS:-5} SEED=$SIM_FIRST python3 -B tests/integration/test_network_faults.py
     record_result $? "namespaces, seed $SIM_FIRST"
 }
 
@@ -101,7 +101,7 @@ integration() {
 run_restarts() {
     build release
     echo "Restarting and killing leaders, controllers and coordinators in a three-node cluster"
-    integration test_rolling ROUNDS=5 KILLS=20
+    integration test_rolling_restart ROUNDS=5 KILLS=20
     integration test_controller_kills KILLS=50
     integration test_dropped_responses COUNT=50000
     integration test_group_failover KILLS=20 MEMBERS=50 CHURN_SECONDS=600
@@ -111,8 +111,8 @@ run_soak() {
     build release
     echo "Mixed load for ${SOAK_SECONDS:-7200} s under faults in random order, seed $SIM_FIRST"
     BARNABASD=build/release/broker/barnabasd BARNABAS=build/release/console/barnabas \
-        HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/network \
-        HEAP_USE_LIBRARY=build/release/tests/integration/libheap_use.so \
+        HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/faulty_switch \
+        HEAP_USE_LIBRARY=build/release/tests/integration/libheap_reporter.so \
         SOAK_SECONDS=${SOAK_SECONDS:-7200} SEED=$SIM_FIRST python3 -B tests/integration/soak.py
     record_result $? "soak, seed $SIM_FIRST"
 }

@@ -13,7 +13,7 @@ cd "$(dirname "$0")/.." || exit 1
 . conf/packages.sh
 
 # Each stage is a script under tests/ that exits with 0, or with 77 if it cannot run on this machine.
-STAGES='lint/warnings lint/clang_tidy lint/console_only_build sim/seeds service/nspawn integration/tsan
+STAGES='lint/warnings lint/clang_tidy lint/console_only_build sim/seeds service/systemd_container integration/tsan
     integration/leaks integration/demo interop/run'
 WERROR=${BARNABAS_WERROR:-OFF}
 [ "${CI:-}" != true ] || WERROR=ON

@@ -15,7 +15,7 @@ add_test(NAME console_operator_tasks
 set_tests_properties(console_cluster console_evacuate console_operator_tasks PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 
-add_test(NAME console_mock COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_mock.py)
+add_test(NAME console_mock COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_mock_cluster.py)
 set_tests_properties(console_mock PROPERTIES TIMEOUT 300
   ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>")
 add_test(NAME console_resource_use COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_resource_use.py)

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import apache
 import cluster
-from socks import Proxy
+from socks_proxy import Proxy
 
 SECURITY = 'org.apache.kafka.common.security.'
 PLAIN = SECURITY + 'plain.PlainLoginModule required'

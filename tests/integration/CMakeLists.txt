@@ -5,7 +5,7 @@ foreach(script ${scripts})
   string(REPLACE "test_" "integration_" name ${name})
   add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} -v)
   set_tests_properties(${name} PROPERTIES TIMEOUT 300 COST 20 SKIP_RETURN_CODE 77
-    ENVIRONMENT "BROKEN_DISK_LIBRARY=${CMAKE_CURRENT_BINARY_DIR}/libbroken_disk.so;SEQUENCE_PRODUCER=${CMAKE_CURRENT_BINARY_DIR}/sequence_producer;HISTORY_PRODUCER=${CMAKE_CURRENT_BINARY_DIR}/history_producer;NETWORK=${CMAKE_CURRENT_BINARY_DIR}/network;BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
+    ENVIRONMENT "BROKEN_DISK_LIBRARY=${CMAKE_CURRENT_BINARY_DIR}/libbroken_disk.so;SEQUENCE_PRODUCER=${CMAKE_CURRENT_BINARY_DIR}/sequence_producer;HISTORY_PRODUCER=${CMAKE_CURRENT_BINARY_DIR}/history_producer;NETWORK=${CMAKE_CURRENT_BINARY_DIR}/faulty_switch;BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 endforeach()
 
 pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka)
@@ -14,10 +14,10 @@ add_executable(sequence_producer sequence_producer.c)
 target_link_libraries(sequence_producer PRIVATE PkgConfig::RDKAFKA)
 add_executable(history_producer history_producer.c)
 target_link_libraries(history_producer PRIVATE PkgConfig::RDKAFKA)
-add_executable(network network.c)
-target_compile_definitions(network PRIVATE _GNU_SOURCE)
+add_executable(faulty_switch faulty_switch.c)
+target_compile_definitions(faulty_switch PRIVATE _GNU_SOURCE)
 
 # Tests inject these libraries into a broker with LD_PRELOAD.
 add_library(broken_disk SHARED broken_disk.c)
 target_link_libraries(broken_disk PRIVATE ${CMAKE_DL_LIBS})
-add_library(heap_use SHARED heap_use.c)
+add_library(heap_reporter SHARED heap_reporter.c)

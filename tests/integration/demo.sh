@@ -64,7 +64,7 @@ PY
     check_clean "SIG$signal"
 done
 
-python3 -B tests/integration/demo_live.py >"$WORK/out" 2>&1 || fail 'the interactive test failed'
+python3 -B tests/integration/demo_failover.py >"$WORK/out" 2>&1 || fail 'the interactive test failed'
 check_clean 'kill and start'
 
 # If the default port is in use, the demo reports the owning process and chooses other ports.

@@ -2,8 +2,8 @@
 
     SOAK_SECONDS=7200 SEED=7 soak.py
 
-The faults and history checks are those of test_namespaces.py, except that broker 1 is never killed. Its
-resident and allocated memory (heap_use.c) may grow by at most 1 % per hour, or in runs under two hours by 2 %
+The faults and history checks are those of test_network_faults.py, except that broker 1 is never killed. Its
+resident and allocated memory (heap_reporter.c) may grow by at most 1 % per hour, or in runs under two hours by 2 %
 or 1 MiB in total. Its open file count must be stable, and no broker may log an unexpected ERROR.
 
 Resident memory fluctuates by far more than 1 %. The test therefore skips the first quarter of the run as
@@ -19,12 +19,12 @@ import threading
 import time
 import unittest
 
-os.environ.setdefault('ROUNDS', '1')  # Makes test_namespaces use Kafka's default timeouts.
+os.environ.setdefault('ROUNDS', '1')  # Makes test_network_faults use Kafka's default timeouts.
 
 import cluster  # noqa: E402
 import history_checker  # noqa: E402
-import namespaces  # noqa: E402
-import test_namespaces as faults  # noqa: E402
+import netns_cluster  # noqa: E402
+import test_network_faults as faults  # noqa: E402
 
 SOAK_S = int(os.environ.get('SOAK_SECONDS', '7200'))
 SAMPLE_S = 5
@@ -32,7 +32,7 @@ PARTS = 24
 WARMUP_PARTS = PARTS // 4
 FULL_RUN_S = 7200
 T_95 = 1.746  # One-sided Student's t for PARTS - WARMUP_PARTS - 2 degrees of freedom.
-HEAP_USE = os.environ.get('HEAP_USE_LIBRARY', 'build/release/tests/integration/libheap_use.so')
+HEAP_USE = os.environ.get('HEAP_USE_LIBRARY', 'build/release/tests/integration/libheap_reporter.so')
 # Disable glibc's per-thread caches: they count as allocated memory and keep growing for hours.
 NO_CACHES = 'GLIBC_TUNABLES=glibc.malloc.tcache_count=0'
 faults.PER_SECOND = 60  # A low rate, because the history checker keeps every record in memory.
@@ -115,7 +115,7 @@ class Soak(faults.Namespaces):
     test_faults = None
 
     def setUp(self):
-        self.servers = namespaces.Cluster(3, 'min.insync.replicas=2', *SETTINGS)
+        self.servers = netns_cluster.Cluster(3, 'min.insync.replicas=2', *SETTINGS)
         self.network = self.servers.network
         self.addCleanup(self.servers.close)
         first = self.servers.broker(1)
@@ -200,5 +200,5 @@ class Soak(faults.Namespaces):
 
 if __name__ == '__main__':
     cluster.need('kcat')
-    namespaces.enter()
+    netns_cluster.enter()
     sys.exit(0 if unittest.main(argv=sys.argv[:1] + ['Soak'], exit=False).result.wasSuccessful() else 1)

@@ -9,7 +9,7 @@ import unittest
 
 from admin import Conn
 from cluster import Cluster
-from test_namespaces import TopicCreator
+from test_network_faults import TopicCreator
 
 KILLS = int(os.environ.get('KILLS', '3'))
 VISIBLE_S = 2

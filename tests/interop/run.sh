@@ -139,7 +139,7 @@ java_client() {
     exec {TOOLS[1]}>&-
     try java-client "${JAVA[@]}" Interop "$ADDRESS"
     try settings-table "${JAVA[@]}" SettingsTable "$BARNABASD"
-    [ ! -f $HERE/schemas.py ] || try schemas python3 -B $HERE/schemas.py "$CACHE"/java/jars/kafka-*.jar
+    [ ! -f $HERE/compare_schemas.py ] || try schemas python3 -B $HERE/compare_schemas.py "$CACHE"/java/jars/kafka-*.jar
 }
 
 # A short run of the differential test (differential/README.md).

@@ -3,7 +3,7 @@ import collections
 import enum
 import random
 
-from .aliases import Aliases
+from .id_aliases import Aliases
 from .comparison import compare, outcomes
 from .nodes import BARRIER, TIMEOUT_MS
 

@@ -1,9 +1,9 @@
 """Cluster, quorum and log directory administration. No request here changes the one-node cluster."""
-from ..aliases import LOG_DIR, UNKNOWN_UUID
+from ..id_aliases import LOG_DIR, UNKNOWN_UUID
 from ..nodes import CLUSTER_ID, NODE_ID, TIMEOUT_MS
 from ..protocol import ZERO_UUID
 from ..scenario import generator
-from .values import INT32_MAX, topic_partitions
+from .random_values import INT32_MAX, topic_partitions
 
 
 @generator('ApiVersions', admin=1)

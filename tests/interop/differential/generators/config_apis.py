@@ -1,7 +1,7 @@
 """Topic and broker configuration. These scenarios write no records, so retention and compaction have nothing to act on."""
 from ..nodes import NODE_ID
 from ..scenario import Changes, family, generator
-from .values import INT32_MAX, INT64_MAX, create_topic, maybe_repeat, pick_topic
+from .random_values import INT32_MAX, INT64_MAX, create_topic, maybe_repeat, pick_topic
 
 TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS = 2, 4, 8, 16
 SET, DELETE, APPEND, SUBTRACT = range(4)

@@ -6,7 +6,7 @@ import struct
 
 from ..nodes import GROUP_MAX_SIZE
 from ..scenario import Changes, family, generator
-from .values import INT64_MAX, create_topic, maybe_repeat, pick_partitions, pick_topics, repetition
+from .random_values import INT64_MAX, create_topic, maybe_repeat, pick_partitions, pick_topics, repetition
 
 MAX_SESSION_TIMEOUT_MS = 1800000
 

@@ -4,7 +4,7 @@ import collections
 from .. import batches
 from ..nodes import TIMEOUT_MS
 from ..scenario import Changes, family, generator
-from .values import (HOUR_MS, INT32_MAX, INT64_MAX, create_topic, maybe_repeat, past_timestamp, pick_partitions, pick_topics,
+from .random_values import (HOUR_MS, INT32_MAX, INT64_MAX, create_topic, maybe_repeat, past_timestamp, pick_partitions, pick_topics,
                      topic_partitions)
 
 FETCH_TOPIC_IDS_SINCE = 13

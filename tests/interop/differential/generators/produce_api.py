@@ -4,7 +4,7 @@ import time
 from .. import batches
 from ..nodes import TIMEOUT_MS
 from ..scenario import Changes, generator
-from .values import HOUR_MS, INT32_MAX, START_MS, past_timestamp, pick_partition, pick_partitions, pick_topic, pick_topics
+from .random_values import HOUR_MS, INT32_MAX, START_MS, past_timestamp, pick_partition, pick_partitions, pick_topic, pick_topics
 
 # Each entry edits a valid batch.
 MISTAKES = {

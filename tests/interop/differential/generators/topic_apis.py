@@ -3,7 +3,7 @@ from ..nodes import NODE_ID, TIMEOUT_MS
 from ..protocol import ZERO_UUID
 from ..scenario import Changes, family, generator
 from .config_apis import TOPIC_CONFIGS, pick_configs
-from .values import (INT32_MAX, create_topic, invalid_topic_name, maybe_repeat, pick_partitions, pick_topic, pick_topics,
+from .random_values import (INT32_MAX, create_topic, invalid_topic_name, maybe_repeat, pick_partitions, pick_topic, pick_topics,
                      topic_partitions)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs three brokers as systemd services in a Debian container. This script installs the release build into a
-# debootstrap tree, boots it with systemd-nspawn, runs inside.sh there and checks the shutdown at power-off.
+# debootstrap tree, boots it with systemd-nspawn, runs container_checks.sh there and checks the shutdown at power-off.
 #
 # The tree is cached in ${BARNABAS_SERVICE_CACHE:-~/.cache/barnabas-service}. The test needs root, namespaces,
 # systemd-container and debootstrap, and is skipped (exit code 77) without them.
@@ -100,13 +100,13 @@ prepare_container() {
     mkdir -p "$WORK/tree/etc/barnabas" "$WORK/tree/var/log/journal"
     for node in 1 2 3; do write_settings "$node"; done
     printf '[broker]\nnode.id = one\n' >"$WORK/tree/etc/barnabas/wrong.ini"
-    cp tests/service/inside.sh "$WORK/tree/inside.sh"
+    cp tests/service/container_checks.sh "$WORK/tree/container_checks.sh"
     cat >"$unit/inside.service" <<'UNIT'
 [Unit]
 Description=Broker service test
 [Service]
 Type=oneshot
-ExecStart=/bin/bash /inside.sh
+ExecStart=/bin/bash /container_checks.sh
 StandardOutput=append:/result/log
 StandardError=inherit
 # Start poweroff.target directly, because the minimal container has no logind.
@@ -155,5 +155,5 @@ build
 make_tree
 prepare_container
 boot
-grep -q '^inside: passed$' "$WORK/result/log" || fail 'the checks in inside.sh failed'
+grep -q '^inside: passed$' "$WORK/result/log" || fail 'the checks in container_checks.sh failed'
 check_power_off

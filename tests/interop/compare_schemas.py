@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares Barnabas's message schemas with Apache Kafka's, field by field.
 
-    tests/interop/schemas.py JAR_OR_DIRECTORY...
+    tests/interop/compare_schemas.py JAR_OR_DIRECTORY...
 
 Kafka's schemas are common/message/*.json and common/metadata/*.json in its jars. Directories are searched
 recursively. The exit code is 0 if the schemas match, 1 if they differ, and 2 if none were found.

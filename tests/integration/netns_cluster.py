@@ -1,4 +1,4 @@
-"""Runs each node in a network namespace, connected by a switch (network.c) that can drop and delay frames.
+"""Runs each node in a network namespace, connected by a switch (faulty_switch.c) that can drop and delay frames.
 
 enter() re-executes the script in private network and mount namespaces, so the kernel cleans up on exit.
 """
@@ -13,7 +13,7 @@ import tempfile
 
 import cluster
 
-NETWORK = os.environ.get('NETWORK', 'build/debug/tests/integration/network')
+NETWORK = os.environ.get('NETWORK', 'build/debug/tests/integration/faulty_switch')
 INSIDE = 'BARNABAS_TEST_INSIDE'
 CLIENTS = 0  # The switch port of the clients. Node N uses switch port N.
 

@@ -49,7 +49,7 @@ __attribute__((constructor)) static void start_reporter(void)
     /* The reporting thread must not receive the broker's signals. */
     pthread_sigmask(SIG_SETMASK, &all, &before);
     if (path == NULL || pthread_create(&thread, NULL, report_loop, path) != 0) {
-        fputs("heap_use: HEAP_USE is not set, or pthread_create failed\n", stderr);
+        fputs("heap_reporter: HEAP_USE is not set, or pthread_create failed\n", stderr);
     }
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }

@@ -1,7 +1,7 @@
 /* A user-space Ethernet switch that injects faults between network namespaces. It replaces tc
  * netem, which some kernels lack, and can block traffic between a single pair of ports.
  *
- *   network INTERFACE...
+ *   faulty_switch INTERFACE...
  *
  * Each interface is a port, numbered from 0. A line on stdin configures one direction of a link,
  * and is echoed on stdout once it is in effect:
@@ -63,7 +63,7 @@ static double random_fraction(void)
 
 static void fail(const char *what, const char *name)
 {
-    fprintf(stderr, "network: %s %s: %s\n", what, name, strerror(errno));
+    fprintf(stderr, "faulty_switch: %s %s: %s\n", what, name, strerror(errno));
     exit(1);
 }
 
@@ -90,7 +90,7 @@ static void deliver(int to, const unsigned char *bytes, size_t size)
     /* A full socket buffer drops the frame, as a real switch would. */
     if (send(sockets[to], bytes, size, 0) < 0 && errno != EAGAIN && errno != ENOBUFS &&
         errno != ENETDOWN) {
-        fprintf(stderr, "network: cannot send %zu bytes to port %d: %s\n", size, to,
+        fprintf(stderr, "faulty_switch: cannot send %zu bytes to port %d: %s\n", size, to,
                 strerror(errno));
     }
 }
@@ -183,7 +183,7 @@ static void apply_command(const char *line)
     double loss, delay_ms, jitter_ms;
     if (sscanf(line, "%d %d %lf %lf %lf", &from, &to, &loss, &delay_ms, &jitter_ms) != 5 ||
         from < 0 || from >= port_count || to < 0 || to >= port_count) {
-        fprintf(stderr, "network: expected FROM TO LOSS DELAY JITTER, got: %s\n", line);
+        fprintf(stderr, "faulty_switch: expected FROM TO LOSS DELAY JITTER, got: %s\n", line);
         exit(2);
     }
     links[from][to].loss = loss;
@@ -217,7 +217,7 @@ static int read_commands(void)
 int main(int argc, char **argv)
 {
     if (argc < 2 || argc - 1 > PORTS_MAX) {
-        fprintf(stderr, "usage: network INTERFACE...    at most %d\n", PORTS_MAX);
+        fprintf(stderr, "usage: faulty_switch INTERFACE...    at most %d\n", PORTS_MAX);
         return 2;
     }
     struct pollfd watched[PORTS_MAX + 1];

@@ -1,7 +1,7 @@
 """Injects network partitions, packet loss, delays, kills and pauses into three brokers under load. The ISRs must
 recover after each fault, client histories must pass history_checker.py, and replica logs must be identical.
 
-    ROUNDS=5 SEED=7 test_namespaces.py      five shuffled rounds of all faults, with Kafka's default timeouts
+    ROUNDS=5 SEED=7 test_network_faults.py      five shuffled rounds of all faults, with Kafka's default timeouts
     FAULTS='ring kill_all'                  only the named faults
 """
 import glob
@@ -15,7 +15,7 @@ import unittest
 
 import cluster
 import history_checker
-import namespaces
+import netns_cluster
 from admin import Conn
 from cluster import read
 
@@ -108,7 +108,7 @@ class TopicCreator(threading.Thread):
 
 class Namespaces(unittest.TestCase):
     def setUp(self):
-        self.servers = namespaces.Cluster(3, 'min.insync.replicas=2', *(() if ROUNDS else SHORT))
+        self.servers = netns_cluster.Cluster(3, 'min.insync.replicas=2', *(() if ROUNDS else SHORT))
         self.network = self.servers.network
         self.addCleanup(self.servers.close)
         self.servers.start()
@@ -266,7 +266,7 @@ class Namespaces(unittest.TestCase):
 
     def isolate_clients(self):
         leader = self.leader()
-        self.network.isolate(leader.node_id, [namespaces.CLIENTS])
+        self.network.isolate(leader.node_id, [netns_cluster.CLIENTS])
         return 'clients isolated from leader %d' % leader.node_id, self.network.heal
 
     # These faults leave a reachable majority, so producers must make progress during them.
@@ -368,5 +368,5 @@ class Namespaces(unittest.TestCase):
 
 if __name__ == '__main__':
     cluster.need('kcat')
-    namespaces.enter()
+    netns_cluster.enter()
     unittest.main()

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs inside the container that nspawn.sh boots. Three service instances must start, form a cluster, restart
+# Runs inside the container that systemd_container.sh boots. Three service instances must start, form a cluster, restart
 # after a crash and stop cleanly. Prints "inside: passed" on success.
 set -u
 

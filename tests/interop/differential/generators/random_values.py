@@ -1,7 +1,7 @@
 """Values that several generators need: mostly valid, sometimes a boundary or an ordinary mistake."""
 import time
 
-from ..aliases import UNKNOWN_UUID
+from ..id_aliases import UNKNOWN_UUID
 from ..scenario import Topic
 
 INT32_MAX = 2 ** 31 - 1
