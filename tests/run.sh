@@ -23,14 +23,14 @@ SKIPPED=()
 LOG=$(mktemp "${TMPDIR:-/tmp}/barnabas-tests.XXXXXX") || exit 1
 trap 'rm -f "$LOG"' EXIT
 
-# build PRESET
+# Configures and builds the CMake preset $1, and exits on failure.
 build() {
     cmake --preset "$1" -DBARNABAS_WERROR="$WERROR" >"$LOG" 2>&1 || { cat "$LOG" >&2; exit 1; }
     cmake --build --preset "$1" || exit 1
 }
 
-# run_ctest PRESET JOBS_PER_CORE [CTEST_ARG...]
-# Tests with real processes mostly wait, so several tests share a core.
+# Usage: run_ctest PRESET JOBS_PER_CORE [CTEST_ARG...]
+# Several tests can share a core, because tests that start real brokers spend most of their time waiting.
 run_ctest() {
     local name result status
     UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1} \

@@ -25,7 +25,7 @@ fail() {
     screen | sed 's/^/    | /'
     failures=$((failures + 1))
 }
-# Waits until the screen shows the pattern; no fixed sleeps.
+# Polls the screen until it matches the regular expression $1. The test fails after ten seconds.
 expect() {
     for _ in $(seq 1 100); do
         screen | grep -qE -- "$1" && return 0
@@ -35,7 +35,7 @@ expect() {
     return 1
 }
 keys() { mux send-keys -t test "$@"; }
-# The console's process, child of the shell in the pane.
+# Prints the pid of the console, which is a child of the shell in the tmux pane.
 pid() { pgrep -P "$(mux display -p -t test '#{pane_pid}')" -x barnabas; }
 gone() {
     for _ in $(seq 1 10); do
@@ -44,7 +44,7 @@ gone() {
     done
     return 1
 }
-start() { # start ENVIRONMENT ARGUMENTS
+start() { # Starts the console with the environment assignments in $1 and the arguments in $2.
     keys "clear; $1 $console -b $where $2; echo left-with-\$?" Enter
     expect 'barnabas (overview|brokers|topics|partitions|groups)' || expect 'needs 60x15'
 }
@@ -169,7 +169,7 @@ expect 'left-with-0'
 
 start "NO_COLOR=1" ""
 screen_with_colors=$(mux capture-pane -e -p -t test | grep -cE $'\e\\[(3[0-7]|38;)')
-[ "$screen_with_colors" = 0 ] || fail "NO_COLOR is set and there is colour"
+[ "$screen_with_colors" = 0 ] || fail "the console used colour although NO_COLOR is set"
 keys q
 expect 'left-with-0'
 

@@ -16,7 +16,7 @@ import apache
 import cluster
 from tmux import Terminal
 
-TOPIC = 'aa-orders'  # This name sorts first on the screen.
+TOPIC = 'aa-orders'  # The name sorts first, so that this topic is the top row of every list on the screen.
 # Disable automatic leader rebalancing, and fence paused brokers quickly.
 SETTINGS = ['num.partitions=1', 'default.replication.factor=3', 'offsets.topic.replication.factor=3', 'min.insync.replicas=2',
             'auto.leader.rebalance.enable=false', 'replica.lag.time.max.ms=4000', 'broker.session.timeout.ms=6000']
@@ -78,7 +78,7 @@ class ThreeBrokers(unittest.TestCase):
         self.servers.broker(preferred).stop()
         moved = self.servers.until('another leader', lambda: self.row()['leader'] not in (None, preferred) and self.row())
         self.terminal.expect(r'^%s +0 +%d not %d .* under-replicated$' % (TOPIC, moved['leader'], preferred))
-        # The preview explains why the election is impossible, and confirming it has no effect.
+        # The preferred leader is down. The election preview must say so, and pressing y must change nothing.
         self.terminal.keys('e')
         self.terminal.expect('Cannot elect: broker %d is (down|not in the ISR)' % preferred)
         self.terminal.keys('y')
@@ -103,7 +103,8 @@ class ThreeBrokers(unittest.TestCase):
             terminal.expect('^y: elect +Any other key: cancel')
             terminal.keys(key)
             terminal.expect('nothing was changed')
-        terminal.keys('e', 'y')  # Keys that arrive together, like pasted text, must not confirm.
+        # A y that arrives together with the e, as in pasted text, must not confirm the election.
+        terminal.keys('e', 'y')
         terminal.expect('nothing was changed')
         after = self.row()
         self.assertEqual((after['leader'], after['leader_epoch']), (leader, before['leader_epoch']))
@@ -134,7 +135,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.expect('PAUSED')
         terminal.keys('e')
         terminal.expect('^y: elect')
-        # A second console runs the election first.
+        # While the first console waits for confirmation, a second console runs the same election.
         other = Terminal('%s -b %s --interval 0.5' % (cluster.BARNABAS, self.servers.bootstrap))
         other.expect('barnabas overview')
         other.keys('4', 'g')
@@ -145,7 +146,7 @@ class ThreeBrokers(unittest.TestCase):
         other.expect('^leader +%s' % self.address(preferred))
         other.close()
         epoch = self.row()['leader_epoch']
-        # The paused console still shows the old leader.
+        # The first console's preview still shows the old leader, so confirming it must not send a request.
         terminal.expect('^from +%s, the current leader' % self.address(leader))
         terminal.keys('y')
         terminal.expect('The cluster changed, so nothing was sent')
@@ -162,7 +163,9 @@ class ThreeBrokers(unittest.TestCase):
         self.assertEqual(len(set(leaders.values())), 1, leaders)
 
     def stopped_lag(self, node_id, above, older_than):
-        """Waits until the displayed lag and sample age exceed the limits. Returns (lag, out of ISR, age)."""
+        """Waits until the screen shows follower `node_id` more than `above` records behind, in a sample more than
+        `older_than` seconds old. Returns (lag, whether it is out of the ISR, age of the sample).
+        """
         end = time.monotonic() + 30
         while True:
             shown = self.terminal.expect(r'^%s .*\b%d:<?(\d+)(!?)@(\d+)s' % (TOPIC, node_id))
@@ -255,7 +258,7 @@ class ThreeBrokers(unittest.TestCase):
     def test_session_playback(self):
         terminal = self.terminal
         terminal.expect('^%s +0 +\\d.* 0 ' % TOPIC)
-        time.sleep(1.5)  # Let the console record at least two snapshots.
+        time.sleep(1.5)  # Let the console record at least two poll results, so that [ can step back.
         terminal.keys('[')
         terminal.expect('PLAYBACK \\d\\d:\\d\\d:\\d\\d, \\d+s ago, \\d+ of \\d+')
         terminal.expect('^%s +0 +\\d' % TOPIC)
@@ -274,7 +277,8 @@ class ThreeBrokers(unittest.TestCase):
         replay.expect('PLAYBACK .* 1 of \\d+')
         replay.keys('4')
         replay.expect('^%s +0 +\\d' % TOPIC)
-        replay.expect('PLAYBACK .* 2 of \\d+')  # Playback advances automatically.
+        # Playback must reach the second recorded poll result without a key press.
+        replay.expect('PLAYBACK .* 2 of \\d+')
         replay.keys('g', 'e')
         replay.expect('actions are disabled in a recording')
         replay.close()
@@ -333,7 +337,8 @@ class ThreeBrokers(unittest.TestCase):
         try:
             end = self.servers.until('the group catches up', lambda: self.caught_up(name), seconds=30)
             terminal.keys('5', 'g')
-            terminal.expect('^%s +Stable .* 0 +0s ' % name)  # A displayed lag shows that the offsets are loaded.
+            # Wait for the lag to appear, which shows that the console has loaded the committed offsets.
+            terminal.expect('^%s +Stable .* 0 +0s ' % name)
             terminal.keys('o')
             terminal.expect('^:reset-offsets')
             terminal.keys(*'5', 'Enter')
@@ -450,7 +455,9 @@ class ThreeBrokers(unittest.TestCase):
             self.assertEqual(self.check(*args)[0], status, args)
 
     def test_nothing_is_sent_without_revalidation(self):
-        """With all brokers paused, the console cannot revalidate the plan and must not send it."""
+        """The console rechecks a change against the cluster before sending it. With all brokers paused, that check
+        cannot finish, so the election must not be sent.
+        """
         preferred, leader = self.move_leadership()
         epoch = self.row()['leader_epoch']
         terminal = self.terminal
@@ -468,7 +475,9 @@ class ThreeBrokers(unittest.TestCase):
         self.servers.wait_in_sync(TOPIC, 1)
         terminal.keys('Escape')
         terminal.expect_gone('Press any key to close')
-        if self.row()['leader'] == leader:  # The pause may have expired the leader's session.
+        # Pausing the brokers may itself have caused a failover. If it did not, the leader epoch must be
+        # unchanged.
+        if self.row()['leader'] == leader:
             self.assertEqual(self.row()['leader_epoch'], epoch)
 
 

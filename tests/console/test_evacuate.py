@@ -16,7 +16,8 @@ import cluster
 from tmux import STATE, Terminal
 
 TOPIC = 'aa-orders'
-PARTITIONS = 180  # Each broker leads 60 partitions, so an evacuation needs two batches.
+# Each broker leads 60 partitions. The console moves 50 leaders at a time, so an evacuation takes two steps.
+PARTITIONS = 180
 SETTINGS = ['num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'offsets.topic.replication.factor=3',
             'min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'broker.session.timeout.ms=6000',
             'group.initial.rebalance.delay.ms=0']
@@ -156,7 +157,7 @@ class Maintenance(unittest.TestCase):
         terminal.keys('Enter')
         terminal.keys('2')
         terminal.expect('^ *1 +127.0.0.1.* 0 +180')
-        terminal.keys('g', 'E')  # On an evacuated broker, E restores the leaders.
+        terminal.keys('g', 'E')  # On a broker whose leadership was moved away, the E key moves it back.
         terminal.expect('^Undo: Evacuate the leaders of broker 1$')
         for _ in range(60):
             if 'y: apply' in terminal.screen():
@@ -178,7 +179,7 @@ class Maintenance(unittest.TestCase):
             file.write('[prod]\nbootstrap.servers = %s\nprotected = true\n' % self.servers.bootstrap)
         for args, wanted in (((), 1), (('--confirm', 'test'), 1), (('--confirm', 'prod'), 0)):
             self.assertEqual(self.assignments(), before)
-            # Without -c, the console uses the only configured context.
+            # Without -c, the console connects to the only cluster that console.ini defines.
             done = subprocess.run([cluster.BARNABAS, 'elect', *args], capture_output=True, text=True)
             # The exit code is 0 if no partition needs an election.
             self.assertIn(done.returncode, (wanted, 0), done.stderr)
@@ -205,8 +206,8 @@ class Maintenance(unittest.TestCase):
         changed = self.done('config', 'topic', 'shop', 'retention.ms=600000', '--confirm', 'shop')
         self.assertEqual(changed['now'], 'retention.ms = 600000')
         self.assertEqual(changed['changes'], [{'name': 'retention.ms', 'old': None, 'new': '600000', 'stays': None}])
-        # Kafka does not report the fallback of retention.ms. The undo might shorten retention, so it needs
-        # --confirm.
+        # Kafka does not report the value that retention.ms would inherit without the topic override. Removing the
+        # override might therefore shorten retention, so the undo needs --confirm.
         self.assertEqual(self.done('undo', changed['id'], '--confirm', 'shop')['now'], 'retention.ms = not set')
         self.assertRegex(self.done('throttle', '20MB')['now'], '^3 brokers and [23] topics')
         self.assertRegex(self.done('throttle', 'off')['now'], '^0 brokers and 0 topics')
@@ -230,7 +231,9 @@ class Maintenance(unittest.TestCase):
         self.assertEqual(self.servers.partitions('shop'), {})
 
     def test_a_broker_is_drained(self):
-        """Watches a throttled drain. Partitions with a replica on every broker cannot move."""
+        """Moves all replicas off broker 1 under a replication throttle, and follows the progress on the screen.
+        Partitions that have a replica on every broker cannot move.
+        """
         self.done('topic', 'create', 'carts', '6', '2')
         self.servers.wait_in_sync('carts', 6, replicas=2)
         for number in range(6):  # Fill every partition, because an empty one would move instantly.

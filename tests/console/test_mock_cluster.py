@@ -174,7 +174,8 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertEqual([p[0] for p in replicas()], [p[0] for p in before])
                 done = command(mock, folder, 'undo', 'last')
                 self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
-                self.assertNotIn('kafka-leader-election', done.stdout)  # The undo changes no leaders.
+                # The undo changes no leaders, so the equivalent Kafka command must not include an election.
+                self.assertNotIn('kafka-leader-election', done.stdout)
                 self.assertEqual(replicas(), before)
 
     def test_permanent_auth_failure_exits_immediately(self):
@@ -191,14 +192,17 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertNotIn('gave up', done.stderr)
 
     def test_transient_lag_is_not_a_warning(self):
-        """A replica is often out of sync briefly, for example after a reassignment."""
+        """A replica often leaves the ISR briefly, for example after a reassignment. --check must warn only if the
+        replica stays out.
+        """
         for back_after_ms, status in (700, 0), (0, 1):
             lagging = [{'broker': 3, 'out_of_sync': True, 'back_after_ms': back_after_ms}]
             topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
             with Mock(lagging=lagging, topics=topics, groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
                 done = command(mock, folder, '--check')
                 self.assertEqual(done.returncode, status, done.stdout + done.stderr)
-                # The notice appears only if a preferred replica is eligible for election.
+                # --check reports "leaders not preferred" only if the preferred replica is back in the ISR and can
+                # be elected.
                 self.assertEqual('\nnotice    leaders not preferred: ' in done.stdout, status == 0, done.stdout)
 
     def test_check_reports_failed_log_dir(self):
@@ -250,7 +254,9 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertEqual((done.returncode, done.stdout), (3, ''), (args, done.stderr))
 
     def test_check_options_reject_commands(self):
-        """A user could mistake --check for a dry run, or --wait-healthy for a precondition."""
+        """Combining these options with a command is an error. Otherwise a user could mistake --check for a dry
+        run, or expect --wait-healthy to delay the command.
+        """
         for option in ('--check',), ('--wait-healthy',), ('--replay', 'last'):
             with Mock() as mock, tempfile.TemporaryDirectory() as folder:
                 done = command(mock, folder, *option, 'evacuate', '1')
@@ -259,7 +265,9 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertEqual(mock.counts(), {})
 
     def test_unreadable_quorum_gives_unknown_health(self):
-        """Without a quorum, broker metadata may be stale. Older clusters do not support DescribeQuorum at all."""
+        """If DescribeQuorum fails, the brokers' metadata may be stale, so the health is "unknown". An older
+        cluster that does not support DescribeQuorum at all is still reported as "ok".
+        """
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
         out_of_sync = [{'broker': 3, 'out_of_sync': True}]
         for fault, lagging, verdict in ({'error': 7}, [], 'unknown'), ({'error': 7}, out_of_sync, 'unknown'), ({'absent': True}, [], 'ok'):
@@ -393,7 +401,8 @@ class ConsoleOnAMock(unittest.TestCase):
                 after, spent = mock.counts(), time.monotonic() - began
                 requests = sum(after.values()) - sum(before.values())
                 self.assertGreater(requests, 0)
-                self.assertLess(requests / spent / 3, 20)  # Requests per second per broker.
+                # Each of the three brokers must get fewer than 20 requests per second.
+                self.assertLess(requests / spent / 3, 20)
                 terminal.close()
 
     def test_mock_responds_in_order(self):
@@ -411,7 +420,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 responses.close()
 
     def test_plan_is_printed_before_execution(self):
-        """The plan is flushed before any change is sent, even when stdout is a pipe."""
+        """A command must print its preview before it sends any change, even when stdout is a buffered pipe."""
         slow = [{'api': 'ListPartitionReassignments', 'delay_ms': 2000}]
         with Mock(faults=slow) as mock, tempfile.TemporaryDirectory() as folder:
             command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '20', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
@@ -419,12 +428,14 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertEqual(command.stdout.readline(), 'Evacuate the leaders of broker 1\n')
             self.assertEqual(mock.counts().get('AlterPartitionReassignments', 0), 0)
             message, _ = command.communicate(timeout=120)
-            self.assertNotIn('Evacuate the leaders', message)  # The plan is printed only once.
+            # The preview was read above and must not be printed again.
+            self.assertNotIn('Evacuate the leaders', message)
             self.assertEqual(command.returncode, 0, message)
 
     def test_election_waits_for_a_controller(self):
-        """Leader metadata may be stale without a controller. The check is skipped if it is unsupported or
-        unauthorized.
+        """Without an active controller the leader metadata may be stale, so `elect` waits for one. The console
+        detects the controller with ListPartitionReassignments, and does not wait if that API is unsupported or
+        denied.
         """
         for fault, status, message in (({'mute': True}, 3, 'Waiting for an active controller'), ({'error': 41}, 3, 'Waiting for an active controller'),
                                     ({'error': 31}, 0, 'Nothing to do'), ({'absent': True}, 0, 'Nothing to do')):
@@ -435,7 +446,7 @@ class ConsoleOnAMock(unittest.TestCase):
                     self.assertEqual(done.returncode, status, fault)
 
     def test_undo_rejects_another_cluster(self):
-        """Both clusters have a group and a topic with the same names."""
+        """A change made on one cluster must not be undone on another, even if the group and topic names match."""
         more = {'topics': [{'name': 'still', 'partitions': 2, 'end': 100}], 'groups': [{'name': 'idle', 'topic': 'still', 'members': 0, 'lag': 5}]}
         with Mock(cluster_id='one', **more) as one, Mock(cluster_id='two', **more) as two, tempfile.TemporaryDirectory() as folder:
             self.assertEqual(command(one, folder, 'reset-offsets', 'idle', '50').returncode, 0)
@@ -455,7 +466,9 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertNotEqual(response['said'], '')
 
     def test_kafka_cli_command_is_never_truncated(self):
-        """A truncated command could affect a different topic, or all topics."""
+        """The equivalent Kafka command is shown in full or not at all, because a truncated command could affect a
+        different topic, or all topics.
+        """
         topic = 'n' * 249
         with Mock(topics=[{'name': topic, 'partitions': 1}], groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
             for times, shown in (1, '"replicas":[2,1,3]}]}\')\n'), (9, 'Kafka CLI  (the command is too long to display)\n'):
@@ -472,11 +485,13 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertIn(evil, shlex.split(line))
 
     def test_a_restore_waits_for_a_controller(self):
-        """In a sanitizer build, this also checks that the retries do not leak."""
+        """`restore` retries until its timeout while there is no active controller. A sanitizer build also checks
+        that the retries leak no memory.
+        """
         with tempfile.TemporaryDirectory() as folder:
             with Mock() as mock:
                 self.assertEqual(command(mock, folder, 'evacuate', '1').returncode, 0)
-            # This new mock has the original assignments.
+            # A second mock cluster starts with the original replica assignments and returns NOT_CONTROLLER (41).
             with Mock(faults=[{'api': 'ListPartitionReassignments', 'error': 41}]) as mock:
                 done = command(mock, folder, 'restore', '1', '--timeout', '3')
                 self.assertIn('Waiting for an active controller', done.stderr)
@@ -496,7 +511,9 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertEqual(command.returncode, 3)
 
     def test_partial_action_can_be_undone(self):
-        """The replicas are reordered before the election fails, so the action must remain undoable."""
+        """An evacuation reorders the replicas and then elects leaders. If the election fails, the user must still
+        be able to undo the reordering.
+        """
         with Mock(faults=[{'api': 'ElectLeaders', 'absent': True}]) as mock, tempfile.TemporaryDirectory() as folder:
             done = command(mock, folder, 'evacuate', '1')
             self.assertRegex(done.stdout, 'Stopped: .*ElectLeaders: not supported by this broker')

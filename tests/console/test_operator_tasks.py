@@ -19,7 +19,8 @@ INI = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'conf
 def demo_settings():
     ini = configparser.ConfigParser()
     ini.read(INI)
-    own = ('process.roles', 'controller.listener.names')  # The Cluster fixture sets these itself.
+    # The Cluster fixture supplies these two settings, so the demo's values are skipped.
+    own = ('process.roles', 'controller.listener.names')
     return ['%s=%s' % item for item in ini['broker'].items() if item[0] not in own]
 
 
@@ -88,7 +89,8 @@ class OperatorTasks(unittest.TestCase):
                  ('Escape', 'restart'), ('E', '^y: '), ('y', r'^(Restored|Undone|Done).*$'))
 
     def test_3_which_follower_lags(self):
-        # Open the partitions view first, because lag is computed from the last sampled offset.
+        # Open the partitions view before pausing broker 3. The console computes the lag of an unresponsive
+        # follower from the last offset that it sampled.
         self.terminal.keys('4')
         self.terminal.expect(r'^letters .*\b3:[0-9]')
         self.terminal.keys('1')

@@ -27,7 +27,7 @@ LARGE = {
 
 
 class Console:
-    """The console on a pseudo-terminal of its own."""
+    """A console process that runs on its own pseudo-terminal."""
 
     def __init__(self, bootstrap, *more, rows=24, columns=80):
         self.began = time.monotonic()
@@ -56,7 +56,7 @@ class Console:
         began = time.monotonic()
         while text not in self.output:
             if time.monotonic() - began > seconds:
-                raise AssertionError('the terminal never got %r: %r' % (text, self.output[-2000:]))
+                raise AssertionError('the console never printed %r: %r' % (text, self.output[-2000:]))
             self.read()
         self.output = b''
         return time.monotonic() - began
@@ -93,7 +93,9 @@ class Console:
 
 class ResourceUse(unittest.TestCase):
     def test_a_large_cluster(self):
-        """Uses the fastest of five starts, to discount other load on the machine."""
+        """Measures startup time and memory use with 40,000 partitions. The fastest of five starts counts, to
+        discount other load on the machine.
+        """
         with Mock(brokers=3, **LARGE) as mock:
             paints = []
             for _ in range(5):
@@ -108,7 +110,7 @@ class ResourceUse(unittest.TestCase):
                     console.expect(shown)
                 resident = console.resident_kb()
                 self.assertEqual(console.quit(), 0)
-        print('40,000 partitions: first paint %.0f ms, all of them counted %.0f ms, %.1f MB' %
+        print('40,000 partitions: first screen after %.0f ms, fully loaded after %.0f ms, memory %.1f MB' %
               (min(paints) * 1e3, known * 1e3, resident / 1024))
         if ENFORCE_LIMITS:
             self.assertLess(min(paints), 0.2)
@@ -122,11 +124,12 @@ class ResourceUse(unittest.TestCase):
                 console.press(key)
                 times.append(console.expect(shown))
             times.sort()
-            print('key to paint: fastest quarter %.1f ms, middle %.1f ms, slowest %.1f ms' %
+            print('time from key press to repaint: 25th percentile %.1f ms, median %.1f ms, slowest %.1f ms' %
                   tuple(1e3 * times[i] for i in (len(times) // 4, len(times) // 2, -1)))
             if ENFORCE_LIMITS:
                 self.assertLess(times[len(times) // 4], 0.05)
-            self.assertLess(times[-1], 4)  # No key may wait for a broker response.
+            # Even the slowest key press must be handled without waiting for a broker's response.
+            self.assertLess(times[-1], 4)
 
     def test_the_preview_of_a_large_change(self):
         """Scrolling a preview of 13,000 rows must only process the visible page."""
@@ -146,12 +149,12 @@ class ResourceUse(unittest.TestCase):
                     pass
                 times.append(time.monotonic() - began)
             times.sort()
-            print('a page of a preview: fastest quarter %.1f ms, slowest %.1f ms' % (times[len(times) // 4] * 1e3, times[-1] * 1e3))
+            print('time to scroll a preview by one page: 25th percentile %.1f ms, slowest %.1f ms' % (times[len(times) // 4] * 1e3, times[-1] * 1e3))
             if ENFORCE_LIMITS:
                 self.assertLess(times[len(times) // 4], 0.2)
 
     def test_an_idle_tick(self):
-        """An idle refresh must redraw only the changed numbers."""
+        """When no key is pressed, a periodic refresh must redraw only the numbers that changed."""
         with Mock() as mock, Console(mock.bootstrap, '--interval', '0.5') as console:
             console.press(b'4')
             console.expect(b'orders')
@@ -164,7 +167,7 @@ class ResourceUse(unittest.TestCase):
                 console.read()
                 last = mock.counts()['Metadata']
             each = len(console.output) / (last - first)
-            print('an idle tick: %.0f bytes' % each)
+            print('terminal output per idle refresh: %.0f bytes' % each)
             self.assertLess(each, 2000)
             self.assertNotIn(b'\x1b[2J', console.output)  # The screen must not be cleared.
             self.assertNotIn(b'\x1b[H\x1b[J', console.output)
@@ -176,7 +179,8 @@ class ResourceUse(unittest.TestCase):
             begin = mock.counts()['Metadata']
             keys = 0
             while mock.counts()['Metadata'] < begin + 6:
-                os.write(console.fd, b'4\x0c1\x0c')  # Each Ctrl-L writes a full screen.
+                # Each Ctrl-L (0x0c) repaints the whole screen, which fills the terminal's unread output buffer.
+                os.write(console.fd, b'4\x0c1\x0c')
                 keys += 1
                 select.select([], [], [], 0.02)
             self.assertGreater(keys, 20)
@@ -220,7 +224,8 @@ class ResourceUse(unittest.TestCase):
                                       capture_output=True, text=True)
                 self.assertEqual((done.returncode, done.stderr), (0, ''))
                 mutations = {name: count for name, count in mock.counts().items() if name in MUTATING_APIS}
-                # Without --read-only a change is sent and counted; with it none is added.
+                # The first run, without --read-only, sends one reassignment. The --read-only run must not add any
+                # request.
                 self.assertEqual(mutations, {'AlterPartitionReassignments': 1})
 
 

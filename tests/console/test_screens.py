@@ -30,7 +30,7 @@ RUNS = [
 
 
 def run(text, folder, locale='C.UTF-8', no_color='', cluster='cluster', more=()):
-    """Runs a script in the folder."""
+    """Runs the console with the key script `text` against a mock cluster, keeping all its files in `folder`."""
     path = os.path.join(folder, 'script')
     with open(path, 'w') as file:
         file.write(text)

@@ -19,7 +19,8 @@ from socks_proxy import Proxy
 SECURITY = 'org.apache.kafka.common.security.'
 PLAIN = SECURITY + 'plain.PlainLoginModule required'
 SCRAM = SECURITY + 'scram.ScramLoginModule required'
-# The security protocol of each listener. FAR advertises an unresolvable host, and OLD has an expired certificate.
+# Maps each listener name to its security protocol. The listener FAR advertises an unresolvable host name, and the
+# listener OLD has an expired certificate.
 LISTENERS = {'PLAINTEXT': 'PLAINTEXT', 'CONTROLLER': 'PLAINTEXT', 'SCRAM': 'SASL_SSL', 'MUTUAL': 'SSL', 'OLD': 'SSL',
              'FAR': 'SASL_PLAINTEXT'}
 USERS = ['SCRAM-SHA-256=[name=admin,password=open-sesame]', 'SCRAM-SHA-512=[name=admin,password=open-sesame]']

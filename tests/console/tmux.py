@@ -29,7 +29,8 @@ class Terminal:
         self.tmux('send-keys', '-t', 'test', *keys)
 
     def screen(self):
-        return self.tmux('capture-pane', '-p', '-t', 'test', check=False)  # Empty after the session ends.
+        # Returns '' once the tmux session has ended.
+        return self.tmux('capture-pane', '-p', '-t', 'test', check=False)
 
     def expect(self, pattern, seconds=20):
         """Waits until a line of the screen matches; returns the match."""

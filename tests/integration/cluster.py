@@ -50,9 +50,10 @@ class LineCounter:
 
 
 def free_ports(count):
-    """Returns distinct unused ports below the ephemeral range.
+    """Returns `count` distinct unused ports below the kernel's ephemeral range.
 
-    An outgoing connection could take an ephemeral port while its broker is down, or connect to itself on it.
+    While a broker is down, the kernel could give a port in that range to an outgoing connection, and the broker
+    could then not restart.
     """
     first_ephemeral = int(read('/proc/sys/net/ipv4/ip_local_port_range').split()[0])
     held = []
@@ -208,7 +209,9 @@ class Cluster:
             time.sleep(0.1)
 
     def partitions(self, topic):
-        """Returns {partition: row of the console's partitions view}, which is empty for an unknown topic."""
+        """Returns {partition number: its JSON object from `barnabas --once partitions`}, or {} for an unknown
+        topic.
+        """
         return {row['partition']: row for row in self.console('partitions') or [] if row['topic'] == topic}
 
     def wait_in_sync(self, topic, count, replicas=None, seconds=60):
@@ -219,7 +222,7 @@ class Cluster:
             rows = self.partitions(topic)
             return len(rows) == count and all(
                 row['leader'] and sum(r['in_sync'] for r in row['replicas']) == want for row in rows.values()) and rows
-        return self.until('%s: %d partitions with %d in sync' % (topic, count, want), all_in_sync, seconds)
+        return self.until('%s: %d partitions have an ISR of size %d' % (topic, count, want), all_in_sync, seconds)
 
     def active_controller(self):
         quorum = self.until('a quorum leader', lambda: (self.console('quorum') or {}).get('leader'))

@@ -30,7 +30,7 @@ check_clean() {
     local tries=0
     until [ -z "$(left_over)" ]; do
         tries=$((tries + 1))
-        [ "$tries" -lt 50 ] || fail "left running after $1:$(left_over)"
+        [ "$tries" -lt 50 ] || fail "processes left running after $1:$(left_over)"
         sleep 0.1
     done
     [ -z "$(find "$WORK" -mindepth 1 -maxdepth 1 -name 'barnabas-demo.*')" ] || fail "files left after $1"
@@ -47,7 +47,7 @@ check_clean 'a normal exit'
 
 for signal in INT TERM HUP; do
     # Shell background jobs ignore SIGINT, so Python starts the demo and signals its process group.
-    python3 - "$signal" "$WORK/out" <<'PY' || fail "did not end on SIG$signal"
+    python3 - "$signal" "$WORK/out" <<'PY' || fail "the demo did not exit on SIG$signal"
 import os, signal, subprocess, sys, time
 signal.signal(signal.SIGINT, signal.default_int_handler)
 with open(sys.argv[2], 'w') as out:

@@ -62,15 +62,15 @@ def main():
         found = until('the brokers', lambda: re.search(rb'brokers +(127\S+)\r', demo.output))
         addresses = found.group(1).decode()
         all_in_sync = lambda: len(letters(addresses)) == 6 and all(isr == {1, 2, 3} for _, isr in letters(addresses))
-        until('ISR 3', all_in_sync)
+        until('the ISR has three replicas', all_in_sync)
         until('the console', lambda: b'\x1b[?1049h' in demo.output)
         for ending in ('kill', 'stop'):
             assert 'conf/demo.sh start 2' in second_terminal(ending, '2')
-            until('leaders and ISR without 2', lambda: all(l in (1, 3) and isr == {1, 3} for l, isr in letters(addresses)))
+            until('broker 2 is neither a leader nor in any ISR', lambda: all(l in (1, 3) and isr == {1, 3} for l, isr in letters(addresses)))
             assert 'not running' in second_terminal(ending, '2', code=1)
             assert 'is ready at' in second_terminal('start', '2')
             assert 'already running' in second_terminal('start', '2', code=1)
-            until('ISR 3 again', all_in_sync)
+            until('the ISR has three replicas again', all_in_sync)
         demo.type(b'q')
         until('the end of the demo', lambda: demo.process.poll() is not None, 30)
         assert demo.process.returncode == 0, demo.process.returncode

@@ -63,7 +63,7 @@ static double random_fraction(void)
 
 static void fail(const char *what, const char *name)
 {
-    fprintf(stderr, "faulty_switch: %s %s: %s\n", what, name, strerror(errno));
+    fprintf(stderr, "faulty_switch: cannot %s interface %s: %s\n", what, name, strerror(errno));
     exit(1);
 }
 
@@ -73,7 +73,7 @@ static int open_interface(const char *name)
     int yes = 1;
     int buffer_bytes = 4 << 20;
     if (fd < 0 || setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &yes, sizeof yes) != 0) {
-        fail("watch", name);
+        fail("open a packet socket for", name);
     }
     setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer_bytes, sizeof buffer_bytes);
     setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer_bytes, sizeof buffer_bytes);
@@ -217,7 +217,7 @@ static int read_commands(void)
 int main(int argc, char **argv)
 {
     if (argc < 2 || argc - 1 > PORTS_MAX) {
-        fprintf(stderr, "usage: faulty_switch INTERFACE...    at most %d\n", PORTS_MAX);
+        fprintf(stderr, "usage: faulty_switch INTERFACE... (at most %d interfaces)\n", PORTS_MAX);
         return 2;
     }
     struct pollfd watched[PORTS_MAX + 1];

@@ -66,7 +66,7 @@ static rd_kafka_t *producer_new(char **argv)
     for (char **setting = argv + 6; *setting; setting++) {
         char *value = strchr(*setting, '=');
         if (value == NULL) {
-            fprintf(stderr, "%s: not KEY=VALUE\n", *setting);
+            fprintf(stderr, "invalid argument '%s': expected KEY=VALUE\n", *setting);
             exit(2);
         }
         *value++ = '\0';

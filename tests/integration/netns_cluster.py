@@ -43,9 +43,12 @@ def ip(*args):
 def disable_offload(name):
     """Disables segmentation and checksum offload, so that the switch sees complete, valid frames."""
     with socket.socket() as sock:
-        for command in (0x17, 0x1f, 0x24, 0x2c):  # ETHTOOL_STXCSUM, _STSO, _SGSO, _SGRO
+        # The ethtool commands ETHTOOL_STXCSUM, ETHTOOL_STSO, ETHTOOL_SGSO and ETHTOOL_SGRO each set one kind of
+        # offload.
+        for command in (0x17, 0x1f, 0x24, 0x2c):
             value = ctypes.create_string_buffer(struct.pack('II', command, 0))
-            fcntl.ioctl(sock, 0x8946, struct.pack('16sP8x', name.encode(), ctypes.addressof(value)))  # SIOCETHTOOL
+            # 0x8946 is SIOCETHTOOL.
+            fcntl.ioctl(sock, 0x8946, struct.pack('16sP8x', name.encode(), ctypes.addressof(value)))
 
 
 class Network:

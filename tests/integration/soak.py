@@ -31,7 +31,9 @@ SAMPLE_S = 5
 PARTS = 24
 WARMUP_PARTS = PARTS // 4
 FULL_RUN_S = 7200
-T_95 = 1.746  # One-sided Student's t for PARTS - WARMUP_PARTS - 2 degrees of freedom.
+# Student's t value for the one-sided 95 % confidence bound on memory growth, with PARTS - WARMUP_PARTS - 2
+# degrees of freedom.
+T_95 = 1.746
 HEAP_USE = os.environ.get('HEAP_USE_LIBRARY', 'build/release/tests/integration/libheap_reporter.so')
 # Disable glibc's per-thread caches: they count as allocated memory and keep growing for hours.
 NO_CACHES = 'GLIBC_TUNABLES=glibc.malloc.tcache_count=0'
@@ -81,12 +83,14 @@ class Usage(threading.Thread):
         return (size['current'] + size['mmap'] - size['fast'] - size['rest']) / 1024
 
     def medians(self, column):
-        """Returns the median of a column for each interval of the run."""
+        """Splits the samples into PARTS consecutive intervals and returns the median of field `column` in each."""
         ends = [len(self.rows) * i // PARTS for i in range(PARTS + 1)]
         return [statistics.median(row[column] for row in self.rows[a:b]) for a, b in zip(ends, ends[1:])]
 
     def trend(self, column):
-        """Returns the growth per hour by linear regression, and its 95 % upper confidence bound."""
+        """Returns the hourly growth of sample field `column`, by linear regression, and its 95 % upper confidence
+        bound.
+        """
         values = self.medians(column)[WARMUP_PARTS:]
         hours = [i * (self.rows[-1][0] - self.rows[0][0]) / PARTS / 3600 for i in range(len(values))]
         slope, start = statistics.linear_regression(hours, values)
@@ -167,7 +171,7 @@ class Soak(faults.Namespaces):
         for name, column in (('memory', 1), ('allocated', 3)):
             slope, bound = usage.trend(column)
             print('%s of broker 1 in KiB: ' % name + ' '.join('%d' % value for value in usage.medians(column)))
-            print('grows by %.2f %% of its memory an hour, with 95 %% confidence by less than %.2f %%' % (
+            print('memory grows by %.2f %% per hour (95 %% upper confidence bound: %.2f %%)' % (
                 slope / memory * 100, bound / memory * 100))
             in_all = slope * SOAK_S / 3600
             too_much = bound > memory * 0.01 if SOAK_S >= FULL_RUN_S else in_all > max(memory * 0.02, 1024)

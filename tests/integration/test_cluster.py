@@ -169,11 +169,13 @@ class Stopping(Nodes):
         return brokers
 
     def test_in_order(self):
-        """Each broker except the last transfers its leaderships, and all replicas recover after a restart."""
+        """Stops the brokers one after another. Each except the last must hand off its leaderships, and all
+        replicas must recover after a restart.
+        """
         brokers = self.load()
         for broker in brokers:
             took = self.stop_all(broker)[0]
-            print('stop of broker %d in order: %.2f s' % (broker.node_id, took), flush=True)
+            print('sequential shutdown: broker %d took %.2f s' % (broker.node_id, took), flush=True)
             self.assertLess(took, 15)
             if broker is not brokers[2]:
                 led = {row['leader'] for row in self.servers.partitions('t').values()}
@@ -189,7 +191,7 @@ class Stopping(Nodes):
         brokers = self.load()
         for _ in range(2):
             took = self.stop_all(*brokers)
-            print('stop of three at once: %s s' % ', '.join('%.2f' % seconds for seconds in took), flush=True)
+            print('simultaneous shutdown: the three brokers took %s s' % ', '.join('%.2f' % seconds for seconds in took), flush=True)
             self.assertLess(max(took), 15)
             for broker in brokers:
                 broker.start(wait=False)

@@ -37,7 +37,7 @@ class ConnectionLimit(unittest.TestCase):
                 self.assertEqual(set(produce(conn, range(PARTITIONS), batch)), {0})
             for idle_socket in idle:
                 idle_socket.close()
-        with admin.Conn(self.broker.address) as conn:  # The broker accepts connections again.
+        with admin.Conn(self.broker.address) as conn:  # With the idle clients gone, a new connection must work.
             self.assertEqual(set(produce(conn, range(PARTITIONS), batch)), {0})
         self.assertNotIn('offline', self.broker.log())
         self.broker.stop()

@@ -59,7 +59,7 @@ class ControllerKills(unittest.TestCase):
                            len({frozenset(self.topics(broker)) for broker in self.servers.brokers}) == 1)
         self.assertEqual(self.topics(self.servers.brokers[0]) & self.creator.deleted, set())
         waits.sort()
-        print('%d kills: a topic created after %.2f s in the median, %.2f s at most; known everywhere %.2f s later at most; '
+        print('%d kills: CreateTopics succeeded after %.2f s (median), %.2f s (max); on all brokers within %.2f s; '
               '%d topics requested meanwhile' % (KILLS, waits[KILLS // 2], waits[-1], max(seen), self.creator.requested), flush=True)
         if KILLS > 20:  # Check latency only in long runs, which have the machine to themselves.
             self.assertLessEqual(max(seen), VISIBLE_S)

@@ -83,7 +83,7 @@ class DiskFull(Disk, unittest.TestCase):
             time.sleep(0.05)
 
     def stored(self):
-        """Returns the stored numbers of each partition, in offset order."""
+        """Consumes the numbered records of topic `n`. Returns one list of numbers per partition, in offset order."""
         lists = [[] for _ in range(PARTITIONS)]
         for line in self.broker.kcat('-C', '-t', 'n', '-e', '-q', '-f', '%p %s\n').split(b'\n')[:-1]:
             partition, number = line.split()
@@ -125,7 +125,7 @@ class DiskFull(Disk, unittest.TestCase):
                                         stdout=out, stderr=subprocess.PIPE)
         for round_number in range(1, 3):
             before = len(self.acked())
-            self.wait('numbers are acknowledged', lambda: len(self.acked()) > before + 10000)
+            self.wait('records are acknowledged', lambda: len(self.acked()) > before + 10000)
             self.fill(leave=100000)
             self.wait('the broker logs that the disk is full',
                       lambda: self.broker.log().count(self.data + ' is full') >= 1 and
@@ -134,13 +134,13 @@ class DiskFull(Disk, unittest.TestCase):
             # "Disk error" is librdkafka's text for the retriable KAFKA_STORAGE_ERROR.
             self.assertIn('Disk error', self.rejected('old', '-p', '0', '-X', 'retries=0'))
             self.assertEqual(self.broker.kcat('-C', '-t', 'old', '-p', '0', '-e', '-q'), b'kept\n')
-            # The metadata log is on this disk too.
+            # The metadata log is on the full disk too, so producing to a new topic must also fail.
             self.rejected('new%d' % round_number, '-X', 'message.timeout.ms=1500')
             self.assertIn(b'broker 1', self.broker.kcat('-L'))
             os.unlink(self.filler)
             freed = time.monotonic()
-            self.wait('numbers are acknowledged again', lambda: len(self.acked()) > stuck, FIRST_AFTER_SECONDS)
-            print('round %d: %d numbers acknowledged when full, the next %.1f s after space was freed' %
+            self.wait('records are acknowledged again', lambda: len(self.acked()) > stuck, FIRST_AFTER_SECONDS)
+            print('round %d: %d records acknowledged before the disk filled; writes resumed %.1f s after space was freed' %
                   (round_number, stuck, time.monotonic() - freed))
             self.broker.kcat('-P', '-t', 'new%d' % round_number, '-X', 'acks=all', data=b'y\n')
         _, stderr = producer.communicate(timeout=200)

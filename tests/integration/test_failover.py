@@ -85,7 +85,7 @@ class Failover(unittest.TestCase):
         self.servers.wait_in_sync('n', PARTITIONS)
         back = time.monotonic() - started
         self.load.wait_more()
-        print('killed %s: acknowledged again after %.2f s, ISR 3 %.2f s after the restart' %
+        print('killed %s: writes resumed after %.2f s; the ISRs were full %.2f s after the restart' %
               (','.join(str(b.node_id) for b in brokers), blocked, back), flush=True)
 
     def verify(self):

@@ -16,7 +16,9 @@ FILES = 64
 PARTITIONS = 120
 BATCH_BYTES = 20000
 NOT_LEADER = 6
-BATCHES = 3  # Enough data per partition that the broker sends it from the file instead of copying it.
+# Batches per partition. This is enough data for the broker to send it straight from the segment file, which keeps
+# a file descriptor open.
+BATCHES = 3
 
 
 def produce(conn, partitions, batch):

@@ -54,7 +54,8 @@ class Racks(unittest.TestCase):
         self.wait_read(2000)
         self.servers.until('the consumer fetches again', lambda: len(self.fetched_from()) > before + 2)
         self.assertEqual(set(self.fetched_from()[before + 1:]), {near.node_id})
-        self.assertEqual(self.fetched_from()[0], leader)  # The leader names the preferred read replica.
+        # The first fetch must go to the leader, whose response names the preferred read replica.
+        self.assertEqual(self.fetched_from()[0], leader)
 
 
 if __name__ == '__main__':

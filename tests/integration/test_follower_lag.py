@@ -44,8 +44,8 @@ class Lag(unittest.TestCase):
         self.stopped = self.servers.broker(self.follower).process
         self.stopped.send_signal(signal.SIGSTOP)
         started = time.monotonic()
-        self.servers.until('out of the ISR', lambda: not self.replica()['in_sync'])
-        print('stopped: out of the ISR after %.1f s' % (time.monotonic() - started), flush=True)
+        self.servers.until('the follower leaves the ISR', lambda: not self.replica()['in_sync'])
+        print('the paused follower left the ISR after %.1f s' % (time.monotonic() - started), flush=True)
         self.assertLess(time.monotonic() - started, 30)
         leader, high_watermark = self.row()['leader'], self.row()['high_watermark']
         self.servers.until('writes continue', lambda: self.row()['high_watermark'] > high_watermark + 1000)
@@ -54,10 +54,10 @@ class Lag(unittest.TestCase):
         self.stopped = None
         started = time.monotonic()
         self.servers.wait_in_sync('n', 1)
-        print('continued: in the ISR after %.1f s' % (time.monotonic() - started), flush=True)
+        print('the resumed follower rejoined the ISR after %.1f s' % (time.monotonic() - started), flush=True)
         self.producer.send_signal(signal.SIGTERM)
         self.assertEqual(self.producer.wait(60), 0)
-        self.servers.until('lag 0', lambda: self.replica()['lag'] == 0)
+        self.servers.until('the lag is 0', lambda: self.replica()['lag'] == 0)
         ends = {r['broker']: r['end_offset'] for r in self.row()['replicas']}
         self.assertEqual(set(ends.values()), {self.row()['high_watermark']}, ends)
 

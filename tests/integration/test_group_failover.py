@@ -1,7 +1,8 @@
 """Consumer group tests under load: member failure, coordinator failure and membership churn. A partition must
-never have two members owners, and committed offsets must never decrease. kcat commits every 5 s.
+never be assigned to two members, and committed offsets must never decrease. kcat commits every 5 s.
 
-KILLS sets the number of coordinator kills (default 1). MEMBERS (5) and CHURN_SECONDS (15) size the churn test.
+KILLS sets the number of coordinator kills (default 1). MEMBERS (default 5) and CHURN_SECONDS (default 15) set
+the group size and the duration of the churn test.
 """
 import os
 import random
@@ -83,7 +84,7 @@ class GroupFailover(unittest.TestCase):
             group = self.group()
             now = self.committed(group) if group else {}
             return all(now.get(p, 0) > offset for p, offset in offsets.items()) and now
-        return self.servers.until('committed beyond %s' % offsets, beyond)
+        return self.servers.until('the committed offsets exceed %s' % offsets, beyond)
 
     def takeover_offsets(self, member, offsets):
         """Returns {partition: offset at which `member` took over}, detected as a jump in its consumed offsets."""
@@ -166,7 +167,7 @@ class GroupFailover(unittest.TestCase):
         killed = sum(member.process.poll() == -signal.SIGKILL for member in self.members)
         ends = {partition: max(offset for p, offset in seen if p == partition) + 1 for partition in range(PARTITIONS)}
         self.assertLessEqual(sum(ends.values()) - len(seen), killed, 'records were skipped')
-        print('%d members joined, %d changes, seen stable %d times' % (len(self.members), changes, generations), flush=True)
+        print('%d members joined, %d membership changes, group observed as Stable %d times' % (len(self.members), changes, generations), flush=True)
 
     def test_coordinators_broker_is_killed(self):
         for _ in range(KILLS):

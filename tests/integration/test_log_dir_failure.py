@@ -118,7 +118,7 @@ class ThreeBrokers(unittest.TestCase):
         with open(self.acked_path, 'w') as out:
             producer = subprocess.Popen([SEQUENCE_PRODUCER, c.bootstrap, 'n', str(self.COUNT), str(self.PER_SECOND)], stdout=out,
                                         stderr=subprocess.PIPE)
-        wait('numbers are acknowledged', lambda: self.acked() > 2000, c.logs)
+        wait('records are acknowledged', lambda: self.acked() > 2000, c.logs)
         with Conn(c.brokers[0].address) as conn:
             victim = c.broker(conn.leaders('n')['n', 0])
         other = c.broker(victim.node_id % 3 + 1)
@@ -131,7 +131,7 @@ class ThreeBrokers(unittest.TestCase):
         print('leadership moved %.2f s after the directory failed' % (time.monotonic() - began))
         self.assertIn(victim.node_id, other.offline('n')[0][1])
         before = self.acked()
-        wait('numbers are acknowledged again', lambda: self.acked() > before + 2000, c.logs)
+        wait('records are acknowledged again', lambda: self.acked() > before + 2000, c.logs)
         self.assertIsNone(victim.process.poll())
         self.assertEqual(victim.log_dir_errors()[dead], STORAGE_ERROR)
         self.assertEqual(victim.log_dir_errors()[1 - dead], NONE)
@@ -139,7 +139,7 @@ class ThreeBrokers(unittest.TestCase):
             gone = victim.dir_index('m-%d' % number) == dead
             self.assertEqual(victim.node_id in other.offline('m')[number][1], gone)
         victim.kill9()
-        victim.start()  # The directory is still broken at this restart.
+        victim.start()  # The broker must start although one of its log directories is still failing.
         self.assertIn('is offline', victim.log())
         self.assertIn(victim.node_id, other.offline('n')[0][1])
         self.assertEqual(victim.log_dir_errors()[dead], STORAGE_ERROR)

@@ -1,7 +1,7 @@
-"""Client strings with zero bytes, malformed UTF-8 and control characters.
+"""Tests requests whose strings contain zero bytes, malformed UTF-8 and control characters.
 
-The expected values in Protocol were observed on Apache Kafka 4.4.0. To check them again, set BROKER_ADDRESS to an empty
-single-node cluster and run that class.
+The results that the Protocol class expects were observed on Apache Kafka 4.4.0. To check them again, set
+BROKER_ADDRESS to an empty single-node cluster and run that class.
 """
 import os
 import struct
@@ -39,7 +39,7 @@ def partition_zero(topic, fields=b''):
 
 
 def skip(response, layout):
-    """Skips fields; 's' is a string."""
+    """Skips one field of `response` per character of `layout`: 's' for a string, or else a struct format code."""
     for field in layout:
         if field == 's':
             response.text()
@@ -94,7 +94,7 @@ class Fixture(unittest.TestCase):
         return response.take('q'), response.text()
 
     def join(self, group, instance, protocol_type, protocol, client_id='tests'):
-        """Returns the error code and the member id."""
+        """Sends JoinGroup and returns (error code, member id)."""
         self.wait_for_coordinator(group)
         body = string(group) + pack('iih', 300000, 1000, 0) + string(instance) + string(protocol_type)
         response = self.call(JOIN_GROUP, 5, body + array(string(protocol) + pack('i', 0)), client_id)
@@ -104,11 +104,13 @@ class Fixture(unittest.TestCase):
         resource = pack('b', TOPIC_RESOURCE) + string(topic) + array(string(name) + b'\0' + string(value))
         response = skip(self.call(INCREMENTAL_ALTER_CONFIGS, 0, array(resource) + b'\0'), 'ii')
         error = response.take('h')
-        response.text()  # raises if the message is not UTF-8
+        response.text()  # Decoding the error message raises an exception if it is not valid UTF-8.
         return error
 
     def describe_config(self, topic, name):
-        """Returns the error code and the value, or None."""
+        """Sends DescribeConfigs for one topic config. Returns (error code, value); the value is None if it is
+        missing.
+        """
         resource = pack('b', TOPIC_RESOURCE) + string(topic) + array(string(name))
         response = skip(self.call(DESCRIBE_CONFIGS, 1, array(resource) + b'\0'), 'ii')
         return response.take('h'), skip(response, 's').text() if skip(response, 'sbs').take('i') else None
@@ -141,7 +143,9 @@ class Protocol(Fixture):
             self.assertEqual(self.fetch('limit'), (1, character * limit))
 
     def test_coordinator_partition(self):
-        """The expected partitions assume offsets.topic.num.partitions=7."""
+        """Checks which __consumer_offsets partition each group id maps to, assuming
+        offsets.topic.num.partitions=7.
+        """
         def end_offsets():
             body = pack('i', -1) + array(string('__consumer_offsets') + array(*(pack('iq', n, -1) for n in range(7))))
             response = skip(self.call(LIST_OFFSETS, 1, body), 'is')

@@ -1,7 +1,7 @@
 """Injects network partitions, packet loss, delays, kills and pauses into three brokers under load. The ISRs must
 recover after each fault, client histories must pass history_checker.py, and replica logs must be identical.
 
-    ROUNDS=5 SEED=7 test_network_faults.py      five shuffled rounds of all faults, with Kafka's default timeouts
+    ROUNDS=5 SEED=7 test_network_faults.py  five shuffled rounds of all faults, with Kafka's default timeouts
     FAULTS='ring kill_all'                  only the named faults
 """
 import glob
@@ -20,7 +20,8 @@ from admin import Conn
 from cluster import read
 
 HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
-ROUNDS = int(os.environ.get('ROUNDS', '0'))  # 0 selects the short run.
+# How often to inject every fault. 0 selects a short run with only four faults.
+ROUNDS = int(os.environ.get('ROUNDS', '0'))
 SEED = int(os.environ.get('SEED', '1'))
 PARTITIONS = 3
 PER_SECOND = 300
@@ -71,10 +72,12 @@ class TopicCreator(threading.Thread):
         self.retained = set()
         self.deleted = set()
         self.requested = 0
-        self.failures = 0  # Failed requests for the current topic; their outcome is unknown.
+        self.failures = 0  # The number of failed requests for the current topic. Each of them may still take effect.
 
     def retry(self, request, done):
-        """Tries up to three brokers. Returns True on success, or on error `done` (an earlier attempt succeeded)."""
+        """Sends `request` to up to three brokers. Returns True on success, or on the error code `done`, which
+        means that a previous attempt took effect.
+        """
         for i in range(3):
             try:
                 with Conn(self.addresses[(self.requested + i) % len(self.addresses)], seconds=3) as conn:
@@ -143,7 +146,7 @@ class Namespaces(unittest.TestCase):
 
 
     def leader(self):
-        """The leader of partition 0."""
+        """Returns the broker that leads partition 0 of the test topic."""
         rows = self.servers.until('a leader', lambda: self.servers.partitions('h'))
         return self.servers.broker(rows[0]['leader'])
 
@@ -199,7 +202,9 @@ class Namespaces(unittest.TestCase):
         return 'leader %d cannot receive from its peers' % leader.node_id, self.network.heal
 
     def ring(self):
-        """Leaves only one-way links: from 2 to 1, from 3 to 2 and from 1 to 3."""
+        """Blocks one direction between each pair of brokers, so that packets flow only from 2 to 1, 3 to 2 and 1
+        to 3.
+        """
         for start, end in ((1, 2), (2, 3), (3, 1)):
             self.network.block(start, end)
         return 'one-way links in a ring', self.network.heal
@@ -288,9 +293,11 @@ class Namespaces(unittest.TestCase):
         in_sync = time.monotonic() - started
         self.wait_more('every producer makes progress after: ' + label)
         elections = self.epoch() - epoch
-        print('%s, %.1f s: %d acknowledged meanwhile, all in sync %.1f s and acknowledged %.1f s after, %d elections' %
+        print('%s, %.1f s: %d records acknowledged during the fault; ISRs full after %.1f s, writes after %.1f s; %d elections' %
               (label, lasts, meanwhile, in_sync, time.monotonic() - started, elections), flush=True)
-        if ROUNDS:  # With the short run's timeouts, a busy machine can cause extra elections.
+        # Only long runs limit the number of controller elections. The short run uses low timeouts, with which a
+        # busy machine can cause extra elections.
+        if ROUNDS:
             self.assertLessEqual(elections, MAX_ELECTIONS, label + '\n' + self.servers.logs())
         if ROUNDS and fault in self.TOLERATED:
             self.assertGreater(meanwhile, 100, label + '\n' + self.servers.logs())
@@ -306,7 +313,7 @@ class Namespaces(unittest.TestCase):
         self.servers.wait_in_sync('h', PARTITIONS, seconds=HEAL_S)
         final = self.read_all()
         for client in self.readers.values():
-            self.servers.until('a reader at the end', lambda: len(client.lines()) >= len(final), 30)
+            self.servers.until('the consumer reaches the end of the log', lambda: len(client.lines()) >= len(final), 30)
             client.end()
         writers = [history_checker.Writer(name, client.lines(), idempotent=name != 'c') for name, client in self.writers.items()]
         reads = {name: history_checker.parse_reads(client.lines()) for name, client in self.readers.items()}

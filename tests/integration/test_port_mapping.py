@@ -1,7 +1,10 @@
-"""Failover when the first advertised listener of every broker does not lead to that broker from the controllers.
+"""Tests failover when the controllers cannot reach the brokers at their first advertised address, as with
+container port mapping.
 
-Sessions last an hour, so only the liveness probe can fence a broker here. Apache Kafka fences by session expiry alone
-(KIP-631), so it never fences a running broker in these situations."""
+Broker sessions last an hour here, so a broker can be fenced only by the liveness probe, in which the controller
+connects to the broker to see whether its process has died. A running broker must not be fenced. Apache Kafka
+has no such probe and fences only on session expiry (KIP-631).
+"""
 import re
 import unittest
 
@@ -38,7 +41,7 @@ class PortMapping(unittest.TestCase):
         controllers = [Broker('node.id=%d' % (i + 1), 'process.roles=controller',
                               'listeners=CONTROLLER://127.0.0.1:%d' % ports[i], *common) for i in range(3)]
         brokers = []
-        # The mapped ports of brokers 4 to 6 are closed. That of broker 7 leads to broker 4.
+        # Brokers 4 to 6 advertise an EXTERNAL port on which nothing listens. Broker 7 advertises broker 4's port.
         for i, mapped in enumerate([ports[11], ports[11], ports[11], ports[7]]):
             internal = '127.0.0.1:%d' % ports[3 + i]
             brokers.append(Broker('node.id=%d' % (4 + i), 'process.roles=broker',

@@ -31,7 +31,7 @@ def ids(numbers):
 
 
 def connect(addresses):
-    """Connects to the first address that accepts."""
+    """Returns a socket connected to the first reachable broker in `addresses`."""
     for address in addresses:
         try:
             host, port = address.split(':')
@@ -51,20 +51,21 @@ def exchange(addresses, key, version, body):
 
 
 def reassign(servers, topic, targets):
-    """`targets` maps a partition to its replicas, or to None to cancel. Returns (top-level error, partition
-    errors).
+    """Sends AlterPartitionReassignments. `targets` maps a partition to its new replicas, or to None to cancel.
+    Returns (top-level error code, partition error codes).
     """
     parts = b''.join(struct.pack('>i', p) + ids(target) + b'\0' for p, target in targets.items())
     body = struct.pack('>i', 30000) + varint(2) + compact(topic) + varint(len(targets) + 1) + parts + b'\0' + b'\0'
     response = exchange(servers.bootstrap.split(','), ALTER, 0, body)
     error, at = struct.unpack_from('>h', response, 4)[0], 6
     at += max(response[at], 1)                           # Skip the error message.
-    assert response[at] == 2, response                     # A compact array with one topic.
+    assert response[at] == 2, response                     # Expect one topic: a compact array stores its length plus 1.
     at += 1 + response[at + 1]
     codes, count, at = [], response[at] - 1, at + 1
     for _ in range(count):
         codes.append(struct.unpack_from('>h', response, at + 4)[0])
-        at += 6 + max(response[at + 6], 1) + 1           # Also skip the error message and tagged fields.
+        # Skip the partition's index, error code, error message and tagged fields.
+        at += 6 + max(response[at + 6], 1) + 1
     return error, codes
 
 
@@ -144,7 +145,7 @@ class Reassign(unittest.TestCase):
         for broker in self.servers.brokers:
             broker.wait_ready()
         self.wait_moved(targets)
-        print('moved, two killed in between, in %.2f s' % (time.monotonic() - started), flush=True)
+        print('the reassignment took %.2f s, with two brokers killed during it' % (time.monotonic() - started), flush=True)
         self.load.wait_more()
         self.verify()
 

@@ -37,7 +37,7 @@ class Rolling(unittest.TestCase):
         self.readers = {name: self.run_client(name, 'kcat', '-E', '-u', '-b', self.servers.bootstrap, '-f', '%p %o %s\n', '-X',
                                               'auto.offset.reset=earliest', '-G', 'readers', 'h') for name in ('r0', 'r1')}
         self.acked = {name: cluster.LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
-        self.servers.until('two readers share the partitions', self.balanced_group)
+        self.servers.until('two consumers share the partitions', self.balanced_group)
         self.servers.wait_in_sync('__consumer_offsets', 3)
 
     def run_client(self, name, *args):

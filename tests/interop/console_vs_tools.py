@@ -23,7 +23,8 @@ SETTINGS = ['default.replication.factor=3', 'min.insync.replicas=2', 'offsets.to
             'group.initial.rebalance.delay.ms=0']
 SOURCES = {'DYNAMIC_TOPIC_CONFIG': 'topic', 'DYNAMIC_BROKER_CONFIG': 'broker', 'DYNAMIC_DEFAULT_BROKER_CONFIG': 'cluster',
            'STATIC_BROKER_CONFIG': 'file', 'DEFAULT_CONFIG': 'default'}
-# The console converts fallbacks such as log.retention.hours to milliseconds.
+# Factors that convert to milliseconds, because the console shows inherited values such as log.retention.hours in
+# that unit.
 UNITS = {('ms', 'hours'): 3600000, ('ms', 'minutes'): 60000}
 NEAR_MS = 5000  # Tolerance for timestamps, which the console and the tools sample at different times.
 
@@ -43,7 +44,9 @@ class Comparison:
         self(label, 'near %d' % printed if shown is not None and abs(shown - printed) < NEAR_MS else shown, 'near %d' % printed)
 
     def rows(self, label, shown, printed):
-        """Compares two dicts of rows: first their keys, then each field that the tools print."""
+        """Compares the console's table `shown` with the table `printed` by Kafka's tools. Both are {key: {field:
+        value}}.
+        """
         self(label, sorted(shown), sorted(printed))
         for key in sorted(set(shown) & set(printed)):
             for name, value in printed[key].items():
@@ -102,13 +105,14 @@ class ToolOutput:
         return rows
 
     def offsets(self, when):
-        # Skip offline partitions, for which the tool would wait a minute.
+        # Query only partitions that have a leader, because GetOffsetShell waits a minute for an offline
+        # partition.
         led = ['%s:%d' % place for place, row in self.partitions().items() if row['leader']]
         output = self('GetOffsetShell', '--time', when, '--topic-partitions', ','.join(led))
         return {(topic, int(partition)): int(offset) for topic, partition, offset in re.findall(r'^(\S+):(\d+):(\d+)$', output, re.M)}
 
     def log_dirs(self):
-        """Returns {(broker, directory): {(topic, partition): row}}."""
+        """Runs kafka-log-dirs and returns {(broker, directory): {(topic, partition): the replica's JSON object}}."""
         output = self('LogDirsCommand', '--describe')
         return {(broker['broker'], found['logDir']): {tuple([p['partition'].rpartition('-')[0], int(p['partition'].rpartition('-')[2])]): p
                                                       for p in found['partitions']}
@@ -142,7 +146,7 @@ class ToolOutput:
 
 
 def index_by(rows, *names):
-    """Indexes rows by the named columns."""
+    """Converts the list `rows` to a dict whose keys are the values of the columns `names`."""
     return {tuple(row[name] for name in names) if len(names) > 1 else row[names[0]]: row for row in rows}
 
 
@@ -209,8 +213,8 @@ def compare_overview(same, shown, printed):
         'brokers': states.count('up'), 'brokers_missing': len(states) - states.count('up'),
         'topics': len(printed.topics()), 'partitions': len(described),
         'offline_partitions': len(printed.partitions('--unavailable-partitions')),
-        # The tool also counts partitions whose replication factor is below min.insync.replicas. The console does
-        # not, because they still accept writes.
+        # kafka-topics also counts partitions whose replication factor is below min.insync.replicas. The console
+        # does not, because they still accept writes.
         'under_min_isr_partitions': sum(row['leader'] is None or len(row['in_sync']) < len(row['replicas'])
                                         for row in printed.partitions('--under-min-isr-partitions').values()),
         'under_replicated_partitions': len(printed.partitions('--under-replicated-partitions')),
@@ -228,7 +232,7 @@ def compare_quorum(same, shown, printed):
     for kind in 'voters', 'observers':
         matching = {int(row['NodeId']): row for row in rows if (row['Status'] == 'Observer') == (kind == 'observers')}
         nodes = index_by(quorum[kind], 'node')
-        # -1 means that the node has not fetched from this leader.
+        # A LogEndOffset of -1 means that the node has not fetched from the current quorum leader.
         fetched = {node for node, row in matching.items() if row['LogEndOffset'] != '-1'}
         same.rows(kind, nodes, {node: {'log_end_offset': int(row['LogEndOffset']) if node in fetched else None,
                                        'lag': int(row['Lag']) if node in fetched else None} for node, row in matching.items()})

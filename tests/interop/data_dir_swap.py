@@ -28,7 +28,8 @@ PLAIN = [('segment.bytes', '1048576')]
 COMPACT = [('cleanup.policy', 'compact'), ('min.cleanable.dirty.ratio', '0.01'), ('segment.bytes', '1048576')]
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, INIT_PRODUCER_ID, ADD_OFFSETS_TO_TXN, END_TXN = 8, 9, 10, 22, 25, 26
 TXN_OFFSET_COMMIT, DELETE_GROUPS = 28, 42
-RETRIABLE = 14, 15, 16, 51  # the coordinator is not ready; CONCURRENT_TRANSACTIONS
+# COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR and CONCURRENT_TRANSACTIONS.
+RETRIABLE = 14, 15, 16, 51
 UNSTABLE_OFFSET_COMMIT = 88
 
 
@@ -82,7 +83,7 @@ class Workload:
         self.compacted += compacted
 
     def transact(self, count):
-        """Every other transaction is aborted."""
+        """Writes `count` transactions to the topic `transacted` and aborts every second one."""
         program = os.path.join(three_brokers.HERE, 'python', 'transactions.py')
         subprocess.run([os.path.join(os.environ['CACHE'], 'python', 'bin', 'python'), '-B', program, self.broker.address,
                         'transacted', str(self.transactions), str(count)], check=True, timeout=120)
@@ -117,7 +118,9 @@ class Workload:
 
 
 class TransactionalOffsets:
-    """Each group commits offset 5 of plain-0, then 99 in a transaction. The group id says what happens next."""
+    """Tests transactional offset commits. Each group commits offset 5 for partition plain-0, and then offset 99 in
+    a transaction. Each group is named after what then happens to that second commit, such as "aborted".
+    """
 
     def __init__(self, broker):
         self.broker, self.producers = broker, {}
@@ -145,18 +148,19 @@ class TransactionalOffsets:
     def end_transaction(self, group, commit):
         self.call(END_TXN, 1, text(group) + self.producers.pop(group) + struct.pack('>?', commit))
         deadline = time.monotonic() + 60
-        while self.fetch(group, True)[1] == UNSTABLE_OFFSET_COMMIT:  # Kafka writes the marker after it responds
+        # Kafka writes the transaction marker after it responds to EndTxn, so wait until the offset is stable.
+        while self.fetch(group, True)[1] == UNSTABLE_OFFSET_COMMIT:
             assert time.monotonic() < deadline, 'no marker for group ' + group
             time.sleep(0.1)
 
     def fetch(self, group, require_stable):
-        """Returns the offset and the partition's error code. Version 7 uses compact lengths and tagged fields."""
+        """Sends OffsetFetch v7 for partition plain-0. Returns (committed offset, the partition's error code)."""
         body = bytes([0, len(group) + 1]) + group.encode() + b'\2\6plain\2' + struct.pack('>ix?x', 0, require_stable)
         response = self.call(OFFSET_FETCH, 7, body, error_at=-3)
         return struct.unpack_from('>q5xh', response, -20)
 
     def write(self):
-        for group in self.expected:  # also used as the transactional id
+        for group in self.expected:  # The group id also serves as the transactional id.
             for key_type in b'\0', b'\1':
                 self.call(FIND_COORDINATOR, 1, text(group) + key_type, error_at=4)
             self.commit(group, 5)
@@ -223,8 +227,8 @@ def main():
             assert kafka.stop() in (0, 143)
         else:
             kafka.kill9()
-        # Two errors are harmless: Barnabas keeps the active segment's index in memory, and the machine may be
-        # slow.
+        # Ignore two errors in Kafka's log: a missing index file, because Barnabas keeps the active segment's
+        # index in memory, and slow controller events, which a busy machine causes.
         harmless = re.compile('Could not find offset index file|Exceptionally slow controller event')
         errors = [line for line in kafka.log().splitlines() if '] ERROR ' in line and not harmless.search(line)]
         assert not errors, '\n'.join(errors[:20])

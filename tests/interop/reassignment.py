@@ -109,7 +109,8 @@ def main():
     servers.broker(4).start()
     tools('Broker 4 is no longer registered', 'ClusterTool', 'unregister', *at, '--id', '4')
     servers.until('broker 4 logs that it was unregistered', lambda: 'this broker was unregistered' in servers.broker(4).log())
-    assert servers.broker(4).process.poll() is None  # The node keeps running as a controller.
+    # Unregistering the broker must not stop its process, which is also a controller.
+    assert servers.broker(4).process.poll() is None
     tools('LeaderId', 'MetadataQuorumCommand', *at, 'describe', '--status')
     tools.close()
     for broker in servers.brokers:  # Stop all nodes at once; the last ones would otherwise wait for a quorum.

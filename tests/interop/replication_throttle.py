@@ -61,7 +61,7 @@ def main():
               'leader.replication.throttled.rate=100000000,follower.replication.throttled.rate=100000000')
     tools.until('moved-0 is completed', *reassign, '--verify', '--preserve-throttles', *plan)
     took = time.monotonic() - moment
-    print('%.1f MB of %.1f in %d s at %.1f MB/s; the rest in %.1f s once the rate was raised' %
+    print('replicated %.1f of %.1f MB in %d s with a throttle of %.1f MB/s; the rest in %.1f s once the rate was raised' %
           (slow / 1e6, RECORD_BYTES * RECORDS / 1e6, WATCHED_S, RATE / 1e6, took))
     assert took < (RECORD_BYTES * RECORDS - slow) / RATE / 2, 'the rate was not raised: %.1f s' % took
     tools('throttled.rate=100000000', *configs, '--describe', '--entity-type', 'brokers', '--entity-name', '1')

@@ -31,7 +31,7 @@ trap 'exit 143' TERM
 try() {
     local name=$1 start=$SECONDS
     shift
-    # timeout cannot run shell functions, so they set their own time limits.
+    # The timeout command cannot run shell functions, so tests that are functions set their own time limits.
     if [ "$(type -t "$1")" != function ]; then set -- timeout 300 "$@"; fi
     if "$@" >"$WORK/$name.out" 2>&1; then
         PASSED=$((PASSED + 1))
@@ -171,7 +171,7 @@ cluster_tests() {
 # Runs Kafka's command-line tools against the single broker and checks their output.
 test_tools() {
     local expect topic=interop-tools
-    tool() { # tool PATTERN CLASS ARGUMENT...: the output must match PATTERN.
+    tool() { # tool PATTERN CLASS ARGUMENT...: runs the Kafka tool CLASS and checks that its output matches PATTERN.
         expect=$1
         shift
         local IFS=$'\t' line

@@ -98,7 +98,7 @@ class Tools:
 
 
 def replicas_of_quorum(output):
-    """The rows of kafka-metadata-quorum describe --replication, by node id."""
+    """Parses the output of kafka-metadata-quorum describe --replication into a dict keyed by node id."""
     rows = {}
     for line in output.splitlines():
         fields = line.split()
@@ -339,7 +339,7 @@ class Apache:
 
 
 class Load:
-    """An idempotent acks=all producer of numbers, number N to partition N modulo 2."""
+    """An idempotent acks=all producer that sends consecutive numbers, alternating between two partitions."""
 
     def __init__(self, bootstrap, topic):
         self.bootstrap, self.topic = bootstrap, topic
@@ -387,7 +387,9 @@ def group_in(partition, partitions):
 
 
 def check_groups(tools, bootstrap, topic, count, coordinator):
-    """Consumes and commits with one group per __consumer_offsets partition. Broker `coordinator` must lead one."""
+    """Consumes and commits with one group per __consumer_offsets partition. The broker `coordinator` must be the
+    coordinator of at least one of these groups.
+    """
     at = ['--bootstrap-server', bootstrap]
     members = [(group_in(partition, 4), partition) for partition in range(4)]
     running = [subprocess.Popen(['kcat', '-b', bootstrap, '-X', 'auto.offset.reset=earliest', '-q', '-c', str(count), '-G', group, topic],
@@ -511,7 +513,7 @@ def test_barnabas_joins_kafka():
 
 
 def logs_of(broker):
-    """Returns the log of each run of the broker."""
+    """Returns the broker's log output, as one string for each time that it was started."""
     return [cluster.read(os.path.join(broker.root, 'log.%d' % start)) for start in range(1, broker.starts + 1)]
 
 

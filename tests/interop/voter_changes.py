@@ -99,7 +99,7 @@ def test_add_and_remove(tools):
     output = tools.until('CurrentVoters:.*' + lost.directory(), *status)
     assert voters(output) == [1, 2, 3] and before not in output, output
 
-    # The leader is removed; it resigns when that is committed.
+    # Remove the quorum leader from the voters. It must resign once the removal is committed.
     tools('Removed', 'MetadataQuorumCommand', '--bootstrap-server', nodes[0].address, 'remove-controller', '--controller-id', str(leader),
           '--controller-directory-id', nodes[leader - 1].directory())
     output = tools.until(r'LeaderId: +[^%d]\b(?s:.*)CurrentObservers:.*"id": %d\b' % (leader, leader), *status)
@@ -118,7 +118,7 @@ def test_kafka_voter(tools, nodes, status):
                     args=['--no-initial-controllers'])
     apache.start()
     tools.until(r'CurrentObservers:.*"id": 9\b', *status)
-    # The request is rejected until the new controller has caught up.
+    # Retry add-controller, which is rejected until the new controller has caught up.
     tools.until('Added controller 9', 'MetadataQuorumCommand', '--bootstrap-server', nodes[0].address, '--command-config', apache.settings,
                 'add-controller')
     output = tools.until(r'CurrentVoters:.*"id": 9\b', *status)

@@ -82,7 +82,7 @@ start_all
 [ "$(stat -c '%U %a' /var/lib/barnabas/1)" = 'barnabas 700' ] || fail 'the data directory has the wrong owner or mode'
 [ "$(stat -c %U "/proc/$(property 1 MainPID)")" = barnabas ] || fail 'the broker does not run as its user'
 
-mincore_allowed || fail 'the service may not call mincore'
+mincore_allowed || fail 'the system call filter of the service blocks mincore'
 
 systemctl kill -s KILL barnabasd@2
 until_true restarted

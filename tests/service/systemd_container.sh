@@ -50,7 +50,7 @@ check_prerequisites() {
         command -v "$program" >/dev/null ||
             skip "$program is not installed: apt-get install debootstrap systemd-container systemd"
     done
-    unshare --mount --pid --net --ipc --uts --fork true 2>/dev/null || skip 'namespaces cannot be made here'
+    unshare --mount --pid --net --ipc --uts --fork true 2>/dev/null || skip 'cannot create namespaces on this machine'
 }
 
 # Builds and caches a tar file of a minimal Debian with systemd and the runtime dependencies.
@@ -67,7 +67,7 @@ make_tree() {
     printf 'Making a Debian %s tree (once; kept as %s)\n' "$suite" "$name"
     if ! debootstrap --variant=minbase --include="$packages" "$suite" "$WORK/base" "$mirror" >"$WORK/debootstrap.log" 2>&1; then
         tail -n 3 "$WORK/debootstrap.log"
-        skip "debootstrap could not make a tree"
+        skip "debootstrap could not create the container file system"
     fi
     rm -rf "$WORK/base/var/cache/apt/archives" "$WORK/base/var/lib/apt/lists" "$WORK/base/usr/share/doc"
     mkdir -p "$CACHE" && tar --numeric-owner -C "$WORK/base" -cf "$name.new" . && mv "$name.new" "$name" || exit 1
@@ -127,7 +127,7 @@ boot() {
     fi
     journalctl -D "$WORK/tree/var/log/journal" -o short-monotonic --no-pager >"$WORK/journal" 2>/dev/null
     cat "$WORK/result/log"
-    [ "$status" -ne 124 ] || fail "not powered off after $BOOT_SECONDS s"
+    [ "$status" -ne 124 ] || fail "the container did not power off within $BOOT_SECONDS s"
 }
 
 fail_with_journal() {

@@ -55,7 +55,9 @@ def scenario_names(arguments, report):
 
 
 def run_scenarios(arguments, nodes, report):
-    """Returns a list of failures other than differences."""
+    """Runs the scenarios and adds response differences to `report`. Returns the other failures, such as a broker
+    crash.
+    """
     advertised = advertised_versions(nodes[1])
     started = reported = time.monotonic()
     completed = []
@@ -75,7 +77,8 @@ def run_scenarios(arguments, nodes, report):
 
 def main():
     arguments = parse_arguments()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # A normal exit stops the brokers.
+    # Turn SIGTERM into a normal exit, so that the atexit handlers stop the brokers.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     report = Report(arguments.verbose)
     print('Starting barnabasd and Apache Kafka', flush=True)
     nodes = start_nodes(load_apis(arguments.jars), arguments.jars, arguments.barnabasd)

@@ -9,8 +9,8 @@ from .protocol import DecodeError, Reader, uvarint
 
 NONE, GZIP, SNAPPY, LZ4, ZSTD = range(5)
 CODEC_MASK, LOG_APPEND_TIME, TRANSACTIONAL, CONTROL = 0x07, 0x08, 0x10, 0x20
-PREFIX = struct.Struct('>qiibI')  # base offset, length, leader epoch, magic, CRC
-LENGTH_END = 12  # The length field counts the bytes from this position on.
+PREFIX = struct.Struct('>qiibI')  # The first fields of a batch: base offset, length, leader epoch, magic and CRC.
+LENGTH_END = 12  # The position just after the batch length field, which counts the bytes that follow it.
 HEADER = struct.Struct('>hiqqqhii')
 HEADER_FIELDS = ('Attributes', 'LastOffsetDelta', 'BaseTimestamp', 'MaxTimestamp', 'ProducerId', 'ProducerEpoch',
                  'BaseSequence', 'RecordCount')
@@ -24,7 +24,7 @@ def compress(codec, data, xerial):
         block = bytes(cramjam.snappy.compress_raw(data))
         return XERIAL_HEADER + struct.pack('>i', len(block)) + block if xerial else block
     if codec == LZ4:
-        compressor = cramjam.lz4.Compressor(block_linked=False)  # Kafka rejects linked blocks.
+        compressor = cramjam.lz4.Compressor(block_linked=False)  # Kafka accepts only independent LZ4 blocks.
         compressor.compress(data)
         return bytes(compressor.finish())
     return bytes(cramjam.zstd.compress(data)) if codec == ZSTD else data
@@ -67,7 +67,9 @@ def new_batch(records, codec):
 
 
 def encode_batch(batch):
-    """The optional keys are Payload, which replaces the encoded records, and Xerial, which selects Java's snappy framing."""
+    """Encodes the dict `batch` as a v2 record batch. Its optional key 'Payload' replaces the encoded records, and
+    'Xerial' selects the Java client's snappy framing.
+    """
     records = b''.join(
         sized(b'\0' + varint(record['Timestamp'] - batch['BaseTimestamp']) + varint(record['OffsetDelta']) + sized(record['Key'])
               + sized(record['Value']) + varint(len(record['Headers'])) + b''.join(sized(k) + sized(v) for k, v in record['Headers']))

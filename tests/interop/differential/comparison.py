@@ -7,7 +7,7 @@ KEY_FIELDS = ('ApiKey', 'Name', 'Topic', 'TopicName', 'TopicId', 'Partition', 'P
               'MemberId', 'ProducerId', 'ResourceType', 'ResourceName', 'Key', 'Feature')
 ORDERED_ARRAYS = ('.Records', '.Entries', '.Synonyms', '.RecordErrors', 'DescribeTopicPartitions.Topics',
                   'DescribeTopicPartitions.Topics.Partitions')
-# The keys of these arrays are the same in every scenario, so they are part of the path.
+# The elements of these arrays have fixed names, such as config names, so a reported difference includes the name.
 NAMED_ARRAYS = ('.Configs', '.ApiKeys', 'Features')
 ABSENT = 'absent'
 
@@ -28,7 +28,9 @@ def summarize(value):
 
 
 def group_by_key(elements):
-    """Returns {key: elements}. How partitions are spread over topic entries has no meaning, so those entries are merged."""
+    """Groups the elements of a response array by their KEY_FIELDS and returns {key: elements}. Entries for the
+    same topic are merged, because a broker may split a topic's partitions over several entries.
+    """
     groups = {}
     for element in elements:
         key = tuple(element[name] for name in KEY_FIELDS if name in element)
@@ -37,7 +39,8 @@ def group_by_key(elements):
             groups.setdefault(key, []).append(element)
         elif partitions := element[rest[0]]:
             groups.setdefault(key, [{**element, rest[0]: []}])[0][rest[0]] += partitions
-    # Kafka shuffles the results of DeleteTopics, where two can have the same key.
+    # Kafka returns DeleteTopics results in random order, and two can name the same topic, so sort those by error
+    # code.
     if elements and 'TopicId' in elements[0]:
         for group in groups.values():
             group.sort(key=lambda element: str(element.get('ErrorCode')))
@@ -45,7 +48,9 @@ def group_by_key(elements):
 
 
 def compare(path, kafka, barnabas):
-    """Yields a Difference for each field that differs. If the outcome of a struct differs, its other fields are skipped."""
+    """Yields a Difference for each field in which the two responses differ. If two structs have different error
+    codes or connection failures, their other fields are not compared.
+    """
     if kafka == barnabas:
         return
     if isinstance(kafka, dict) and isinstance(barnabas, dict):
@@ -63,7 +68,7 @@ def compare(path, kafka, barnabas):
 
 
 def outcomes(value):
-    """Returns the set of error names, NONE included, and failures anywhere in a response."""
+    """Returns the names of all error codes (including NONE) and connection failures in the response `value`."""
     if isinstance(value, list):
         return set().union(*map(outcomes, value))
     if not isinstance(value, dict):

@@ -1,7 +1,9 @@
-"""Translates between the values that one broker chose (ids, ports, paths, times) and aliases common to both brokers.
+"""Replaces the values that each broker chooses for itself (ids, ports, paths, times) with placeholders, called
+aliases, so that the responses of Kafka and Barnabas can be compared.
 
-Generators and the comparison see only aliases. An id gets its alias from the order in which the broker revealed it, so a
-broker that reuses an id, or returns the wrong one, still shows a difference.
+The request generators and the comparison see only aliases. Ids are numbered in the order in which they first
+appear in a broker's responses, so a broker that reuses an id, or returns the wrong one, still shows a
+difference.
 """
 import collections
 import os
@@ -15,7 +17,8 @@ from .protocol import ZERO_UUID
 UNKNOWN_UUID = uuid.UUID(int=0xbad << 64 | 0xbad)
 MEMBER_ID = re.compile(r'(.*)-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}', re.DOTALL)
 MESSAGE_FIELDS = {'ErrorMessage', 'BatchIndexErrorMessage', 'Documentation'}
-# These depend on the machine, the compression library or the history of the metadata log. Only their sign is compared.
+# These response fields depend on the machine, the compression library or the history of the metadata log, so only
+# the sign of their values is compared.
 MEASURED_FIELDS = {'DescribeLogDirs': {'TotalBytes', 'UsableBytes', 'PartitionSize'}, 'ApiVersions': {'FinalizedFeaturesEpoch'},
                    'DescribeQuorum': {'HighWatermark', 'LogEndOffset', 'LeaderEpoch'}}
 
@@ -24,7 +27,7 @@ with open(os.path.join(os.path.dirname(__file__), '../../../common/wire/kafka_er
 
 
 class Alias(str):
-    """Stands for a value that differs between the brokers."""
+    """A placeholder for a value, such as a topic id, that is expected to differ between Kafka and Barnabas."""
 
 
 LOG_DIR = Alias('<log dir>')
@@ -40,7 +43,9 @@ class Aliases:
         self.counts = collections.Counter()
 
     def resolve(self, value, name=None):
-        """Returns a request with this broker's values in place of aliases, and with its batches encoded."""
+        """Returns the request `value` with each placeholder replaced by this broker's real value, and its record
+        batches encoded.
+        """
         if isinstance(value, dict):
             return {key: self.resolve(item, key) for key, item in value.items()}
         if isinstance(value, list):
@@ -49,7 +54,9 @@ class Aliases:
         return self.values[value] if isinstance(value, Alias) else value
 
     def normalize(self, api, struct):
-        """Returns a response with aliases, error names and decoded batches, and without message texts."""
+        """Prepares the response `struct` for comparison: replaces broker-specific values with placeholders and
+        error codes with names, decodes the record batches, and drops the error messages.
+        """
         return {name: self._normalize_field(api, struct, name, value) for name, value in struct.items() if name not in MESSAGE_FIELDS}
 
     def _alias(self, kind, value, label=''):
@@ -61,7 +68,9 @@ class Aliases:
 
     def _normalize_field(self, api, struct, name, value):
         if name == 'AbortedTransactions' and not struct['Records']:
-            value = value or None  # Without records, null and empty mean the same, and Kafka sends either.
+            # When a Fetch returns no records, Kafka sends either a null or an empty AbortedTransactions. Treat
+            # them as equal.
+            value = value or None
         if value is None:
             return None
         if name == 'Records':

@@ -1,6 +1,7 @@
-"""Starts the two brokers, exchanges requests with them, and waits for their asynchronous work to finish.
+"""Starts Kafka and Barnabas, exchanges requests with them, and waits for their asynchronous work to finish.
 
-No wait is a fixed delay. Each is a barrier that ends on evidence from the broker, so load only makes the test slower.
+The waits use no fixed delays. Each ends when a response proves that the broker has caught up, so a busy machine
+makes the test slower but does not make it fail.
 """
 import itertools
 import os
@@ -20,13 +21,15 @@ NODE_ID = 1
 TIMEOUT_S = 30
 TIMEOUT_MS = TIMEOUT_S * 1000
 GROUP_MAX_SIZE = 4
-BARRIER = 'barrier'  # The topic and the group that the barriers write to.
+# The name of the topic and the group that the test modifies to find out whether a broker has caught up.
+BARRIER = 'barrier'
 NEVER_MS = 10 ** 9
 SETTINGS = [
     'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', 'group.initial.rebalance.delay.ms=0',
     'group.max.size=%d' % GROUP_MAX_SIZE,
     'max.incremental.fetch.session.cache.slots=100000', 'offsets.commit.timeout.ms=%d' % TIMEOUT_MS,
-    # Timers must not change what a response shows: no segment roll, retention, expiry or fencing.
+    # Disable time-based segment rolling, retention, expiry and fencing, so that responses do not depend on
+    # timing.
     'log.roll.ms=%d' % 10 ** 15, 'log.retention.check.interval.ms=%d' % NEVER_MS, 'offsets.retention.check.interval.ms=%d' % NEVER_MS,
     'producer.id.expiration.check.interval.ms=%d' % NEVER_MS, 'broker.session.timeout.ms=600000']
 KAFKA_SETTINGS = [
@@ -34,12 +37,12 @@ KAFKA_SETTINGS = [
     'num.network.threads=1', 'num.io.threads=1', 'group.coordinator.threads=1',
     'controller.quorum.append.linger.ms=0', 'group.coordinator.append.linger.ms=0', 'log.initial.task.delay.ms=%d' % NEVER_MS,
     'log.cleaner.dedupe.buffer.size=4194304']
-# The levels that a new Barnabas cluster has.
+# Kafka is formatted with the same feature levels as a new Barnabas cluster.
 KAFKA_FEATURES = ['metadata.version=30', 'group.version=0', 'transaction.version=0', 'share.version=0', 'streams.version=0']
 
 
 class NodeError(Exception):
-    """A broker exited or failed a barrier, so the run cannot continue."""
+    """Raised when a broker has exited or has not caught up in time, so that the test cannot continue."""
 
 
 class Connection:
@@ -84,7 +87,9 @@ class Connection:
 
 
 class Node:
-    """One broker process, with a control connection for requests that are not compared."""
+    """One broker process. Its `control` connection carries the test's setup requests, whose responses are not
+    compared.
+    """
 
     def __init__(self, name, apis, process):
         self.name, self.apis, self.process = name, apis, process
@@ -98,7 +103,8 @@ class Node:
         self.wait('the group coordinator', lambda: self.call('FindCoordinator', 0, Key=BARRIER)['ErrorCode'] == 0)
         self.await_metadata()
         self.wait('producer ids', lambda: self.call('InitProducerId', 0, TransactionalId=None)['ErrorCode'] == 0)
-        # All scenarios share the group with the empty id, so its existence must not depend on which of them ran before.
+        # Create the group whose id is the empty string. All scenarios share it, so whether it exists must not
+        # depend on which scenarios have run.
         self._commit_offset('')
 
     def call(self, api, version, **body):
@@ -116,7 +122,9 @@ class Node:
             time.sleep(0.001)
 
     def take_connection(self):
-        """Returns a connection that the broker is already reading from. Append it to `idle` for reuse."""
+        """Returns an idle connection, or a new one on which the broker has already served a request. The caller
+        appends it to `idle` when done.
+        """
         if self.idle:
             return self.idle.pop()
         connection = Connection(self)
@@ -143,8 +151,8 @@ class Node:
 
     def await_metadata(self):
         """Waits until the broker has applied every committed metadata change."""
-        # Kafka exposes a metadata image before applying it to logs and groups. The second marker is in a later image,
-        # so its appearance proves that the image with the first marker was applied.
+        # Kafka shows new metadata to clients before applying it to logs and groups. Make two dummy metadata
+        # changes in sequence: once the second is visible, everything up to the first has been fully applied.
         self._publish_marker()
         self._publish_marker()
         self.wait('new partitions', lambda: -1 not in self.high_watermarks().values())
@@ -156,15 +164,17 @@ class Node:
 
     def await_groups(self):
         """Waits until the coordinator has handled the requests sent so far on any connection, and sent the responses that are due."""
-        # The first round trip ends after those requests were read. The commit queues behind them and their writes.
-        # The last round trip queues behind their responses.
+        # The first Heartbeat returns once the broker has read all previous requests. The offset commit then
+        # queues behind their writes, and the second Heartbeat queues behind their responses.
         self.call('Heartbeat', 0, GroupId=BARRIER)
         self.wait('an offset commit', lambda: self._commit_offset(BARRIER))
         self.call('Heartbeat', 0, GroupId=BARRIER)
 
 
 def start_nodes(apis, jars, barnabasd):
-    """Returns (Kafka, Barnabas). Both are killed, and their data removed, when the process exits."""
+    """Starts both brokers and returns the Nodes (Kafka, Barnabas). They are killed, and their data removed, when
+    the test exits.
+    """
     apache.JARS, cluster.BARNABASD = jars, barnabasd
 
     def process_of(one_node_cluster):

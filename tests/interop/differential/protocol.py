@@ -18,7 +18,7 @@ ZERO_UUID = uuid.UUID(int=0)
 
 
 class DecodeError(Exception):
-    """The bytes do not follow the schema."""
+    """Raised when a response does not match its message schema."""
 
 
 class Reader(io.BytesIO):
@@ -185,7 +185,7 @@ class Api:
             for part in (name + 'Request', name + 'Response', 'RequestHeader', 'ResponseHeader'))
 
     def encode_request(self, version, correlation_id, client_id, body):
-        """Returns the frame, without its size prefix."""
+        """Returns the encoded request header and body, without the size prefix."""
         header = dict(RequestApiKey=self.key, RequestApiVersion=version, CorrelationId=correlation_id, ClientId=client_id)
         return self.request_header.encode(header, 2 if version in self.request.flexible else 1) + self.request.encode(body, version)
 

@@ -1,4 +1,6 @@
-"""Sorts differences into intended and unexplained ones, tracks coverage, and prints the result."""
+"""Classifies the differences between Kafka's and Barnabas's responses as intended or unexplained, tracks which API
+versions were covered, and prints the report.
+"""
 import collections
 import os
 import re
@@ -10,13 +12,15 @@ EXAMPLE_CHARS = 700
 
 
 def compile_pattern(pattern):
-    """In a pattern, * matches any text and {a,b} matches a or b."""
+    """Compiles a glob pattern to a regular expression: * matches any text, and {a,b} matches a or b."""
     text = re.escape(pattern).replace(r'\*', '.*')
     return re.compile(re.sub(r'\\{(.*?)\\}', lambda match: '(%s)' % match[1].replace(',', '|'), text))
 
 
 def read_patterns():
-    """Returns {pattern: regular expression} from the HTML comments in the rows of the compatibility table."""
+    """Reads the patterns that describe intended differences from the HTML comments in
+    broker/docs/compatibility.md. Returns {pattern: regular expression}.
+    """
     with open(COMPATIBILITY_PAGE) as page:
         return {pattern: compile_pattern(pattern) for line in page if line.startswith('|') for pattern in re.findall('<!-- (.*?) -->', line)}
 
@@ -40,7 +44,9 @@ class Report:
         self.unexplained = collections.defaultdict(list)
 
     def add(self, exchange, differences):
-        """Records a completed exchange. Returns the differences that the compatibility table does not explain."""
+        """Records one request and both brokers' responses. Returns the differences that compatibility.md does not
+        list.
+        """
         if not exchange.is_probe:
             errors = outcomes(exchange.responses[0]) - {'NONE'}
             self.requests += 1

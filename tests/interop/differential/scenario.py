@@ -8,26 +8,32 @@ from .comparison import compare, outcomes
 from .nodes import BARRIER, TIMEOUT_MS
 
 STEPS = 100
-SWEEP_SEED = 0  # The scenario with this seed sends every version of every API in its family.
+# With this seed, a scenario sends every version of each of its APIs once, instead of a random selection.
+SWEEP_SEED = 0
 PERMANENT_TOPICS = (BARRIER, '__consumer_offsets')
 
 
 class Changes(enum.Enum):
-    """The broker state that a request may change. It selects the barrier that follows the request."""
+    """The kind of broker state that a request may change. It determines what the test waits for before the next
+    request.
+    """
     NOTHING = enum.auto()
-    LOGS = enum.auto()  # Also fetch sessions and producer ids. The change is complete when the response arrives.
+    # Partition logs, fetch sessions or producer ids. These changes are complete when the response arrives.
+    LOGS = enum.auto()
     METADATA = enum.auto()
     GROUPS = enum.auto()
 
 
 Generator = collections.namedtuple('Generator', 'function changes weights')
 Topic = collections.namedtuple('Topic', 'name id partitions')
-GENERATORS = {}  # by API name
-FAMILIES = {}  # setup functions, by family name
+GENERATORS = {}  # Maps an API name to the Generator of its requests.
+FAMILIES = {}  # Maps each kind of scenario, such as 'logs' or 'groups', to its setup function.
 
 
 def generator(api, changes=Changes.NOTHING, **weights):
-    """Registers function(scenario) as the generator of `api`. `weights` is its relative frequency in each family."""
+    """A decorator that registers a function as the request generator for `api`. `weights` gives the API's relative
+    frequency in each kind of scenario, for example logs=16.
+    """
     def register(function):
         GENERATORS[api] = Generator(function, changes, weights)
         return function
@@ -35,17 +41,19 @@ def generator(api, changes=Changes.NOTHING, **weights):
 
 
 def family(setup):
-    """Registers a family of scenarios under the name of its setup function."""
+    """A decorator that registers a kind of scenario, such as 'logs', under the name of its `setup` function."""
     FAMILIES[setup.__name__] = setup
     return setup
 
 
 class Diverged(Exception):
-    """The brokers may now hold different state, so further differences in this scenario would only be consequences."""
+    """Raised to end a scenario when Kafka and Barnabas may hold different state, which makes further comparisons
+    meaningless.
+    """
 
 
 class Exchange:
-    """One request to both brokers. `connections` and `responses` hold Kafka's first."""
+    """One request that is sent to both brokers. `connections` and `responses` are in the order [Kafka, Barnabas]."""
 
     def __init__(self, origin, api, version, body, case, is_probe):
         self.origin, self.api, self.version, self.body, self.case, self.is_probe = origin, api, version, body, case, is_probe
@@ -61,12 +69,12 @@ class Scenario(random.Random):
         self.prefix = '%s%s-' % (self.family, seed)
         self.aliases = [Aliases(node) for node in nodes]
         self.step = 0
-        self.api = self.version = None  # of the current step
+        self.api = self.version = None  # The API and version of the request that is being generated.
         self.topics = []
         self.deleted_topics = []
-        self.state = None  # what the family's setup function returned
+        self.state = None  # State shared by the request generators, as returned by the scenario's setup function.
         self.delayed = []  # (exchange, callback) for requests that neither broker has answered
-        self.cleanups = []  # functions of a Node
+        self.cleanups = []  # Functions that are called with each broker's Node when the scenario ends.
 
     def chance(self, probability):
         return self.random() < probability
@@ -97,16 +105,22 @@ class Scenario(random.Random):
         return response
 
     def probe(self, api, **body):
-        """Reads state for the generators. The responses are compared, but do not count as requests or coverage."""
+        """Sends a request with which the test itself reads broker state. The two responses are compared, but the
+        request is left out of the coverage statistics.
+        """
         return self._finish(self._start(api, self.advertised[api][-1], body, is_probe=True))
 
     def send_delayed(self, callback, client_id='differential', **body):
-        """Sends a group request whose response may wait for later requests. callback() receives Kafka's response."""
+        """Sends a JoinGroup or SyncGroup request, which the coordinator may delay until other members send theirs.
+        callback() receives Kafka's response.
+        """
         self.delayed.append((self._start(self.api, self.version, body, client_id=client_id), callback))
         self._await_groups()
 
     def send_unacknowledged(self, case=None, **body):
-        """Sends a request that has no response. A second request shows whether the broker closed the connection."""
+        """Sends a request that has no response (Produce with acks=0), and then another request to find out whether
+        the broker closed the connection.
+        """
         exchange = self._start(self.api, self.version, body, case)
         for connection in exchange.connections:
             connection.send('ListConfigResources', 0, {})
@@ -143,7 +157,7 @@ class Scenario(random.Random):
                 connection.socket.close()
             else:
                 node.idle.append(connection)
-                if exchange.api == 'ListGroups':  # The groups of earlier scenarios still exist.
+                if exchange.api == 'ListGroups':  # Ignore the groups that previous scenarios left behind.
                     response['Groups'] = [group for group in response['Groups'] if group['GroupId'].startswith(self.prefix)]
             exchange.responses.append(aliases.normalize(exchange.api, response))
         differences = list(compare(exchange.api, *exchange.responses))
@@ -151,14 +165,15 @@ class Scenario(random.Random):
         if exchange.is_probe and unexplained:
             raise Diverged
         if GENERATORS[exchange.api].changes != Changes.NOTHING and not exchange.body.get('ValidateOnly'):
-            # An intended difference also ends the scenario if only one broker carried out the request.
+            # End the scenario if the brokers' states may now differ: after an unexplained difference, or if the
+            # request succeeded on only one of them.
             if any('.Configs(' not in difference.path for difference in unexplained) or any(
                     'NONE' in (difference.kafka, difference.barnabas) for difference in differences):
                 raise Diverged
         return exchange.responses[0]
 
     def _plan(self):
-        """Returns the (API, version) of each step."""
+        """Returns the (API, version) of each request that this scenario will send."""
         weights = {api: entry.weights[self.family] for api, entry in GENERATORS.items() if self.family in entry.weights}
         if self.is_sweep:
             steps = [(api, version) for api in weights for version in self.advertised[api]]

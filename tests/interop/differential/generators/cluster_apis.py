@@ -1,4 +1,6 @@
-"""Cluster, quorum and log directory administration. No request here changes the one-node cluster."""
+"""Generates requests for the cluster, quorum and log directory admin APIs. None of them changes the one-node
+cluster.
+"""
 from ..id_aliases import LOG_DIR, UNKNOWN_UUID
 from ..nodes import CLUSTER_ID, NODE_ID, TIMEOUT_MS
 from ..protocol import ZERO_UUID

@@ -1,11 +1,13 @@
-"""Topic and broker configuration. These scenarios write no records, so retention and compaction have nothing to act on."""
+"""Generates requests that describe and alter topic and broker configs. These scenarios write no records, so
+changing retention or compaction has no side effects.
+"""
 from ..nodes import NODE_ID
 from ..scenario import Changes, family, generator
 from .random_values import INT32_MAX, INT64_MAX, create_topic, maybe_repeat, pick_topic
 
 TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS = 2, 4, 8, 16
 SET, DELETE, APPEND, SUBTRACT = range(4)
-# name: (ordinary values, boundary values and mistakes)
+# Maps each topic config to two lists of test values: ordinary ones, and boundary or invalid ones.
 TOPIC_CONFIGS = {
     'cleanup.policy': (['delete', 'compact', 'compact,delete'], ['delete, compact', 'delete,delete', 'Compact']),
     'compression.type': (['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'], ['none', 'GZIP']),
@@ -33,7 +35,7 @@ BROKER_CONFIGS = {
     'compression.type': (['producer', 'lz4'], ['none']),
     'log.message.timestamp.type': (['CreateTime', 'LogAppendTime'], ['now']),
     'log.cleaner.delete.retention.ms': ([1000], [-1]),
-    'auto.create.topics.enable': (['true'], ['false']),  # Not dynamic.
+    'auto.create.topics.enable': (['true'], ['false']),  # This config cannot be changed dynamically.
 }
 
 
@@ -59,7 +61,7 @@ def pick_configs(s, table):
 
 
 def pick_resources(s):
-    """Returns pairs of a resource and the table of its configs."""
+    """Picks random config resources. Returns a list of (resource, TOPIC_CONFIGS or BROKER_CONFIGS)."""
     def resource():
         if s.chance(0.7):
             return dict(ResourceType=TOPIC, ResourceName=pick_topic(s).name), TOPIC_CONFIGS
@@ -71,7 +73,8 @@ def pick_resources(s):
 @generator('DescribeConfigs', configs=10)
 def describe_configs(s):
     def keys(table):
-        # A broker's full list describes the implementation (threads, paths, plug-ins), so broker configs are read by name.
+        # Request all configs only for topics. The full list of broker configs includes threads, paths and
+        # plug-ins, which differ between Kafka and Barnabas.
         if table is TOPIC_CONFIGS and s.chance(0.3):
             return s.pick(None, [])
         return s.sample(list(table), 5) + s.usually([], ['unknown'], ['compression.type\0'])

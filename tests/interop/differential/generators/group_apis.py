@@ -15,15 +15,15 @@ class Member:
     def __init__(self, member_id='', instance_id=None):
         self.id, self.instance_id = member_id, instance_id
         self.protocols = self.client_id = None
-        self.is_waiting = False  # for a JoinGroup or SyncGroup response
+        self.is_waiting = False  # True while the member waits for a JoinGroup or SyncGroup response.
 
 
 class Group:
     def __init__(self, group_id, protocol_type='consumer'):
         self.id, self.protocol_type = group_id, protocol_type
         self.state, self.generation, self.protocol = 'Dead', 0, None
-        self.members = []  # in order of joining, so the leader is first
-        self.pending = []  # members that received MEMBER_ID_REQUIRED (KIP-394)
+        self.members = []  # The members in the order in which they joined, so the group leader is first.
+        self.pending = []  # Members that received MEMBER_ID_REQUIRED and have not rejoined yet (KIP-394).
         self.former = []
 
 
@@ -43,7 +43,9 @@ def pick_group_ids(s):
 
 
 def pick_member(s, group):
-    """Never returns a member with a request in flight, because a client waits for each response."""
+    """Picks a random member of `group`, or occasionally a non-member. Members with a request in flight are
+    excluded, because a real client waits for each response.
+    """
     stranger = s.pick(Member('stranger'), Member(), *group.former[-2:], *group.pending)
     idle = [member for member in group.members if not member.is_waiting]
     return s.usually(s.choice(idle), stranger) if idle else stranger
@@ -58,7 +60,9 @@ def pick_generation(s, group):
 
 
 def discard_unused_group(s, group):
-    """Kafka keeps a group that has no offsets and never had a member; Barnabas does not. Deletes Kafka's to keep the two in step."""
+    """Deletes `group` from Kafka if it has no offsets and never had a member. Barnabas drops such a group by
+    itself, and both brokers must have the same groups.
+    """
     kafka, barnabas = s.nodes
     if barnabas.call('DescribeGroups', 0, Groups=[group.id])['Groups'][0]['GroupState'] == 'Dead':
         described = kafka.call('DescribeGroups', 0, Groups=[group.id])['Groups'][0]
@@ -68,7 +72,9 @@ def discard_unused_group(s, group):
 
 
 def refresh(s, group, joining=None):
-    """Updates `group` from the brokers. A member id that was not in the group before belongs to `joining`."""
+    """Updates the test's model of `group` with DescribeGroups. A new member id is assigned to the member
+    `joining`.
+    """
     discard_unused_group(s, group)
     described = s.probe('DescribeGroups', Groups=[group.id])['Groups'][0]
     group.state = described['GroupState']
@@ -86,7 +92,8 @@ def refresh(s, group, joining=None):
 def pick_protocols(s):
     topic = (s.prefix + s.pick('a', 'b')).encode()
     subscription = struct.pack('>hih', 0, 1, len(topic)) + topic + struct.pack('>i', -1)
-    # All members rank the protocols alike, because the winner of a tied vote is unspecified.
+    # All members list the assignment protocols in the same order, because the coordinator may break a tie either
+    # way.
     names = s.usually(s.pick(['range'], ['range', 'sticky']), ['sticky'], ['range\0x'], [])
     return [dict(Name=name, Metadata=subscription) for name in names]
 
@@ -102,7 +109,9 @@ def join(s, group, member):
             group.generation, group.protocol = response['GenerationId'], response['ProtocolName']
 
     if group.state == 'PreparingRebalance' and len(group.members) >= GROUP_MAX_SIZE and member not in group.members:
-        group = Group('')  # The brokers would admit different members (see the compatibility table).
+        # Kafka and Barnabas admit different members to a full group during a rebalance (see
+        # broker/docs/compatibility.md), so join with an invalid group id instead.
+        group = Group('')
     if not member.protocols or s.chance(0.2):
         member.protocols = pick_protocols(s)
     body = dict(identify(s, group, member), SessionTimeoutMs=MAX_SESSION_TIMEOUT_MS, RebalanceTimeoutMs=MAX_SESSION_TIMEOUT_MS,
@@ -125,7 +134,8 @@ def join_group(s):
         join(s, group, Member(instance_id=s.pick(None, None, None, 'i1', 'i2', 'i1\0x')))
     else:
         join(s, group, pick_member(s, group))
-    # Usually the other members follow, as real consumers do. Otherwise later requests meet a rebalance in progress.
+    # Usually the other members rejoin too, as real consumers do. Otherwise the following requests test a group
+    # that is still rebalancing.
     if s.chance(0.75):
         for member in group.pending + group.members:
             if member in group.pending or group.state == 'PreparingRebalance' and not member.is_waiting:
@@ -156,7 +166,8 @@ def heartbeat(s):
 def leave_group(s):
     group = pick_group(s)
     members = s.some(lambda: s.usually(pick_member(s, group), Member('stranger'), *group.members), key=lambda member: member.id)
-    # The leader of a larger group stays, because Kafka picks its successor by the hash of random member ids.
+    # The leader of a group of three or more never leaves, because Kafka's choice of the next leader depends on
+    # random member ids and could not be compared.
     staying = group.members[:1] if len(group.members) > 2 else []
     staying += [member for member in group.members if member.is_waiting and group.state == 'CompletingRebalance']
     members = [member for member in members if all((member.instance_id or member.id) != (other.instance_id or other.id) for other in staying)]
@@ -220,7 +231,8 @@ def list_groups(s):
 
 @generator('DeleteGroups', Changes.GROUPS, groups=1.5)
 def delete_groups(s):
-    s.send(GroupsNames=[group_id for group_id in pick_group_ids(s) if group_id])  # All scenarios share the group with the empty id.
+    # Never delete the group whose id is the empty string, because all scenarios share it.
+    s.send(GroupsNames=[group_id for group_id in pick_group_ids(s) if group_id])
 
 
 @generator('FindCoordinator', groups=1)

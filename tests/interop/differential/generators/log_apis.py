@@ -1,4 +1,4 @@
-"""Reading and trimming partition logs, with and without fetch sessions (KIP-227)."""
+"""Generates requests that read partition logs, with and without fetch sessions (KIP-227), and that delete records."""
 import collections
 
 from .. import batches
@@ -15,11 +15,11 @@ class LogState:
     def __init__(self, compressed):
         self.compressed = compressed
         self.codecs = range(batches.ZSTD + 1) if compressed else [batches.NONE]
-        self.end_offsets = collections.Counter()  # by (topic id, partition)
-        self.misnumbered = set()  # partitions that accepted a wrong offset delta
-        self.trimmed = set()  # partitions named in DeleteRecords
+        self.end_offsets = collections.Counter()  # Maps (topic id, partition) to the log end offset.
+        self.misnumbered = set()  # The partitions that accepted a batch in which a record has a wrong offset delta.
+        self.trimmed = set()  # The partitions for which a DeleteRecords request was sent.
         self.producers = []
-        self.sessions = {}  # whether the session uses topic ids: (session id, next epoch)
+        self.sessions = {}  # The open fetch sessions as (session id, next epoch), keyed by whether they use topic ids.
 
 
 @family
@@ -50,9 +50,11 @@ def pick_leader_epoch(s):
 
 
 def fetch_partition(s, topic, partition, in_session):
-    # Only the first partition served may exceed its limit (KIP-74), and the order of service within a session is unspecified.
+    # Use a large PartitionMaxBytes within a fetch session. Only the first partition served may exceed its limit
+    # (KIP-74), and the two brokers may serve a session's partitions in different orders.
     limit = 1 << 20 if in_session else s.usually(1 << 20, 0, 1, INT32_MAX)
-    # The size of a recompressed batch depends on the library, so limits between batches are used only without compression.
+    # Use small random byte limits only without compression. The size of a recompressed batch depends on the
+    # compression library, so the two brokers could return different numbers of batches.
     if not in_session and not s.state.compressed and s.chance(0.6):
         limit = s.randrange(600)
     return dict(Partition=partition, FetchOffset=pick_offset(s, topic, partition), CurrentLeaderEpoch=pick_leader_epoch(s),

@@ -1,4 +1,6 @@
-"""Produce and InitProducerId: valid batches, idempotent sequences, and the mistakes of client libraries."""
+"""Generates Produce and InitProducerId requests: valid batches, idempotent sequences, and malformed batches such
+as faulty clients send.
+"""
 import time
 
 from .. import batches
@@ -6,7 +8,7 @@ from ..nodes import TIMEOUT_MS
 from ..scenario import Changes, generator
 from .random_values import HOUR_MS, INT32_MAX, START_MS, past_timestamp, pick_partition, pick_partitions, pick_topic, pick_topics
 
-# Each entry edits a valid batch.
+# Maps the name of a client error to a function that introduces that error into a valid record batch.
 MISTAKES = {
     'unset max timestamp': lambda s, batch: batch.update(MaxTimestamp=-1),
     'wrong max timestamp': lambda s, batch: batch.update(MaxTimestamp=past_timestamp(s) + s.pick(-100, 100)),
@@ -31,7 +33,7 @@ MISTAKES = {
 class Producer:
     def __init__(self, producer_id):
         self.id, self.epoch = producer_id, 0
-        self.accepted = {}  # (topic id, partition): the batches appended so far
+        self.accepted = {}  # Maps (topic id, partition) to the batches that this producer has appended.
 
 
 def new_record(s):
@@ -47,7 +49,8 @@ def new_batch(s, topic, partition, producer):
     batch['Xerial'] = s.chance(0.5)
     if producer:
         accepted = producer.accepted.get((topic.id, partition), [])
-        if accepted and s.chance(0.15):  # A retry. Brokers remember the last five batches.
+        # Resend one of the last seven batches. Brokers recognize only the last five as duplicates.
+        if accepted and s.chance(0.15):
             retry = s.choice(accepted[-7:])
             return dict(retry, Entries=[dict(record) for record in retry['Entries']])
         if accepted and accepted[-1]['ProducerEpoch'] == producer.epoch:
@@ -60,7 +63,9 @@ def new_batch(s, topic, partition, producer):
 
 
 def pick_batches(s, producer, may_err):
-    """Returns the name of the mistake, if any, and {topic: {partition: batches}}."""
+    """Builds the data of a Produce request. Returns (name of the injected error or None, {topic: {partition:
+    batches}}).
+    """
     if not may_err or s.chance(0.75):
         return None, {topic: {i: [new_batch(s, topic, i, producer)] for i in pick_partitions(s, topic)} for topic in pick_topics(s)}
     topic = pick_topic(s)
@@ -79,7 +84,8 @@ def record_result(s, producer, topic, records, result):
         s.state.end_offsets[key] = result['BaseOffset'] + records[0]['RecordCount']
         if records[0]['Entries'][-1]['OffsetDelta'] != records[0]['LastOffsetDelta']:
             s.state.misnumbered.add(key)
-            records[0]['Entries'][-1] = dict(records[0]['Entries'][-1], OffsetDelta=records[0]['LastOffsetDelta'])  # for retries
+            # Correct the offset delta in the saved batch, so that a later retry of that batch is valid.
+            records[0]['Entries'][-1] = dict(records[0]['Entries'][-1], OffsetDelta=records[0]['LastOffsetDelta'])
         if producer:
             producer.accepted.setdefault(key, []).append(records[0])
 
@@ -103,7 +109,8 @@ def produce(s):
             topic = next(topic for topic in data if topic.name == entry.get('Name') or topic.id == entry.get('TopicId'))
             for result in entry['PartitionResponses']:
                 record_result(s, producer, topic, data[topic][result['Index']], result)
-    # Two appends in the same millisecond on only one broker would change which batch has the largest LogAppendTime.
+    # Keep appends in different milliseconds. If two batches got the same LogAppendTime on only one broker, the
+    # brokers would disagree on which batch has the largest timestamp.
     time.sleep(0.002)
 
 

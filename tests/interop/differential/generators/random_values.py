@@ -1,4 +1,6 @@
-"""Values that several generators need: mostly valid, sometimes a boundary or an ordinary mistake."""
+"""Picks random topics, partitions and timestamps for generated requests. Most are valid; some are boundary or
+invalid values.
+"""
 import time
 
 from ..id_aliases import UNKNOWN_UUID
@@ -7,7 +9,8 @@ from ..scenario import Topic
 INT32_MAX = 2 ** 31 - 1
 INT64_MAX = 2 ** 63 - 1
 HOUR_MS = 3600 * 1000
-# Record timestamps are relative to this time and hours away from it, so they are never mistaken for a broker's clock.
+# The start time of the test. Generated record timestamps are hours away from it, so that they can be told apart
+# from timestamps that a broker assigned.
 START_MS = int(time.time() * 1000)
 
 
@@ -45,12 +48,12 @@ def topic_partitions(s, name_field, partitions_field):
 
 
 def maybe_repeat(s, items):
-    """Occasionally names the first item twice."""
+    """Returns `items`, occasionally with the first item repeated, to test duplicate entries in a request."""
     return items + items[:1] if s.chance(0.04) else items
 
 
 def repetition(items):
-    """Returns the case name for a request that names an item twice."""
+    """Returns 'repeated' if `items` has a duplicate, or else None. The result labels the request in the report."""
     return 'repeated' if len(set(items)) < len(items) else None
 
 

@@ -1,4 +1,4 @@
-"""Topic administration and metadata."""
+"""Generates Metadata requests and requests for the topic admin APIs."""
 from ..nodes import NODE_ID, TIMEOUT_MS
 from ..protocol import ZERO_UUID
 from ..scenario import Changes, family, generator
@@ -60,7 +60,9 @@ def metadata(s):
     by_id = s.version >= 10 and s.chance(0.3)
     auto_create = not by_id and (s.version < 4 or s.chance(0.3))
     topics = maybe_repeat(s, pick_topics(s))
-    if auto_create:  # A name that collides with another topic is never created, so there would be nothing to wait for.
+    # The test waits for auto-created topics to appear. Skip the names c.d and c_d, which collide with each other
+    # and so might never be created.
+    if auto_create:
         topics = [topic for topic in topics if topic in s.topics or not topic.name.endswith(('c.d', 'c_d'))]
     entries = [dict(TopicId=topic.id, Name=s.pick(None, '')) if by_id else dict(TopicId=ZERO_UUID, Name=topic.name) for topic in topics]
     response = s.send(Topics=None if s.version > 0 and s.chance(0.15) else entries, AllowAutoTopicCreation=auto_create,

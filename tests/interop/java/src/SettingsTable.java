@@ -22,17 +22,17 @@ public class SettingsTable {
     static final Map<String, String> found = new TreeMap<>();
 
     static {
-        // An argument of Kafka's format tool, and two settings that its authorizer reads directly.
+        // Kafka does not declare these settings: its format tool takes the first, and its authorizer reads the others.
         intend("extra", "cluster.id", "super.users", "allow.everyone.if.no.acl.found");
-        // Barnabas starts without a configuration file, on loopback.
+        // These defaults differ so that Barnabas can start without a configuration file, listening on loopback.
         intend("default", "node.id", "process.roles", "listeners", "log.dir");
-        // Acknowledged writes are on disk.
+        // These defaults differ because Barnabas syncs each write to disk before acknowledging it.
         intend("default", "log.flush.interval.messages", "flush.messages");
-        // Listeners are bound once, at startup.
+        // These settings are not dynamic in Barnabas, which binds its listeners only at startup.
         intend("mode", "listeners", "listener.security.protocol.map");
-        // Only the built-in selectors exist.
+        // Barnabas cannot load Java classes, so it accepts only the built-in replica selectors.
         intend("stricter", "replica.selector.class");
-        // Kafka's declared range includes values that cannot work here, such as a negative timeout.
+        // For these settings, Barnabas rejects unusable values that Kafka allows, such as a negative timeout.
         intend("stricter", "broker.heartbeat.interval.ms", "broker.session.timeout.ms",
             "controller.quorum.election.timeout.ms", "controller.quorum.fetch.timeout.ms",
             "controller.quorum.request.timeout.ms", "default.replication.factor", "group.initial.rebalance.delay.ms",
@@ -73,7 +73,7 @@ public class SettingsTable {
         } else if (choices.matches()) {
             List<String> ours = List.of(choices.group(1).split(", "));
             for (String value : ours) probe(key, value, true);
-            // A validator's text lists its choices.
+            // Take candidate values from the toString() of Kafka's validator, which lists the valid choices.
             for (String value : ("0 " + key.validator).split("[^\\w-]+")) {
                 if (ours.stream().noneMatch(value::equalsIgnoreCase)) probe(key, value, false);
             }
@@ -85,7 +85,7 @@ public class SettingsTable {
 
     static void compareTable(String help, Map<String, ConfigKey> keys, boolean ofBroker) {
         Map<String, ConfigKey> remaining = new HashMap<>(keys);
-        // The help is wrapped at 80 columns, even inside a long default. No default contains a space.
+        // Rejoin the lines of the help, which wraps even inside a long default value. No default contains a space.
         String unwrapped = help.replaceAll("\n +(?=[^ \\[])", " ");
         for (Matcher entry = ENTRY.matcher(unwrapped); entry.find();) {
             ConfigKey key = remaining.remove(entry.group("name"));
@@ -104,7 +104,7 @@ public class SettingsTable {
         for (String name : remaining.keySet()) found.put(name + " missing", "unknown to Barnabas");
     }
 
-    // Kafka builds the default protocol map from a hash map.
+    // Converts listener.security.protocol.map to a set for comparison, because Kafka lists it in hash order.
     static Object ordered(ConfigKey key, String value) {
         return key.name.equals("listener.security.protocol.map") ? Set.of(value.split(",")) : value;
     }
