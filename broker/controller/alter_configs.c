@@ -71,9 +71,11 @@ struct change {
     struct wire_str resource;
     const char *name; /* a NUL-terminated copy of `resource` */
     struct record_list *records;
-    size_t first_record; /* the index of this resource's first record */
+    /* the index in `records` of the first ConfigRecord generated for this resource */
+    size_t first_record;
     struct err_text text;
-    /* config names seen so far, including the NUL since a name may be empty */
+    /* The config names already seen for this resource, to detect duplicates. Each is stored with
+     * its terminating NUL, so that an empty name is a valid key too. */
     struct name_set keys;
 };
 
@@ -81,7 +83,8 @@ static int16_t check_broker(struct change *change)
 {
     const struct image *image = change->controller->image;
     long id = strtol(change->name, NULL, 10);
-    /* Brokers look up their settings by the id's plain text, so "01" would have no effect. */
+    /* Accept only a canonical decimal broker id. Broker 1 looks up its configs under the resource
+     * name "1", so configs stored under "01" would never take effect. */
     if (id < 0 || id > INT32_MAX ||
         strcmp(change->name, arena_printf(change->call->arena, "%ld", id)) != 0) {
         err_set(&change->text, "\"%s\" is not a broker id", change->name);
@@ -169,7 +172,8 @@ static const char *edit_list(struct arena *arena, const char *value, const char 
     struct bytes out = {0};
     copy_items(&out, value, add ? "" : items);
     if (add && items[0] == '\0' && out.size > 0) {
-        /* As in Kafka, "" counts as an item, which most list configs then reject. */
+        /* As in Kafka, appending an empty string adds an empty item to the list. Most list configs
+         * then fail validation. */
         bytes_printf(&out, ",");
     } else if (add) {
         copy_items(&out, items, NULL);
@@ -209,7 +213,8 @@ static int16_t check_entry(struct change *change, struct wire_str key, enum oper
     return 0;
 }
 
-/* Validates the value of an entry that passed check_entry, and adds a record if it changes. */
+/* Validates the new value of one config, and adds a ConfigRecord if it differs from the current
+ * value. Returns 0 or a Kafka error code. The entry must have passed check_entry(). */
 static int16_t apply_entry(struct change *change, struct wire_str key, enum operation operation,
                            struct wire_str value)
 {
@@ -263,8 +268,9 @@ static int16_t check_list_operation(struct change *change, const struct entry *e
     return 0;
 }
 
-/* Each kind of check covers all entries before the next begins, so that a request with several
- * mistakes gets the same error as from Kafka. */
+/* Validates the config entries of one resource and generates their records. Each check runs on all
+ * entries before the next check starts, so that a request with several mistakes gets the same error
+ * code as from Kafka. */
 static int16_t apply_entries(struct change *change, const struct name_set *repeated,
                              const struct entry *entries, int32_t count)
 {
@@ -277,7 +283,7 @@ static int16_t apply_entries(struct change *change, const struct name_set *repea
     }
     error = error != 0 ? error : check_topic_name(change);
     for (int32_t i = 0; i < count && error == 0; i++) {
-        /* The empty name is never set, so deleting it changes nothing. */
+        /* Skip a DELETE with an empty config name: no such config can exist, so it is a no-op. */
         if (entries[i].key.size > 0 || entries[i].operation != DELETE) {
             error = apply_entry(change, entries[i].key, entries[i].operation, entries[i].value);
         }
@@ -351,7 +357,8 @@ static struct wire_str finish_resource(struct change *change, int16_t error, boo
     return wire_str(error == 0 ? NULL : arena_strdup(change->call->arena, change->text.text));
 }
 
-/* One resource of either API: the requested entries, and where to store the result. */
+/* One resource of an AlterConfigs or IncrementalAlterConfigs request, with pointers to its error
+ * fields in the response. */
 struct resource {
     int8_t type;
     struct wire_str name;
@@ -404,7 +411,8 @@ static void reject_resources(const struct resource *resources, int32_t count, in
     }
 }
 
-/* Allocates the IncrementalAlterConfigs results and returns the resources in the common form. */
+/* Allocates the per-resource results of an IncrementalAlterConfigs response, and converts the
+ * request to an array of `struct resource`, which is shared with AlterConfigs. */
 static struct resource *prepare_incremental(struct api_call *call)
 {
     const struct incremental_alter_configs_request *request = call->request;
@@ -448,7 +456,8 @@ void incremental_alter_configs_handle(struct controller *controller, struct api_
                     request->validate_only, records);
 }
 
-/* The AlterConfigs equivalent of prepare_incremental. Every entry is a SET. */
+/* Allocates the per-resource results of an AlterConfigs response, and converts the request to an
+ * array of `struct resource` in which every operation is SET. */
 static struct resource *prepare_legacy(struct api_call *call)
 {
     const struct alter_configs_request *request = call->request;

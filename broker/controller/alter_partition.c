@@ -33,9 +33,11 @@ struct isr_update {
     const struct image_topic *topic; /* NULL if the topic id is unknown */
     struct name_set seen;            /* detects duplicate partitions in the request */
     int32_t changed;
-    struct err_text first; /* describes the first ISR change, for the log */
+    /* a description of the request's first ISR change, for the summary log message */
+    struct err_text first;
     int32_t rejected;
-    const char *reason; /* the reason for the first rejection, for the log */
+    /* why the first rejected partition was rejected, for the summary log message */
+    const char *reason;
 };
 
 void alter_partition_reject(struct api_call *call, int16_t error, const char *message)
@@ -121,7 +123,8 @@ static bool directory_is_offline(const struct image_partition *current,
     return index >= 0 && !image_has_directory(broker, &current->directories[index]);
 }
 
-/* `epoch` is the member's broker epoch as seen by the leader, or -1 if it is unknown. */
+/* Returns 0 if broker `id` may be in the ISR, and INELIGIBLE_REPLICA otherwise. `epoch` is that
+ * broker's epoch as reported by the partition leader, or -1 if it is unknown. */
 static int16_t check_member(struct isr_update *isr_update, const struct image_partition *current,
                             int32_t id, int64_t epoch)
 {

@@ -60,9 +60,10 @@ static void put_directory(struct assignment *assignment, const struct image_topi
     arena_free(&arena);
 }
 
-/* Returns true if the broker is a leader candidate for an offline, replicated partition but no
- * longer has the directory that held the data. A replica that the broker itself reported as LOST is
- * exempt, because it may have become readable again. */
+/* Returns true if accepting the directory assignment could elect a leader with an empty log: the
+ * partition is replicated and has no leader, this broker is eligible to lead it, and the broker no
+ * longer has the log directory that held the data. A replica that the broker itself reported as
+ * LOST is exempt, because it may have become readable again. */
 static bool would_lead_with_empty_log(const struct assignment *assignment,
                                       const struct image_partition *partition, int32_t index)
 {

@@ -7,12 +7,17 @@ struct failover {
     struct controller *controller;
     int32_t leaving;
     int32_t returning;
-    int32_t unclean; /* the leaving broker if it may have lost data, or NO_BROKER */
+    /* the id of the broker being removed if it may have lost data, otherwise NO_BROKER */
+    int32_t unclean;
     struct record_list *records;
     size_t changed;
-    size_t blocked;                 /* partitions left leaderless by a missing log directory */
-    size_t empty;                   /* partitions whose new leader has an empty log */
-    const struct uuid *directories; /* the leaving broker's offline directories, or NULL for all */
+    /* the number of partitions that stay leaderless because their only electable replica has lost
+     * its log directory */
+    size_t blocked;
+    size_t empty; /* partitions whose new leader has an empty log */
+    /* Only replicas in these log directories are failed over. NULL means all of the broker's
+     * replicas. */
+    const struct uuid *directories;
     int32_t directory_count;
 };
 

@@ -32,7 +32,8 @@ struct controller_feature {
     int16_t min;
     int16_t max;
     int16_t bootstrap_level;
-    int16_t min_metadata_version; /* the minimum metadata.version for a level above 0 */
+    /* the lowest metadata.version that allows this feature to be enabled */
+    int16_t min_metadata_version;
 };
 
 struct controller_record {
@@ -47,12 +48,13 @@ struct controller_writer {
     enum err (*append)(void *ctx, int32_t epoch, const struct controller_record *records,
                        size_t count, int64_t *last_offset, struct err_text *text);
     int64_t (*next_offset)(void *ctx);
-    /* Resigns the leadership of `epoch` after a failed append. The owner must call
-     * controller_deactivate later, outside this callback. */
+    /* Makes the quorum leader resign from `epoch` after a failed append. The server must call
+     * controller_deactivate() later, outside this callback. */
     void (*resign)(void *ctx, int32_t epoch, const char *reason);
     void *ctx;
-    /* Read and upgrade kraft.version, which the quorum manages. upgrade_kraft returns 0, or a Kafka
-     * error code with a message in `text`. If they are NULL, the level is fixed at 0. */
+    /* These two callbacks read and upgrade the kraft.version feature, which the quorum manages.
+     * upgrade_kraft returns 0, or a Kafka error code with a message in `text`. If the callbacks are
+     * NULL, kraft.version is always 0. */
     int16_t (*kraft_version)(void *ctx);
     int16_t (*upgrade_kraft)(void *ctx, int32_t epoch, int16_t level, bool validate_only,
                              struct err_text *text);
@@ -97,12 +99,15 @@ struct controller_config {
     int32_t default_replication_factor; /* default.replication.factor */
     int32_t min_insync_replicas;        /* min.insync.replicas */
     int32_t session_timeout_ms;         /* broker.session.timeout.ms */
-    int32_t max_partitions_per_request; /* 0 selects Kafka's limit of 10000 */
-    bool delete_topic_enable;           /* delete.topic.enable */
+    /* the maximum number of partitions that one request may create; 0 selects Kafka's limit of
+     * 10000 */
+    int32_t max_partitions_per_request;
+    bool delete_topic_enable; /* delete.topic.enable */
     /* leader.imbalance.check.interval.seconds in milliseconds; 0 disables automatic leader
      * rebalancing. */
     int64_t leader_rebalance_interval_ms;
-    /* An array with static lifetime. NULL selects controller_default_features. */
+    /* The features that this controller supports. The array must outlive the controller. If it is
+     * NULL, controller_default_features() is used. */
     const struct controller_feature *features;
     size_t feature_count;
     struct controller_config_hooks config_hooks;
@@ -115,7 +120,7 @@ const struct controller_feature *controller_default_features(size_t *count);
  * outlive it. */
 struct controller *controller_new(struct env *env, const struct controller_config *config,
                                   const struct controller_writer *writer);
-/* Frees the controller. Pending calls are dropped without running their `done` callbacks. */
+/* Frees the controller. Pending requests are dropped without running their completion callbacks. */
 void controller_free(struct controller *controller);
 
 /* Delivers committed batches in log order, whether or not the controller is active. An error means
@@ -128,28 +133,29 @@ void controller_restored(struct controller *controller, const struct image *imag
 /* Makes this node the active controller for `epoch`. In a new cluster, it appends the bootstrap
  * records. */
 void controller_activate(struct controller *controller, int32_t epoch);
-/* Makes the controller inactive and reverts to the committed image. Calls that are waiting for a
- * commit fail with NOT_CONTROLLER. */
+/* Makes the controller inactive and reverts to the committed metadata image. Requests that are
+ * waiting for their records to commit fail with NOT_CONTROLLER. */
 void controller_deactivate(struct controller *controller);
 
 /* Returns true if the controller handles this API. The table of APIs is in request_dispatch.c. */
 bool controller_handles(int16_t api_key);
-/* Fills in an error response for the whole request, without submitting the call or running
- * `done`. */
+/* Fills in call->response so that the whole request fails with `error` and `message`. The
+ * completion callback, call->done, is not run. */
 void controller_reject(struct api_call *call, int16_t error, const char *message);
 /* Handles a request, whose API must satisfy controller_handles. `done` runs once the resulting
  * records are committed. An inactive controller responds with NOT_CONTROLLER. */
 void controller_submit(struct controller *controller, struct api_call *call);
-/* Prevents `done` from running. Appended records are not undone. Does nothing if the call is not
- * pending. */
+/* Cancels a submitted request so that its completion callback never runs. Metadata records that
+ * were already appended are not undone. Does nothing if the request is not pending. */
 void controller_cancel(struct controller *controller, struct api_call *call);
 
-/* Reports that the connection that carried this broker epoch's heartbeats has closed. */
+/* Notifies the controller that the connection on which a broker sent its heartbeats has closed.
+ * Does nothing if `broker_epoch` is stale. */
 void controller_broker_disconnected(struct controller *controller, int32_t broker_id,
                                     int64_t broker_epoch);
-/* Notifies a newly active controller that a broker's node, which is also a voter, has been
- * unresponsive since `since_ms` (monotonic clock). The broker's session is backdated to that time,
- * by at most half the session timeout. */
+/* Notifies a newly active controller that a combined broker and controller node has not responded
+ * to the quorum since `since_ms` (monotonic clock). The broker's session timeout then counts from
+ * that time, so that the broker is fenced sooner. The session is shortened by at most half. */
 void controller_broker_unresponsive(struct controller *controller, int32_t broker_id,
                                     int64_t since_ms);
 /* Fences a broker without waiting for its session to expire, because a probe started at `since_ms`

@@ -14,12 +14,15 @@
 #include "common/wire/wire.h"
 
 enum {
-    /* also the size at which non-atomic appends are split */
+    /* The maximum number of metadata records per batch in a non-atomic append. The limits on the
+     * size of one request are derived from it. */
     CONTROLLER_RECORDS_PER_CALL_MAX = 10000,
-    CONTROLLER_LOG_DIRS_MAX = 1000, /* per broker; bounds the quadratic duplicate check */
-    METADATA_VERSION_3_7_IV2 = 17,  /* adds log directory ids (KIP-858) */
-    METADATA_VERSION_4_0_IV1 = 23,  /* adds eligible leader replicas (KIP-966) */
-    METADATA_VERSION_4_3_IV0 = 30,  /* adds cordoned log directories */
+    /* The maximum number of log directories per broker. The check for duplicate directory ids is
+     * O(n^2), so it needs a limit. */
+    CONTROLLER_LOG_DIRS_MAX = 1000,
+    METADATA_VERSION_3_7_IV2 = 17, /* adds log directory ids (KIP-858) */
+    METADATA_VERSION_4_0_IV1 = 23, /* adds eligible leader replicas (KIP-966) */
+    METADATA_VERSION_4_3_IV0 = 30, /* adds cordoned log directories */
     PARTITION_VERSION_DIRECTORIES = 1,
     PARTITION_VERSION_ELR = 2 /* first PartitionRecord version with ELR fields */
 };
@@ -56,8 +59,9 @@ struct broker_load {
     UT_hash_handle hh;
 };
 
-/* Partitions that go offline or get an unclean leader in the records being built. They are logged
- * as totals after the append, because one broker failure can affect thousands. */
+/* Counts the partitions that the pending metadata records take offline or give an unclean leader.
+ * Only the totals are logged, after the append, because one broker failure can affect thousands of
+ * partitions. */
 struct partition_failures {
     size_t offline_count;
     size_t unclean_count;
@@ -70,13 +74,20 @@ struct controller {
     struct controller_config config;
     struct controller_writer writer;
     struct image *committed;
-    struct image *image;     /* includes uncommitted records; NULL while inactive */
-    struct list uncommitted; /* struct uncommitted_batch, in offset order */
+    /* the latest metadata image, including uncommitted records; NULL while the controller is
+     * inactive */
+    struct image *image;
+    /* the batches that are appended but not yet committed (struct uncommitted_batch), in offset
+     * order */
+    struct list uncommitted;
     int64_t appended_offset; /* the last offset appended in this epoch, or -1 */
-    int32_t epoch;           /* -1 while inactive */
-    bool resigned;         /* An append failed; requests are rejected until the next activation. */
-    struct list waiting;   /* calls that are waiting for a commit, in offset order */
-    struct list completed; /* calls whose `done` callback has yet to run */
+    int32_t epoch;           /* the quorum leader epoch, or -1 while the controller is inactive */
+    /* True if the controller resigned because it could not append to the metadata log. It then
+     * rejects requests until it becomes active again. */
+    bool resigned;
+    /* requests that are waiting for their records to commit, in offset order */
+    struct list waiting;
+    struct list completed; /* finished requests whose completion callback has not run yet */
     struct env_post completion;
     struct partition_failures failures;
     struct session *sessions;
@@ -89,8 +100,9 @@ struct controller {
  * default-initialised response with an error for the whole request. */
 struct controller_api {
     int16_t api_key;
-    /* Broker state changes must succeed however many partitions they affect, so their records may
-     * span batches. Other requests must fit in one atomic batch or are rejected. */
+    /* True if the request's metadata records may be split over several batches. Broker state
+     * changes need this, because they must succeed however many partitions they affect. Any other
+     * request is rejected if its records do not fit in one atomic batch. */
     bool may_span_batches;
     void (*handle)(struct controller *controller, struct api_call *call,
                    struct record_list *records);
@@ -134,11 +146,15 @@ enum election {
 struct partition_change {
     struct controller *controller;
     const struct image_topic *topic;
-    const struct image_partition *partition; /* the current state */
+    const struct image_partition *partition; /* the partition's state before the change */
     enum election election;
-    int32_t leaving;   /* a broker that cannot lead, even if the image shows it as active */
-    int32_t returning; /* a broker that can lead, even if the image shows it as fenced */
-    int32_t successor; /* a broker that replaces the current leader, if it is electable */
+    /* a broker that is going offline and must not be elected, although the metadata image still
+     * shows it as active */
+    int32_t leaving;
+    /* a broker that is being unfenced and may be elected, although the metadata image still shows
+     * it as fenced */
+    int32_t returning;
+    int32_t successor; /* the broker to which the current leader wants to hand over leadership */
     /* The target ISR. If it is empty and ELR is disabled, the current ISR is kept but none of its
      * members is elected. */
     struct image_ids isr;
@@ -149,27 +165,31 @@ struct partition_change {
     int32_t unclean;              /* a broker that leaves the ELR because it may have lost data */
     int32_t min_isr;              /* the topic's min.insync.replicas */
     struct image_ids elr;         /* the ELR for the target ISR; set by elr_before_election */
-    struct arena *arena;          /* holds the computed arrays */
+    struct arena *arena;          /* the allocator for the new replica, ISR and ELR arrays */
 };
-/* Returns a change whose target is the partition's current state. `arena` must outlive the change
- * and its result. */
+/* Returns a partition_change that initially changes nothing; the caller then sets the target ISR,
+ * replicas or election type. `arena` must outlive the change and its result. */
 struct partition_change partition_change_of(struct controller *controller,
                                             const struct image_topic *topic,
                                             const struct image_partition *partition,
                                             struct arena *arena);
-/* Removes the broker, which may be NO_BROKER, from the target ISR and the leader candidates.
- * Allows an unclean election if the topic does. */
+/* Removes `broker_id`, which may be NO_BROKER, from the target ISR and prevents it from being
+ * elected. Also permits an unclean election if the topic has
+ * unclean.leader.election.enable=true. */
 void partition_change_exclude(struct partition_change *change, int32_t broker_id);
-/* Elects a leader and adds a PartitionChangeRecord, or returns false if nothing changes. The same
- * record completes a reassignment if the target ISR allows it. `after` receives the resulting
- * state, without directories. Its arrays point into the image, the arena or the change's inputs. */
+/* Runs the leader election for `change` and adds a PartitionChangeRecord to `records`. Returns
+ * false, without adding a record, if the partition is unchanged. The same record completes a
+ * reassignment if the new replicas are in sync.
+ *
+ * `after` receives the new partition state, except for the log directories. Its arrays point into
+ * the metadata image, the arena or the arrays in `change`. */
 bool partition_change_add(struct partition_change *change, struct record_list *records,
                           struct image_partition *after);
 /* Returns true if the leader in `after` no longer has the log directory that held its replica. */
 bool partition_change_leader_is_empty(const struct partition_change *change,
                                       const struct image_partition *after);
-/* Returns true if `after` is leaderless and a live candidate was skipped because its log directory
- * is missing. */
+/* Returns true if the new partition state `after` has no leader, and a live, otherwise eligible
+ * replica could not be elected because its log directory is missing. */
 bool partition_change_blocked_by_directory(const struct partition_change *change,
                                            const struct image_partition *after);
 /* Returns true if the broker is registered, unfenced and not in controlled shutdown. */
@@ -193,8 +213,8 @@ bool elr_enabled(const struct image *image);
 /* Returns the topic's effective min.insync.replicas in `image`. */
 int32_t elr_min_isr(const struct controller *controller, const struct image *image,
                     const char *topic);
-/* Computes the ELR of `change` and `after`. `after` must already have its target ISR and
- * replicas. */
+/* Computes the partition's new eligible leader replicas and stores them in change->elr and
+ * after->elr. `after` is the new partition state and must already have its ISR and replicas. */
 void elr_before_election(struct partition_change *change, struct image_partition *after);
 /* Updates the ELR and the last known leader in `after` to reflect the election's result. */
 void elr_after_election(const struct partition_change *change, struct image_partition *after);
@@ -274,8 +294,9 @@ void add_placed_partitions(struct controller *controller, const struct uuid *top
 /* Returns the named topic, or NULL if it does not exist or `name` is null. */
 const struct image_topic *topic_lookup(const struct image *image, struct wire_str name);
 bool topic_name_valid(struct wire_str name, struct err_text *text);
-/* Returns true if `name` contains '.' or '_' and matches an existing topic when the two are treated
- * as equal, as they are in metric names. `name` is then overwritten with that topic's name. */
+/* Returns true if `name` collides with an existing topic because '.' and '_' are equivalent in
+ * metric names (for example "a.b" and "a_b"). `name` is then overwritten with the existing topic's
+ * name. */
 bool topic_name_collides(const struct image *image, char *name);
 
 /* A set of byte strings, used to detect duplicates in requests. Zero-initialise it. */
@@ -296,8 +317,8 @@ void add_config_record(struct record_list *records, enum image_resource type, st
                        struct wire_str key, struct wire_str value);
 /* Returns 0, or INVALID_CONFIG with a message in `text` if the config name is empty. */
 int16_t config_check_name(struct wire_str key, struct err_text *text);
-/* Validates the combination of a topic's configs with the records from index `from` onwards
- * applied. Returns 0, or a Kafka error code with a message in `text`. */
+/* Checks that the topic's configs would be consistent with each other after applying `records` from
+ * index `from` onwards. Returns 0, or a Kafka error code with a message in `text`. */
 int16_t configs_check_topic(const struct controller *controller, const char *topic,
                             const struct record_list *records, size_t from, struct err_text *text);
 /* Validates one config; a NULL `value` deletes it. Returns 0, or a Kafka error code with a message

@@ -38,7 +38,8 @@ bool manual_replicas_valid(const struct image *image, const int32_t *replicas, i
     return true;
 }
 
-/* The active replicas form the ISR, and the first of them leads. Fails if none is active. */
+/* Adds the PartitionRecord for a new partition. The replicas on active brokers form the ISR, and
+ * the first of them is the leader. Returns false if no replica is on an active broker. */
 static bool add_partition_record(struct controller *controller, const struct uuid *topic_id,
                                  int32_t partition, const int32_t *replicas, int32_t count,
                                  struct arena *arena, struct record_list *records)

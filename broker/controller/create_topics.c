@@ -19,7 +19,8 @@ struct creation {
     struct create_topics_response_topic *result;
     const response_configs *defaults;
     struct record_list *records;
-    size_t first_record; /* the index of this topic's first record */
+    /* the index in `records` of the first metadata record generated for this topic */
+    size_t first_record;
     const char *name;
     struct uuid id;
     struct err_text text;

@@ -56,7 +56,7 @@ void delete_topics_reject(struct api_call *call, int16_t error, const char *mess
     }
 }
 
-/* A valid entry has either a name or an id. */
+/* Returns true if the topic is specified either by name or by id, but not by both. */
 static bool is_valid(const struct requested_topic *requested)
 {
     return (requested->name.size >= 0) == uuid_is_zero(&requested->id);
@@ -89,7 +89,8 @@ static void references_free(struct references *references)
     name_set_free(&references->reported);
 }
 
-/* Returns the sets that a valid entry belongs to, and its key in them. */
+/* Returns the duplicate tracker for topic names or for topic ids, depending on how the request
+ * specifies this topic. Sets `key` to that name or id. */
 static struct references *references_of(struct deletion *deletion,
                                         const struct requested_topic *requested,
                                         struct pmap_key *key)

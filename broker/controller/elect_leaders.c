@@ -173,8 +173,8 @@ static bool elect_partition(void *ctx, const struct image_topic *topic,
     return true;
 }
 
-/* Visits and reports only the partitions that need an election, so that frequent requests stay
- * cheap in a large cluster. */
+/* Handles a request for all partitions. Only the partitions that need an election are visited and
+ * listed in the response, which keeps the request cheap in a large cluster. */
 static void elect_all(struct election_request *election)
 {
     const struct image *image = election->controller->image;
@@ -192,7 +192,8 @@ void elect_leaders_handle(struct controller *controller, struct api_call *call,
     const struct elect_leaders_request *request = call->request;
     bool is_known =
         request->election_type == TYPE_PREFERRED || request->election_type == TYPE_UNCLEAN;
-    if (!is_known && request->topic_partitions.count != 0) { /* Kafka accepts any empty request. */
+    /* Like Kafka, ignore an unknown election type if the request lists no partitions. */
+    if (!is_known && request->topic_partitions.count != 0) {
         elect_leaders_reject(call, KAFKA_INVALID_REQUEST, "unknown election type");
         return;
     }
@@ -206,7 +207,8 @@ void elect_leaders_handle(struct controller *controller, struct api_call *call,
     } else {
         elect_named(&election);
     }
-    /* A partition can get a record without getting a new leader. */
+    /* There can be more records than elected leaders, because a PartitionChangeRecord may change
+     * fields other than the leader. */
     ASSERT((size_t)election.elected <= records->count);
     logger_info(controller_logger(controller),
                 "controller: %s leader election for %s partitions: %" PRId32 " elected, %" PRId32

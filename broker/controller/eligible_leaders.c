@@ -52,8 +52,9 @@ int32_t elr_min_isr(const struct controller *controller, const struct image *ima
     return is_valid ? (int32_t)number : controller->config.min_insync_replicas;
 }
 
-/* Leaders cap min.insync.replicas at the replica count. The cap does not matter here, because the
- * ELR is empty when all replicas are in the ISR. */
+/* Returns true if the ISR has at least min.insync.replicas members. A partition leader caps that
+ * config at the replication factor, but the cap is not needed here: it matters only when all
+ * replicas are in the ISR, and the ELR is then empty anyway. */
 static bool high_watermark_can_advance(const struct partition_change *change,
                                        const struct image_partition *partition)
 {
@@ -61,8 +62,8 @@ static bool high_watermark_can_advance(const struct partition_change *change,
     return partition->isr.count >= change->min_isr;
 }
 
-/* Returns `current` if `ids` has the same members, so that a different order alone does not produce
- * a record. */
+/* Returns `current` if it has the same brokers as `ids`, and `ids` otherwise. This avoids writing a
+ * PartitionChangeRecord that only reorders the ELR. */
 static struct image_ids keep_order_if_same(struct image_ids ids, struct image_ids current)
 {
     bool same = ids.count == current.count && ids_contain_all(ids, current);

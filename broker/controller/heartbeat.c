@@ -86,8 +86,8 @@ static void schedule_expiry(struct controller *controller)
     }
 }
 
-/* A new or renewed session expires after all the others, so a timer that is already set needs no
- * update. */
+/* Starts the session expiry timer unless it is already running. A running timer needs no update,
+ * because a new or renewed session expires after all existing ones. */
 static void ensure_expiry_scheduled(struct controller *controller)
 {
     if (!env_timer_armed(&controller->session_timer)) {
@@ -294,8 +294,8 @@ static bool same_dirs(const struct uuid *a, int32_t a_count, const struct uuid *
     return same;
 }
 
-/* Fills `out` with the broker's registered directories, those now reported offline first. Returns
- * the number that are offline. */
+/* Returns how many of the broker's registered log directories the heartbeat reports as offline.
+ * Fills `out` with those directories, followed by the ones that are still online. */
 static int32_t newly_offline(const struct image_broker *broker,
                              const struct broker_heartbeat_request *request, struct uuid *out)
 {
@@ -314,8 +314,8 @@ static int32_t newly_offline(const struct image_broker *broker,
         }
     }
     ASSERT(offline == online);
-    /* A registration cannot have zero directories. A broker that loses them all shuts down
-     * instead. */
+    /* Ignore a report that all log directories are offline. A broker registration must keep at
+     * least one, and such a broker shuts itself down anyway. */
     return offline < broker->log_dir_count ? offline : 0;
 }
 
@@ -399,10 +399,8 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     if (next != current && !(current == FENCED && next == SHUTDOWN_NOW)) {
         enter_state(controller, broker, next, records);
     } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {
-        failover_remove_broker(
-            controller, broker->id,
-            /* A previous controller did not finish moving leadership off this broker. */
-            records);
+        /* A previous controller did not finish moving leadership off this broker. */
+        failover_remove_broker(controller, broker->id, records);
     }
     if (next == CONTROLLED_SHUTDOWN && session->controlled_shutdown_offset < 0) {
         session->controlled_shutdown_offset =

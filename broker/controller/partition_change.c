@@ -182,8 +182,8 @@ static bool may_lead_clean(const struct partition_change *change, int32_t id)
            may_lead_with_directory(change, id);
 }
 
-/* Excludes replicas that a reassignment is still adding, because they may have little or no
- * data. */
+/* Returns true if broker `id` can lead and is not an adding replica of a reassignment. An adding
+ * replica may have little or no data yet. */
 static bool may_lead_unless_adding(const struct partition_change *change, int32_t id)
 {
     return may_lead_with_directory(change, id) && !ids_contain(change->adding, id);
@@ -234,7 +234,8 @@ static void reset_isr_to_leader(struct partition_change *change, struct image_pa
     after->isr.count = 1;
 }
 
-/* Sets the leader, ISR, ELR and recovery state in `after`. */
+/* Elects the partition's leader, and stores the resulting leader, ISR, ELR and leader recovery
+ * state in `after`. */
 static void elect(struct partition_change *change, struct image_partition *after)
 {
     int32_t preferred = change->replicas.ids[0];
@@ -289,8 +290,9 @@ static void complete_when_elected(struct partition_change *change, struct image_
     ASSERT(ids_contain(after->isr, after->leader));
 }
 
-/* Fills `to` with the directory of each replica in `after`. Returns true if the record must include
- * them because the replicas or directories changed. */
+/* Fills `to` with the log directory id of each replica in the new partition state `after`. Returns
+ * true if the replicas or their directories changed, in which case the PartitionChangeRecord must
+ * list the directories. */
 static bool directories_differ(const struct partition_change *change,
                                const struct image_partition *after, struct uuid *to)
 {

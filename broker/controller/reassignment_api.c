@@ -51,7 +51,8 @@ static void fill_response(struct api_call *call,
     struct alter_partition_reassignments_response *response = call->response;
     int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
     response->error_message = WIRE_STR_NULL;
-    /* For an empty request, Kafka responds with the field's default value. */
+    /* Echo the request's flag. If the request has no topics, respond with the default (true), as
+     * Kafka does. */
     response->allow_replication_factor_change =
         count == 0 || request->allow_replication_factor_change;
     response->responses.items =

@@ -43,15 +43,17 @@ void reassign_complete(struct partition_change *change)
     if (change->adding.count < change->removing.count && !ids_contain_all(isr, replicas)) {
         return;
     }
-    ASSERT(isr.count > 0); /* The ISR has an added replica, or all remaining replicas. */
+    /* The checks above guarantee that the new ISR contains the adding replicas or all remaining
+     * replicas, so it cannot be empty. */
+    ASSERT(isr.count > 0);
     change->isr = isr;
     change->replicas = replicas;
     change->adding.count = 0;
     change->removing.count = 0;
 }
 
-/* Returns true if the replicas in `excluded` can be removed immediately: either none of them is a
- * leader candidate, or all of `others` are in sync. */
+/* Returns true if the replicas in `excluded` can be removed without risking data loss: either none
+ * of them is in the ISR, ELR or last known ELR, or all replicas in `others` are in the ISR. */
 static bool can_remove_now(const struct image_partition *current, struct image_ids others,
                            struct image_ids excluded)
 {
@@ -71,7 +73,9 @@ void reassign_to(struct partition_change *change, struct image_ids target)
     struct image_ids original = ids_without(change->arena, current->replicas, current->adding);
     struct image_ids unwanted = ids_without(change->arena, current->adding, target);
     if (!can_remove_now(current, original, unwanted)) {
-        unwanted.count = 0; /* Keep these replicas until the reassignment completes. */
+        /* The replicas added for the previous target may hold needed data, so keep them until the
+         * new reassignment completes. */
+        unwanted.count = 0;
     }
     change->isr = ids_without(change->arena, current->isr, unwanted);
     change->adding = ids_without(change->arena, target, original);

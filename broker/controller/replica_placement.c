@@ -14,13 +14,17 @@
 
 struct candidate {
     int32_t id;
-    int32_t rack; /* identifies the rack by the index of its first broker */
+    int32_t rack; /* a numeric rack id: the index of the first candidate broker in the same rack */
     bool active;
-    bool taken;           /* already chosen for the current partition */
-    int32_t leader_count; /* This count and the next cover only the current topic. */
+    bool taken; /* true if the broker already has a replica of the partition being placed */
+    /* The numbers of leaders and replicas that this broker has for the topic being placed. */
+    int32_t leader_count;
     int32_t replica_count;
-    int32_t second; /* the index of the second replica when this broker was last the leader */
-    struct broker_load *load; /* NULL if the broker is not active */
+    /* The candidate index of the first follower in the last partition for which this broker was
+     * chosen as leader. It is used to rotate the followers. */
+    int32_t second;
+    /* the broker's leader and replica counts across topics; NULL if the broker is not active */
+    struct broker_load *load;
 };
 
 struct placer {
@@ -30,7 +34,9 @@ struct placer {
     int32_t *in_rack;             /* the current partition's replica count in each rack */
     int32_t count;
     int32_t active_count;
-    int32_t first; /* a random start index, which breaks ties */
+    /* the random index at which the search of `candidates` starts, so that ties are broken
+     * randomly */
+    int32_t first;
 };
 
 static struct broker_load *find_load(struct controller *controller, int32_t broker_id)
@@ -40,8 +46,8 @@ static struct broker_load *find_load(struct controller *controller, int32_t brok
     return load;
 }
 
-/* A new or returning broker starts at the lowest counts of the others, so that it does not receive
- * all new partitions. */
+/* Starts tracking the load of a new or returning broker. Its leader and replica counts start at the
+ * minimum over the other brokers, because starting at zero would give it all new partitions. */
 static struct broker_load *add_load(struct controller *controller, int32_t broker_id)
 {
     struct broker_load *load = mem_zalloc(sizeof *load);

@@ -75,7 +75,7 @@ static void reject_call(struct controller *controller, struct api_call *call, in
     complete_call(controller, call);
 }
 
-/* Rejects a call whose records could not be appended. */
+/* Responds with an error to a request whose records could not be appended to the metadata log. */
 static void reject_failed_append(struct controller *controller, struct api_call *call,
                                  enum err error)
 {
@@ -120,7 +120,9 @@ void controller_submit(struct controller *controller, struct api_call *call)
         }
     }
     record_list_free(&records);
-    controller->failures = (struct partition_failures){0}; /* The records may have been rejected. */
+    /* Reset the offline and unclean election counters, in case this request's records were never
+     * appended. */
+    controller->failures = (struct partition_failures){0};
     if (!ok) {
         return;
     }

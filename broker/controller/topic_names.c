@@ -54,8 +54,8 @@ static bool check_prefix(void *ctx, const struct image_topic *topic)
     return false;
 }
 
-/* Tries '.' and '_' at each separator from index `at` onwards, skipping prefixes that no topic
- * has. */
+/* Searches recursively for an existing topic whose name differs from `name` only in '.' versus '_'
+ * from index `at` onwards. A variant is abandoned as soon as no topic name starts with it. */
 static bool collide(const struct image *image, char *name, size_t at)
 {
     size_t next = at + strcspn(name + at, "._");

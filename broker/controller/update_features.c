@@ -194,7 +194,8 @@ static void upgrade_quorum(struct update *update, bool validate_only)
     }
 }
 
-/* The features of Kafka 4.4.0. Those that this build lacks can still be set to level 0. */
+/* Returns true if Kafka 4.4.0 defines this feature. A client may set such a feature to level 0
+ * (disabled) even if Barnabas does not implement it. */
 static bool is_kafka_feature(const char *name)
 {
     static const char *const names[] = {
@@ -310,7 +311,8 @@ void update_features_handle(struct controller *controller, struct api_call *call
     for (int32_t i = 0; i < request->feature_updates.count && error == 0; i++) {
         struct update update =
             update_of(controller, call, &request->feature_updates.items[i], records);
-        /* The key includes the terminating NUL because the name may be empty. */
+        /* Reject duplicate features. The set key includes the terminating NUL, so that an empty
+         * feature name is a valid key too. */
         if (!name_set_add(&seen, update.name, strlen(update.name) + 1)) {
             reject_update(&update, KAFKA_INVALID_REQUEST,
                           "the request contains this feature more than once");

@@ -76,8 +76,10 @@ static bool all_migrating(const struct uuid *directories, int32_t count)
     return true;
 }
 
-/* Returns one directory id for each of `count` replicas. A list of another length is accepted only
- * if it is empty or all MIGRATING, and every replica is then MIGRATING. Otherwise returns NULL. */
+/* Returns one log directory id for each of `count` replicas, normally the record's own list,
+ * `given`. If that list has the wrong length but is empty or contains only the placeholder
+ * DIRECTORY_MIGRATING (KIP-858), every replica gets that placeholder. Any other length mismatch
+ * returns NULL. */
 static const struct uuid *directories_for(const struct apply_ctx *ctx, const struct uuid *given,
                                           int32_t given_count, int32_t count)
 {
@@ -218,7 +220,8 @@ static enum err clear_elr(struct apply_ctx *ctx, const struct image_topic *topic
         partition.last_known_elr.count = 0;
         struct topic_node *writable = topic_unshare(ctx->image, &topic->id);
         ASSERT(writable != NULL);
-        topic = &writable->pub; /* The topic may have just been copied, so use the new node. */
+        /* topic_unshare() may have copied the topic, so continue with the copy. */
+        topic = &writable->pub;
         topic_set_partition(ctx->image, writable, partition_new(&partition));
         delta_partition(ctx->delta, &topic->id, topic->name, i);
     }

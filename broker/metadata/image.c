@@ -214,7 +214,8 @@ size_t image_broker_count(const struct image *image)
     return image->brokers.count;
 }
 
-/* Adapts pmap_each to a typed callback. Only the callback for the map being iterated is set. */
+/* The context that the image_each_* functions pass to pmap_each(). It holds the caller's callback;
+ * only one of the callback fields is set. */
 struct iterator {
     const struct image *image;
     bool (*topic)(void *ctx, const struct image_topic *topic);

@@ -35,7 +35,8 @@ struct image_ids {
 };
 
 bool ids_contain(struct image_ids ids, int32_t id);
-bool ids_equal(struct image_ids a, struct image_ids b); /* The order must match too. */
+/* Returns true if both lists have the same broker ids in the same order. */
+bool ids_equal(struct image_ids a, struct image_ids b);
 
 /* Reserved log directory ids (KIP-858). MIGRATING: the replica predates directory ids. UNASSIGNED:
  * the broker has not chosen a directory yet. LOST: the broker cannot read the replica. */
@@ -67,7 +68,7 @@ struct image_topic {
 };
 
 struct image_endpoint {
-    const char *listener; /* "PLAINTEXT", "CONTROLLER", ... */
+    const char *listener; /* the listener name, such as "PLAINTEXT" or "CONTROLLER" */
     const char *host;
     uint16_t port;
     int16_t security_protocol; /* 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL */
@@ -126,7 +127,7 @@ struct image_configs {
 };
 
 struct image_feature {
-    const char *name; /* "metadata.version", ... */
+    const char *name; /* the feature name, such as "metadata.version" */
     int16_t level;
 };
 
@@ -222,13 +223,15 @@ struct image_delta_configs {
 /* The changes made by one or more calls to image_apply_*. Zero-initialise it before use. A topic
  * that is created and deleted within one delta is not listed. */
 struct image_delta {
-    const struct image_delta_topic *const *topics; /* ordered by first change */
+    /* the changed topics, in the order in which they were first changed */
+    const struct image_delta_topic *const *topics;
     size_t topic_count;
     const int32_t *brokers; /* brokers that registered, changed or were unregistered */
     size_t broker_count;
     const int32_t *controllers;
     size_t controller_count;
-    const struct image_delta_configs *const *configs; /* includes the configs of deleted topics */
+    /* the resources whose configs changed, including deleted topics */
+    const struct image_delta_configs *const *configs;
     size_t configs_count;
     bool features;
     bool producer_ids;
@@ -237,7 +240,8 @@ struct image_delta {
 
 /* Frees the delta's memory and leaves it empty and ready for reuse. */
 void image_delta_clear(struct image_delta *delta);
-/* Adds all contents of `image` as newly created, for a listener that has no state yet. */
+/* Fills `delta` as if everything in `image` had just been created. This is used to publish the
+ * initial metadata to a component that has none yet. */
 void image_delta_all(struct image_delta *delta, const struct image *image);
 /* Adds the differences between two images, for use after loading a snapshot. The cost is linear in
  * the size of both. All brokers, controllers and configs of `to` are listed, changed or not. */
@@ -258,8 +262,8 @@ enum err image_apply_record(struct image *image, struct image_delta *delta, cons
                             size_t size_bytes, int64_t offset, int32_t epoch, int64_t timestamp_ms,
                             struct err_text *text);
 
-/* Receives one framed record, which is valid only during the call. Returning an error stops
- * image_write. */
+/* The callback to which image_write() passes each serialised metadata record. The bytes are valid
+ * only during the callback. Returning an error stops image_write(). */
 typedef enum err image_put_fn(void *ctx, const void *record, size_t size_bytes);
 /* Serialises the image as snapshot records (KIP-630), in Kafka's order. No metadata transaction may
  * be open. May run on a worker thread, on a clone that the event loop keeps alive. Returns the

@@ -1,11 +1,13 @@
-/* Creates, copies and frees the reference-counted nodes of an image. */
+/* Creates, copies and frees the reference-counted objects in a metadata image: topics, partitions,
+ * configs, registrations and features. */
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"
 
 struct id_key id_key_of(int32_t id)
 {
-    uint32_t bits = (uint32_t)id ^ UINT32_C(0x80000000); /* Negative ids must sort first. */
+    /* Flip the sign bit, so that comparing keys byte by byte sorts negative ids first. */
+    uint32_t bits = (uint32_t)id ^ UINT32_C(0x80000000);
     return (struct id_key){
         {(uint8_t)(bits >> 24), (uint8_t)(bits >> 16), (uint8_t)(bits >> 8), (uint8_t)bits}};
 }

@@ -22,7 +22,8 @@ struct image_delta_state {
     size_t controllers_capacity;
     const struct image_delta_configs **configs;
     size_t configs_capacity;
-    struct pmap configs_seen; /* the keys of the resources already in `configs` */
+    /* the set of resources already listed in `configs`, to avoid duplicates */
+    struct pmap configs_seen;
 };
 
 static struct image_delta_state *state_of(struct image_delta *delta)
@@ -47,7 +48,8 @@ void image_delta_clear(struct image_delta *delta)
         HASH_CLEAR(hh, state->by_id);
         for (size_t i = 0; i < delta->topic_count; i++) {
             const char *pub = (const char *)delta->topics[i];
-            topic_entry_free((struct delta_topic *)(uintptr_t)pub); /* pub is the first member. */
+            /* The cast is valid because `pub` is the first member of struct delta_topic. */
+            topic_entry_free((struct delta_topic *)(uintptr_t)pub);
         }
         for (size_t i = 0; i < delta->configs_count; i++) {
             mem_free((void *)(uintptr_t)delta->configs[i]->name);

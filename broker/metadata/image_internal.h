@@ -17,7 +17,8 @@
 struct topic_node {
     struct pmap_value value;
     struct image_topic pub;
-    const struct image_partition **partitions; /* writable alias of pub.partitions */
+    /* a non-const pointer to the same array as pub.partitions */
+    const struct image_partition **partitions;
     size_t capacity;
 };
 
@@ -41,7 +42,7 @@ struct controller_node {
 struct configs_node {
     struct pmap_value value;
     struct image_configs pub;
-    struct image_config *items; /* writable alias of pub.items */
+    struct image_config *items; /* a non-const pointer to the same array as pub.items */
     size_t capacity;
 };
 
@@ -65,8 +66,7 @@ struct image {
     struct pmap controllers;
     struct pmap configs;
     struct pmap features;
-    struct pmap
-        broker_index; /* index from brokers to their partitions; see partitions_by_broker.c */
+    struct pmap broker_index; /* maps brokers to partitions; see partitions_by_broker.c */
     int64_t next_producer_id;
     size_t partition_count;
     int64_t offset;
@@ -81,7 +81,7 @@ struct image {
 /* The context for applying one record. */
 struct apply_ctx {
     struct image *image;
-    struct image_delta *delta; /* may be NULL */
+    struct image_delta *delta; /* collects the changes to the image; may be NULL */
     struct arena *arena;       /* holds the decoded record */
     struct err_text *text;
 };

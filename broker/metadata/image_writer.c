@@ -26,7 +26,7 @@ int16_t image_partition_record_version(const struct image *image)
 
 struct writer {
     const struct image *image;
-    struct record_list records; /* holds one record at a time */
+    struct record_list records; /* the buffer in which the current record is serialised */
     struct arena arena;         /* scratch memory for the current record */
     image_put_fn *put;
     void *ctx;
@@ -217,7 +217,8 @@ static void write_producer_ids(struct writer *w)
     }
     struct producer_ids_record record;
     wire_defaults(&wire_producer_ids_record, &record);
-    record.broker_id = -1; /* The image does not track which broker received the last block. */
+    /* The image does not track which broker received the last block of producer ids. */
+    record.broker_id = -1;
     record.broker_epoch = -1;
     record.next_producer_id = w->image->next_producer_id;
     (void)put(w, RECORD_PRODUCER_IDS, 0, &record);

@@ -16,9 +16,10 @@ struct index_node {
     struct pmap_value value;
     int32_t broker_id;
     struct uuid topic_id;
-    int32_t first;        /* the partition id of bit 0 */
-    int32_t bit_count;    /* the number of bits set */
-    int32_t leader_count; /* the number of partitions in this chunk that the broker leads */
+    int32_t first;     /* the id of the first partition that the `bits` bitmap covers */
+    int32_t bit_count; /* the number of bits set */
+    /* how many of the partitions that this bitmap covers are led by the broker */
+    int32_t leader_count;
     uint64_t bits[CHUNK / WORD_BITS];
 };
 
@@ -42,7 +43,8 @@ static void index_node_free(struct pmap_value *value)
     mem_free(NODE_OF(value, index_node));
 }
 
-/* Returns the node for modification. Creates it if it is missing and copies it if it is shared. */
+/* Returns a writable index entry for `key`. Creates the entry if it is missing, and copies it if
+ * another metadata image shares it. */
 static struct index_node *index_node_unshare(struct image *image, struct pmap_key key,
                                              int32_t broker_id, const struct uuid *topic_id,
                                              int32_t partition)
@@ -95,8 +97,9 @@ static void update_entry(struct image *image, int32_t broker_id, const struct uu
     }
 }
 
-/* Returns the pseudo broker id that indexes a broker's ELR memberships. The four highest broker ids
- * would collide with other pseudo ids and are not indexed. */
+/* Returns the negative key under which the index stores the partitions that have this broker in
+ * their ELR. (The broker id itself is the key for its ISR partitions.) The four highest possible
+ * broker ids are not indexed, because they would map to the reserved keys -4 to -1. */
 static int32_t elr_pseudo_id(int32_t broker_id)
 {
     ASSERT(broker_id >= 0);
@@ -186,7 +189,9 @@ struct index_iterator {
     const struct image *image;
     int32_t broker_id;
     bool leads;
-    image_partition_fn *each; /* NULL to check only whether the broker leads any partition */
+    /* the callback for each partition, or NULL to check only whether the broker leads any
+     * partition */
+    image_partition_fn *each;
     void *ctx;
 };
 

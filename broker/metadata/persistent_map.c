@@ -53,7 +53,8 @@ static struct pmap_node *node_new(struct pmap_key key, struct pmap_value *value)
     return node;
 }
 
-/* Consumes the caller's reference and returns an unshared node, copying it if necessary. */
+/* Returns a tree node that is safe to modify: `node` itself if it has one reference, otherwise a
+ * copy. Takes over the caller's reference to `node`. */
 static struct pmap_node *node_unshare(struct pmap_node *node)
 {
     ASSERT(node->refs > 0);
@@ -91,7 +92,8 @@ static void update_height(struct pmap_node *node)
     node->height = (left > right ? left : right) + 1;
 }
 
-/* `node` must be unshared. The returned subtree root is also unshared. */
+/* Performs an AVL right rotation and returns the new subtree root. `node` must not be shared with
+ * another map, because it is modified in place. */
 static struct pmap_node *rotate_right(struct pmap_node *node)
 {
     ASSERT(node->refs == 1 && node->left != NULL);

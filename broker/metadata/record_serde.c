@@ -31,7 +31,8 @@ static const struct record_type types[RECORD_KEYS] = {
     ROW(RECORD_CLEAR_ELR, "ClearElrRecord", clear_elr_record),
 };
 
-/* Names the other record types of Kafka 4.4.0, for error messages. */
+/* Returns the name of a Kafka 4.4.0 metadata record type that Barnabas does not implement, for
+ * error messages. */
 static const char *unsupported_type_name(uint64_t key)
 {
     static const char *const names[] = {
@@ -63,7 +64,8 @@ void record_list_add(struct record_list *list, enum record_key key, int16_t vers
     wire_put_uvarint(&list->out, (uint64_t)key);
     wire_put_uvarint(&list->out, (uint64_t)version);
     enum err error = wire_encode(type->message, version, msg, &list->out);
-    ASSERT(error == ERR_NONE); /* Callers set only fields that exist in `version`. */
+    /* Encoding cannot fail, because callers set only fields that exist in this record version. */
+    ASSERT(error == ERR_NONE);
     *MEM_PUSH(list->ends, list->count, list->capacity) = list->out.bytes.size;
 }
 

@@ -37,7 +37,9 @@ static void send_add_voter(struct quorum *quorum, struct quorum_peer *leader)
     request.voter_id = config->node_id;
     request.voter_directory_id = config->directory_id;
     QUORUM_PUT_LISTENERS(config, request.listeners, listeners);
-    request.ack_when_committed = false; /* the commit may need this node's next Fetch */
+    /* Do not wait for the voter change to commit. The commit may depend on this node's next Fetch,
+     * which is not sent until this request completes. */
+    request.ack_when_committed = false;
     quorum_send(quorum, leader, WIRE_ADD_RAFT_VOTER, 1, 1, &request);
 }
 

@@ -69,13 +69,18 @@ static void on_election_lost(struct quorum *quorum)
                           quorum_random_ms(quorum, QUORUM_BACKOFF_BASE_MS / 2, max_backoff_ms);
 }
 
-/* A majority of pre-votes normally makes this node a candidate. In a new cluster it waits up to one
- * election timeout for all voters. A voter that does not yet know that the cluster is new could
- * otherwise never vote if the first leader died immediately (see "Wiped disks" in quorum.h). */
+/* Handles winning a majority of pre-votes, which normally makes this node a candidate. In a new
+ * cluster, the node first waits up to one election timeout for the remaining voters.
+ *
+ * A voter with an empty disk does not vote until it has learned that the cluster is new or has
+ * caught up with a leader. The wait gives every voter time to learn this, so that another election
+ * is possible if the first leader dies immediately (see "Wiped disks" in quorum.h). */
 static void on_pre_vote_majority(struct quorum *quorum, int32_t known, int32_t denied)
 {
     if (quorum->state_file.disk_full) {
-        on_election_lost(quorum); /* this node could not persist its own vote */
+        /* With a full disk this node cannot persist a vote for itself, so it must not become a
+         * candidate. */
+        on_election_lost(quorum);
     } else if (known == quorum->voter_count ||
                env_now_ms(quorum->env) >= quorum->candidate.unanimous_until_ms) {
         quorum_become_candidate(quorum);
@@ -146,7 +151,8 @@ void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, co
         return;
     }
     if (error != 0) {
-        if (error != KAFKA_INCONSISTENT_CLUSTER_ID) { /* logged by the transport */
+        /* The network client has already logged a cluster ID mismatch. */
+        if (error != KAFKA_INCONSISTENT_CLUSTER_ID) {
             logger_warn(env_logger(quorum->env),
                         "quorum: node %" PRId32 " rejected a Vote request: %s", peer->voter.id,
                         kafka_error_name(error));

@@ -11,7 +11,7 @@ static void fill_replica(described_replica *replica, int16_t version, int32_t id
                          const struct quorum_progress *progress)
 {
     replica->replica_id = id;
-    if (version >= 2) { /* older versions lack this field */
+    if (version >= 2) { /* DescribeQuorum version 2 added the directory ID. */
         replica->replica_directory_id = progress->directory_id;
     }
     replica->log_end_offset = progress->end_offset;

@@ -1,8 +1,9 @@
-/* Delivers quorum_events to the owner, one per event-loop callback. In priority order they are:
- * opened, deactivated, leader_changed, snapshot or committed, activated, and snapshot_due.
+/* Invokes the server's quorum_events callbacks, one at a time. When several are pending, they run
+ * in this order: opened, deactivated, leader_changed, snapshot or committed, activated, and
+ * snapshot_due.
  *
- * Committed batches come from the cache if this leader appended them. Otherwise they are read from
- * the log in chunks. */
+ * Committed record batches that this node appended as leader are delivered from an in-memory cache.
+ * Other batches are read from the metadata log in chunks. */
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
@@ -117,7 +118,8 @@ static struct quorum_cached_batch *next_cached_batch(struct quorum *quorum)
     return NULL;
 }
 
-/* Like the other notify functions, returns true if it invoked a callback. */
+/* Passes the next committed record batches to the `committed` callback, or starts reading them from
+ * the log. Returns true if the callback was invoked. */
 static bool notify_committed(struct quorum *quorum)
 {
     if (quorum->listener.chunk != NULL) {

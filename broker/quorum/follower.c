@@ -13,7 +13,9 @@
 void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
 {
     if (log_durable_end(quorum->log) != log_assigned_end(quorum->log)) {
-        return; /* retried when the fsync completes */
+        /* A Fetch acknowledges the whole local log, so send it only after the pending fsync
+         * completes. */
+        return;
     }
     struct fetch_request_partition partition;
     wire_struct_defaults(&wire_struct_fetch_request_partition, &partition);
@@ -28,10 +30,12 @@ void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
     struct fetch_request request;
     wire_defaults(&wire_fetch_request, &request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
-    /* Fetch anonymously until voting is enabled, so that the leader does not count this node toward
-     * a majority. It may have voted in a later epoch before its disk was wiped. */
+    /* A node whose disk may have been wiped fetches with replica ID -1 until it is allowed to vote,
+     * so that the leader does not count it toward the high watermark. The node may have forgotten a
+     * vote that it cast in a later epoch. */
     request.replica_state.replica_id = quorum->voting_enabled ? quorum->config.node_id : -1;
-    /* An idle leader must respond before the fetch timeout expires, however short that is. */
+    /* Limit the long poll to half the fetch timeout, so that an idle leader responds before this
+     * follower considers it dead. */
     int32_t wait_ms = quorum->config.fetch_timeout_ms / 2;
     request.max_wait_ms = wait_ms < QUORUM_FETCH_WAIT_MS ? wait_ms : QUORUM_FETCH_WAIT_MS;
     request.max_bytes = quorum->config.fetch_bytes;
@@ -193,7 +197,8 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
                                  const struct fetch_response_partition *partition)
 {
     ASSERT(quorum->role == QUORUM_FOLLOWER);
-    /* A response that arrives after EndQuorumEpoch must not delay the election. */
+    /* Reset the fetch timeout, unless the leader has sent EndQuorumEpoch: a late Fetch response
+     * must not delay the election of its successor. */
     if (!quorum->follower.leader_resigned) {
         quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
         quorum->follower.leader_alive = true;
@@ -215,7 +220,7 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
         return;
     }
     if (!append_fetched(quorum, &partition->records)) {
-        return; /* retried after the backoff */
+        return; /* The Fetch is sent again after the retry backoff. */
     }
     peer->retry_at_ms = 0;
     if (partition->high_watermark > quorum->follower.leader_watermark) {
@@ -224,7 +229,8 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
     quorum_follower_update_watermark(quorum);
 }
 
-/* Limits Fetch requests to a peer other than the leader to ten per election timeout. */
+/* Delays the next Fetch to a peer that is not the leader by a tenth of the election timeout, so
+ * that leader discovery does not flood the peer. */
 static void back_off_non_leader(struct quorum *quorum, struct quorum_peer *peer)
 {
     bool follows = quorum->role == QUORUM_FOLLOWER && quorum->election.leader_id == peer->voter.id;
@@ -248,7 +254,8 @@ void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer, c
     const struct fetch_response *fetch = response;
     if (fetch->error_code != 0 || fetch->responses.count != 1 ||
         fetch->responses.items[0].partitions.count != 1) {
-        if (fetch->error_code != KAFKA_INCONSISTENT_CLUSTER_ID) { /* logged by the transport */
+        /* The network client has already logged a cluster ID mismatch. */
+        if (fetch->error_code != KAFKA_INCONSISTENT_CLUSTER_ID) {
             logger_warn(env_logger(quorum->env),
                         "quorum: node %" PRId32 " rejected a Fetch request: %s", peer->voter.id,
                         kafka_error_name(fetch->error_code));
@@ -279,7 +286,9 @@ void quorum_probe_voter_epochs(struct quorum *quorum)
     FOR_EACH_VOTER(quorum, i) {
         struct quorum_peer *peer = &quorum->peers[i];
         if (!peer->epoch_known && quorum_may_send(quorum, peer)) {
-            quorum_send_fetch(quorum, peer); /* any voter's response includes its epoch */
+            /* Even a voter that is not the leader reports its current epoch in the Fetch
+             * response. */
+            quorum_send_fetch(quorum, peer);
         }
     }
 }
@@ -294,8 +303,9 @@ void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enu
                     "quorum: node %" PRId32 " requests pre-votes: leader %" PRId32
                     " refused the connection",
                     quorum->config.node_id, peer->voter.id);
-        quorum->follower.tried_fast_election =
-            true; /* further attempts wait for the fetch timeout */
+        /* Start such an immediate election only once. The next one waits for the fetch
+         * timeout. */
+        quorum->follower.tried_fast_election = true;
         quorum_become_prospective(quorum);
     } else if (error != ERR_NONE && quorum->role == QUORUM_FOLLOWER) {
         quorum->follower.leader_alive = quorum->follower.leader_alive && !leader_refused;

@@ -11,8 +11,8 @@
      (request)->topics.items[0].partitions.count == 1 &&                                           \
      (request)->topics.items[0].partitions.items[0].partition_index == 0)
 
-/* Fills in the partition's error code and the current leader. This is a macro because the three
- * responses are distinct types with the same fields. */
+/* Fills in the partition's error code and the current leader. This is a macro because the Vote,
+ * BeginQuorumEpoch and EndQuorumEpoch responses are distinct C types with the same fields. */
 #define FILL_RESPONSE(quorum, call, response, error)                                               \
     do {                                                                                           \
         __typeof__((response)->topics.items) topic_ =                                              \
@@ -56,8 +56,9 @@ static int16_t validate_sender(const struct quorum *quorum, int32_t id, int32_t 
     return known ? KAFKA_NONE : KAFKA_INCONSISTENT_VOTER_SET;
 }
 
-/* Enables voting once every voter has reported an empty log, which proves that the cluster is
- * new. */
+/* Records whether voter `id` has an empty log. A node that started with an empty disk may vote once
+ * all voters have reported empty logs, because the cluster is then new and it cannot have lost any
+ * data. */
 static void detect_new_cluster(struct quorum *quorum, int32_t id, int64_t end_offset)
 {
     struct quorum_peer *peer = quorum_find_voter(quorum, id);
@@ -91,7 +92,9 @@ static bool voted_for(const struct quorum *quorum, const struct vote_request_par
 static bool may_grant(const struct quorum *quorum, const struct vote_request_partition *candidate)
 {
     if (candidate->pre_vote && quorum->state_file.disk_full) {
-        return false; /* the real vote could not be persisted, so the election would be wasted */
+        /* Reject the pre-vote: with a full disk, this node could not persist its vote in the
+         * election that would follow. */
+        return false;
     }
     int32_t last_epoch = 0;
     int64_t end = quorum_log_end(quorum, &last_epoch);
@@ -264,7 +267,8 @@ static int16_t process_end_epoch(struct quorum *quorum, int16_t version,
             backoff_ms = quorum->config.election_backoff_max_ms;
         }
         quorum->deadline_ms = env_now_ms(quorum->env) + backoff_ms;
-        quorum->follower.leader_alive = false; /* allows this node to grant pre-votes */
+        /* A follower grants pre-votes only when it no longer considers its leader alive. */
+        quorum->follower.leader_alive = false;
         quorum->follower.leader_resigned = true;
     }
     return KAFKA_NONE;

@@ -80,7 +80,8 @@ static int16_t check_leader(const struct quorum *quorum, struct wire_str cluster
     return KAFKA_NONE;
 }
 
-/* Returns true if the latest voter set is below a high watermark of the current epoch. */
+/* Returns true if the latest VotersRecord is committed and this leader has committed a record in
+ * its own epoch. */
 static bool voter_set_is_committed(const struct quorum *quorum)
 {
     const struct quorum_voters_entry *entry = quorum_history_at(&quorum->history, INT64_MAX);
@@ -120,7 +121,8 @@ static void begin_change(struct quorum *quorum, struct quorum_pending *pending)
     list_push(&quorum->requests.voter_changes, &pending->node);
 }
 
-/* Returns false if the append failed, which also ends the pending change. */
+/* Appends a VotersRecord for the pending voter change. Returns false if the append failed, which
+ * also fails the voter change. */
 static bool append_voter_set(struct quorum *quorum, const struct quorum_voter_set *set)
 {
     int64_t offset = -1;
@@ -377,7 +379,9 @@ static int16_t validate_update(const struct quorum *quorum,
     return matches ? KAFKA_NONE : KAFKA_VOTER_NOT_FOUND;
 }
 
-/* At kraft.version 0 the leader keeps the update in memory, for a later upgrade. */
+/* Applies an UpdateRaftVoter request by appending a VotersRecord if the voter's entry changed. At
+ * kraft.version 0 the log has no voter records, so the entry is only kept in memory for a later
+ * upgrade to version 1. */
 static void update_voter(struct quorum *quorum, const struct quorum_voter *voter)
 {
     struct quorum_voter_set *set = mem_zalloc(sizeof *set);

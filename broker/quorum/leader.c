@@ -5,7 +5,8 @@
 
 #include "broker/quorum/quorum_internal.h"
 
-/* Appends the batch and caches it until it is delivered. Frees the builder. */
+/* Appends the batch to the metadata log and frees the batch builder. The batch is also cached, so
+ * that it need not be read back when it commits. */
 static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
                              int64_t *last_offset, struct err_text *text)
 {
@@ -159,7 +160,8 @@ bool quorum_leadership_is_durable(const struct quorum *quorum)
            quorum->state_file.durable.leader_id == quorum->config.node_id;
 }
 
-/* The leader counts only its fsynced records, and none until its leadership is persisted. */
+/* Returns the leader's own end offset for the high watermark calculation: the end of its fsynced
+ * records, or -1 until the quorum-state file records it as leader. */
 static int64_t local_durable_end(const struct quorum *quorum)
 {
     return quorum_leadership_is_durable(quorum) ? log_durable_end(quorum->log) : -1;
@@ -186,7 +188,8 @@ void quorum_leader_update_watermark(struct quorum *quorum)
     }
     int64_t ends[QUORUM_VOTERS_MAX];
     int32_t count = 0;
-    FOR_EACH_VOTER(quorum, i) { /* excludes a leader that is being removed */
+    /* A leader that is removing itself is no longer a voter, so its own log is not counted. */
+    FOR_EACH_VOTER(quorum, i) {
         bool self = quorum->peers[i].voter.id == quorum->config.node_id;
         ends[count++] = self ? local_durable_end(quorum) : quorum->peers[i].progress.end_offset;
     }
@@ -218,7 +221,9 @@ static void update_check_quorum(struct quorum *quorum)
 {
     int32_t fetched = quorum_self_is_voter(quorum) ? 1 : 0; /* the leader counts itself */
     if (quorum_disk_is_full(quorum)) {
-        return; /* let the deadline expire, so that a node with free space takes over */
+        /* Let the check-quorum timeout expire, so that this leader resigns and a node with free
+         * disk space takes over. */
+        return;
     }
     FOR_EACH_VOTER(quorum, i) {
         fetched += quorum->peers[i].fetched;
@@ -377,10 +382,9 @@ void quorum_on_end_epoch_response(struct quorum *quorum, struct quorum_peer *pee
         QUORUM_FIND_ENDPOINT(ended->node_endpoints, partition->leader_id, &at));
     if (quorum->role == QUORUM_RESIGNED && !quorum_can_be_candidate(quorum) &&
         all_acked_end_epoch(quorum)) {
-        quorum_become_unattached(quorum,
-                                 /* An observer receives no BeginQuorumEpoch, so it must discover
-                                  * the new leader. */
-                                 quorum->election.epoch);
+        /* This node is no longer a voter and will receive no BeginQuorumEpoch, so it must discover
+         * the new leader itself. */
+        quorum_become_unattached(quorum, quorum->election.epoch);
     }
 }
 

@@ -1,4 +1,5 @@
-/* Reads the records that startup would replay, without opening the metadata log. */
+/* Reads the metadata records of the newest snapshot and the log segments directly from disk,
+ * without modifying any file. This allows the metadata to be checked before the quorum starts. */
 #include "broker/log/offline_reader.h"
 
 #include <stdio.h>
@@ -12,11 +13,12 @@ struct inspection {
     char snapshot_name[64]; /* file name of the newest snapshot; "" if there is none */
     int64_t snapshot_end;
     bool in_snapshot;
-    enum err error; /* the first problem with the content of a batch */
+    enum err error; /* the first error found while decoding the records */
     struct err_text text;
 };
 
-/* Names are listed in order and offsets are zero-padded, so the last match is the newest. */
+/* A directory listing callback that finds the newest complete snapshot. File names arrive sorted
+ * and start with a zero-padded offset, so the last snapshot listed is the newest. */
 static void find_snapshot(void *ctx, const char *name, bool is_dir)
 {
     struct inspection *inspection = ctx;

@@ -67,7 +67,9 @@ static void on_request_failed(struct quorum *quorum, struct quorum_peer *peer, e
     } else if (peer->api_key == WIRE_FETCH || peer->api_key == WIRE_FETCH_SNAPSHOT) {
         quorum_on_fetch_failed(quorum, peer, error);
     } else if (peer->api_key == WIRE_VOTE && peer->pre_vote && error == ERR_UNSUPPORTED) {
-        peer->ballot = BALLOT_GRANTED; /* a voter without KIP-996 support counts as granting */
+        /* A voter that does not support pre-votes (KIP-996) is treated as having granted the
+         * pre-vote. */
+        peer->ballot = BALLOT_GRANTED;
         quorum_count_votes(quorum);
     } else if (peer->api_key == WIRE_VOTE && error == ERR_REFUSED) {
         peer->connection_refused = true;

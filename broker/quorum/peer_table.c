@@ -109,7 +109,8 @@ static struct quorum_peer *new_peer(struct quorum *quorum)
     return peer;
 }
 
-/* Keeps only voters, bootstrap servers, the leader and a voter that is being added. */
+/* Frees the peer table entries of all nodes except the voters, the bootstrap servers, the leader
+ * and a voter that is being added. */
 static void remove_unused_peers(struct quorum *quorum)
 {
     FOR_EACH_PEER(quorum, i) {

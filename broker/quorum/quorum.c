@@ -15,7 +15,8 @@ static void log_written(void *ctx, struct log *log)
     struct quorum *quorum = ctx;
     ASSERT(log == quorum->log);
     if (!quorum->closing) {
-        /* A truncation may have ended below the requested offset. */
+        /* Drop any voter sets beyond the log end offset, because a log truncation may have removed
+         * more records than requested. */
         quorum_history_truncate(quorum, log_assigned_end(log));
         quorum_poll_delayed_fetches(quorum);
     }
@@ -36,8 +37,8 @@ static void on_log_failed(void *ctx, struct log *log, enum err error, const stru
     quorum_fail(ctx, error, text);
 }
 
-/* There is no `full` callback, so on a full disk metadata writes wait for space instead of
- * failing. */
+/* The metadata log's callbacks. The disk-full callback is deliberately unset, which makes writes
+ * wait for free space instead of failing. */
 static const struct log_events metadata_log_events = {
     .written = log_written, .durable = log_durable, .failed = on_log_failed};
 
@@ -58,7 +59,9 @@ static void log_opened(void *ctx, struct log *log, const struct log_open_result 
         return;
     }
     quorum->log_ready = true;
-    quorum_snapshots_open(quorum); /* the partition directory now exists */
+    /* Look for snapshots only now, because opening the log creates the directory that holds
+     * them. */
+    quorum_snapshots_open(quorum);
 }
 
 /* The metadata log fsyncs every write. Snapshots replace normal log retention. */

@@ -1,7 +1,7 @@
 /* The KRaft metadata quorum (KIP-595, KIP-630, KIP-853, KIP-996; Kafka's KafkaRaftClient).
  *
  * This module elects a leader and replicates the log __cluster_metadata-0, without interpreting
- * metadata records. It reports to its owner through quorum_events. It has no sockets: requests
+ * metadata records. It reports to the server through quorum_events. It has no sockets: requests
  * leave through quorum_peers and arrive through quorum_submit(). All functions run on the event
  * loop unless they take a struct env_fs.
  *
@@ -20,7 +20,7 @@
  * The first election of a new cluster waits up to one election timeout until all voters can vote,
  * so that the cluster survives the immediate loss of its first leader.
  *
- * Snapshots: the owner periodically supplies its state, which a worker writes to a file. The log
+ * Snapshots: the server periodically supplies its state, which a worker writes to a file. The log
  * prefix is then deleted by age or size. A replica that needs deleted records fetches a snapshot
  * instead. A snapshot contains only committed records, so it can replace a log that is behind it.
  *
@@ -81,14 +81,17 @@ struct quorum_voter_set {
 
 /* An outbound request to another node's controller listener. */
 struct quorum_outbound_request {
-    uint64_t token;   /* correlation token for quorum_on_response() */
-    int32_t to;       /* destination node ID; values below -1 identify bootstrap servers */
-    const char *host; /* valid during the call; a node's address can change between requests */
+    uint64_t token; /* correlation token for quorum_on_response() */
+    int32_t to;     /* destination node ID; values below -1 identify bootstrap servers */
+    /* The destination host. The string is valid only until the transport's send() returns. A node's
+     * address can change between requests. */
+    const char *host;
     uint16_t port;
     int16_t api_key;
     int16_t min_version; /* range of acceptable API versions */
     int16_t max_version;
-    const void *body; /* the API's request struct; valid during the call */
+    /* the request struct for `api_key`; valid only until the transport's send() returns */
+    const void *body;
     int64_t timeout_ms;
 };
 
@@ -114,20 +117,27 @@ struct quorum_config {
     /* This node's advertised controller listeners. The first is the one named `listener`. */
     struct quorum_endpoint endpoints[QUORUM_ENDPOINTS_MAX];
     int32_t endpoint_count;
-    bool is_controller;            /* this node is a controller, so it can become a voter */
-    bool auto_join;                /* controller.quorum.auto.join.enable (KIP-1186) */
-    struct quorum_transport peers; /* the transport; optional in a single-node quorum */
-    int32_t election_timeout_ms;   /* controller.quorum.election.timeout.ms */
-    int32_t fetch_timeout_ms;      /* controller.quorum.fetch.timeout.ms */
+    bool is_controller; /* this node is a controller, so it can become a voter */
+    bool auto_join;     /* controller.quorum.auto.join.enable (KIP-1186) */
+    /* sends requests to other nodes; optional in a single-node quorum */
+    struct quorum_transport peers;
+    int32_t election_timeout_ms; /* controller.quorum.election.timeout.ms */
+    int32_t fetch_timeout_ms;    /* controller.quorum.fetch.timeout.ms */
     int32_t election_backoff_max_ms;
-    int32_t request_timeout_ms;  /* controller.quorum.request.timeout.ms; 0 = 2000 */
-    int32_t retry_backoff_ms;    /* controller.quorum.retry.backoff.ms; 0 = 20 */
-    uint32_t replay_chunk_bytes; /* bytes read and delivered per callback; 0 = 64 KiB */
+    /* controller.quorum.request.timeout.ms; 0 selects the default of 2000 */
+    int32_t request_timeout_ms;
+    int32_t retry_backoff_ms; /* controller.quorum.retry.backoff.ms; 0 selects the default of 20 */
+    /* the number of metadata log bytes to read for each `committed` callback; 0 selects 64 KiB */
+    uint32_t replay_chunk_bytes;
     int64_t
         snapshot_bytes; /* metadata.log.max.record.bytes.between.snapshots; 0 disables snapshots */
-    int64_t snapshot_interval_ms; /* metadata.log.max.snapshot.interval.ms; 0: by bytes only */
-    int64_t retention_bytes;      /* metadata.max.retention.bytes, log and snapshots; -1 no limit */
-    int64_t retention_ms;         /* metadata.max.retention.ms, of snapshots; -1 no limit */
+    /* metadata.log.max.snapshot.interval.ms; 0 disables time-based snapshots */
+    int64_t snapshot_interval_ms;
+    /* metadata.max.retention.bytes: the maximum total size of the metadata log and its snapshots,
+     * or -1 for no limit */
+    int64_t retention_bytes;
+    /* metadata.max.retention.ms: how long old snapshots are kept, or -1 for no limit */
+    int64_t retention_ms;
     int32_t segment_bytes;        /* metadata.log.segment.bytes; 0 = 1 GiB */
     int64_t segment_ms;           /* metadata.log.segment.ms; 0 = 7 days */
     int32_t fetch_bytes;          /* controller.quorum.fetch.max.bytes; 0 = 1 MiB */
@@ -160,15 +170,17 @@ struct quorum_committed {
 struct quorum_snapshot_chunk {
     const uint8_t *batches; /* valid only during the callback */
     size_t size_bytes;
-    bool first; /* starts a snapshot; discard any partially loaded one */
+    /* True for the first chunk of a snapshot. The receiver must discard any partially loaded
+     * snapshot. */
+    bool first;
     bool last;
     int64_t last_offset;
-    int32_t epoch;        /* taken from the record at last_offset */
-    int64_t timestamp_ms; /* taken from the record at last_offset */
+    int32_t epoch;        /* This value is that of the last log record that the snapshot covers. */
+    int64_t timestamp_ms; /* This value is that of the last log record that the snapshot covers. */
 };
 
-/* Callbacks to the quorum's owner (Kafka's RaftClient.Listener). They may call quorum_append() and
- * the accessors, but not quorum_free(). */
+/* Callbacks from the quorum to the server (Kafka's RaftClient.Listener). They may call
+ * quorum_append() and the accessors, but not quorum_free(). */
 struct quorum_events {
     /* The log and quorum-state have been loaded. If `error` is set, no other callback follows. */
     void (*opened)(void *ctx, enum err error, const struct err_text *text);
@@ -178,18 +190,19 @@ struct quorum_events {
     /* The leader or epoch changed. leader_id is -1 if the leader is unknown. */
     void (*leader_changed)(void *ctx, int32_t leader_id, int32_t epoch);
     /* This node is the leader of `epoch`, and everything up to its LeaderChange record is committed
-     * and delivered. The owner may now call quorum_append(). */
+     * and delivered. The server may now call quorum_append(). */
     void (*activated)(void *ctx, int32_t epoch);
-    /* This node lost the leadership reported by `activated`. Its uncommitted records may or may not
-     * survive. */
+    /* Called when this node is no longer the leader of `epoch`. The next leader may commit or
+     * truncate this node's uncommitted records. */
     void (*deactivated)(void *ctx, int32_t epoch);
     /* A fatal error, such as a storage failure, occurred. This node has left the quorum. */
     void (*failed)(void *ctx, enum err error, const struct err_text *text);
     /* Delivers a snapshot chunk, at startup or after this node fetched a snapshot. Never called on
      * an active leader. */
     void (*snapshot)(void *ctx, const struct quorum_snapshot_chunk *part);
-    /* A snapshot is due. The owner either calls quorum_snapshot() within this callback, or declines
-     * and is called again after the next delivery. */
+    /* Called when it is time to write a metadata snapshot. The server either calls
+     * quorum_snapshot() within this callback, or does nothing and is called again after the next
+     * committed batch. */
     void (*snapshot_due)(void *ctx);
 };
 
@@ -206,13 +219,16 @@ void quorum_close(struct quorum *quorum, void (*done)(void *ctx), void *ctx);
  * a simulated crash. Accepts NULL. */
 void quorum_free(struct quorum *quorum);
 
-/* `record` is a framed metadata record, valid until the call returns. The records of a snapshot all
- * have the last offset that the snapshot covers. */
+/* The callback that quorum_inspect() invokes for each serialised metadata record. `record` is valid
+ * only during the callback. For a record from a snapshot, `offset` is the last log offset that the
+ * snapshot covers. */
 typedef void quorum_inspect_fn(void *ctx, const void *record, size_t size_bytes, int64_t offset);
-/* Visits the records of the newest snapshot (except the bootstrap snapshot at offset 0) in log
- * directory `dir`, then those of the log after it, committed or not. Writes nothing. For jobs,
- * before quorum_open(). Errors: ERR_NOT_FOUND without a metadata log, ERR_UNSUPPORTED for its
- * kraft.version, ERR_CORRUPT for a damaged snapshot, and those of the file system. */
+/* Reads the metadata in log directory `dir` without modifying it. Calls `visit` for each record of
+ * the newest snapshot (except the bootstrap snapshot at offset 0), then for each later log record,
+ * committed or not. Call it on a worker thread, before quorum_open().
+ *
+ * Returns ERR_NOT_FOUND if there is no metadata log, ERR_UNSUPPORTED if its kraft.version is not
+ * supported, ERR_CORRUPT if the snapshot is corrupt, or a file system error. */
 enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,
                         struct err_text *text);
 
@@ -233,13 +249,15 @@ int64_t quorum_next_offset(const struct quorum *quorum);
 /* Resigns if this node is the leader of `epoch`; otherwise does nothing. `why` is logged. */
 void quorum_resign(struct quorum *quorum, int32_t epoch, const char *why);
 
-/* An immutable copy of the owner's state as of the last delivered record. */
+/* The metadata to write to a snapshot: an immutable copy of the server's state after the last
+ * committed record that it received. */
 struct quorum_snapshot_source {
     /* Passes each framed metadata record to `put`, stopping at the first error, which it returns.
      * Runs on a worker thread, concurrently with the event loop. */
     enum err (*write)(const void *state,
                       enum err (*put)(void *to, const void *record, size_t size_bytes), void *to);
-    void (*release)(void *state); /* always called, on the event loop */
+    /* Frees `state`. It is called on the event loop, whether or not the snapshot was written. */
+    void (*release)(void *state);
     void *state;
     int64_t timestamp_ms; /* timestamp of the last record included */
 };
@@ -281,14 +299,15 @@ enum quorum_role quorum_role(const struct quorum *quorum);
 int32_t quorum_epoch(const struct quorum *quorum);
 int32_t quorum_leader(const struct quorum *quorum);         /* -1 if unknown */
 int64_t quorum_high_watermark(const struct quorum *quorum); /* -1 if unknown */
-int64_t
-quorum_delivered_offset(const struct quorum *quorum); /* one past the last delivered offset */
-/* True if the delivered records end at the leader's high watermark as last reported, so that they
- * describe the current state of the cluster and not a point in its history. */
+/* Returns the offset of the next committed record to deliver to the server. */
+int64_t quorum_delivered_offset(const struct quorum *quorum);
+/* Returns true if all records up to the leader's last reported high watermark have been delivered
+ * to the server, which means that its metadata is current. */
 bool quorum_caught_up(const struct quorum *quorum);
 /* Returns true if a full disk is blocking a write to the metadata log or quorum-state. */
 bool quorum_disk_is_full(const struct quorum *quorum);
-struct log *quorum_log(const struct quorum *quorum); /* NULL while opening */
+/* Returns the metadata log, or NULL until it has been opened. */
+struct log *quorum_log(const struct quorum *quorum);
 
 /* Returns the monotonic time of the last response from voter `id`, or -1 if it has never responded
  * or is not a voter. */

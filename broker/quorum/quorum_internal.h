@@ -2,7 +2,7 @@
  *
  * role_transitions.c makes all role transitions and state_machine.c drives the current role, which
  * candidate.c, leader.c and follower.c implement. request_dispatch.c routes inbound requests to
- * handle_*.c, outbound_requests.c sends requests, and event_delivery.c notifies the owner.
+ * handle_*.c, outbound_requests.c sends requests, and event_delivery.c notifies the server.
  * state_types.h defines the state of each part. */
 #ifndef BROKER_QUORUM_QUORUM_INTERNAL_H
 #define BROKER_QUORUM_QUORUM_INTERNAL_H
@@ -31,9 +31,13 @@ struct quorum {
     void *closed_ctx;
 
     enum quorum_role role;
-    struct quorum_election election; /* may be newer than the file */
+    /* the current epoch, leader and vote, which may not have been written to the quorum-state file
+     * yet */
+    struct quorum_election election;
     struct quorum_state_file state_file;
-    bool voting_enabled;    /* see "Wiped disks" in quorum.h */
+    /* False while a node that started with an empty disk is not yet allowed to vote. See "Wiped
+     * disks" in quorum.h. */
+    bool voting_enabled;
     int64_t high_watermark; /* -1 if unknown */
     int64_t deadline_ms;    /* when the current role times out; INT64_MAX for never */
     struct env_timer timer;
@@ -46,7 +50,7 @@ struct quorum {
     uint64_t last_token;
     struct quorum_history history;
     struct quorum_voter_set static_voters;
-    struct log_read scan; /* rebuilds `history` at startup */
+    struct log_read scan; /* the log read that rebuilds the voter set history at startup */
     bool scanning;
 
     struct quorum_requests requests;
@@ -56,7 +60,7 @@ struct quorum {
     struct quorum_generator generator;
     struct quorum_load load;
     struct quorum_download download;
-    struct list tasks; /* struct quorum_task */
+    struct list tasks; /* the snapshot file operations in progress (struct quorum_task) */
     struct env_queue *queues[ENV_WORKERS];
 };
 
@@ -67,7 +71,7 @@ void quorum_try_finish_close(struct quorum *quorum);
 /* Enters the initial role, once the log and quorum-state are loaded. */
 void quorum_on_state_loaded(struct quorum *quorum);
 void quorum_on_state_persisted(struct quorum *quorum);
-/* Leaves the quorum permanently and reports the error to the owner. */
+/* Leaves the quorum permanently and reports the error to the server. */
 void quorum_fail(struct quorum *quorum, enum err error, const struct err_text *text);
 /* Returns false if this node is the only voter. */
 bool quorum_has_remote_voters(const struct quorum *quorum);
@@ -95,7 +99,8 @@ int64_t quorum_random_ms(struct quorum *quorum, int64_t at_least, int64_t below)
 /* Sends the requests that are due, checks the invariants and re-arms the timer. */
 void quorum_poll(struct quorum *quorum);
 
-/* Each of these asserts the invariants of one part of the state. They apply in every role. */
+/* These functions assert the invariants of the candidate, leader, follower, quorum-state file and
+ * snapshot state. They may be called in any role. */
 void quorum_check_candidate(const struct quorum *quorum);
 void quorum_check_leader(const struct quorum *quorum);
 void quorum_check_follower(const struct quorum *quorum);
@@ -128,7 +133,8 @@ void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer);
 void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer,
                               const void *response);
 void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error);
-/* While voting is disabled, sends a Fetch to each voter whose epoch is still unknown. */
+/* If this node started with an empty disk and may not vote yet, sends a Fetch to each voter whose
+ * epoch it does not know. It must learn all their epochs before it can vote safely. */
 void quorum_probe_voter_epochs(struct quorum *quorum);
 /* Advances the high watermark after an fsync or a Fetch response. */
 void quorum_follower_update_watermark(struct quorum *quorum);
@@ -181,10 +187,12 @@ void quorum_respond(struct quorum_pending *pending);
 /* Queues a completed response once the current election state is durable. */
 void quorum_respond_when_durable(struct quorum_pending *pending);
 void quorum_send_durable_votes(struct quorum *quorum);
-/* Turns granted votes that are not durable yet into rejections. */
+/* Responds with vote_granted=false to the Vote requests that are still waiting for the vote to be
+ * fsynced to the quorum-state file. */
 void quorum_reject_pending_votes(struct quorum *quorum);
 bool quorum_cluster_id_matches(const struct quorum *quorum, struct wire_str cluster_id);
-/* Returns the top-level error code for a request, given its cluster ID and partition. */
+/* Returns INCONSISTENT_CLUSTER_ID if a request is for another cluster, INVALID_REQUEST if it is not
+ * for the metadata partition, and NONE otherwise. */
 int16_t quorum_validate_target(const struct quorum *quorum, struct wire_str cluster_id,
                                bool is_metadata_partition);
 bool quorum_requests_busy(const struct quorum *quorum);
@@ -223,8 +231,8 @@ void quorum_remove_observer(struct quorum *quorum, const struct quorum_observer 
 struct quorum_observer *quorum_find_observer(struct quorum *quorum, int32_t id,
                                              const struct uuid *directory_id);
 
-/* Allocates a zeroed job of `size` bytes that begins with a struct quorum_task. It is freed
- * automatically after `finished`. */
+/* Allocates a zeroed snapshot I/O job of `size` bytes, whose first member is a struct quorum_task.
+ * The job is freed automatically after its `finished` callback has run. */
 void *quorum_task_new(struct quorum *quorum, size_t size);
 void quorum_task_submit(struct quorum_task *task, enum env_worker worker);
 void quorum_tasks_close(struct quorum *quorum);
@@ -232,7 +240,7 @@ void quorum_tasks_close(struct quorum *quorum);
 /* Finds the snapshots on disk at startup, then calls quorum_recover_voters(). */
 void quorum_snapshots_open(struct quorum *quorum);
 void quorum_schedule_retention(struct quorum *quorum);
-/* NULL if none */
+/* These lookups return NULL if there is no such snapshot on disk. */
 const struct quorum_snapshot *quorum_snapshot_newest(const struct quorum *quorum);
 const struct quorum_snapshot *quorum_snapshot_oldest(const struct quorum *quorum);
 struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,

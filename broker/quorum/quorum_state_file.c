@@ -34,7 +34,8 @@ static void format_state(const struct quorum *quorum, const struct quorum_electi
     bytes_printf(out, "],\"data_version\":0}");
 }
 
-/* Returns false if the member is not an int32, or if it is required and missing. */
+/* Reads the JSON field `name` into `out`, or stores `fallback` if it is absent. Returns false if
+ * the field is not an int32, or if it is required and absent. */
 static bool get_int(const json_t *object, const char *name, bool required, int32_t fallback,
                     int32_t *out)
 {
@@ -213,7 +214,8 @@ void quorum_state_file_write(struct quorum *quorum)
     struct quorum_state_file *file = &quorum->state_file;
     file->latest_sequence++;
     if (!quorum->voting_enabled) {
-        /* Do not create the file yet. Its absence keeps voting disabled after a restart. */
+        /* This node started with an empty disk and may not vote yet. Do not create the quorum-state
+         * file, because after a restart its presence would allow the node to vote. */
         file->durable = quorum->election;
         file->durable_sequence = file->latest_sequence;
         return;

@@ -7,8 +7,9 @@ enum { OBSERVER_TIMEOUT_MS = 300000 };
 const struct quorum_progress quorum_unknown_progress = {
     .end_offset = -1, .leader_end_offset = -1, .last_fetch_ms = -1, .last_caught_up_ms = -1};
 
-/* A replica is caught up now if it fetches at the log end offset. It was caught up as of its
- * previous fetch if it has reached the log end offset of that time. */
+/* Updates a replica's progress after it fetched at `offset`. Its last-caught-up time becomes now if
+ * `offset` is the leader's log end offset, or the time of its previous fetch if `offset` has
+ * reached what was then the leader's log end offset. */
 void quorum_update_progress(const struct quorum *quorum, struct quorum_progress *progress,
                             int64_t offset, const struct uuid *directory_id)
 {
@@ -76,7 +77,7 @@ void quorum_on_observer_fetch(struct quorum *quorum, int32_t id, int64_t offset,
 {
     ASSERT(quorum->role == QUORUM_LEADER);
     if (id < 0 || id == quorum->config.node_id) {
-        return; /* anonymous fetchers are not tracked */
+        return; /* Ignore fetches without a replica ID, or with this node's own ID. */
     }
     quorum_expire_observers(quorum);
     struct quorum_observer *observer = quorum_find_observer(quorum, id, directory_id);

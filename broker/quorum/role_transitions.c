@@ -118,7 +118,8 @@ void quorum_on_voters_changed(struct quorum *quorum, bool was_voter)
     case QUORUM_VOTED:
     case QUORUM_PROSPECTIVE:
     case QUORUM_CANDIDATE:
-        /* The voters came from a snapshot download that finished after its leader was lost. */
+        /* Without a leader, the voter set can change only when a snapshot download finishes late.
+         * Abandon any election, because it was started with the old voters. */
         quorum_become_unattached(quorum, quorum->election.epoch);
         break;
     }
@@ -176,7 +177,9 @@ void quorum_become_follower(struct quorum *quorum, int32_t epoch, int32_t leader
     enter_role(quorum, QUORUM_FOLLOWER);
     quorum->candidate.attempts = 0;
     FOR_EACH_VOTER(quorum, i) {
-        quorum->peers[i].has_empty_log = false; /* a leader exists, so the cluster is not new */
+        /* Forget which voters reported empty logs: a leader exists, so the cluster can no longer be
+         * treated as new. */
+        quorum->peers[i].has_empty_log = false;
     }
     quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
     quorum->follower.voter_update_at_ms = quorum->deadline_ms;
@@ -300,7 +303,8 @@ static void enter_initial_role(struct quorum *quorum)
                     " has no quorum-state file; it will not vote until all other voters report "
                     "empty logs or it has replicated all committed records",
                     quorum->config.node_id);
-        /* These pre-votes only announce an empty log, so send them early. */
+        /* Start a pre-vote early. Its Vote requests show the other voters that this node's log is
+         * empty, which they must know before a new cluster can hold its first election. */
         int64_t now_ms = env_now_ms(quorum->env);
         quorum->deadline_ms =
             now_ms + quorum_random_ms(quorum, 1, quorum->config.election_timeout_ms / 4);

@@ -7,7 +7,8 @@
 #include "common/wire/batch.h"
 
 enum {
-    /* small, so that applying one batch does not stall the event loop */
+    /* The size limits for a record batch in a snapshot. Batches are kept small, so that applying
+     * one does not stall the event loop. */
     QUORUM_SNAPSHOT_BATCH_BYTES = 32 << 10,
     QUORUM_SNAPSHOT_BATCH_RECORDS = 1024,
     /* largest batch accepted on read */
@@ -42,9 +43,11 @@ enum err snapshot_publish(struct env_fs *fs, const char *part, const char *path,
 struct snapshot_content {
     int32_t epoch;   /* leader epoch of the written batches */
     int64_t now_ms;  /* Unix time, used as the records' timestamp */
-    int16_t version; /* kraft.version; at 0 the voters are omitted */
+    int16_t version; /* the kraft.version level; at level 0 the snapshot has no VotersRecord */
     struct quorum_voter_set voters;
-    struct quorum_snapshot_source source; /* without `write`, there are no metadata records */
+    /* supplies the metadata records; if source.write is NULL, the snapshot has only control
+     * records */
+    struct quorum_snapshot_source source;
 };
 
 /* Writes and fsyncs a snapshot file, and outputs its size. An error can leave a partial file. */

@@ -15,7 +15,8 @@ enum { DROPPED_RETRY_MS = 1000 };
 
 struct chunk_job {
     struct quorum_task task;
-    struct quorum_snapshot snapshot; /* size_bytes is -1 unless this is the last chunk */
+    /* the snapshot being downloaded; its size_bytes is -1 unless this job writes the last chunk */
+    struct quorum_snapshot snapshot;
     struct snapshot_path path;
     struct snapshot_path part;
     struct snapshot_path dir;
@@ -166,7 +167,7 @@ void quorum_send_fetch_snapshot(struct quorum *quorum, struct quorum_peer *peer)
 {
     const struct quorum_download *download = &quorum->download;
     if (download->task != NULL) {
-        return; /* retried when the previous chunk has been written */
+        return; /* Request the next chunk only after the previous one has been written to disk. */
     }
     struct fetch_snapshot_request_partition partition;
     wire_struct_defaults(&wire_struct_fetch_snapshot_request_partition, &partition);

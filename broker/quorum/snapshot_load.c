@@ -1,4 +1,4 @@
-/* Delivers a snapshot to the owner, at startup or after a download. A worker reads and validates
+/* Delivers a snapshot to the server, at startup or after a download. A worker reads and validates
  * one chunk at a time. Delivery of log records then resumes at the snapshot's end offset. */
 
 #include "broker/quorum/snapshot.h"
@@ -6,7 +6,7 @@
 struct load_job {
     struct quorum_task task;
     struct snapshot_path path;
-    struct env_file *file; /* passed back to struct quorum_load between chunks */
+    struct env_file *file; /* the open snapshot file, which is reused for every chunk */
     int64_t size_bytes;
     int64_t at;
     size_t chunk_bytes;

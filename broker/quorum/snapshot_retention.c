@@ -39,7 +39,8 @@ struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
     return NULL;
 }
 
-/* Keeps the array sorted by end offset. Ignores a snapshot that is already listed. */
+/* Adds a snapshot to the list of snapshots on disk, which is sorted by end offset. Does nothing if
+ * it is already listed. */
 static void insert_snapshot(struct quorum *quorum, const struct quorum_snapshot *snapshot)
 {
     if (quorum_snapshot_find(quorum, snapshot->id) != NULL) {
@@ -221,7 +222,7 @@ static void on_retention_timer(struct env_timer *timer)
     }
     apply_retention(quorum);
     log_apply_retention(quorum->log, quorum->high_watermark);
-    quorum_wake_listener(quorum); /* the snapshot interval may have elapsed */
+    quorum_wake_listener(quorum); /* Also check whether a time-based snapshot has become due. */
     quorum_schedule_retention(quorum);
 }
 

@@ -1,10 +1,10 @@
 /* Decides when a metadata snapshot is due and writes it on a worker thread.
  *
- * Happy path: after enough bytes or time, the owner supplies its state. A job writes it to a
+ * Happy path: after enough bytes or time, the server supplies its state. A job writes it to a
  * ".part" file, fsyncs it and renames it. Shutdown also writes a snapshot if the next startup would
  * otherwise replay many records.
  *
- * Failure modes: the owner declines during a metadata transaction and is called again after the
+ * Failure modes: the server declines during a metadata transaction and is called again after the
  * next batch. A full disk is logged once and retried after a minute. Other I/O errors are fatal,
  * except during shutdown. Startup deletes a ".part" file left by a crash. */
 #include <inttypes.h>
@@ -13,7 +13,8 @@
 
 enum {
     FULL_RETRY_MS = 60000,
-    /* Shutdown writes a snapshot if at least snapshot_bytes / 20 would otherwise be replayed. */
+    /* A final snapshot is written at shutdown if the log has grown by at least 1/20 of
+     * metadata.log.max.record.bytes.between.snapshots since the last one. */
     SHUTDOWN_THRESHOLD_DIVISOR = 20
 };
 
@@ -21,7 +22,9 @@ struct write_job {
     struct quorum_task task;
     struct snapshot_content content;
     struct quorum_snapshot snapshot;
-    int64_t new_bytes; /* restored to the generator if the disk is full */
+    /* The number of log bytes committed since the previous snapshot. If the disk is full, they are
+     * counted toward the next snapshot again. */
+    int64_t new_bytes;
     struct snapshot_path path;
     struct snapshot_path part;
     struct snapshot_path dir;
@@ -53,7 +56,8 @@ static enum err write_run(struct quorum_task *task, struct env_fs *fs)
     if (e == ERR_NONE) {
         return snapshot_publish(fs, job->part.path, job->path.path, job->dir.path, &task->text);
     }
-    (void)env_fs_unlink(fs, job->part.path, NULL); /* free the disk space */
+    /* Delete the incomplete snapshot to free its disk space. */
+    (void)env_fs_unlink(fs, job->part.path, NULL);
     return e;
 }
 

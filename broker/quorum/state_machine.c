@@ -10,7 +10,8 @@ static void follower_timed_out(struct quorum *quorum)
         env_logger(quorum->env), "quorum: node %" PRId32 " lost its leader, node %" PRId32 ": %s",
         quorum->config.node_id, quorum->election.leader_id,
         quorum->follower.leader_resigned ? "the leader resigned" : "the fetch timeout expired");
-    quorum_become_prospective(quorum); /* an observer becomes unattached instead */
+    /* Start a pre-vote. If this node is an observer, the call makes it unattached instead. */
+    quorum_become_prospective(quorum);
 }
 
 /* The pre-vote timed out. Follow the last known leader again, or back off if there is none. */
@@ -49,7 +50,9 @@ static void deadline_passed(struct quorum *quorum)
     case QUORUM_VOTED:
     case QUORUM_CANDIDATE:
     case QUORUM_RESIGNED:
-        quorum_become_prospective(quorum); /* a single voter becomes leader instead */
+        /* Start a pre-vote. If this node is the only voter, the call makes it the leader
+         * immediately. */
+        quorum_become_prospective(quorum);
         break;
     case QUORUM_PROSPECTIVE:
         prospective_timed_out(quorum);
@@ -61,7 +64,7 @@ static void deadline_passed(struct quorum *quorum)
         majority_lost(quorum);
         break;
     case QUORUM_OPENING:
-        UNREACHABLE("no deadline while opening");
+        UNREACHABLE("a role timeout fired before the quorum finished opening");
     }
 }
 

@@ -25,8 +25,9 @@ struct quorum_task {
     struct env_task base;
     struct quorum *quorum;
     enum err (*run)(struct quorum_task *task, struct env_fs *fs);
-    void (*finished)(struct quorum_task *task); /* also called during shutdown */
-    void (*release)(struct quorum_task *task);  /* may be NULL */
+    /* Called on the event loop after `run` completes, even if the quorum is shutting down. */
+    void (*finished)(struct quorum_task *task);
+    void (*release)(struct quorum_task *task); /* Frees the job's resources. May be NULL. */
     enum err error;
     struct err_text text;
 };
@@ -40,26 +41,28 @@ struct quorum_snapshot_id {
 struct quorum_snapshot {
     struct quorum_snapshot_id id;
     int64_t size_bytes;
-    int64_t timestamp_ms;    /* timestamp of the last record included */
-    int64_t pinned_until_ms; /* retention keeps the snapshot until then, for a download */
+    int64_t timestamp_ms; /* timestamp of the last record included */
+    /* Retention does not delete the snapshot before this time, because a replica is downloading
+     * it. */
+    int64_t pinned_until_ms;
 };
 
-/* Progress of delivering a snapshot to the owner. */
+/* The progress of reading a snapshot from disk and passing it to the server in chunks. */
 struct quorum_load {
     bool active;
     struct quorum_snapshot snapshot;
     int64_t at; /* bytes delivered so far */
     struct env_file *file;
     struct quorum_task *task; /* the read in progress, or NULL */
-    struct buf *chunk;        /* read but not yet delivered */
+    struct buf *chunk;        /* a chunk that was read but not yet passed to the server */
 };
 
 /* Progress of downloading a snapshot from the leader. */
 struct quorum_download {
     bool active;
     struct quorum_snapshot_id id;
-    int64_t size_bytes;       /* -1 until the first response */
-    int64_t position;         /* bytes received so far */
+    int64_t size_bytes; /* the snapshot's total size; -1 until the first FetchSnapshot response */
+    int64_t position;   /* bytes received so far */
     struct quorum_task *task; /* the write in progress, or NULL */
     int64_t not_before_ms;    /* earliest retry after a failed download */
 };
@@ -97,12 +100,13 @@ struct quorum_history {
 
 /* The leader's pending AddRaftVoter or RemoveRaftVoter operation. At most one exists at a time. */
 struct quorum_change {
-    int16_t api_key;                /* 0 if no change is pending */
-    struct quorum_pending *pending; /* NULL once the request is completed or cancelled */
-    struct quorum_voter voter;      /* the voter being added */
-    bool awaiting_versions;         /* the new voter has not responded to ApiVersions yet */
-    bool ack_on_append;             /* respond without waiting for the commit */
-    int64_t offset;                 /* offset of the VotersRecord; -1 until appended */
+    int16_t api_key; /* 0 if no change is pending */
+    /* the client's request; NULL once it is completed or cancelled */
+    struct quorum_pending *pending;
+    struct quorum_voter voter; /* the voter being added */
+    bool awaiting_versions;    /* the new voter has not responded to ApiVersions yet */
+    bool ack_on_append;        /* respond without waiting for the commit */
+    int64_t offset;            /* offset of the VotersRecord; -1 until appended */
     int64_t deadline_ms;
 };
 
@@ -118,8 +122,9 @@ enum quorum_ballot { BALLOT_PENDING, BALLOT_GRANTED, BALLOT_REJECTED };
 
 /* A replica's fetch progress, tracked by the leader. Offsets and times are -1 if unknown. */
 struct quorum_progress {
-    int64_t end_offset;        /* the replica's latest fetch offset */
-    int64_t leader_end_offset; /* the leader's log end offset at that fetch */
+    int64_t end_offset; /* the replica's latest fetch offset */
+    /* the leader's log end offset at the time of the replica's latest fetch */
+    int64_t leader_end_offset;
     int64_t last_fetch_ms;     /* Unix time */
     int64_t last_caught_up_ms; /* Unix time */
     struct uuid directory_id;  /* zero if the Fetch request had none */
@@ -127,7 +132,7 @@ struct quorum_progress {
 
 struct quorum_observer {
     int32_t id;            /* node ID; unique only together with the directory ID */
-    int64_t fetched_at_ms; /* monotonic time */
+    int64_t fetched_at_ms; /* the time of the observer's latest fetch (monotonic clock) */
     struct quorum_progress progress;
 };
 
@@ -137,18 +142,24 @@ struct quorum_peer {
     bool used;
     bool is_voter;
     bool bootstrap;
-    struct quorum_voter voter;       /* a non-voter has only id, host and port */
-    struct quorum_progress progress; /* maintained by the leader */
-    bool fetched;                    /* has fetched in the current check-quorum period */
-    int64_t last_contact_ms;         /* its last request to this leader (monotonic), or -1 */
-    int64_t last_response_ms;        /* its last response to this node (monotonic), or -1 */
-    bool acked_end_epoch;            /* has responded to EndQuorumEpoch */
+    /* the node's identity and address; for a non-voter, only id, host and port are set */
+    struct quorum_voter voter;
+    /* the peer's replication progress, tracked while this node is the leader */
+    struct quorum_progress progress;
+    bool fetched; /* has fetched in the current check-quorum period */
+    /* when this leader last received a request from the peer (monotonic clock), or -1 */
+    int64_t last_contact_ms;
+    /* when this node last received a response from the peer (monotonic clock), or -1 */
+    int64_t last_response_ms;
+    bool acked_end_epoch; /* has responded to EndQuorumEpoch */
     /* The peer's vote in this node's current election. */
     enum quorum_ballot ballot;
-    bool connection_refused; /* the Vote request found no listener */
-    bool has_empty_log;      /* its last Vote request showed an empty log */
-    bool epoch_known;        /* has reported its epoch; see "Wiped disks" in quorum.h */
-    /* Token of the request in flight to this peer, or 0. */
+    bool connection_refused; /* the peer refused the connection for a Vote request */
+    bool has_empty_log;      /* the peer's last Vote request showed that its log is empty */
+    /* The peer has reported its epoch. A node with a wiped disk needs every voter's epoch before it
+     * may vote (see quorum.h). */
+    bool epoch_known;
+    /* The correlation token of the request in flight to this peer, or 0 if there is none. */
     uint64_t token;
     int16_t api_key;
     bool pre_vote;
@@ -160,12 +171,16 @@ struct quorum_pending {
     struct list node; /* in one of the lists of struct quorum_requests */
     struct quorum *quorum;
     struct api_call *call;
-    struct buf *records;     /* the response's records, or NULL */
-    uint64_t state_sequence; /* a granted vote waits until this state is durable */
+    struct buf *records; /* the response's records, or NULL */
+    /* A response that grants a vote is delayed until the quorum-state write with this sequence
+     * number has been fsynced. */
+    uint64_t state_sequence;
     /* The remaining fields are used by Fetch and FetchSnapshot. */
     int32_t epoch;
     int64_t fetch_offset;
-    int64_t known_high_watermark; /* the replica's; INT64_MAX before Fetch version 18 */
+    /* the high watermark that the replica sent in its Fetch request; INT64_MAX before Fetch version
+     * 18 */
+    int64_t known_high_watermark;
     uint32_t max_bytes;
     int64_t deadline_ms;
     bool reading;
@@ -184,23 +199,27 @@ struct quorum_requests {
 };
 
 enum candidate_state {
-    CANDIDATE_UNDECIDED, /* also the value in every other role */
+    CANDIDATE_UNDECIDED, /* Votes are still being counted, or this node is not a candidate. */
     CANDIDATE_WON,       /* becomes leader once quorum-state is fsynced */
     CANDIDATE_LOST       /* backs off before the next election */
 };
 
-/* State of the prospective and candidate roles. The ballots are in the peer table. */
+/* State of the prospective and candidate roles. The votes received are stored in struct
+ * quorum_peer. */
 struct quorum_candidate {
     enum candidate_state state;
-    uint32_t attempts;          /* elections started since a leader was last known */
-    int64_t unanimous_until_ms; /* a new cluster waits until then for all voters' pre-votes */
+    uint32_t attempts; /* elections started since a leader was last known */
+    /* In a new cluster, the first election waits until this time for pre-votes from all voters, not
+     * just a majority. */
+    int64_t unanimous_until_ms;
 };
 
 /* State of the leader role. The voters' progress is in the peer table. */
 struct quorum_leader {
     int64_t epoch_start_offset; /* offset of the LeaderChange record; -1 in other roles */
     struct quorum_change change;
-    /* At kraft.version 0, the voters as reported through UpdateRaftVoter (KRaftVersionUpgrade). */
+    /* At kraft.version 0, the directory IDs and listeners that the voters reported through
+     * UpdateRaftVoter. They are needed to upgrade to version 1 (Kafka's KRaftVersionUpgrade). */
     struct quorum_voter_set *reported_voters;
     struct quorum_observer observers[QUORUM_OBSERVERS_MAX];
     int32_t observer_count;
@@ -208,12 +227,18 @@ struct quorum_leader {
 
 struct quorum_follower {
     int64_t leader_watermark; /* the leader's latest high watermark, or -1 */
-    bool leader_alive;        /* a fetch succeeded, so this node rejects pre-votes */
-    bool leader_resigned;     /* the leader has sent EndQuorumEpoch */
-    /* A refused connection has already triggered an election. Cleared by a successful fetch. */
+    /* True after a successful Fetch from the leader. The follower then rejects pre-votes. */
+    bool leader_alive;
+    bool leader_resigned; /* the leader has sent EndQuorumEpoch */
+    /* True if this follower has already started an immediate election because the leader refused a
+     * connection. A successful Fetch resets it. */
     bool tried_fast_election;
-    bool voter_update_acked;    /* the leader needs no further UpdateRaftVoter */
-    int64_t voter_update_at_ms; /* when to check this node's entry in the voter set */
+    /* the current leader has accepted this node's UpdateRaftVoter request, or does not support
+     * it */
+    bool voter_update_acked;
+    /* the next time to check whether this node must send UpdateRaftVoter or AddRaftVoter for
+     * itself */
+    int64_t voter_update_at_ms;
 };
 
 enum state_file_io { STATE_FILE_IDLE, STATE_FILE_READING, STATE_FILE_WRITING };
@@ -241,21 +266,26 @@ struct quorum_state_file {
     struct err_text text;
 };
 
-/* Whether events->opened is not yet due, due, or already called. */
+/* Tracks the `opened` callback: the quorum is still opening, the callback is waiting to run, or it
+ * has run. */
 enum listener_state { LISTENER_WAITING, LISTENER_OPEN_DUE, LISTENER_OPENED };
 
-/* What has been reported to the owner through quorum_events, and what is due. */
+/* The state of event delivery: which leader changes and committed records the server has received
+ * through its quorum_events callbacks, and which are pending. */
 struct quorum_listener {
     enum listener_state state;
     struct env_post notify;
     bool failure_due;
     enum err failure;
     struct err_text failure_text;
-    int32_t leader_id; /* as last passed to leader_changed */
+    /* the leader and epoch that were last passed to the leader_changed callback */
+    int32_t leader_id;
     int32_t epoch;
     int32_t active_epoch; /* the epoch passed to `activated`; -1 while inactive */
     int64_t next_offset;  /* the next offset to deliver */
-    struct list cache;    /* struct quorum_cached_batch, in offset order */
+    /* batches that this leader appended and has not delivered yet (struct quorum_cached_batch), in
+     * offset order */
+    struct list cache;
     struct log_read read;
     bool reading;
     bool read_is_stale; /* a snapshot replaced the log during the read */
@@ -274,9 +304,10 @@ struct quorum_snapshots {
 /* Decides when to write the next snapshot (Kafka's SnapshotGenerator). */
 struct quorum_generator {
     bool writing;
-    bool disk_full;           /* the last write failed for lack of space */
-    int64_t requested_offset; /* end offset of the last snapshot requested from the owner */
-    int64_t new_bytes;        /* bytes delivered since the last snapshot */
+    bool disk_full; /* the last write failed for lack of space */
+    /* the log offset at which the snapshot_due callback was last invoked */
+    int64_t requested_offset;
+    int64_t new_bytes; /* the number of committed log bytes since the last snapshot */
     int64_t last_snapshot_ms;
     int64_t retry_at_ms;
 };

@@ -50,7 +50,8 @@ static void truncate_history(struct quorum_history *history, int64_t end_offset)
     truncate_versions(history, end_offset);
 }
 
-/* Keeps the last entry below start_offset, since that entry is still in effect there. */
+/* Drops the voter sets and kraft.version levels that were superseded before the new log start
+ * offset. The last entry below `start_offset` is kept, because it is still in effect. */
 void quorum_history_trim(struct quorum_history *history, int64_t start_offset)
 {
     while (history->voters_count > 1 && history->voters[1]->offset < start_offset) {
@@ -179,7 +180,9 @@ enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t 
         struct batch batch;
         error = batch_parse(data + at, size - at, &batch, text);
         if (error == ERR_TRUNCATED) {
-            return ERR_NONE; /* the log does not append a trailing partial batch either */
+            /* Ignore an incomplete batch at the end of the data, as the log does when it
+             * appends. */
+            return ERR_NONE;
         }
         if (error == ERR_NONE && (batch.attributes & BATCH_CONTROL) != 0) {
             error = read_batch(quorum, data + at, &batch, offset, text);

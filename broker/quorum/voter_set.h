@@ -56,8 +56,9 @@ void quorum_history_add_version(struct quorum_history *history, int64_t offset, 
 const struct quorum_voters_entry *quorum_history_at(const struct quorum_history *history,
                                                     int64_t offset);
 int16_t quorum_history_version_at(const struct quorum_history *history, int64_t offset);
-/* Adds the VotersRecords and KRaftVersionRecords in validated batches to the history. They are all
- * placed at `offset`, or at their own offsets if `offset` is INT64_MIN. */
+/* Adds the VotersRecords and KRaftVersionRecords in the validated batches at `data` to the voter
+ * set history. For a snapshot, `offset` is the log offset at which they all take effect. For log
+ * batches, pass INT64_MIN to use each record's own offset. */
 enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t size,
                              int64_t offset, struct err_text *text);
 /* Updates the peer table and this node's role after the history has changed. */
@@ -72,7 +73,9 @@ void quorum_recover_voters(struct quorum *quorum, int64_t from_offset);
     for (int32_t i = quorum_next_voter(quorum, -1); i >= 0; i = quorum_next_voter(quorum, i))
 #define FOR_EACH_PEER(quorum, i)                                                                   \
     for (int32_t i = quorum_next_peer(quorum, -1); i >= 0; i = quorum_next_peer(quorum, i))
-int32_t quorum_next_voter(const struct quorum *quorum, int32_t after); /* -1 at the end */
+/* Returns the index in quorum->peers of the next voter after index `after`, or -1 if there is
+ * none. */
+int32_t quorum_next_voter(const struct quorum *quorum, int32_t after);
 int32_t quorum_next_peer(const struct quorum *quorum, int32_t after);
 struct quorum_peer *quorum_find_voter(struct quorum *quorum, int32_t id); /* NULL if not a voter */
 struct quorum_peer *quorum_find_peer(struct quorum *quorum, int32_t id);  /* NULL if unknown */

@@ -55,7 +55,8 @@ bool durability_check(struct durability_model *model, const struct image *image,
     bool unclean =
         p->recovery == IMAGE_RECOVERING || model->recovering || sole_replica || model->sole_replica;
     bool elected = false;
-    /* UINT32_MAX marks a new partition, which has no records to lose. */
+    /* A broker that restarted uncleanly may have lost records. Skip this for a new partition
+     * (marked by UINT32_MAX), which has no records to lose. */
     if (model->complete_replicas != UINT32_MAX) {
         model->complete_replicas &= ~events->unclean_restarts;
     }
@@ -73,7 +74,7 @@ bool durability_check(struct durability_model *model, const struct image *image,
     model->complete_replicas =
         (model->complete_replicas | broker_bitmask(p->isr)) & broker_bitmask(p->replicas);
     if (sole_replica) {
-        /* A sole replica is complete by definition. */
+        /* With replication factor 1, the only replica is treated as having all records. */
         model->complete_replicas = broker_bitmask(p->replicas);
     } else if (p->leader >= 0 && p->isr.count >= effective_min_isr(image, source, p)) {
         /* The high watermark can advance, so only the ISR is sure to have every record. */

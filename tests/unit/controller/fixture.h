@@ -40,7 +40,9 @@ struct fixture {
     bool fail_appends;
     size_t batch_bytes_max; /* Larger batches are rejected; 0 means no limit. */
     int32_t voter;          /* the id of a second quorum voter, or 0 */
-    bool unclean;           /* Brokers register without a previous epoch, as after a crash. */
+    /* If true, brokers register without their previous broker epoch, which signals an unclean
+     * shutdown. */
+    bool unclean;
 };
 
 /* Creates the controller. If `active`, activates it in epoch 1 and commits the bootstrap

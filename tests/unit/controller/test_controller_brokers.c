@@ -90,7 +90,9 @@ static void new_incarnation_waits_for_old_session_to_expire(void **state)
     fixture_stop(&fixture);
 }
 
-/* The old incarnation's heartbeat connection has either closed or was to a previous controller. */
+/* A restarted broker with the same listeners and log directory can register before its old session
+ * expires. This is tested both after its old heartbeat connection closed and after a controller
+ * failover. */
 static void restart_with_same_listeners_and_directory_does_not_wait(void **state)
 {
     (void)state;
@@ -106,7 +108,8 @@ static void restart_with_same_listeners_and_directory_does_not_wait(void **state
         } else {
             controller_broker_disconnected(fixture.controller, 1, first);
         }
-        /* A broker with a different log directory could be another machine, so it must wait. */
+        /* A registration with a different log directory could come from another machine, so it is
+         * rejected while the old session is valid. */
         struct uuid other = uuid_from_number(6001);
         int64_t second = -1;
         assert_int_equal(fixture_register_dirs(&fixture, 1, 9999, &other, 1, &second),
@@ -121,7 +124,8 @@ static void restart_with_same_listeners_and_directory_does_not_wait(void **state
         /* A delayed registration from an older incarnation does not evict the current one. */
         assert_int_equal(fixture_register(&fixture, 1, NULL, 9998, &first),
                          KAFKA_DUPLICATE_BROKER_REGISTRATION);
-        /* The current incarnation is also protected after it reconnects. */
+        /* The stale registration is also rejected after the current incarnation disconnects and
+         * resumes its heartbeats. */
         controller_broker_disconnected(fixture.controller, 1, second);
         assert_int_equal(fixture_heartbeat(&fixture, 1, second, false, false, NULL), 0);
         assert_int_equal(fixture_register(&fixture, 1, NULL, 9998, &first),
@@ -195,7 +199,8 @@ static void the_controllers_own_broker_need_not_wait(void **state)
     assert_int_equal(fixture_register(&fixture, 1, NULL, 9999, &epoch), 0);
     assert_int_equal(partition_of(&fixture, "a")->leader, -1);
     assert_int_equal(epoch, image_broker(image_of(&fixture), 1)->epoch);
-    /* The registration record follows the partition change. */
+    /* The broker epoch is the offset of the registration record, which must be written last, after
+     * the partition change. */
     assert_int_equal(epoch, fixture.next_offset - 1);
     assert_int_equal(fixture_heartbeat(&fixture, 1, epoch, false, false, NULL), 0);
     assert_int_equal(partition_of(&fixture, "a")->leader, 1);
@@ -221,7 +226,8 @@ static void controlled_shutdown_moves_leaders_first(void **state)
     }
     assert_true(image_broker(image_of(&fixture), 1)->in_controlled_shutdown);
     assert_int_equal(fixture_heartbeat(&fixture, 1, one, false, true, &response), 0);
-    /* Broker 2 has not yet caught up with the leader changes. */
+    /* Broker 1 may not shut down yet, because broker 2 has not caught up with the leader
+     * changes. */
     assert_false(response.should_shut_down);
     assert_int_equal(fixture_heartbeat(&fixture, 2, two, false, false, NULL), 0);
     assert_int_equal(fixture_heartbeat(&fixture, 1, one, false, true, &response), 0);
@@ -359,7 +365,8 @@ static void controlled_shutdown_completes_without_a_successor(void **state)
     fixture_stop(&fixture);
 }
 
-/* A large change spans several batches, and the controller can fail between them. */
+/* The leader changes for one broker can span several metadata batches. If the controller fails
+ * between them, the next controller must write the remaining changes. */
 static void new_controller_finishes_interrupted_leader_changes(void **state)
 {
     (void)state;
@@ -391,7 +398,8 @@ static void new_controller_finishes_interrupted_leader_changes(void **state)
     assert_int_equal(fixture_heartbeat(&fixture, 1, one, false, true, &response), 0);
     assert_int_equal(partition_of(&fixture, "a")->leader, 2);
     assert_int_equal(partition_of(&fixture, "a")->isr.count, 1);
-    /* Broker 1 was still a leader when this heartbeat arrived. */
+    /* Broker 1 may not shut down yet, because it still led a partition when this heartbeat
+     * arrived. */
     assert_false(response.should_shut_down);
     assert_int_equal(fixture_heartbeat(&fixture, 1, one, false, true, &response), 0);
     assert_true(response.should_shut_down);

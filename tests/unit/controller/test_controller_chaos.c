@@ -12,12 +12,14 @@ struct chaos {
     struct rng rng;
     int64_t epochs[BROKERS + 1];
     struct arena arena; /* holds the requests of one step */
-    bool elr_enabled;   /* If true, ELR stays enabled. If false, restarts lose no data. */
+    /* If true, ELR stays enabled for the whole run and unclean restarts count as data loss. If
+     * false, the feature is toggled at random and restarts are assumed to lose no data. */
+    bool elr_enabled;
     struct step_events events;
     struct uuid topics[TOPICS];
     struct durability_model known[TOPICS][PARTS_MAX];
     int clean_elections;    /* the number of clean elections checked */
-    bool commits_suspended; /* Commits are suspended. */
+    bool commits_suspended; /* While true, appended metadata batches are left uncommitted. */
     struct fixture_call held[HELD];
     int held_count;
 };
@@ -258,8 +260,9 @@ static void as_leader(struct chaos *c, const struct image_partition *now,
 static void send_alter_partition(struct chaos *c)
 {
     if (c->commits_suspended) {
-        /* While commits are suspended, the durability checker could not order ISR expansions and
-         * data loss. */
+        /* Send no ISR changes while batches are left uncommitted. The durability checker sees only
+         * the final state, so it could not tell whether a broker lost data before or after it
+         * joined the ISR. */
         return;
     }
     NEW_REQUEST(alter_partition);

@@ -203,8 +203,8 @@ static void unclean_election_recovers_from_a_lost_directory(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-/* The leader may have proposed the ISR expansion before the follower's directory failed, so the
- * follower must report a new directory first. */
+/* A follower that lost its log directory cannot rejoin the ISR until it has reported a new one,
+ * because the leader's AlterPartition request could predate the loss of the data. */
 static void follower_must_report_new_directory_before_joining_isr(void **state)
 {
     (void)state;
@@ -222,7 +222,8 @@ static void follower_must_report_new_directory_before_joining_isr(void **state)
     assert_true(replica_is_in_dir(&cluster, "both", 1, &broker2_dir));
     assert_int_equal(elect(&cluster, "both", 0), 0);
     assert_int_equal(partition_of(&cluster, "both")->leader, 1);
-    /* With several directories, the metadata gets the one that the broker reports. */
+    /* If the broker restarts with several new log directories, the replica is assigned to the one
+     * that it reports in AssignReplicasToDirs. */
     struct uuid several[] = {uuid_from_number(8001), uuid_from_number(8002)};
     restart_with_dirs(&cluster, several, 2);
     assert_int_equal(alter_isr(&cluster, "both", 2, isr, 2), KAFKA_INELIGIBLE_REPLICA);
@@ -272,8 +273,8 @@ static void directory_failure_fails_over_its_partitions(void **state)
     assert_int_equal(assign(&cluster, cluster.one, "last", 0, &cluster.second),
                      KAFKA_KAFKA_STORAGE_ERROR);
     assert_int_equal(partition_of(&cluster, "elsewhere")->leader, 1);
-    /* Repeating the report writes no records. Neither does losing all directories, because the
-     * broker then shuts down. */
+    /* Reporting the same offline directory again writes no metadata records. Nor does reporting all
+     * directories offline, because such a broker shuts itself down. */
     size_t batches = cluster.fixture.count;
     report_offline(&cluster, &cluster.first, 1);
     report_offline(&cluster, more, 2);
@@ -298,8 +299,8 @@ static void offline_directories_are_recorded_before_unfencing(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-/* Another controller may have written a state that this one never produces: a leader whose
- * directory is LOST. */
+/* AlterPartition must replace a leader whose log directory is LOST. This controller never creates
+ * that state, but another implementation might, so the test writes the record directly. */
 static void alter_partition_replaces_leader_with_lost_directory(void **state)
 {
     (void)state;

@@ -194,15 +194,15 @@ static void unclean_election_picks_a_live_replica(void **state)
     assert_int_equal(partition->isr.count, 1);
     assert_int_equal(partition->isr.ids[0], 1);
     assert_int_equal(partition->recovery, IMAGE_RECOVERING);
-    /* No election was requested for b-0. */
+    /* Partition b-0 stays leaderless, because the request did not include it. */
     assert_int_equal(fixture_partition(&cluster.fixture, "b", 0)->leader, -1);
     fence(&cluster, 1);
     assert_int_equal(elect(&cluster, UNCLEAN, "a", 1), KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE);
     fixture_stop(&cluster.fixture);
 }
 
-/* The partition is being reassigned from [1, 2] to [3, 1]. Broker 3 is first in the assignment but
- * has little data. */
+/* The partition is being reassigned from [1, 2] to [3, 1]. An unclean election must prefer broker
+ * 1, because broker 3, though first in the new assignment, has little data. */
 static void unclean_election_avoids_adding_replicas(void **state)
 {
     (void)state;
@@ -253,7 +253,8 @@ static void unknown_election_type_is_rejected(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-/* Version 0 has no top-level error code. */
+/* An inactive controller must also set NOT_CONTROLLER on each partition, because ElectLeaders
+ * version 0 has no top-level error code. */
 static void inactive_controller_returns_not_controller_in_every_version(void **state)
 {
     (void)state;

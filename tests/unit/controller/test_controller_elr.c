@@ -258,7 +258,9 @@ static void lowering_min_isr_clears_elr(void **state)
     ASSERT_PARTITION(&cluster, 1, "1", "3", "");
     assert_int_equal(configure(&cluster.fixture, BROKER_RESOURCE, "", "1"), 0);
     ASSERT_PARTITION(&cluster, 1, "1", "3",
-                     ""); /* The topic config overrides the cluster-wide value. */
+                     /* The ELR is unchanged, because the topic's min.insync.replicas overrides the
+                      * lowered cluster-wide value. */
+                     "");
     assert_int_equal(configure(&cluster.fixture, TOPIC_RESOURCE, "a", NULL), 0);
     ASSERT_PARTITION(&cluster, 1, "1", "", "");
     /* A min.insync.replicas above the replica count acts like the replica count. */
@@ -326,7 +328,8 @@ static void cancelled_reassignment_falls_back_to_elr(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-/* The other replicas never return, so no AlterPartition request would complete the reassignment. */
+/* Electing the reassignment's target replica from the ELR must also complete the reassignment. The
+ * other replicas never return, so no later AlterPartition request would complete it. */
 static void election_from_elr_completes_reassignment(void **state)
 {
     (void)state;
@@ -417,21 +420,23 @@ static void report_replica_lost(struct cluster *cluster, int32_t id)
     fixture_call_free(&call);
 }
 
-/* An unreadable replica may be repaired while the partition is offline. Once another broker leads,
- * the replica is recreated empty. */
+/* A replica that is reported as LOST stays in the ELR while the partition is offline, because it
+ * may still be repaired. It leaves the ELR once another broker leads, because it is then recreated
+ * empty. */
 static void lost_replica_stays_in_elr_only_while_leaderless(void **state)
 {
     (void)state;
     struct cluster cluster;
     cluster_start(&cluster, "2");
     assert_int_equal(alter_isr(&cluster, (int32_t[]){1, 3, 0}), 0);
-    report_replica_lost(&cluster, 3); /* Broker 3 is in the ISR at this point. */
+    /* An ISR member whose replica is lost leaves the ISR without entering the ELR. */
+    report_replica_lost(&cluster, 3);
     ASSERT_PARTITION(&cluster, 1, "1", "", "");
     fixture_stop(&cluster.fixture);
     cluster_start(&cluster, "2");
     assert_int_equal(alter_isr(&cluster, (int32_t[]){1, 3, 0}), 0);
     assert_int_equal(alter_isr(&cluster, (int32_t[]){1, 0}), 0);
-    report_replica_lost(&cluster, 3); /* Broker 3 is in the ELR at this point. */
+    report_replica_lost(&cluster, 3); /* An ELR member whose replica is lost leaves the ELR. */
     ASSERT_PARTITION(&cluster, 1, "1", "", "");
     fixture_stop(&cluster.fixture);
     cluster_start(&cluster, "2");

@@ -50,7 +50,7 @@ static void upgrades_and_lossless_downgrades_succeed(void **state)
     (void)state;
     struct fixture fixture;
     fixture_start_at(&fixture, 20);
-    fixture_add_broker(&fixture, 1, NULL); /* The broker supports levels 17 to 30. */
+    fixture_add_broker(&fixture, 1, NULL); /* The broker supports metadata.version 17 to 30. */
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 29, .type = UP, .validate_only = true), 0);
     assert_int_equal(level(&fixture, "metadata.version"), 20);
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 29, .type = UP), 0);
@@ -94,14 +94,16 @@ static void unsupported_levels_are_rejected(void **state)
     assert_int_equal(UPDATE_FEATURE(&fixture, .name = "group.version", .to = 1, .type = UP),
                      KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(UPDATE_FEATURE(&fixture, .name = "group.version", .to = 0, .type = DOWN), 0);
+    /* A misspelled feature name is rejected with the same error as in Kafka 4.4.0. */
     assert_int_equal(UPDATE_FEATURE(&fixture, .name = "gruop.version", .to = 0, .type = DOWN),
-                     KAFKA_INVALID_UPDATE_VERSION); /* Kafka 4.4.0 returns the same error. */
+                     KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 21, .type = UP, .twice = true),
                      KAFKA_INVALID_REQUEST);
     /* Neither of the duplicate updates was applied. */
     assert_int_equal(level(&fixture, "metadata.version"), 20);
     controller_deactivate(fixture.controller);
-    /* This broker advertises no metadata.version range. */
+    /* Register a broker that advertises no supported metadata.version range, which must block the
+     * upgrade. */
     put_broker(&records, 7, fixture.next_offset);
     fixture_preload(&fixture, &records);
     controller_activate(fixture.controller, ++fixture.epoch);
@@ -196,9 +198,9 @@ static void unregister_broker_removes_it_from_isrs(void **state)
     assert_int_equal(fixture_heartbeat(&fixture, 1, epochs[1], false, false, NULL),
                      KAFKA_BROKER_ID_NOT_REGISTERED);
     assert_int_equal(unregister(&fixture, 1), KAFKA_BROKER_ID_NOT_REGISTERED);
-    sim_run_for(fixture.sim,
-                /* All sessions expire, including the leftover one of the unregistered broker. */
-                20000);
+    /* Let all broker sessions expire. The controller must cope with the leftover session of the
+     * unregistered broker. */
+    sim_run_for(fixture.sim, 20000);
     fixture_commit(&fixture);
     fixture_add_broker(&fixture, 1, NULL); /* An unregistered broker can register again. */
     assert_int_equal(fixture_partition(&fixture, "b", 0)->leader, 1);

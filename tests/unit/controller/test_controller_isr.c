@@ -36,11 +36,11 @@ static int16_t heartbeat(struct cluster *cluster, int32_t id, bool fence, bool s
 struct request_params {
     int16_t version;
     int32_t broker;
-    int64_t broker_epoch; /* 0 selects the registered epoch */
+    int64_t broker_epoch; /* the sender's broker epoch; 0 selects its registered epoch */
     int32_t leader_epoch_delta;
     int32_t partition_epoch_delta;
     int8_t recovery;
-    int32_t isr[MEMBERS_MAX]; /* terminated by 0 */
+    int32_t isr[MEMBERS_MAX]; /* the broker ids of the proposed ISR, terminated by 0 */
     int64_t member_epoch;     /* the last ISR member's broker epoch; 0 selects the registered one */
     int32_t partition;
     bool other_topic;

@@ -13,7 +13,8 @@ static void cluster_start(struct cluster *cluster, int64_t interval_ms)
     struct controller_config config = controller_config_default();
     config.node_id = 100;
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
-    config.session_timeout_ms = 1000000000; /* These tests send no periodic heartbeats. */
+    /* Keep broker sessions from expiring, because these tests send no periodic heartbeats. */
+    config.session_timeout_ms = 1000000000;
     config.leader_rebalance_interval_ms = interval_ms;
     fixture_start(&cluster->fixture, &config, true);
     for (int32_t id = 1; id <= BROKERS; id++) {
@@ -84,7 +85,8 @@ static void preferred_replica_leads_again_once_in_sync(void **state)
     assert_int_equal(leader(&cluster, "a", 0), 2);
     expand_isr(&cluster, 0); /* Broker 1 rejoins the ISR of partition 0 only. */
     advance_time(&cluster, INTERVAL_MS / 2);
-    assert_int_equal(leader(&cluster, "a", 0), 2); /* The check interval has not elapsed yet. */
+    /* Broker 2 still leads, because the leader imbalance check has not run yet. */
+    assert_int_equal(leader(&cluster, "a", 0), 2);
     advance_time(&cluster, INTERVAL_MS / 2);
     assert_int_equal(leader(&cluster, "a", 0), 1);
     assert_int_equal(leader(&cluster, "a", 1), 2);
@@ -94,7 +96,9 @@ static void preferred_replica_leads_again_once_in_sync(void **state)
     assert_int_equal(leader(&cluster, "a", 1), 1);
     assert_int_equal(cluster.fixture.count, before + 1);
     advance_time(&cluster, 3 * INTERVAL_MS);
-    assert_int_equal(cluster.fixture.count, before + 1); /* Later checks write no records. */
+    /* Once all leaders are the preferred ones, further imbalance checks write no metadata
+     * records. */
+    assert_int_equal(cluster.fixture.count, before + 1);
     fixture_stop(&cluster.fixture);
 }
 
@@ -132,7 +136,8 @@ static void inactive_controller_moves_no_leaders(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-/* The first batch moves 1000 leaders, and a second one follows shortly with the rest. */
+/* With 1500 imbalanced partitions, the controller moves 1000 leaders in one metadata batch and the
+ * other 500 in a second batch shortly afterwards. */
 static void large_rebalance_is_split_into_batches(void **state)
 {
     (void)state;

@@ -14,7 +14,8 @@ static int16_t accept_topic_configs(void *ctx, const struct image *image, const 
     return 0;
 }
 
-/* A name that contains U+0000 must not match the resource named by its prefix. */
+/* A resource name that contains a NUL character must be rejected. For example, "a<NUL>b" must not
+ * be treated as topic "a". */
 static void resource_name_with_nul_is_rejected(void **state)
 {
     (void)state;
@@ -113,7 +114,8 @@ static void oversized_registration_is_rejected(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-/* The number of log directories is limited because the duplicate check is quadratic. */
+/* A registration or heartbeat with more than 1000 log directories is rejected, because checking
+ * them for duplicates takes quadratic time. */
 static void log_directory_count_is_limited(void **state)
 {
     (void)state;
@@ -166,7 +168,8 @@ static void old_metadata_version_omits_directories(void **state)
     fixture_stop(&fixture);
 }
 
-/* Requests can still arrive after the controller has resigned and before it is deactivated. */
+/* Requests that arrive after the controller has resigned, but before it is deactivated, must fail
+ * with NOT_CONTROLLER. */
 static void resigned_controller_rejects_requests(void **state)
 {
     (void)state;

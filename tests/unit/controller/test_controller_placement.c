@@ -20,8 +20,9 @@ static int range(const int *counts, int first, int count)
     return max - min;
 }
 
-/* Adds the topic's partitions from index `from` to `spread`, and asserts that each is balanced
- * across racks. Each rack has consecutive broker ids. */
+/* Adds the leader and replica counts of the topic's partitions, starting at partition `from`, to
+ * `spread`. Also asserts that each partition's replicas are balanced across racks. The brokers of a
+ * rack have consecutive ids. */
 static void count_topic(const struct fixture *fixture, const char *name, int from, int brokers,
                         int racks, struct spread *spread)
 {

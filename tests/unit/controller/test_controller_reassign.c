@@ -272,7 +272,7 @@ static void each_replica_keeps_its_directory(void **state)
     assert_int_equal(reassign_to(&cluster, "4 3 1"), 0);
     const uint64_t during[] = {4, 3, 1, 2};
     for (int i = 0; i < 4; i++) {
-        /* the fixture's directory id for the broker */
+        /* The fixture gives broker N the log directory id 5000 + N. */
         struct uuid dir = uuid_from_number(5000 + during[i]);
         assert_true(uuid_equal(&partition_state(&cluster)->directories[i], &dir));
     }
@@ -353,7 +353,8 @@ static void replication_factor_change_must_be_allowed(void **state)
     assert_int_equal(reassign(&cluster, &fewer), KAFKA_INVALID_REPLICATION_FACTOR);
     assert_assignment(&cluster, "1 2 3", "1 2 3", "", "");
     assert_int_equal(reassign(&cluster, &same), 0);
-    /* During a reassignment, the replication factor is that of the target. */
+    /* Four replicas are still rejected: during a reassignment, the replication factor is the size
+     * of its target (3), not of the current assignment (4). */
     assert_int_equal(reassign(&cluster, &more), KAFKA_INVALID_REPLICATION_FACTOR);
     assert_int_equal(reassign(&cluster, &also), 0);
     fixture_stop(&cluster.fixture);

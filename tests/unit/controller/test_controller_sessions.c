@@ -43,8 +43,8 @@ static void submit_heartbeat(void *ctx)
                    &heartbeat->request);
 }
 
-/* After an event-loop stall, broker 1's heartbeat is handled before the timer for broker 2's
- * expired session. */
+/* Broker 2's session expires during an event-loop stall. It must still be fenced if the controller
+ * handles a heartbeat from broker 1 before the expiry timer. */
 static void the_heartbeats_of_others_do_not_prolong_a_session(void **state)
 {
     (void)state;

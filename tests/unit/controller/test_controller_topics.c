@@ -92,7 +92,8 @@ static void deactivation_reverts_uncommitted_records(void **state)
     fixture_run_pending(&fixture);
     assert_int_equal(call.response.create_topics.topics.items[0].error_code, KAFKA_NOT_CONTROLLER);
     fixture_call_free(&call);
-    /* The next quorum leader may still commit the records. */
+    /* The topic is created after all if the next quorum leader commits the records that were
+     * already appended. */
     fixture_commit(&fixture);
     assert_non_null(image_topic_by_name(image_of(&fixture), "ghost"));
     fixture.epoch = 2;

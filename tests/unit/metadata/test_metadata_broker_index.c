@@ -53,7 +53,8 @@ static int32_t draw_ids(uint64_t *seed, int32_t *ids)
 
 static const char *const names[TOPICS] = {"a", "b", "c", "d", "e"};
 
-/* Picks a partition id, favouring the boundaries of bitmap words and chunks. */
+/* Picks a random partition id. Half of the ids are edge cases for the index, which stores
+ * partitions in 512-bit bitmaps made of 64-bit words. */
 static int32_t draw_partition(uint64_t *seed)
 {
     static const int32_t edges[] = {0, 1, 63, 64, 511, 512, 513, 1023, 1024, PARTITIONS - 1};

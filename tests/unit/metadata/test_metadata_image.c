@@ -16,7 +16,8 @@
 
 static int64_t next_offset;
 
-/* Applies the list as one batch and empties it. */
+/* Applies the records in `list` to the metadata image as one record batch, then empties the
+ * list. */
 static enum err apply(struct image *image, struct image_delta *delta, struct record_list *list,
                       struct err_text *text)
 {
@@ -226,7 +227,9 @@ static void records_from_older_kafka_are_applied(void **state)
     const struct image_partition *found = image_partition_of(image, &id, 0);
     assert_int_equal(found->replicas.count, 3);
     for (int32_t i = 0; i < 3; i++) {
-        assert_true(uuid_is_zero(&found->directories[i])); /* The zero id is DIRECTORY_MIGRATING. */
+        /* A replica without a directory in its record gets the all-zero placeholder id,
+         * DIRECTORY_MIGRATING. */
+        assert_true(uuid_is_zero(&found->directories[i]));
     }
     record_list_free(&list);
     image_free(image);

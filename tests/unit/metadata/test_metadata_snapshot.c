@@ -161,7 +161,8 @@ static void snapshot_round_trips(void **state)
         struct image *image = rich_image(topics);
         struct copy copy = {.image = image_new(), .left = -1};
         assert_int_equal(image_write(image, apply_to_copy, &copy), ERR_NONE);
-        /* The copy's offset and epoch have not been set yet. */
+        /* The images still differ, because the copy's log offset and epoch have not been set
+         * yet. */
         assert_false(image_equal(image, copy.image));
         image_set_position(copy.image, image_offset(image), image_epoch(image), 77);
         assert_true(image_equal(image, copy.image));

@@ -552,7 +552,8 @@ void cluster_expect_progress(struct cluster *cluster, int64_t for_ms)
     }
     for (int i = 0; i < cluster->count; i++) {
         const struct member *member = &cluster->members[i];
-        print_message("node %d: up %d role %s epoch %d leader %d hw %lld delivered %lld\n",
+        print_message("node %d: running=%d role=%s epoch=%d leader=%d high_watermark=%lld "
+                      "delivered_offset=%lld\n",
                       member->id, member->up,
                       member->quorum ? role_name(quorum_role(member->quorum)) : "-",
                       member->quorum ? quorum_epoch(member->quorum) : -1,

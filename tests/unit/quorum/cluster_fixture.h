@@ -65,7 +65,9 @@ struct member {
     char failure[512];
     int32_t active_epoch;
     int64_t expected_offset;
-    size_t loaded; /* batches verified so far in the snapshot being loaded */
+    /* the number of entries of the snapshot being loaded that have been checked against the
+     * committed log */
+    size_t loaded;
     int64_t high_watermark;
     struct log_dir_meta meta;   /* meta.properties of the current disk */
     bool wiped;                 /* the original disk has been wiped */
@@ -98,7 +100,9 @@ struct cluster {
     struct cluster_batch committed[CLUSTER_BATCHES_MAX];
     size_t committed_count;
     int64_t committed_end;
-    int32_t leader_of[CLUSTER_EPOCHS_MAX]; /* per epoch: node ID + 100 * incarnation */
+    /* The leader of each epoch, encoded as node ID + 100 * incarnation so that a restarted node
+     * counts as a different leader. */
+    int32_t leader_of[CLUSTER_EPOCHS_MAX];
     uint32_t elections;
     uint32_t appended;
 };

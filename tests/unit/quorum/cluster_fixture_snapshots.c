@@ -31,7 +31,8 @@ void member_on_snapshot_due(void *ctx)
         count++;
     }
     if (rng_below(sim_rng(cluster->sim), 8) == 0) {
-        return; /* decline occasionally, as the controller does during a metadata transaction */
+        /* Occasionally skip the snapshot, as the real server does during a metadata transaction. */
+        return;
     }
     struct state *state = mem_alloc(sizeof *state + count * sizeof state->batches[0]);
     state->count = count;

@@ -43,8 +43,8 @@ static void written(struct env_job *job)
     log_dir_format(member->dir, &member->meta, on_formatted, member);
 }
 
-/* Only an initial voter's original disk gets the bootstrap snapshot and a predefined directory
- * ID. */
+/* Formats the node's log directory. An initial voter gets a fixed directory ID and the bootstrap
+ * snapshot that lists the voters. Other nodes, and voters whose disk was wiped, get neither. */
 void member_format(struct member *member, const struct log_dir_meta *meta)
 {
     member->meta = *meta;

@@ -6,7 +6,8 @@
 
 #include "tests/unit/quorum/cluster_fixture.h"
 
-/* An AddRaftVoter or RemoveRaftVoter request. It must not move while in flight. */
+/* An AddRaftVoter or RemoveRaftVoter request and its response. The struct must stay at the same
+ * address while the request is in flight. */
 struct voter_change {
     struct api_call call;
     struct member *target;

@@ -1,4 +1,5 @@
-/* Runs one real voter of three. The test plays its peers, so it can send malformed messages. */
+/* A fixture that runs one real voter of a three-voter quorum. The test impersonates the other two
+ * voters, so it can send malformed messages. */
 #ifndef TESTS_UNIT_QUORUM_FAKE_PEERS_H
 #define TESTS_UNIT_QUORUM_FAKE_PEERS_H
 

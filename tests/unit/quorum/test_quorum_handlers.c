@@ -201,8 +201,9 @@ static void one_vote_per_epoch_is_persisted_before_the_response(void **state)
     cluster_destroy(&cluster);
 }
 
-/* A vote is tied to a directory ID (KIP-853). The same node with a new disk may already have led
- * that epoch with its old disk. */
+/* A vote is granted to a node ID and directory ID together (KIP-853). The same node with a new disk
+ * must not get the vote again, because it may already have been leader in that epoch with its old
+ * disk. */
 static void vote_is_tied_to_a_directory_id(void **state)
 {
     (void)state;
@@ -253,8 +254,9 @@ static bool is_trimmed(struct cluster *all)
            quorum_snapshot_oldest(leader->quorum)->id.epoch > 1;
 }
 
-/* The leader cannot check deleted records for divergence. A replica can continue from the log only
- * if it is at or beyond the end of the oldest snapshot (KafkaRaftLog.validateOffsetAndEpoch). */
+/* A replica whose fetch offset or epoch precedes the end of the leader's oldest snapshot must be
+ * sent a snapshot ID, because the leader has deleted the records needed to check for divergence
+ * (KafkaRaftLog.validateOffsetAndEpoch). */
 static void fetch_below_log_start_returns_a_snapshot_id(void **state)
 {
     (void)state;

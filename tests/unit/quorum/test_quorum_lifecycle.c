@@ -75,7 +75,8 @@ static void resigned_voter_leads_the_next_epoch(void **state)
     quorum_resign(fixture.quorum, epoch, "requested by the test");
     fixture.active = false;
     assert_true(fixture_until_active(&fixture, 5000));
-    assert_false(fixture.create.busy); /* the request ended when leadership was lost */
+    /* The pending CreateTopics request was completed when the leader resigned. */
+    assert_false(fixture.create.busy);
     assert_int_equal(quorum_epoch(fixture.quorum), epoch + 1);
     /* The topic's records were already appended, so they commit in the next epoch. */
     assert_non_null(image_topic_by_name(fixture.image, "t0"));

@@ -51,7 +51,8 @@ static bool is_leading(void *ctx)
     return ((struct fake_peers *)ctx)->leads;
 }
 
-/* The node starts without quorum-state, so it cannot vote. Then all other voters are removed. */
+/* A node without a quorum-state file is normally not allowed to vote. It must still become leader
+ * when all other voters are removed. */
 static void last_voter_leads_without_a_state_file(void **state)
 {
     (void)state;

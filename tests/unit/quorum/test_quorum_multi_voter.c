@@ -64,8 +64,8 @@ static void describe_quorum_reports_replica_progress(void **state)
             i < 3 ? &described->current_voters.items[i] : &described->observers.items[i - 3];
         assert_int_equal(replica->log_end_offset, end);
         assert_false(uuid_is_zero(&replica->replica_directory_id));
-        /* An idle fetch waits 500 ms, so followers' timestamps lag. The leader's own are
-         * current. */
+        /* Allow a follower's last-fetch timestamp to be up to a second old, because an idle Fetch
+         * waits for 500 ms. The leader's own timestamp must be current. */
         int64_t late_ms = replica->replica_id == cluster_leader(&cluster)->id ? 0 : 1000;
         int64_t since_ms = env_wall_ms(cluster.members[0].env) - late_ms;
         assert_true(replica->last_fetch_timestamp >= since_ms);
@@ -106,7 +106,9 @@ static void a_dead_leader_is_replaced_and_comes_back(void **state)
         member_crash(leader, seed % 2 == 0 ? SIM_KILL : SIM_POWER);
         cluster_expect_progress(&cluster, 10000);
         int64_t took_ms = (sim_now_us(cluster.sim) - began_us) / 1000;
-        assert_true(took_ms < 3000); /* a refused connection triggers an immediate election */
+        /* Failover must be fast, because followers start an election as soon as the leader refuses
+         * a connection. */
+        assert_true(took_ms < 3000);
         member_start(leader);
         cluster_expect_progress(&cluster, 10000);
         assert_int_equal(quorum_role(leader->quorum), QUORUM_FOLLOWER);
@@ -184,7 +186,8 @@ static void isolated_leader_resigns_and_isolated_follower_is_harmless(void **sta
     sim_isolate(leader->node, true);
     int64_t offset = -1;
     int64_t isolated_at_ms = env_now_ms(leader->env);
-    assert_true(cluster_append(&cluster, &offset)); /* never committed */
+    /* The isolated leader cannot commit this batch. */
+    assert_true(cluster_append(&cluster, &offset));
     cluster_run(&cluster, NULL, 1500);
     assert_true(cluster.committed_end <= offset);
     assert_true(cluster_run(&cluster, leader_resigned, 1700));
@@ -192,7 +195,8 @@ static void isolated_leader_resigns_and_isolated_follower_is_harmless(void **sta
     assert_true(cluster_run(&cluster, cluster_has_leader, 10000));
     const struct member *next = cluster_leader(&cluster);
     const struct member *third = cluster_other_voter(&cluster, leader, next);
-    int64_t now_ms = env_now_ms(next->env); /* each node has its own clock */
+    /* Compare durations, not timestamps, because each node has its own clock. */
+    int64_t now_ms = env_now_ms(next->env);
     int64_t isolated_for_ms = env_now_ms(leader->env) - isolated_at_ms;
     assert_in_range(now_ms - quorum_last_response_ms(next->quorum, leader->id),
                     isolated_for_ms - 100, isolated_for_ms + 1000);
@@ -334,8 +338,8 @@ static void set_latency(struct member *from, struct member *to, int64_t ms)
                  (struct sim_path){.delay_min_us = ms * 1000, .delay_max_us = ms * 1000});
 }
 
-/* Figure 8 of the Raft paper: a majority has a record of an earlier epoch, but none of the current
- * epoch. */
+/* The scenario of figure 8 in the Raft paper: a record from an earlier epoch must not be committed
+ * just because a majority has it, until a majority also has a record of the current epoch. */
 static void an_earlier_epochs_entry_is_not_committed_by_counting(void **state)
 {
     (void)state;
@@ -387,7 +391,9 @@ static void an_earlier_epochs_entry_is_not_committed_by_counting(void **state)
     set_latency(new_leader, lagging, 20);
     watched = lagging;
     assert_true(cluster_run(&cluster, has_watched_record, 2900));
-    cluster_run(&cluster, NULL, 10); /* the next Fetch has arrived; its response is in flight */
+    /* Run just long enough for the lagging follower to acknowledge the large record, but not to
+     * receive the LeaderChange record. */
+    cluster_run(&cluster, NULL, 10);
     assert_true(quorum_high_watermark(new_leader->quorum) <= watched_offset);
     sim_isolate(new_leader->node, true);
     member_crash(new_leader, SIM_POWER_CUT);

@@ -188,7 +188,8 @@ static void submit_random_request(struct chaos *c)
     quorum_submit(c->fake.quorum, &exchange->call);
 }
 
-/* Offers a snapshot. One in four has a flipped bit. */
+/* Puts the ID of a new random snapshot in the Fetch response. One in four of these snapshots is
+ * corrupted by a flipped bit. */
 static void offer_snapshot(struct chaos *c, struct fetch_response_partition *p)
 {
     c->end_offset = random_offset(c) + random_below(c, 10);

@@ -161,7 +161,8 @@ static void startup_loads_the_newest_snapshot(void **state)
         member_start(member);
         cluster_expect_progress(&cluster, 20000);
         assert_true(cluster.snapshots_loaded > loaded);
-        /* Check this file by name, because a new ".part" file may already exist. */
+        /* Startup must delete the leftover ".part" file. Check for it by name, because the node may
+         * already be writing a new ".part" file. */
         assert_false(sim_disk_exists(member->node, leftover));
     }
     cluster_destroy(&cluster);
@@ -241,7 +242,8 @@ static void full_disk_postpones_snapshots(void **state)
         sim_disk_heal(cluster.members[i].node);
     }
     cluster.load = false;
-    cluster_run(&cluster, NULL, 121000); /* two periods of the one-minute retry timer */
+    /* A failed snapshot is retried after a minute, so run for two minutes. */
+    cluster_run(&cluster, NULL, 121000);
     for (int i = 0; i < 3; i++) {
         assert_true(files_of(&cluster.members[i]).whole > 0);
     }
@@ -314,7 +316,9 @@ static void corrupt_download_is_rejected(void **state)
     struct files files = files_of(leader);
     char path[128];
     path_of(path, files.newest);
-    assert_true(files.newest_size > 1200); /* the corruption lies beyond the header read */
+    /* The snapshot must be large enough that the corrupted byte is beyond the first 1024 bytes,
+     * which are validated with the header. */
+    assert_true(files.newest_size > 1200);
     assert_true(sim_disk_flip(leader->node, path, (int64_t)files.newest_size - 100, 1));
     member_start(late);
     cluster_run(&cluster, NULL, 5000);
@@ -338,7 +342,8 @@ static void full_disk_postpones_the_download(void **state)
     sim_disk_fail(late->node, 1U << SIM_WRITE, ".checkpoint.part", 3, ERR_NO_SPACE, true);
     member_start(late);
     cluster_run(&cluster, NULL, 5000);
-    assert_in_range(sim_disk_failed(late->node), 1, 6); /* retries are rate-limited */
+    /* The failed download is retried at most about once per second. */
+    assert_in_range(sim_disk_failed(late->node), 1, 6);
     assert_int_equal(late->expected_offset, 0);
     assert_int_equal(files_of(late).parts, 0);
     sim_disk_heal(late->node);
@@ -377,8 +382,8 @@ static bool has_fetched(struct cluster *all)
     return fetcher->quorum != NULL && fetcher->expected_offset >= all->committed_end;
 }
 
-/* With the third voter down, only FetchSnapshot requests show the leader that it still has a
- * majority. */
+/* FetchSnapshot requests must count toward the leader's check-quorum majority. One follower is down
+ * and the other is slowly downloading a snapshot, and the leader must not resign. */
 static void download_counts_for_check_quorum(void **state)
 {
     (void)state;

@@ -127,7 +127,7 @@ static void resignation_triggers_a_prompt_election(void **state)
     for (uint64_t seed = 1; seed <= 40; seed++) {
         start_cluster(seed, 3, 0);
         removed_id = cluster_leader(&cluster)->id;
-        /* Let every follower reach a pending Fetch. */
+        /* Run for a second, so that every follower has a Fetch request waiting at the leader. */
         assert_false(cluster_run(&cluster, another_leads, 1000));
         assert_int_equal(remove_voter(removed_id), KAFKA_NONE);
         assert_true(cluster_run(&cluster, another_leads, 500));
@@ -140,12 +140,13 @@ static void invalid_add_voter_requests_are_rejected(void **state)
     (void)state;
     start_cluster(3, 1, 2);
     struct member *leader = cluster_leader(&cluster);
-    /* The new voter is down. */
+    /* Adding a voter that is not running times out. */
     member_crash(&cluster.members[1], SIM_KILL);
     assert_int_equal(add_voter(2), KAFKA_REQUEST_TIMED_OUT);
     member_start(&cluster.members[1]);
     cluster_expect_progress(&cluster, 10000);
-    /* The directory ID is wrong, then missing. */
+    /* Adding a voter with the wrong directory ID times out, and a missing directory ID is an
+     * invalid request. */
     cluster.members[1].meta.directory_id = uuid_from_number(77);
     assert_int_equal(add_voter(2), KAFKA_REQUEST_TIMED_OUT);
     cluster.members[1].meta.directory_id = uuid_zero();
@@ -187,7 +188,8 @@ static void uncommitted_change_blocks_the_next(void **state)
     for (int i = 0; i < 100000 && quorum_voters(leader->quorum)->count == 1; i++) {
         cluster_run(&cluster, NULL, 1);
     }
-    assert_int_equal(quorum_voters(leader->quorum)->count, 2); /* effective once appended */
+    /* The new voter set takes effect as soon as it is appended, before it commits. */
+    assert_int_equal(quorum_voters(leader->quorum)->count, 2);
     sim_isolate(cluster.members[1].node, true);
     int64_t high_watermark = quorum_high_watermark(leader->quorum);
     assert_int_equal(cluster_await_change(&cluster, &request, 2900), KAFKA_REQUEST_TIMED_OUT);
@@ -395,22 +397,24 @@ static void static_quorum_uses_version_0_formats(void **state)
              leader->id, quorum_epoch(leader->quorum), leader->id);
     assert_int_equal(state_file.size, strlen(expected));
     assert_memory_equal(state_file.data, expected, state_file.size);
-    /* The first batch has a 61-byte header and one LeaderChange record. That record lists two or
-     * three granting voters, at 5 bytes each. */
+    /* Check the raw bytes of the log's first batch: a 61-byte header and one LeaderChange record.
+     * The length fields grow by 5 bytes if three voters granted their vote instead of two. */
     int third = log_file.data[11] == 0x5E ? 0 : 5;
     uint8_t length = (uint8_t)(0x5E + third);
     uint8_t size = (uint8_t)(0x58 + 2 * third);
     uint8_t value = (uint8_t)(0x44 + 2 * third);
     const uint8_t change[] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, length};
     assert_memory_equal(log_file.data, change, sizeof change);
-    const uint8_t key_and_value[] = {size, 0, 0, 0, 8, 0, 0, 0, 2 /* LeaderChange */, value, 0, 0};
+    const uint8_t key_and_value[] = {size,  0, 0, 0, 8, 0, 0, 0, 2 /* type: LeaderChange */,
+                                     value, 0, 0};
     assert_memory_equal(log_file.data + 61, key_and_value, sizeof key_and_value);
     bytes_free(&state_file);
     bytes_free(&log_file);
     cluster_destroy(&cluster);
 }
 
-/* The leader shuts down while its ApiVersions request to the new voter is in flight. */
+/* A leader must be able to shut down during an AddRaftVoter request, while it waits for the new
+ * voter's ApiVersions response. The request then fails with NOT_LEADER_OR_FOLLOWER. */
 static void pending_change_does_not_block_shutdown(void **state)
 {
     (void)state;
@@ -441,7 +445,9 @@ static void removal_requires_a_live_majority(void **state)
     assert_int_equal(remove_voter(up), KAFKA_REQUEST_TIMED_OUT);
     assert_int_equal(cluster.committed_voters.count, 3);
     assert_int_equal(remove_voter(down), KAFKA_NONE);
-    assert_int_equal(remove_voter(up), KAFKA_NONE); /* the leader alone is a majority */
+    /* The live follower can now be removed, because the leader alone is a majority of the remaining
+     * voter set. */
+    assert_int_equal(remove_voter(up), KAFKA_NONE);
     stop_cluster();
 }
 

@@ -30,7 +30,8 @@ static void wiped_voter_does_not_elect_a_lagging_node(void **state)
         member_start(wiped);
         member_start(behind);
         cluster_run(&cluster, NULL, 30000);
-        assert_null(cluster_leader(&cluster)); /* an election would lose committed records */
+        /* No leader may be elected, because neither running node has the committed records. */
+        assert_null(cluster_leader(&cluster));
         member_start(leader);
         cluster_expect_progress(&cluster, 20000);
         assert_true(cluster_all_can_vote(&cluster)); /* the wiped voter has caught up */
@@ -138,8 +139,8 @@ static bool two_may_vote(struct cluster *all)
     return can_vote == 2;
 }
 
-/* One voter reports its empty log and is isolated before it can vote. That may delay the first
- * election, but must not prevent it. */
+/* In a new cluster, one voter is cut off from the network after it has reported its empty log but
+ * before it is allowed to vote. The other two voters must still elect a leader. */
 static void new_cluster_tolerates_an_isolated_voter(void **state)
 {
     (void)state;
