@@ -136,7 +136,9 @@ void group_rebalance(struct group *group, const char *reason)
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
         if (group->state == GROUP_COMPLETING_REBALANCE) {
-            member_set_assignment(member, NULL, 0); /* The assignment may not be in the log. */
+            /* Discard the interrupted rebalance's assignment, which may not have reached
+             * __consumer_offsets. */
+            member_set_assignment(member, NULL, 0);
         }
         group_respond_sync(member, KAFKA_REBALANCE_IN_PROGRESS);
     }
@@ -153,7 +155,9 @@ void group_rebalance(struct group *group, const char *reason)
         return;
     }
     if (was_empty) {
-        complete_join(group); /* The first rebalance does not wait for pending members. */
+        /* The first rebalance of an empty group does not wait for clients that have only obtained a
+         * member ID. */
+        complete_join(group);
         return;
     }
     arm_rebalance(group, longest_rebalance_ms(group));
@@ -250,7 +254,8 @@ static void complete_join(struct group *group)
         member_renew_session(member);
         group_respond_join(member, KAFKA_NONE);
     }
-    arm_rebalance(group, longest_rebalance_ms(group)); /* the SyncGroup deadline */
+    /* Start the timeout within which the members must send SyncGroup. */
+    arm_rebalance(group, longest_rebalance_ms(group));
 }
 
 void group_try_complete_join(struct group *group)
@@ -322,7 +327,8 @@ static void join_and_wait(struct member *member, struct group_call *call, const 
 {
     struct group *group = member->group;
     update_member(member, call);
-    group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID); /* Fail any earlier JoinGroup. */
+    /* If the member already has a JoinGroup request waiting, fail that one. */
+    group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
     member->joining = true;
     group_call_delay(call, &member->join);
     if (member->is_new) {
@@ -341,7 +347,8 @@ static void join_and_wait(struct member *member, struct group_call *call, const 
 
 static char *new_member_id(struct groups *service, struct group_call *call, const char *instance_id)
 {
-    /* The prefix is limited so that the member id always fits in a protocol string. */
+    /* A member ID starts with the instance ID or client ID. Limit that prefix, so that the member
+     * ID always fits in a protocol string. */
     enum { PREFIX_MAX = 1024 };
     struct uuid id = env_random_uuid(service->env);
     const uint8_t *b = id.bytes;
@@ -427,7 +434,8 @@ static void join_new(struct groups *service, struct group *group, struct group_c
         }
         return;
     }
-    if (call->api_version >= 4) { /* KIP-394 */
+    /* From v4, a new member must rejoin with the member ID that it is given here (KIP-394). */
+    if (call->api_version >= 4) {
         pending_add(group, member_id, request->session_timeout_ms);
         fill_join_error(call, KAFKA_MEMBER_ID_REQUIRED, member_id);
         group_call_done(call);
@@ -472,7 +480,7 @@ static int16_t check_join(struct groups *service, const struct join_group_reques
     if (request->group_id.size <= 0) {
         return KAFKA_INVALID_GROUP_ID;
     }
-    /* The limit bounds the cost of protocol selection. */
+    /* Limit the number of protocols per member, to bound the cost of protocol selection. */
     if (request->protocols.count > PROTOCOLS_MAX) {
         return KAFKA_INVALID_REQUEST;
     }
@@ -483,7 +491,8 @@ static int16_t check_join(struct groups *service, const struct join_group_reques
     return KAFKA_NONE;
 }
 
-/* Revokes any pending member ID of the client, so that no rebalance waits for it. */
+/* Rejects a JoinGroup request with GROUP_MAX_SIZE_REACHED. A member ID already issued to the client
+ * is revoked, so that no rebalance waits for it. */
 static void reject_from_full_group(struct group *group, struct group_call *call)
 {
     const struct join_group_request *request = call->request;

@@ -25,7 +25,8 @@ void group_remove_member(struct group *group, struct member *member, const char 
     group_rebalance(group, reason);
 }
 
-/* Runs once per request, so that no generation is formed with members that are about to leave. */
+/* Rebalances the group after all members in a LeaveGroup request have been removed. Rebalancing
+ * after each one could form a generation with members that are about to leave. */
 static void finish_leave(struct group *group, bool any_left)
 {
     if (any_left && group->state != GROUP_EMPTY) {
@@ -86,7 +87,8 @@ void group_leave(struct groups *service, struct group_call *call)
     }
     int32_t count = request->members.count > 0 ? request->members.count : 0;
     if (count > EXTRA_MEMBERS_MAX + (group != NULL ? group->member_count : 0)) {
-        response->error_code = KAFKA_INVALID_REQUEST; /* Bounds the work per request. */
+        /* The request lists far more members than the group has; reject it to bound its cost. */
+        response->error_code = KAFKA_INVALID_REQUEST;
         group_call_done(call);
         return;
     }

@@ -48,7 +48,9 @@ static void on_session_expired(struct env_timer *timer)
     struct member *member = CONTAINER_OF(timer, struct member, session);
     struct group *group = member->group;
     if ((member->join != NULL && !member->is_new) || member->sync != NULL) {
-        member_renew_session(member); /* A member cannot heartbeat while its request is delayed. */
+        /* Keep the member, because it cannot heartbeat while it waits for a JoinGroup or SyncGroup
+         * response. */
+        member_renew_session(member);
         return;
     }
     logger_info(
@@ -338,8 +340,9 @@ int16_t group_check_member(struct group *group, struct wire_str member_id,
             return KAFKA_UNKNOWN_MEMBER_ID;
         }
         if (!wire_str_is(member_id, member->id)) {
-            /* A loaded member ID may be outdated, because IDs issued in a rebalance are written
-             * only when it completes. Make the sender rejoin instead of fencing it. */
+            /* A static member's ID loaded from __consumer_offsets may be outdated, because IDs
+             * issued in a rebalance are written only when it completes. In that case make the
+             * sender rejoin instead of fencing it. */
             return member->unconfirmed ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
         }
     } else {

@@ -28,7 +28,9 @@ void group_respond_sync(struct member *member, int16_t error)
     if (call == NULL) {
         return;
     }
-    member_renew_session(member); /* The member could not heartbeat while it was waiting. */
+    /* Restart the session timeout, because the member could not heartbeat while it waited for this
+     * response. */
+    member_renew_session(member);
     if (error != KAFKA_NONE) {
         reject_sync(call, error);
         return;
@@ -105,7 +107,8 @@ static int16_t check_sync(struct group *group, const struct sync_group_request *
     if (type_differs || name_differs) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
-    /* Bound the work per request, with a margin for members that have left since the join. */
+    /* Reject a SyncGroup request with far more assignments than the group has members, to bound its
+     * cost. The margin allows for members that have left since JoinGroup. */
     int64_t limit = 2 * (int64_t)group->member_count + EXTRA_ASSIGNMENTS_MAX;
     return request->assignments.count > limit ? KAFKA_INVALID_REQUEST : KAFKA_NONE;
 }
@@ -115,7 +118,8 @@ void group_sync(struct groups *service, struct group_call *call)
     const struct sync_group_request *request = call->request;
     if (call->api_version >= 5 &&
         (request->protocol_type.size < 0 || request->protocol_name.size < 0)) {
-        reject_sync(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL); /* KIP-559 requires both. */
+        /* From v5, SyncGroup must name both the protocol type and the protocol (KIP-559). */
+        reject_sync(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
     int16_t error = KAFKA_NONE;
@@ -141,7 +145,8 @@ void group_sync(struct groups *service, struct group_call *call)
     }
     member_renew_session(member);
     member->synced = true;
-    group_respond_sync(member, KAFKA_REBALANCE_IN_PROGRESS); /* Fail any earlier SyncGroup. */
+    /* If the member already has a SyncGroup request waiting, fail that one. */
+    group_respond_sync(member, KAFKA_REBALANCE_IN_PROGRESS);
     group_call_delay(call, &member->sync);
     if (group->state == GROUP_STABLE) {
         group_respond_sync(member, KAFKA_NONE);

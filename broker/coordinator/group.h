@@ -77,8 +77,8 @@ struct group_call {
 /* Handles a request. `done` runs once, possibly before this function returns. All errors are
  * reported as Kafka error codes in the response. */
 void groups_submit(struct groups *groups, struct group_call *call);
-/* Cancels a call so that `done` never runs; its effects are not undone. Does nothing if `done` has
- * already run. */
+/* Cancels a request so that its `done` callback never runs. Changes that it has made to the group
+ * are not undone. Does nothing if `done` has already run. */
 void groups_cancel(struct groups *groups, struct group_call *call);
 
 /* Returns the __consumer_offsets partition of a group, computed as in Kafka:

@@ -22,7 +22,8 @@ static struct wire_str trim(struct wire_str text)
     return text;
 }
 
-/* A filter ignores case and surrounding white space. An empty filter matches every value. */
+/* Returns true if `value` is in a ListGroups state or type filter, ignoring case and surrounding
+ * white space. An empty filter matches every value. */
 static bool matches_filter(const struct wire_str *filter, int32_t count, const char *value)
 {
     for (int32_t i = 0; i < count; i++) {
@@ -126,7 +127,7 @@ static void describe_one(struct groups *service, struct group_call *call, uint64
     struct group *group = group_find(shard, id);
     if (group == NULL) {
         out->group_state = wire_str("Dead");
-        if (call->api_version >= 6) { /* KIP-1043 */
+        if (call->api_version >= 6) { /* From v6, an unknown group is an error (KIP-1043). */
             out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
             int shown = (int)utf8_prefix_size(id.data, (size_t)id.size, GROUP_ID_SHOWN_MAX);
             out->error_message =
@@ -170,7 +171,7 @@ struct seen_id {
     UT_hash_handle hh;
 };
 
-/* Adds `id` to the set, which borrows it. Returns false if it was already there. */
+/* Adds a group ID to `set` without copying it. Returns false if the set already contains it. */
 static bool add_id(struct seen_id **set, struct wire_str id, struct arena *arena)
 {
     const char *key = id.size > 0 ? id.data : "";
@@ -185,7 +186,8 @@ static bool add_id(struct seen_id **set, struct wire_str id, struct arena *arena
     return true;
 }
 
-/* A repeated group gets one result. A second one would report the deleted group as not found. */
+/* Handles DeleteGroups. A group that is listed twice gets only one result, because the second would
+ * report the deleted group as not found. */
 void group_delete(struct groups *service, struct group_call *call)
 {
     const struct delete_groups_request *request = call->request;

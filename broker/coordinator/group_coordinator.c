@@ -249,7 +249,8 @@ void groups_submit(struct groups *groups, struct group_call *call)
     UNREACHABLE("the group coordinator does not handle this API key");
 }
 
-/* Frees the shard and its groups, and fails pending requests with `error`. */
+/* Unloads one __consumer_offsets partition: frees its groups and fails their pending requests with
+ * `error`. */
 static void shard_free(struct group_shard *shard, int16_t error)
 {
     group_load_free(shard);
@@ -284,7 +285,8 @@ void groups_resign(struct groups *groups, int32_t partition)
 void groups_lead(struct groups *groups, struct replica *replica)
 {
     int32_t partition = replica_partition(replica);
-    /* Reload in every epoch, because another broker may have led in between. */
+    /* Drop any groups already loaded from this partition and reload them, because another broker
+     * may have been their coordinator in between. */
     groups_resign(groups, partition);
     struct group_shard *shard = mem_zalloc(sizeof *shard);
     shard->service = groups;

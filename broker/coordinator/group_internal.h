@@ -42,12 +42,14 @@ struct member {
     bool joining;
     bool synced; /* The member has sent SyncGroup in this generation. */
     bool is_new; /* The member has not completed a rebalance yet, so a longer timeout applies. */
-    bool unconfirmed;        /* The member was loaded from the log and has sent no request since. */
+    /* True if the member was loaded from __consumer_offsets and has sent no request to this
+     * coordinator yet. */
+    bool unconfirmed;
     struct group_call *join; /* The JoinGroup request that waits for the other members. */
     struct group_call *sync; /* The SyncGroup request that waits for the assignment. */
     struct env_timer session;
     UT_hash_handle hh;
-    UT_hash_handle hh_instance; /* Used for static members only. */
+    UT_hash_handle hh_instance; /* Entry in the group's hash table of static members. */
 };
 
 /* A member ID that was issued with MEMBER_ID_REQUIRED but has not joined yet (KIP-394). */
@@ -73,16 +75,24 @@ struct offset_value {
 struct committed_offset {
     char *key; /* The hash key: the topic name, a NUL and the 4-byte partition. */
     unsigned key_size;
-    const char *topic; /* Points into `key`. */
+    const char *topic; /* The topic name, which points into `key`. */
     int32_t partition;
-    struct offset_value value; /* value.offset is -1 unless has_value is set. */
+    /* The committed offset; value.offset is -1 unless has_value is set. */
+    struct offset_value value;
     bool has_value;
-    /* Commits of open transactions that are newer than `value`, in log order. */
+    /* Offset commits for this partition from transactions that are still open, in log order. All
+     * are newer than the committed offset. */
     struct list txn_commits;
-    int32_t pending;     /* The number of commits that are still being replicated. */
-    bool maybe_in_log;   /* A failed commit may be in the log, so a deletion needs a tombstone. */
-    uint64_t serial;     /* Distinguishes this entry from a later one for the same partition. */
-    uint64_t visited_by; /* The serial number of the last request that visited this entry. */
+    int32_t pending; /* The number of commits that are still being replicated. */
+    /* True if a failed offset commit may still have reached the log, so that deleting this offset
+     * needs a tombstone. */
+    bool maybe_in_log;
+    /* A unique ID, by which an in-flight commit detects that the entry was deleted and
+     * recreated. */
+    uint64_t serial;
+    /* The serial number of the last request that named this partition, used to detect duplicates
+     * within a request. */
+    uint64_t visited_by;
     UT_hash_handle hh;
 };
 
@@ -98,18 +108,23 @@ struct group {
     char *leader_id;
     int64_t state_timestamp_ms;
     struct list members;
-    struct member *members_by_id;       /* Hash table by member ID. */
-    struct member *members_by_instance; /* Hash table by group.instance.id. */
+    struct member *members_by_id;       /* The group's members, keyed by member ID. */
+    struct member *members_by_instance; /* The static members, keyed by group.instance.id. */
     int32_t member_count;
-    struct protocol_count *protocols; /* The members' protocols, hashed by name. */
+    /* For each protocol name, the number of members that support it. */
+    struct protocol_count *protocols;
     struct list pending_members;
-    struct env_timer rebalance; /* The JoinGroup deadline, then the SyncGroup deadline. */
+    /* The rebalance timer. It limits the wait for the members' JoinGroup requests, and then for
+     * their SyncGroup requests. */
+    struct env_timer rebalance;
     bool delaying_first_join;
     int64_t first_join_deadline_ms;
     bool joined_during_delay;
     bool storing_assignment;
-    uint64_t visited_by; /* The serial number of the last request that returned the whole group. */
-    struct committed_offset *offsets; /* Hash table by topic and partition. */
+    /* The serial number of the last request that described this group or fetched all its offsets,
+     * used to detect duplicates within a request. */
+    uint64_t visited_by;
+    struct committed_offset *offsets; /* The committed offsets, keyed by topic and partition. */
     UT_hash_handle hh;
 };
 
@@ -120,10 +135,11 @@ struct group_shard {
     int32_t partition;
     struct replica *replica;
     enum shard_state state;
-    struct group *groups; /* Hash table by group ID. */
-    struct list writes;   /* In-flight group_write structs. */
+    struct group *groups; /* The groups stored in this partition, keyed by group ID. */
+    /* Writes to this __consumer_offsets partition that are not committed yet. */
+    struct list writes;
     struct group_load *load;
-    struct open_txn *open_txns; /* Hash table by producer ID. */
+    struct open_txn *open_txns; /* Open transactions with offset commits, keyed by producer ID. */
     UT_hash_handle hh;
 };
 
@@ -132,9 +148,11 @@ struct groups {
     struct groups_config config;
     int32_t partition_count;
     const struct image *image;
-    struct group_shard *shards; /* Hash table by partition. */
+    /* The __consumer_offsets partitions that this broker leads, keyed by partition number. */
+    struct group_shard *shards;
     struct env_timer expiry;
-    uint64_t last_serial; /* The counter that numbers offset entries and requests. */
+    /* The last unique serial number that was given to a request or to a committed_offset entry. */
+    uint64_t last_serial;
 };
 
 /* An encoded __consumer_offsets record. An empty value is a tombstone. */
@@ -161,7 +179,7 @@ struct group_write {
     struct group_shard *shard;
     struct env_timer timeout;
     void (*done)(struct group_write *write, int16_t error);
-    char *group_id; /* A copy, because the group may be deleted during the write. */
+    char *group_id; /* A copy of the group ID, because the group may be deleted during the write. */
     bool rejected;  /* The append was rejected, so nothing reached the log. */
     void *extra;
     void (*free_extra)(void *extra);
@@ -178,14 +196,16 @@ bool group_store(struct group_shard *shard, const char *group_id, struct group_r
 struct group_removals;
 struct group_removals *group_removals_begin(struct group_call *call);
 void group_removals_end(struct group_removals *removals);
-/* Appends tombstones in as many batches as needed, not atomically. Returns false if a batch was
- * rejected, in which case the log still has some of the state. If `removals` is not NULL, a failure
- * is stored in *error, which points into the response. */
+/* Appends `count` tombstones to __consumer_offsets in as many batches as needed, so not atomically.
+ * Returns false if a batch was rejected, in which case some of the keys remain in the log. If a
+ * request waits for the deletion (`removals` is not NULL), a failure is stored in *error, a field
+ * of its response. */
 bool group_store_removal(struct group_shard *shard, const char *group_id,
                          struct group_record *records, size_t count,
                          struct group_removals *removals, int16_t *error);
-/* Delays the response until all earlier writes are committed. A "not found" result needs this,
- * because it may be due to a deletion that is not committed yet. */
+/* Delays the response to a delete request until all pending writes to the __consumer_offsets
+ * partition are committed. A "not found" result needs this, because it may be due to a deletion
+ * that is not committed yet. */
 void group_await_writes(struct group_shard *shard, struct group_removals *removals, int16_t *error);
 /* Maps an append error to the error that the client receives, as Kafka does. */
 int16_t group_store_error(int16_t error);
@@ -193,7 +213,8 @@ int16_t group_store_error(int16_t error);
 void group_cancel_writes(struct group_shard *shard, int16_t error);
 
 void group_load_start(struct group_shard *shard);
-/* Frees the loader, cancelling it if it has not finished. */
+/* Frees the state used to load the __consumer_offsets partition, and cancels the load if it has not
+ * finished. */
 void group_load_free(struct group_shard *shard);
 
 /* Returns the shard that owns `group_id`. Otherwise returns NULL and sets *error to
@@ -204,22 +225,24 @@ struct group_shard *groups_find_shard(struct groups *service, struct wire_str gr
  * to commit and fetch offsets and to describe and delete a group. */
 struct group_shard *groups_find_shard_strict(struct groups *service, struct wire_str group_id,
                                              int16_t *error);
-/* Returns NULL if the group does not exist or `shard` is NULL. */
+/* Returns the group with the given ID, or NULL if it does not exist or `shard` is NULL. */
 struct group *group_find(struct group_shard *shard, struct wire_str id);
 struct group *group_get_or_create(struct group_shard *shard, struct wire_str id);
 void group_free(struct group *group);
-/* Frees an empty group that has nothing in the log, such as one created by an unused member ID or a
- * failed commit. */
+/* Frees the group if it is empty and has no records in __consumer_offsets. Such a group is left
+ * behind by a client that never finishes joining, or by a failed offset commit. */
 void group_free_if_unused(struct group *group);
-/* Copies `text` into the call's arena for use in the response. NULL gives a null string. */
+/* Copies `text` into memory owned by the request, for use in its response. NULL gives a null
+ * string. */
 struct wire_str group_call_str(struct group_call *call, const char *text);
-/* Completes a call whose response has been filled in. */
+/* Completes a group request whose response has been filled in, by running its `done` callback. */
 void group_call_done(struct group_call *call);
-/* Stores a delayed call in *slot. group_call_done and groups_cancel clear the slot. */
+/* Stores in *slot a request whose response is sent later. *slot is reset to NULL when the request
+ * completes or is cancelled. */
 void group_call_delay(struct group_call *call, struct group_call **slot);
 
-/* Marks the group as visited by request `serial`, and returns true if it already was. This stops a
- * request from inflating its response by repeating a group ID. */
+/* Returns true if the request numbered `serial` has already named this group, and records that it
+ * has. This stops a request from inflating its response by repeating a group ID. */
 bool group_mark_visited(struct group *group, uint64_t serial);
 
 const char *group_state_name(enum group_state state);
@@ -230,7 +253,8 @@ struct member *member_find(struct group *group, struct wire_str id);
 struct member *member_find_instance(struct group *group, struct wire_str instance_id);
 struct member *member_add(struct group *group, const char *id, const char *instance_id);
 void member_rename(struct member *member, const char *id);
-void member_free(struct member *member); /* Its delayed calls must already be complete. */
+/* Frees a member. Its pending JoinGroup and SyncGroup requests must already have been completed. */
+void member_free(struct member *member);
 void member_set_protocols(struct member *member, const struct join_group_request *request);
 void member_set_protocol(struct member *member, const char *name, const uint8_t *metadata,
                          int32_t size);
@@ -263,7 +287,8 @@ void group_respond_sync(struct member *member, int16_t error);
 /* Removes the member and rebalances the group. */
 void group_remove_member(struct group *group, struct member *member, const char *reason);
 void group_set_state(struct group *group, enum group_state state);
-/* Writes the group's metadata record with group_store. `extra` is freed with mem_free. */
+/* Writes the group's metadata record to __consumer_offsets and then calls `done`. `extra` is
+ * context for `done` and is freed afterwards. */
 void group_store_state(struct group *group, void (*done)(struct group_write *, int16_t),
                        void *extra);
 
@@ -271,11 +296,14 @@ void group_store_state(struct group *group, void (*done)(struct group_write *, i
  * until the membership changes. */
 struct subscriptions {
     struct arena arena;
-    struct subscribed_topic *topics; /* Hash table by topic name. */
-    const uint8_t *last;             /* The previous subscription, to skip identical ones. */
+    struct subscribed_topic *topics; /* The subscribed topics, keyed by name. */
+    /* The bytes of the last member subscription parsed, so that an identical one is not parsed
+     * again. */
+    const uint8_t *last;
     size_t last_size;
     bool read;
-    bool known; /* If false, parsing failed and every topic counts as subscribed. */
+    /* False if a subscription could not be parsed; every topic then counts as subscribed. */
+    bool known;
 };
 
 bool subscriptions_may_have(struct subscriptions *service, const struct group *group,
@@ -285,20 +313,25 @@ void subscriptions_free(struct subscriptions *service);
 struct committed_offset *offset_find(struct group *group, struct wire_str topic, int32_t partition);
 struct committed_offset *offset_get_or_create(struct group *group, struct wire_str topic,
                                               int32_t partition);
-/* Marks the entry as visited by request `serial`, and returns true if it already was. */
+/* Returns true if the request numbered `serial` has already named this partition, and records that
+ * it has. */
 bool offset_mark_visited(struct committed_offset *offset, uint64_t serial);
 void offset_free(struct group *group, struct committed_offset *offset);
-/* Frees an entry that has no value and no commit that could still give it one. */
+/* Frees a partition's offset entry if it has no committed offset and no commit that may still take
+ * effect. */
 void offset_free_if_unused(struct group *group, struct committed_offset *offset);
-/* True while a commit is being replicated or belongs to an open transaction. */
+/* Returns true while an offset commit for the partition is being replicated or belongs to an open
+ * transaction. */
 bool offset_is_unstable(const struct committed_offset *offset);
 /* Copies `from` with its metadata, and frees the previous metadata of `to`. */
 void offset_value_copy(struct offset_value *to, const struct offset_value *from);
-/* Applies a copy of a non-transactional commit, which supersedes all earlier commits. */
+/* Sets the committed offset to a copy of `value`, a non-transactional commit, and discards older
+ * commits from open transactions. */
 void offset_set(struct committed_offset *offset, const struct offset_value *value);
 void group_offset_commit(struct groups *service, struct group_call *call);
 void group_offset_delete(struct groups *service, struct group_call *call);
-/* Deletes an empty group and its offsets. `removals` and `error` are as in group_store_removal. */
+/* Deletes an empty group and its offsets by writing tombstones. `removals` delays the response
+ * until they are committed, and a failure is stored in *error. */
 void group_remove(struct group *group, struct group_removals *removals, int16_t *error);
 void group_offset_fetch(struct groups *service, struct group_call *call);
 /* Deletes loaded offsets of deleted or recreated topics. Such offsets remain if no coordinator
@@ -310,12 +343,14 @@ void group_list(struct groups *service, struct group_call *call);
 void group_describe(struct groups *service, struct group_call *call);
 void group_delete(struct groups *service, struct group_call *call);
 
-/* Holds a copy of `value` until the producer's transaction marker. */
+/* Records a transactional offset commit. A copy of `value` stays pending until the producer's
+ * commit or abort marker is replayed. */
 void txn_offsets_add(struct group *group, struct committed_offset *offset, int64_t producer_id,
                      const struct offset_value *value);
-/* Replays a marker. Does nothing if the producer has no commits. */
+/* Replays a transaction marker: applies the producer's pending offset commits if `committed` is
+ * true, and discards them otherwise. */
 void txn_offsets_complete(struct group_shard *shard, int64_t producer_id, bool committed);
-/* Discards the partition's commits in all open transactions. */
+/* Discards all pending transactional offset commits for this partition. */
 void txn_offsets_discard(struct committed_offset *offset);
 /* Logs a warning for each transaction that is still open after loading. */
 void txn_offsets_warn_open(const struct group_shard *shard);

@@ -104,12 +104,15 @@ struct commit_entry {
     char *topic;
     int32_t partition;
     struct offset_value value;
-    uint64_t serial; /* Identifies the committed_offset entry to update. */
-    int16_t *error;  /* Points into the response; invalid once the call is cancelled. */
+    uint64_t serial; /* The unique ID of the committed_offset entry that this commit updates. */
+    /* The partition's error code in the OffsetCommit response; invalid once the request is
+     * cancelled. */
+    int16_t *error;
 };
 
 struct commit {
-    struct group_call *call; /* NULL once the client has disconnected. */
+    /* The OffsetCommit request, or NULL once its client has disconnected. */
+    struct group_call *call;
     struct commit_entry *entries;
     int count;
 };
@@ -156,7 +159,7 @@ static void on_commit_stored(struct group_write *write, int16_t error)
             *entry->error = commit_error(error);
         }
         if (group == NULL) {
-            continue; /* The group was deleted, and its tombstones follow this record. */
+            continue; /* The group was deleted while this commit was being written. */
         }
         struct committed_offset *offset =
             offset_find(group, wire_str(entry->topic), entry->partition);
@@ -180,7 +183,8 @@ static void on_commit_stored(struct group_write *write, int16_t error)
     }
 }
 
-/* Kafka's ClassicGroup.validateOffsetCommit. */
+/* Checks the member ID and generation of an OffsetCommit request and returns a Kafka error code.
+ * Source: Kafka's ClassicGroup.validateOffsetCommit. */
 static int16_t check_commit(struct group *group, const struct group_call *call)
 {
     const struct offset_commit_request *request = call->request;
@@ -289,7 +293,8 @@ static void add_entry(struct groups *service, struct commit *commit,
     entry->value.topic_id = topic->id;
 }
 
-/* Collects the offsets to store. An unknown partition is reported in place of a group error. */
+/* Collects the valid offsets of an OffsetCommit request. An unknown topic or partition gets its own
+ * error code, even if the request also failed at group level. */
 static struct commit *collect_commit(struct groups *service, struct group_call *call)
 {
     const struct offset_commit_request *request = call->request;
@@ -564,8 +569,9 @@ void groups_topics_deleted(struct groups *groups, const char *const *topics, int
     mem_free(sorted);
 }
 
-/* Deletes the offsets of deleted or recreated topics. The image made this broker the leader, so it
- * is newer than every loaded commit. */
+/* Deletes the group's offsets for topics that were deleted or recreated. The metadata image is
+ * recent enough to decide this: it made this broker the coordinator, so it is newer than every
+ * loaded commit. */
 static void remove_unknown(struct group *group)
 {
     const struct image *image = group->shard->service->image;

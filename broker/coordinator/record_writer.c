@@ -98,7 +98,7 @@ void group_store_state(struct group *group, void (*done)(struct group_write *, i
     group_record_free(&record);
 }
 
-/* Returns how many of the leading records go into one batch; at least 1. */
+/* Returns how many records from the start of `records` go into one batch; at least 1. */
 static int batch_record_count(const struct group_record *records, size_t count)
 {
     size_t bytes = 0;
@@ -111,12 +111,13 @@ static int batch_record_count(const struct group_record *records, size_t count)
 }
 
 struct group_removals {
-    struct group_call *call; /* NULL once the client has disconnected. */
+    struct group_call *call; /* The delete request, or NULL once its client has disconnected. */
     int waiting;
 };
 
 struct removal_batch {
-    struct group_removals *removals; /* NULL if no request waits for the batch. */
+    /* The request that waits for this batch of tombstones, or NULL if there is none. */
+    struct group_removals *removals;
     int16_t *error;
 };
 

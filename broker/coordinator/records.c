@@ -7,11 +7,13 @@
 #include "common/base/mem.h"
 
 enum {
-    KIND_OFFSET_OLD = 0, /* Written before Kafka 0.9, with the same key layout. */
+    /* The offset commit key type used before Kafka 0.9. Its layout is that of KIND_OFFSET. */
+    KIND_OFFSET_OLD = 0,
     KIND_OFFSET = 1,
     KIND_GROUP = 2,
-    EXPIRING_OFFSET_VERSION = 1, /* The only version with an expiry timestamp. */
-    OFFSET_VALUE_VERSION = 4,    /* Adds the topic ID; Kafka can read it since 3.5. */
+    EXPIRING_OFFSET_VERSION = 1, /* The only OffsetCommitValue version with an expiry timestamp. */
+    /* OffsetCommitValue v4 carries the topic ID. Kafka 3.5 and later can read it. */
+    OFFSET_VALUE_VERSION = 4,
     GROUP_VALUE_VERSION = 3
 };
 
@@ -203,8 +205,9 @@ static void load_group(struct group *group, const struct group_metadata_value *f
     }
 }
 
-/* Offsets have their own tombstones and outlive this one: Kafka also writes it when it converts a
- * classic group to the consumer protocol (KIP-848). */
+/* Replays a group metadata tombstone. The group's offsets are kept, because they have their own
+ * tombstones and Kafka also writes this record when it converts a classic group to the consumer
+ * protocol (KIP-848). */
 static void apply_group_tombstone(struct group *group, struct arena *arena)
 {
     struct group_metadata_value empty = {

@@ -19,7 +19,8 @@ struct group_load {
     struct group_shard *shard;
     struct env_timer retry;
     struct env_post resume;
-    struct replica_watch watch; /* Waits for pending writes, then for the high watermark. */
+    /* Resumes the load when the log end offset or the high watermark advances. */
+    struct replica_watch watch;
     int64_t next;
     int64_t end;
     int64_t records;
@@ -49,7 +50,7 @@ static void finish_load(struct group_load *load)
     txn_offsets_warn_open(shard);
 }
 
-/* Returns false if the record is malformed. */
+/* Replays one __consumer_offsets record or transaction marker. Returns false if it is malformed. */
 static bool apply_record(struct group_shard *shard, const struct batch *batch,
                          const struct record *record)
 {
@@ -117,7 +118,8 @@ static void on_read(struct log_read *read)
 {
     struct group_load *load = CONTAINER_OF(read, struct group_load, read);
     load->reading = false;
-    env_file_unref(read->file); /* Only the in-memory bytes are needed. */
+    /* Release the segment file; the loader uses only the bytes read into memory. */
+    env_file_unref(read->file);
     read->file = NULL;
     struct env *env = load->shard->service->env;
     if (read->error != ERR_NONE) {
@@ -134,7 +136,8 @@ static void on_read(struct log_read *read)
     }
     buf_unref(read->bytes);
     read->bytes = NULL;
-    /* A read that makes no progress means that no records remain below the limit. */
+    /* If the read made no progress, no records remain below limit_offset, so skip to that
+     * offset. */
     load->next = read->next_offset > load->next ? read->next_offset : read->limit_offset;
     env_post(env, &load->resume);
 }

@@ -9,10 +9,11 @@
 #include "common/base/mem.h"
 
 struct subscribed_topic {
-    UT_hash_handle hh; /* The key points into the member's metadata. */
+    UT_hash_handle hh; /* Keyed by the topic name, which points into a member's subscription. */
 };
 
-/* Returns false if the metadata is not a valid subscription. */
+/* Adds the topics of one member's subscription to `set`. Returns false if the subscription cannot
+ * be parsed. */
 static bool add_topics(struct subscriptions *set, const struct member_protocol *protocol)
 {
     size_t size = (size_t)protocol->metadata_size;

@@ -9,10 +9,10 @@
 #include "broker/coordinator/group_internal.h"
 #include "common/base/mem.h"
 
-/* A producer's open transaction. It is freed with its last commit. */
+/* A producer's open transaction. It is freed when it has no pending offset commits left. */
 struct open_txn {
     int64_t producer_id;
-    struct list commits; /* txn_commit.txn_node, in log order */
+    struct list commits; /* The transaction's offset commits, in log order. */
     UT_hash_handle hh;
 };
 

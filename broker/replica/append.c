@@ -11,8 +11,9 @@ static bool reject_append(struct replica_append *append, int16_t error, const ch
     return true;
 }
 
-/* Inserts the append in wait_offset order. The search starts at the tail, because only a duplicate
- * of an older batch belongs anywhere else. */
+/* Adds the append to the list of appends that wait to be acknowledged, which is sorted by offset.
+ * The search starts at the tail, because only a producer's retry of an older batch sorts
+ * earlier. */
 static void delay_append(struct replica *replica, struct replica_append *append)
 {
     struct list *before = &replica->appends;
@@ -26,7 +27,8 @@ static void delay_append(struct replica *replica, struct replica_append *append)
     list_push(before, &append->node);
 }
 
-/* Initializes the result. Returns KAFKA_NONE if this broker can accept appends. */
+/* Resets the result fields of `append`. Returns KAFKA_NONE if this broker leads the partition and
+ * can accept appends, or else the Kafka error code. */
 static int16_t init_append(struct replica *replica, struct replica_append *append)
 {
     ASSERT(append->done != NULL);
@@ -71,7 +73,8 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     append->wait_high_watermark = acks == -1;
     delay_append(replica, append);
     if (result.duplicate) {
-        /* The original batch may already be on disk, so no log event would complete this append. */
+        /* The batch is a duplicate and the original may already be on disk. No write completion
+         * would then acknowledge it, so schedule a check. */
         env_post(replica->manager->env, &replica->advance_post);
     }
     return false;
@@ -119,7 +122,8 @@ static bool awaits_replication(const struct replica_append *append)
 static void reject_delayed(struct replica *replica, bool (*matches)(const struct replica_append *),
                            int16_t error, const char *message)
 {
-    /* Collect the appends first, because one callback may cancel another append. */
+    /* Move the appends to a local list before running their callbacks, because a callback may
+     * cancel another append. */
     struct list rejected;
     list_init(&rejected);
     LIST_FOREACH(node, &replica->appends) {

@@ -20,7 +20,9 @@ static void reload_config(struct replica *replica, struct config_cache *cache)
     if (replica->state == REPLICA_ONLINE) {
         log_configure(replica->log, &replica->settings.log);
         if (replica->following.fetcher != NULL) {
-            follower_stop(replica); /* A change of flush.messages selects another fetcher. */
+            /* Restart fetching, because topics with flush.messages=1 use a separate fetcher and
+             * that config may have changed. */
+            follower_stop(replica);
             follower_start(replica);
         }
     }

@@ -16,7 +16,9 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset)
     if (replica->settings.log.compacted && !replica->settings.log.cleanup_delete) {
         return KAFKA_POLICY_VIOLATION;
     }
-    replica_clamp_high_watermark(replica); /* A truncation may just have completed. */
+    /* A log truncation may just have completed and left the high watermark above the log end
+     * offset. */
+    replica_clamp_high_watermark(replica);
     if (*offset == REPLICA_HIGH_WATERMARK) {
         *offset = replica->high_watermark;
     }

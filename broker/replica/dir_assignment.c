@@ -231,8 +231,8 @@ static struct uuid offline_dir_id(const struct replica_manager *manager)
     return offline == 1 && !uuid_is_zero(only) ? *only : uuid_from_number(DIRECTORY_LOST);
 }
 
-/* Computes the directory ID that the metadata should hold. Returns false if there is nothing to
- * report. */
+/* Sets *directory to the log directory ID that the controller should record for this replica.
+ * Returns false if the replica's state gives nothing to report, for example while it is opening. */
 static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
 {
     if (replica->state == REPLICA_ONLINE) {
@@ -270,7 +270,9 @@ bool dir_assignment_apply(struct replica *replica, const struct image_partition 
                      online_by_id(replica->manager, &replica->assigned_dir) == NULL;
     if (changed || partition->leader_epoch != replica->leader_epoch) {
         replica->assigned_dir = *assigned;
-        replica->reported_dir = uuid_from_number(DIRECTORY_MIGRATING); /* Nothing reported yet. */
+        /* DIRECTORY_MIGRATING is a placeholder for "no directory reported to the controller
+         * yet". */
+        replica->reported_dir = uuid_from_number(DIRECTORY_MIGRATING);
     }
     dir_assignment_update(replica);
     return changed && data_lost && partition->leader == replica->manager->config.broker_id;
@@ -319,7 +321,8 @@ void replicas_assignment_reported(struct replica_manager *manager,
     if (accepted) {
         replica->reported_dir = assignment->directory;
     } else if (!list_empty(&replica->misplaced)) {
-        list_remove(&replica->misplaced); /* Retry after the other pending assignments. */
+        /* Move the rejected directory assignment to the back of the queue for a retry. */
+        list_remove(&replica->misplaced);
         list_push(&manager->misplaced, &replica->misplaced);
     }
     dir_assignment_update(replica);
@@ -442,7 +445,9 @@ void replica_try_recover(struct replica *replica, const struct image_partition *
     if (replica->state != REPLICA_FAILED) {
         return;
     }
-    /* The log directory may have failed after the replica went offline for another reason. */
+    /* If the replica may restart empty and its log directory has failed, it must use another
+     * directory. Check the directory itself, because it may have failed after the replica went
+     * offline. */
     bool elsewhere = allow_empty && replica->dir != NULL && log_dir_failed(replica->dir);
     if (replica->failure == FAILURE_NO_DIRECTORY || (elsewhere && replica->log == NULL)) {
         replica_assign_dir(replica, partition, allow_empty);
@@ -456,7 +461,8 @@ void replica_try_recover(struct replica *replica, const struct image_partition *
 
 void replica_handle_open_failure(struct replica *replica, const struct image_partition *partition)
 {
-    /* Recreate only once; a second attempt would fail the same way. */
+    /* Recreate the replica only once. If an empty log also fails to open, another attempt would not
+     * help. */
     bool first_failure = replica->recreate_count == 0;
     if (first_failure && replica->failure == FAILURE_UNREADABLE && partition != NULL) {
         replica_try_recover(replica, partition, false);

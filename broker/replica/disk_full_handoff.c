@@ -13,12 +13,15 @@
 #include "common/wire/kafka_error.h"
 
 enum {
-    INITIAL_DELAY_MS = 2000,      /* Gives retention a chance to free space first. */
-    DOUBLINGS_MAX = 5,            /* Limits the retry delay to about a minute. */
+    /* The wait before leadership is handed off, which gives retention a chance to free disk
+     * space. */
+    INITIAL_DELAY_MS = 2000,
+    DOUBLINGS_MAX = 5, /* The retry delay doubles at most this often, to about a minute. */
     DESCRIBE_LOG_DIRS_VERSION = 4 /* The first version that reports free space. */
 };
 
-/* The free space that a new leader needs, capped at a sixteenth of its volume. */
+/* The free disk space that a follower needs to take over as leader. On a small volume, a sixteenth
+ * of the volume's size is enough. */
 static const int64_t MIN_FREE_BYTES = INT64_C(64) << 20;
 
 static bool is_ready_for_handoff(const struct replica *replica)
@@ -27,7 +30,8 @@ static bool is_ready_for_handoff(const struct replica *replica)
            log_dir_full(replica->dir) && replica->isr.change == ISR_STEADY;
 }
 
-/* ISR membership is not enough, because a lagging member may lack acks=1 records. */
+/* Returns true if follower `id` can take over as leader without losing records. It must have the
+ * whole log, because a lagging ISR member may lack acks=1 records. */
 static bool could_lead(const struct replica *replica, int32_t id)
 {
     const struct follower *follower = followers_find(replica, id);
@@ -35,7 +39,8 @@ static bool could_lead(const struct replica *replica, int32_t id)
            follower->end >= log_end(replica->log);
 }
 
-/* Returns the next candidate in broker ID order, or -1 at the end of the round. */
+/* Returns the next broker, in ID order, that could take over a partition from the full disk.
+ * Returns -1 once all such brokers have been tried. */
 static int32_t next_candidate(const struct replica_manager *manager)
 {
     int32_t next = -1;
@@ -169,7 +174,8 @@ void handoff_request(struct replica *replica)
     if (replica->manager->config.transport == NULL || replica->manager->closed != NULL) {
         return;
     }
-    /* A newly affected partition resets the backoff. */
+    /* When the full disk first affects a partition, reset the retry backoff so that its leadership
+     * moves promptly. */
     bool reset_backoff = !replica->needs_handoff && handoff->rounds > 0;
     replica->needs_handoff = true;
     handoff->rounds = reset_backoff ? 0 : handoff->rounds;

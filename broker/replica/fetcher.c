@@ -32,22 +32,25 @@ struct fetcher {
     struct list node; /* Entry in manager->fetchers. */
     int32_t source;
     enum replica_channel channel;
-    struct list members; /* The partitions, in fetch order (following.node). */
+    /* The partitions that this fetcher replicates, in the order in which it requests them. */
+    struct list members;
     int32_t member_count;
     int32_t writing_count; /* The number of partitions with unfinished disk writes. */
     /* Fetch session state. */
     int32_t session_id;
-    int32_t session_epoch;  /* The epoch of the next request; 0 means a full fetch. */
-    int32_t session_count;  /* The number of partitions in the session. */
-    struct list pending;    /* Partitions that the next request must re-examine. */
+    int32_t session_epoch; /* The epoch of the next request; 0 means a full fetch. */
+    int32_t session_count; /* The number of partitions in the session. */
+    /* Partitions whose fetch position may have changed since the last Fetch request. */
+    struct list pending;
     struct bytes forgotten; /* Array of replica_key to remove from the leader's session. */
     bool sent;
     struct replica_call call;
-    struct arena arena; /* Holds the in-flight request. */
+    struct arena arena; /* Owns the memory of the in-flight Fetch request. */
     int32_t failures;
     int64_t retry_at_ms;
     struct env_timer timer;
-    /* Cancels the in-flight fetch when it lacks a partition that is now ready. */
+    /* Cancels and resends the in-flight Fetch request when a partition that it does not include
+     * becomes ready to fetch. */
     struct env_timer restart_timer;
     int32_t restarts; /* Consecutive fetches cancelled by restart_timer. */
     struct env_post send_post;
@@ -69,7 +72,9 @@ static void handle_partition(struct fetcher *fetcher, const struct uuid *topic_i
     struct replica *replica = replicas_find(fetcher->manager, topic_id, part->partition_index);
     if (replica == NULL || replica->following.fetcher != fetcher ||
         !replica->following.in_session) {
-        return; /* The partition left or rejoined after the request was sent. */
+        /* The partition left or rejoined the fetch session after the request was sent, so its data
+         * is stale. */
+        return;
     }
     fetcher_mark_changed(replica);
     if (follower_handle_response(replica, part, frame) && replica->following.fetcher == fetcher) {
@@ -193,8 +198,8 @@ static void leave_session(struct fetcher *fetcher, struct replica *replica)
     }
 }
 
-/* Takes a re-added partition off the forgotten list, because the leader applies removals after
- * additions. */
+/* Removes a partition that rejoins the fetch session from the list of forgotten partitions. The
+ * leader applies removals after additions, so it would otherwise drop the partition. */
 static void remove_from_forgotten(struct fetcher *fetcher, const struct replica_key *key)
 {
     struct replica_key *keys = (struct replica_key *)(void *)fetcher->forgotten.data;
@@ -221,8 +226,9 @@ static void begin_session(struct fetcher *fetcher)
     fetcher->forgotten.size = 0;
 }
 
-/* Adds the pending partitions that are ready and have changed. Adjacent partitions of a topic share
- * one entry. Lowers *wake_ms to the time when the next backoff ends. */
+/* Adds to `request` the partitions that are ready to fetch and whose fetch position has changed.
+ * Adjacent partitions of a topic share one topic entry. Lowers *wake_ms to the earliest time at
+ * which a partition's retry backoff ends. */
 static void add_partitions(struct fetcher *fetcher, struct fetch_request *request, int64_t *wake_ms)
 {
     int64_t now = env_now_ms(fetcher->manager->env);
@@ -265,7 +271,8 @@ static void add_partitions(struct fetcher *fetcher, struct fetch_request *reques
     }
 }
 
-/* Removals are sent only once; if the request is lost, the next one is a full fetch. */
+/* Fills the request's forgotten_topics_data with the partitions that left the fetch session. Each
+ * is sent only once, because a lost request is followed by a full fetch. */
 static void add_forgotten(struct fetcher *fetcher, struct fetch_request *request)
 {
     const struct replica_key *keys = (const void *)fetcher->forgotten.data;
@@ -333,7 +340,9 @@ static void cancel_fetch(struct fetcher *fetcher)
     const struct replica_transport *transport = fetcher->manager->config.transport;
     ASSERT(fetcher->sent);
     fetcher->sent = false;
-    fetcher->session_epoch = 0; /* The leader may or may not have seen the cancelled request. */
+    /* Start a new fetch session, because the leader may or may not have seen the cancelled
+     * request. */
+    fetcher->session_epoch = 0;
     transport->cancel(transport->ctx, &fetcher->call);
     env_timer_cancel(fetcher->manager->env, &fetcher->restart_timer);
 }

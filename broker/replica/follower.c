@@ -18,7 +18,7 @@
 
 enum { LATEST = -1, EARLIEST = -2 }; /* Special ListOffsets timestamps. */
 enum { PAUSE_MS = 500 };             /* The fetch delay while throttled or out of disk space. */
-enum { PROBE_MIN_VERSION = 4 /* adds the leader epoch */, PROBE_MAX_VERSION = 9 };
+enum { PROBE_MIN_VERSION = 4 /* ListOffsets v4 adds the leader epoch. */, PROBE_MAX_VERSION = 9 };
 
 /* A ListOffsets lookup of the leader's log end offset and then its log start offset. */
 struct probe {
@@ -27,7 +27,7 @@ struct probe {
     struct list_offsets_request request;
     struct list_offsets_request_topic topic;
     struct list_offsets_request_partition partition;
-    int64_t leader_end; /* -1 until the first response arrives. */
+    int64_t leader_end; /* The leader's log end offset; -1 until ListOffsets has returned it. */
 };
 
 static bool writes_finished(const struct replica *replica)
@@ -272,7 +272,7 @@ static void align_start_with_batch(struct replica *replica, const struct wire_re
     }
 }
 
-/* Returns true if at least one batch was appended. */
+/* Appends the fetched batches to the follower's log. Returns true if at least one was appended. */
 static bool append_records(struct replica *replica, const struct wire_records *records,
                            struct buf *frame)
 {
@@ -306,8 +306,9 @@ static void handle_error(struct replica *replica, int16_t error)
     back_off(replica, kafka_error_name(error));
 }
 
-/* A partition that is still below the leader's high watermark after a large response uses the
- * catch-up fetcher until it reaches that offset. ISR members are never below it. */
+/* Moves a partition that is far behind to a separate catch-up fetcher, and back once it reaches the
+ * leader's high watermark. A partition is far behind if it is still below that offset after a large
+ * Fetch response, which never applies to an ISR member. */
 static void update_catch_up(struct replica *replica, int32_t received)
 {
     struct following *following = &replica->following;
@@ -375,7 +376,8 @@ void follower_advance(struct replica *replica)
     }
     update_writing(replica);
     if (!following->in_session && writes_finished(replica)) {
-        fetcher_wake(following->fetcher); /* A write blocked by a full disk may have finished. */
+        /* Resume fetching, because a write that a full disk had blocked may have finished. */
+        fetcher_wake(following->fetcher);
     }
 }
 

@@ -226,7 +226,8 @@ static bool validate_fetch(const struct replica *replica, struct replica_fetch *
            reject_fetch(fetch, KAFKA_OFFSET_OUT_OF_RANGE);
 }
 
-/* Detects a fetch that the follower sent before it restarted. */
+/* Returns true if the fetch carries an older broker epoch than the follower's registration, which
+ * means that the follower sent it before it restarted. */
 static bool has_stale_broker_epoch(const struct replica *replica, const struct replica_fetch *fetch)
 {
     const struct image_broker *broker = replicas_broker(replica->manager, fetch->replica_id);
@@ -258,7 +259,8 @@ static void fill_offsets(const struct replica *replica, struct replica_fetch *fe
     fetch->high_watermark = high_watermark;
     fetch->leader_log_start_offset = log_start(replica->log);
     fetch->limit_offset = log_end(replica->log);
-    /* If records are about to be written, the new high watermark is sent along with them. */
+    /* Respond early to deliver a new high watermark only if no records are waiting to be written.
+     * Otherwise the high watermark is sent together with those records. */
     fetch->offsets_changed = high_watermark > fetch->known_high_watermark &&
                              fetch->fetch_offset > fetch->known_high_watermark &&
                              fetch->fetch_offset >= log_assigned_end(replica->log);
@@ -275,7 +277,8 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     fetch->leader_log_start_offset = -1;
     fetch->offsets_changed = false;
     fetch->needs_recheck = false;
-    /* Skip the isolation check that clients get: a follower's fetch is what ends the isolation. */
+    /* Pass need_leader=false, so that a leader that has lost contact with the controller still
+     * accepts follower fetches. Such a fetch shows that it is still the leader. */
     fetch->error = replica_check(replica, fetch->current_leader_epoch, false);
     if (fetch->error == KAFKA_NONE && !replica->leading) {
         fetch->error = KAFKA_NOT_LEADER_OR_FOLLOWER;

@@ -19,7 +19,7 @@
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
-enum { ALTER_VERSION = 3 /* adds broker epochs (KIP-903) */ };
+enum { ALTER_VERSION = 3 /* AlterPartition v3 adds broker epochs (KIP-903). */ };
 
 bool isr_has(const struct replica *replica, int32_t id)
 {
@@ -72,7 +72,8 @@ static bool has_online_dir(const struct replica *replica, const struct image_bro
             return image_has_directory(broker, &partition->directories[i]);
         }
     }
-    return true; /* The assignment is unknown, so the controller decides. */
+    /* The follower's log directory is unknown, so leave the check to the controller. */
+    return true;
 }
 
 bool isr_eligible(const struct replica *replica, const struct follower *follower)
@@ -134,7 +135,8 @@ void isr_propose_handoff(struct replica *replica, int32_t successor)
     propose_change(replica, ISR_SHRINKING, ids, count);
 }
 
-/* One slow broker can leave thousands of ISRs in one check. Only the first few are warnings. */
+/* One slow broker can drop out of thousands of ISRs at once. Only this many ISR shrinks per check
+ * are logged at WARN, and the rest at INFO. */
 enum { SHRINK_WARNINGS_MAX = 10 };
 
 static void maybe_shrink(struct replica *replica, int *logged)
@@ -203,13 +205,14 @@ static void handle_success(struct replica *replica,
     env_post(replica->manager->env, &replica->advance_post);
 }
 
-/* Handles one partition of the response. Returns true if the change must be retried. */
+/* Handles one partition of an AlterPartition response. Returns true if its ISR change must be
+ * retried. */
 static bool handle_partition(struct replica_manager *manager, const struct uuid *topic_id,
                              const struct alter_partition_response_partition *part)
 {
     struct replica *replica = replicas_find(manager, topic_id, part->partition_index);
     if (replica == NULL || replica->isr.round != manager->isr_sender.round) {
-        return false; /* A metadata update has already resolved the change. */
+        return false; /* A metadata update has already superseded this ISR change. */
     }
     replica->isr.round = 0;
     list_remove(&replica->isr.queue);
@@ -245,7 +248,8 @@ static bool handle_partition(struct replica_manager *manager, const struct uuid 
     }
 }
 
-/* Requeues the changes that the response did not cover. Returns true if there were any. */
+/* Requeues the ISR changes that the AlterPartition response did not cover. Returns true if there
+ * were any. */
 static bool requeue_remaining(struct replica_manager *manager)
 {
     bool any = !list_empty(&manager->isr_sender.sent_changes);

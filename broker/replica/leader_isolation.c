@@ -107,7 +107,8 @@ void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, i
     }
     if (isolation->detected_ms >= 0) {
         logger_info(env_logger(manager->env),
-                    "the controller is reachable again; leader isolation has ended");
+                    "the controller is reachable again; this broker accepts acks=all requests for "
+                    "the partitions that it leads");
     }
     isolation->detected_ms = -1;
     isolation->stale_before_ms = -1;
@@ -137,8 +138,9 @@ void replicas_resign_all(struct replica_manager *manager)
     }
 }
 
-/* Skips the lookup if no leader is isolated or has resigned, because a Metadata request calls this
- * for every partition. */
+/* Like replicas_find, but returns NULL without a lookup unless this broker has lost contact with
+ * the cluster or has resigned a leadership. The shortcut matters because a Metadata request calls
+ * this for every partition. */
 static const struct replica *find_if_any_isolated(struct replica_manager *manager,
                                                   const struct uuid *topic_id, int32_t partition)
 {

@@ -52,7 +52,8 @@ struct replicas_config {
      * the next epoch, because another broker may have led in between. */
     void (*became_leader)(void *ctx, struct replica *replica);
     void (*lost_leadership)(void *ctx, const char *topic, int32_t partition);
-    /* Called whenever the last pending log open succeeds or fails. May be NULL. */
+    /* Called whenever all partition logs that were being opened have either opened or failed. May
+     * be NULL. */
     void (*logs_opened)(void *ctx);
     void *ctx;
     /* Called when a replica goes offline or is not in the log directory that the metadata assigns
@@ -108,8 +109,9 @@ size_t replicas_misplaced(struct replica_manager *manager, size_t max,
  * pending and moves to the back of the queue. */
 void replicas_assignment_reported(struct replica_manager *manager,
                                   const struct replica_dir_assignment *assignment, bool accepted);
-/* Sets the log directory in which a future replica will be created (AlterReplicaLogDirs). The
- * preference lasts until the replica is created or the topic is deleted. */
+/* Sets the log directory for a replica that does not exist on this broker yet
+ * (AlterReplicaLogDirs). The preference lasts until the replica is created or the topic is
+ * deleted. */
 void replicas_set_preferred_dir(struct replica_manager *manager, const struct uuid *topic_id,
                                 int32_t partition, struct log_dir *dir);
 /* Renames partition directories that belong to none of this broker's replicas to "-stray". Call it
@@ -121,7 +123,8 @@ int32_t replica_partition(const struct replica *replica);
 const struct uuid *replica_topic_id(const struct replica *replica);
 /* Returns the log, or NULL while the replica is opening, offline or closing. */
 struct log *replica_log(const struct replica *replica);
-struct log_dir *replica_dir(const struct replica *replica); /* NULL if no directory is assigned. */
+/* Returns the replica's log directory, or NULL if none is assigned. */
+struct log_dir *replica_dir(const struct replica *replica);
 /* Returns how often the replica was recreated empty because it was unreadable. Each time, it loses
  * its records and its high watermark. */
 int32_t replica_recreate_count(const struct replica *replica);
@@ -236,8 +239,10 @@ struct session_clock {
 };
 
 struct session_clock *session_clock_new(void);
-void session_clock_unref(struct session_clock *clock); /* Accepts NULL. */
-/* Detaches a partition that was removed from the fetch session. */
+/* Releases one reference to `clock`, which may be NULL. */
+void session_clock_unref(struct session_clock *clock);
+/* Called when the partition is removed from a follower's fetch session, so that later requests in
+ * that session no longer keep the follower in the partition's ISR. */
 void replica_detach_session(struct replica *replica, const struct session_clock *clock);
 
 /* One partition of a follower's Fetch request. The caller zero-initializes it and keeps it for as
@@ -252,18 +257,25 @@ struct replica_fetch {
     int64_t log_start_offset;
     int64_t known_high_watermark; /* HighWatermark of Fetch v18, or INT64_MAX if absent. */
     int64_t known_log_start;      /* Last log start offset sent in this session, or INT64_MAX. */
-    struct session_clock *clock;  /* NULL if there is no fetch session. */
+    /* The last-request time of the follower's fetch session, or NULL if the request has no
+     * session. */
+    struct session_clock *clock;
     /* Outputs. The high watermark and log start offset are -1 after a leadership or epoch error. */
     int16_t error;
-    int32_t diverging_epoch; /* Where the logs diverge; both fields are -1 if they do not. */
+    /* The leader epoch and end offset at which the follower's log diverges, or -1 if it does
+     * not. */
+    int32_t diverging_epoch;
     int64_t diverging_end_offset;
     int64_t high_watermark;
     int64_t leader_log_start_offset;
     int64_t limit_offset; /* Records in [fetch_offset, limit_offset) may be sent. */
     bool offsets_changed; /* The high watermark or log start offset moved, so respond even without
                              records. */
-    bool throttled; /* The caller must report the bytes sent to replicas_charge_leader_quota. */
-    /* The follower is outside the ISR, so the session's next request must check it again. */
+    /* True if the leader replication throttle applies. The caller must then pass the number of
+     * bytes sent to replicas_charge_leader_quota. */
+    bool throttled;
+    /* True if the follower is outside the ISR. Its next incremental fetch must then evaluate this
+     * partition even if it is unchanged, so that the follower can rejoin the ISR. */
     bool needs_recheck;
     /* Private to the replica module. */
     bool recorded;

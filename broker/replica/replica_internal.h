@@ -29,18 +29,23 @@ enum replica_failure {
 enum { THROTTLE_SAMPLES = 11 };
 
 struct replica_throttle {
-    int64_t rate; /* Bytes per second; INT64_MAX means unlimited. */
+    int64_t rate; /* The replication quota in bytes per second; INT64_MAX means unlimited. */
     int64_t second;
     int64_t bytes[THROTTLE_SAMPLES];
 };
 
 /* The state of this broker's session with the controller (see leader_isolation.c). */
 struct isolation {
-    int64_t expires_ms; /* The session does not expire before this time. */
+    /* The earliest time at which the controller can expire this broker's session. */
+    int64_t expires_ms;
     int64_t session_ms;
-    int64_t stale_before_ms; /* Earlier fetches and heartbeats may be stale; -1 until expiry. */
-    int64_t detected_ms;     /* When the isolation was detected, or -1. */
-    int32_t resigned_count;  /* The number of replicas that have resigned leadership. */
+    /* Follower fetches and heartbeats from before this time are ignored, because they may have been
+     * buffered while the process was paused. -1 until the broker's session expires. */
+    int64_t stale_before_ms;
+    /* When this broker noticed that it had lost contact with both the controller and its followers,
+     * or -1 if it has not. */
+    int64_t detected_ms;
+    int32_t resigned_count; /* The number of replicas that have resigned leadership. */
     struct env_timer timer;
 };
 
@@ -48,23 +53,30 @@ struct replica {
     struct replica_key key;
     char *topic;
     struct replica_manager *manager;
-    struct log_dir *dir; /* NULL if no directory is assigned. */
-    struct log *log;     /* Already set while the log is opening. */
-    bool stray_removed;  /* A deleted topic's directory with the same name has been renamed. */
+    struct log_dir *dir; /* The replica's log directory, or NULL if none is assigned. */
+    /* The partition's log. The pointer is set as soon as the log starts opening. */
+    struct log *log;
+    /* True once a directory left by a deleted topic of the same name has been renamed to
+     * "-stray". */
+    bool stray_removed;
     /* Why the directory must be renamed to "-stray" before the log opens, or NULL. */
     const char *stray_reason;
     /* The directory name that this replica waits for while a deleted partition still uses it. Empty
      * otherwise. */
     struct bytes name_awaited;
-    UT_hash_handle hh_name; /* Entry in manager->names_awaited. */
+    /* Entry in the hash table of replicas that wait for their directory name to become free. */
+    UT_hash_handle hh_name;
     enum replica_state state;
     enum replica_failure failure;
     int32_t recreate_count;   /* How often the replica was recreated empty after a failure. */
     struct uuid assigned_dir; /* The log directory ID according to the metadata. */
-    /* A newer directory ID that the controller has accepted, or DIRECTORY_MIGRATING if none. */
+    /* A log directory ID that the controller has accepted for this replica but that is not in the
+     * metadata image yet, or DIRECTORY_MIGRATING if there is none. */
     struct uuid reported_dir;
-    struct list misplaced; /* In manager->misplaced while an assignment must be reported. */
-    bool deleting;         /* The metadata no longer assigns the partition to this broker. */
+    /* Links the replica into manager->misplaced while its log directory still has to be reported to
+     * the controller. */
+    struct list misplaced;
+    bool deleting; /* The metadata no longer assigns the partition to this broker. */
     struct replica_settings settings;
     bool throttled_leader;
     bool throttled_follower;
@@ -75,18 +87,22 @@ struct replica {
     int32_t *replica_ids;
     int32_t replica_count;
     struct isr isr;
-    /* Leader state. */
-    bool leading;       /* This broker has begun its leader epoch in the log. */
-    bool resigned;      /* Leadership was lost, but the metadata does not show it yet. */
-    bool needs_handoff; /* An append was rejected because the disk is full. */
+    /* The following fields are used while this broker leads the partition. */
+    bool leading;  /* This broker has begun its leader epoch in the log. */
+    bool resigned; /* Leadership was lost, but the metadata does not show it yet. */
+    /* True if another broker should take over as leader, because a full disk made this broker
+     * reject an append. */
+    bool needs_handoff;
     int64_t epoch_start;
     struct followers followers;
-    /* Follower state. */
+    /* The fetch state, used while this broker follows the partition. */
     struct following following;
     int64_t high_watermark;
-    struct list appends; /* Waiting replica_append structs, sorted by wait_offset. */
+    /* The appends (struct replica_append) that wait to be acknowledged, in offset order. */
+    struct list appends;
     struct list watches;
-    struct env_post advance_post; /* Deferred call of replica_advance. */
+    /* A deferred callback that updates the high watermark and completes waiting requests. */
+    struct env_post advance_post;
     bool announce_leader;
     struct list removed_node; /* Entry in manager->removed during deletion. */
     UT_hash_handle hh;
@@ -104,9 +120,10 @@ struct replica_manager {
     struct log_dir **dirs;
     int dir_count;
     struct replicas_config config;
-    struct replica *by_key; /* Hash table by topic ID and partition. */
+    struct replica *by_key; /* A hash table keyed by topic ID and partition. */
     struct list removed;    /* Replicas removed from by_key whose logs are still being deleted. */
-    struct image *image;    /* The latest metadata image; NULL if there is no transport. */
+    /* The latest metadata image; NULL if replication is disabled (config.transport is NULL). */
+    struct image *image;
     struct list fetchers;
     int64_t next_fetch_warning_ms; /* Rate limit for per-partition fetch warnings. */
     struct isr_sender isr_sender;
@@ -115,14 +132,16 @@ struct replica_manager {
     struct replica_throttle follower_throttle;
     struct isolation isolation;
     int opening;
-    struct replica *names_awaited; /* Hash table by replica.name_awaited. */
+    /* Replicas that wait for a deleted partition to free their directory name, keyed by that
+     * name. */
+    struct replica *names_awaited;
     int closing;
     void (*closed)(void *ctx);
     void *closed_ctx;
     struct env_timer maintenance;
     int64_t retention_checked_ms; /* Time of the last retention check, or 0. */
     struct list misplaced;
-    struct dir_preference *dir_preferences; /* Hash table by topic ID and partition. */
+    struct dir_preference *dir_preferences; /* A hash table keyed by topic ID and partition. */
     struct env_post misplaced_post;
     struct env_post opened_post;
     struct env_post closed_post;
@@ -132,19 +151,21 @@ struct replica_manager {
 void replica_open_log(struct replica *replica);
 /* Records that one log open has finished, successfully or not. */
 void replicas_opening_ended(struct replica_manager *manager);
-/* Frees a replica that was deleted while opening and has no log, and counts its open as
- * finished. */
+/* Frees a replica whose partition was deleted before its log could be opened, and decrements the
+ * manager's count of logs that are opening. */
 void replica_discard(struct replica *replica);
 /* Returns a broker's registration, or NULL if it is unknown. */
 const struct image_broker *replicas_broker(const struct replica_manager *manager, int32_t id);
-/* Sends a request with the timeout replica.socket.timeout.ms. */
+/* Sends a request to another broker or to the controller, with replica.socket.timeout.ms as its
+ * timeout. */
 void replicas_send(struct replica_manager *manager, struct replica_call *call);
-/* Calls the lost_leadership callback. */
+/* Notifies the server, through the lost_leadership callback, that this broker no longer leads the
+ * partition. */
 void replica_notify_lost_leadership(const struct replica *replica);
 
 /* Caches the last topic's config, so that consecutive partitions of a topic need one lookup. */
 struct config_cache {
-    const char *topic; /* NULL while the cache is empty. */
+    const char *topic; /* The topic whose config is cached, or NULL if the cache is empty. */
     struct replica_settings settings;
 };
 void replica_load_config(struct replica *replica, const char *topic, struct config_cache *cache);
@@ -169,11 +190,13 @@ bool dir_assignment_apply(struct replica *replica, const struct image_partition 
 /* Re-evaluates whether the replica's log directory must be reported to the controller. */
 void dir_assignment_update(struct replica *replica);
 enum replica_failure replica_classify_failure(const struct replica *replica, enum err error);
-/* Reopens or recreates a failed replica if the new metadata allows it. `allow_empty` is the result
- * of dir_assignment_apply. */
+/* Reopens or recreates a failed replica if the new partition metadata allows it. `allow_empty` is
+ * true if the controller elected this broker although its data is lost, so the log may restart
+ * empty. */
 void replica_try_recover(struct replica *replica, const struct image_partition *partition,
                          bool allow_empty);
-/* Recreates a replica whose log failed to open, if that is safe. `partition` may be NULL. */
+/* Replaces a log that failed to open with an empty one, provided that another broker leads and this
+ * replica is in neither the ISR nor the ELR. `partition` may be NULL. */
 void replica_handle_open_failure(struct replica *replica, const struct image_partition *partition);
 /* Renames the partition directory to "-stray" and opens an empty log. The replica must be in state
  * REPLICA_OPENING, without a log. `reason` must be static, because it is kept for a retry if the
@@ -191,7 +214,9 @@ void isolation_init(struct replica_manager *manager);
 /* Returns true if this leader has lost contact with the controller and all in-sync followers, so it
  * may have been replaced without knowing. */
 bool replica_is_isolated(const struct replica *replica);
-/* Returns true during the first seconds of isolation, when all client requests are rejected. */
+/* Returns true for the first few seconds after this leader loses contact with the controller and
+ * its followers. It rejects client requests during that time, so that clients look for a new
+ * leader. */
 bool replica_redirects_clients(const struct replica *replica);
 
 /* Returns true if a partition that is being deleted still uses this replica's directory name. */
@@ -208,7 +233,8 @@ void replica_begin_role(struct replica *replica);
 void replica_end_role(struct replica *replica);
 /* Resigns leadership before the metadata names the new leader, and fails waiting requests. */
 void replica_resign(struct replica *replica);
-/* Updates the high watermark, completes satisfied appends and fires the watches. */
+/* Updates the high watermark, acknowledges the appends that are now complete, and wakes the
+ * requests that wait on this replica, such as delayed fetches. */
 void replica_advance(struct replica *replica);
 /* Fails every waiting append with `error`. */
 void replica_fail_appends(struct replica *replica, int16_t error);
@@ -223,7 +249,8 @@ bool replica_advance_high_watermark(struct replica *replica);
 void replica_clamp_high_watermark(struct replica *replica);
 /* Returns min.insync.replicas, capped at the replication factor. */
 int32_t replica_min_isr(const struct replica *replica);
-/* Returns true if the topic has flush.messages=1, so records count only once fsynced. */
+/* Returns true if the topic has flush.messages=1, so that records are acknowledged only after they
+ * have been fsynced. */
 bool replica_durable(const struct replica *replica);
 /* Returns this broker's registration epoch, or -1 if it is unknown. */
 int64_t replicas_broker_epoch(const struct replica_manager *manager);

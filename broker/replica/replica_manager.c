@@ -104,8 +104,9 @@ static void schedule_maintenance(struct replica_manager *manager)
                                                                        : MAINTENANCE_INTERVAL_MS);
 }
 
-/* A pending rename to "-stray" is retried first, so that records are never appended to a corrupt
- * log. */
+/* Tries again to open a log that failed for lack of disk space or file descriptors. If its old
+ * directory still has to be renamed to "-stray", that happens first, so that records are never
+ * appended to a corrupt log. */
 static void retry_open(struct replica *replica)
 {
     replica->state = REPLICA_OPENING;
@@ -265,7 +266,7 @@ static void replica_drop(struct replica *replica, int16_t error)
         return;
     }
     if (old_state == REPLICA_OPENING) {
-        return; /* on_opened will delete the log. */
+        return; /* The log is still opening; on_opened will delete it. */
     }
     if (replica->log != NULL) {
         start_delete(replica);
@@ -310,12 +311,14 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
         return;
     }
     if (opened->error == ERR_STALE && !replica->stray_removed && manager->closed == NULL) {
-        replica->stray_removed = true; /* Rename only once, to avoid an endless loop. */
+        /* Rename the old directory to "-stray" only once, to avoid an endless loop. */
+        replica->stray_removed = true;
         replica_rename_to_stray(replica, "it belongs to a deleted topic with the same name");
         return;
     }
     if (opened->error != ERR_NONE) {
-        if (opened->error != ERR_CANCELLED) { /* An open is cancelled only at shutdown. */
+        /* Opening a log is cancelled only at shutdown, which is not worth an error message. */
+        if (opened->error != ERR_CANCELLED) {
             logger_error(env_logger(manager->env), "partition %s-%d is offline: %s", replica->topic,
                          replica->key.partition, opened->text.text);
         }
@@ -327,7 +330,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
         replica_close(replica);
     } else {
         replica->state = REPLICA_ONLINE;
-        /* The config may have changed during the open. */
+        /* The topic config may have changed while the log was opening. */
         log_configure(log, &replica->settings.log);
         replica->high_watermark = log_recovered_high_watermark(log);
         replica_begin_role(replica);
@@ -335,8 +338,8 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
     }
     dir_assignment_update(replica);
     if (replica->state == REPLICA_FAILED && manager->image != NULL && manager->closed == NULL) {
-        /* The loss may have been reported before a restart, so do not wait for a metadata
-         * update. */
+        /* Try to recreate the unreadable replica now. The controller may already know from before a
+         * restart that it is lost, in which case no metadata update would trigger the recovery. */
         replica_handle_open_failure(
             replica,
             image_partition_of(manager->image, &replica->key.topic_id, replica->key.partition));
@@ -429,7 +432,7 @@ void replicas_apply(struct replica_manager *manager, const struct image *image,
         image_free(manager->image);
         manager->image = image_clone(image);
     }
-    /* Apply deletions first, because a recreated topic reuses the directory names. */
+    /* Apply topic deletions first, because a recreated topic reuses the directory names. */
     for (size_t i = 0; i < delta->topic_count; i++) {
         if (delta->topics[i]->deleted) {
             drop_topic(manager, delta->topics[i]);

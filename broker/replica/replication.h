@@ -20,7 +20,8 @@ struct replica;
 struct replica_manager;
 struct fetcher;
 
-/* The broker epoch of a follower that has not fetched yet. -1 means that its fetch had no epoch. */
+/* The placeholder broker epoch of a follower that has not fetched yet. It differs from -1, which
+ * means that the follower's Fetch request carried no broker epoch. */
 enum { EPOCH_UNSEEN = -2 };
 
 /* The leader's view of a follower in the current leader epoch (Kafka's ReplicaState). */
@@ -32,7 +33,8 @@ struct follower {
     int64_t last_fetch_leader_end;
     int64_t last_caught_up_ms;
     int64_t broker_epoch;
-    /* The fetch session's clock while the follower is at the log end offset, otherwise NULL. */
+    /* The time of the latest request in the follower's fetch session. Set only while the follower
+     * is at the log end offset, when every such request shows that it is still caught up. */
     struct session_clock *clock;
 };
 
@@ -41,11 +43,13 @@ struct followers {
     int32_t count;
 };
 
-/* Matches the follower states to the replica list. `keep_progress` is false for a new leader epoch,
- * in which all offsets are unknown and ISR members start out as caught up. */
+/* Rebuilds the leader's per-follower state to match the partition's replica list. Pass
+ * keep_progress=false in a new leader epoch: follower offsets are then unknown, and ISR members
+ * count as caught up. */
 void followers_rebuild(struct replica *replica, bool keep_progress);
 void followers_free(struct followers *followers);
-/* Returns NULL if `id` is this broker or is not in the replica list. */
+/* Returns the leader's state for follower `id`, or NULL if `id` is this broker or is not a
+ * replica. */
 struct follower *followers_find(const struct replica *replica, int32_t id);
 /* Returns the upper bound for the high watermark: the smallest end offset among the ISR and the
  * followers that are about to join it. */
@@ -53,7 +57,8 @@ int64_t followers_min_end(const struct replica *replica);
 bool follower_caught_up(const struct replica *replica, const struct follower *follower);
 /* Returns the time of the follower's last fetch, including incremental fetches of its session. */
 int64_t follower_last_fetch_ms(const struct follower *follower);
-/* Detaches followers from their session clocks once the log has grown past their end offsets. */
+/* Called when the leader's log grows. For followers that are now behind the log end offset, an
+ * empty incremental fetch no longer counts as being caught up. */
 void followers_on_log_growth(struct replica *replica);
 
 enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING };
@@ -61,13 +66,17 @@ enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING };
 struct isr {
     int32_t *ids; /* The ISR that the controller has committed. */
     int32_t count;
-    /* The change proposed to the controller. At most one is pending. */
+    /* The kind of ISR change that has been proposed to the controller. At most one is pending. */
     enum isr_change change;
     int32_t *proposed;
     int32_t proposed_count;
-    bool awaits_metadata; /* The proposal is not retried; a metadata update will resolve it. */
-    uint64_t round;       /* Identifies the in-flight AlterPartition request; 0 if none. */
-    struct list queue;    /* Entry in isr_sender.waiting or isr_sender.sent_changes. */
+    /* True if the proposed ISR change is not resent, because a metadata update will show its
+     * outcome. */
+    bool awaits_metadata;
+    /* The sequence number of the in-flight AlterPartition request that carries this change, or
+     * 0. */
+    uint64_t round;
+    struct list queue; /* Entry in isr_sender.waiting or isr_sender.sent_changes. */
 };
 
 /* Batches ISR changes into one AlterPartition request at a time (Kafka's AlterPartitionManager). */
@@ -100,13 +109,14 @@ void isr_propose_handoff(struct replica *replica, int32_t successor);
 void isr_sender_init(struct replica_manager *manager);
 void isr_sender_stop(struct replica_manager *manager);
 
-/* The search for brokers that can take over leadership while a local disk is full. */
+/* The state of the search for brokers that can take over leadership while a local disk is full. */
 struct handoff {
     struct env_timer timer;
     struct replica_call call;
     struct arena arena;
     bool sent;
-    int32_t candidate; /* The broker queried last in this round, or -1. */
+    /* The broker that was last asked for its free disk space, or -1 between searches. */
+    int32_t candidate;
     int32_t rounds;
 };
 
@@ -121,23 +131,32 @@ bool handoff_blocks_fetch(const struct replica *replica);
 struct probe;
 
 struct following {
-    struct fetcher *fetcher; /* NULL if the replica is not following a leader. */
-    bool behind;             /* The replica is far behind and uses the catch-up fetcher. */
-    struct list node;        /* Entry in fetcher.members. */
-    struct list pending;     /* In fetcher.pending if the next fetch must re-examine it. */
-    bool in_session;         /* The leader's fetch session holds the values in `last_sent`. */
+    /* The fetcher that replicates this partition, or NULL if the replica is not following a
+     * leader. */
+    struct fetcher *fetcher;
+    bool behind;      /* The replica is far behind and uses the catch-up fetcher. */
+    struct list node; /* Entry in the fetcher's list of partitions. */
+    /* Entry in the fetcher's list of partitions whose fetch position may have changed. */
+    struct list pending;
+    /* True if the partition is in the leader's fetch session, with the fetch position in
+     * `last_sent`. */
+    bool in_session;
     struct {
         int64_t offset;
         int64_t log_start;
         int32_t leader_epoch;
         int32_t last_epoch;
     } last_sent;
-    int64_t retry_at_ms;           /* The earliest time of the next fetch. */
-    int32_t failures;              /* Consecutive fetch failures. */
-    bool writing;                  /* Fetched records are still being written or fsynced. */
-    int64_t leader_high_watermark; /* Last value received in this leader epoch, or -1. */
-    int64_t leader_log_start;      /* Last value received in this leader epoch, or -1. */
-    struct probe *probe;           /* The in-flight ListOffsets lookup, or NULL. */
+    int64_t retry_at_ms; /* The earliest time of the next fetch. */
+    int32_t failures;    /* Consecutive fetch failures. */
+    bool writing;        /* Fetched records are still being written or fsynced. */
+    /* As last reported by the leader in the current leader epoch, or -1 before the first Fetch
+     * response. */
+    int64_t leader_high_watermark;
+    /* As last reported by the leader in the current leader epoch, or -1 before the first Fetch
+     * response. */
+    int64_t leader_log_start;
+    struct probe *probe; /* The in-flight ListOffsets lookup, or NULL. */
 };
 
 /* Starts fetching from replica->leader_id. The replica must be online. */
@@ -158,9 +177,11 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
 
 void fetcher_join(struct replica *replica);
 void fetcher_leave(struct replica *replica);
-/* Moves the partition to or from the catch-up fetcher after following.behind has changed. */
+/* Moves the partition to the fetcher reserved for replicas that are far behind, or back to its
+ * normal fetcher, according to following.behind. */
 void fetcher_move(struct replica *replica);
-/* Marks the partition's offsets or readiness as changed, so the next fetch re-examines it. */
+/* Tells the fetcher that the partition's fetch position or backoff has changed, so that the next
+ * incremental Fetch request is updated. */
 void fetcher_mark_changed(struct replica *replica);
 /* Schedules an attempt to send the next Fetch request. */
 void fetcher_wake(struct fetcher *fetcher);

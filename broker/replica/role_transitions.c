@@ -42,7 +42,8 @@ void replica_fire_watches(struct replica *replica)
 static void complete_appends(struct replica *replica)
 {
     int64_t local_end = replica_local_end(replica);
-    /* Collect the appends first, because one callback may cancel another append. */
+    /* Move the appends to a local list before running their callbacks, because a callback may
+     * cancel another append. */
     struct list completed;
     list_init(&completed);
     LIST_FOREACH(node, &replica->appends) {
@@ -116,8 +117,8 @@ void replica_advance(struct replica *replica)
         followers_on_log_growth(replica);
         (void)replica_advance_high_watermark(replica);
     } else {
-        replica_clamp_high_watermark(
-            replica); /* A truncation can end below the requested offset. */
+        /* A truncation removes whole batches, so it can end below the high watermark. */
+        replica_clamp_high_watermark(replica);
         follower_advance(replica);
     }
     complete_appends(replica);
@@ -139,7 +140,8 @@ static void begin_leading(struct replica *replica)
     replica->epoch_start = log_assigned_end(replica->log);
     replica->announce_leader = true;
     followers_rebuild(replica, false);
-    /* A sole ISR member advances at once, so clients never see the older checkpointed value. */
+    /* If the leader is the only ISR member, advance the high watermark now, so that clients never
+     * see the older value from the checkpoint file. */
     (void)replica_advance_high_watermark(replica);
     env_post(replica->manager->env, &replica->advance_post);
 }
@@ -148,7 +150,7 @@ void replica_begin_role(struct replica *replica)
 {
     ASSERT(replica->state == REPLICA_ONLINE && replica->log != NULL);
     if (replica->leading || replica->following.fetcher != NULL) {
-        return; /* The role for this leader epoch has already started. */
+        return; /* The replica is already leading or following in this leader epoch. */
     }
     if (replica->leader_id == replica->manager->config.broker_id) {
         begin_leading(replica);
@@ -193,7 +195,7 @@ void replica_apply_role(struct replica *replica, const struct image_partition *p
     bool new_epoch = partition->leader_epoch != replica->leader_epoch;
     bool was_leader = replica->leading;
     if (!new_epoch && partition->partition_epoch <= replica->partition_epoch) {
-        return; /* The AlterPartition response has already delivered this state. */
+        return; /* This partition epoch was already applied from an AlterPartition response. */
     }
     if (new_epoch) {
         replica_end_role(replica);

@@ -59,7 +59,9 @@ static bool list_has_replica(const char *list, int32_t partition, int32_t broker
     const char *at = list != NULL ? strstr(list, entry) : NULL;
     while (at != NULL) {
         bool begins = at == list || at[-1] == ',' || at[-1] == ' ';
-        if (begins && strchr(", ", at[size]) != NULL) { /* strchr also matches the terminator. */
+        /* The entry must be followed by a comma, a space or the end of the list (strchr also
+         * matches NUL). */
+        if (begins && strchr(", ", at[size]) != NULL) {
             return true;
         }
         at = strstr(at + 1, entry);
@@ -75,7 +77,8 @@ void throttle_apply_config(struct replica *replica)
         list_has_replica(settings->leader_throttled, replica->key.partition, id);
     replica->throttled_follower =
         list_has_replica(settings->follower_throttled, replica->key.partition, id);
-    replica->settings.leader_throttled = NULL; /* The strings are only borrowed. */
+    /* Do not keep the throttled-replicas strings, which the replica does not own. */
+    replica->settings.leader_throttled = NULL;
     replica->settings.follower_throttled = NULL;
 }
 

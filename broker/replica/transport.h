@@ -13,8 +13,8 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
-/* Each channel needs its own connection to a broker, because responses arrive in order and a
- * delayed Fetch would block the requests behind it. */
+/* The classes of inter-broker requests. Each class (channel) uses its own connection to a broker,
+ * because responses arrive in order and a delayed Fetch would block the requests behind it. */
 enum replica_channel {
     REPLICA_CHANNEL_LOOKUP,
     REPLICA_CHANNEL_DURABLE,  /* Fetches for topics with flush.messages=1. */
@@ -39,29 +39,31 @@ struct replica_call {
     int16_t api_key;
     int16_t min_version;
     int16_t max_version;
-    const void *request; /* The API's request struct; must stay valid until the call ends. */
+    /* The request struct for `api_key`. It must stay valid until `done` runs or the request is
+     * cancelled. */
+    const void *request;
     int64_t timeout_ms;
     void (*done)(struct replica_call *call, const struct replica_call_result *result);
-    void *transport_state; /* Private to the transport. */
+    void *transport_state; /* Per-request state that belongs to the transport implementation. */
 };
 
 struct replica_transport {
     void (*send)(void *ctx, struct replica_call *call);
-    /* Cancels an in-flight call; its `done` will not run. The next call on the same channel does
-     * not wait for the cancelled call's response. */
+    /* Cancels an in-flight request, so that its `done` callback never runs. Later requests to the
+     * same broker do not wait for the response to the cancelled one. */
     void (*cancel)(void *ctx, struct replica_call *call);
     void *ctx;
 };
 
 /* Replication configs. A value of 0 selects the Kafka default shown in the comment. */
 struct replication_settings {
-    int64_t lag_time_max_ms;          /* replica.lag.time.max.ms, 30000 */
-    int32_t fetch_wait_max_ms;        /* replica.fetch.wait.max.ms, 500 */
-    int32_t fetch_min_bytes;          /* replica.fetch.min.bytes, 1 */
-    int32_t fetch_max_bytes;          /* replica.fetch.max.bytes, 1 MiB */
-    int32_t fetch_response_max_bytes; /* replica.fetch.response.max.bytes, 10 MiB */
-    int32_t fetch_backoff_ms;         /* replica.fetch.backoff.ms (maximum backoff), 1000 */
-    int32_t socket_timeout_ms;        /* replica.socket.timeout.ms, 30000 */
+    int64_t lag_time_max_ms;          /* replica.lag.time.max.ms (default 30000) */
+    int32_t fetch_wait_max_ms;        /* replica.fetch.wait.max.ms (default 500) */
+    int32_t fetch_min_bytes;          /* replica.fetch.min.bytes (default 1) */
+    int32_t fetch_max_bytes;          /* replica.fetch.max.bytes (default 1 MiB) */
+    int32_t fetch_response_max_bytes; /* replica.fetch.response.max.bytes (default 10 MiB) */
+    int32_t fetch_backoff_ms;  /* replica.fetch.backoff.ms, the maximum backoff (default 1000) */
+    int32_t socket_timeout_ms; /* replica.socket.timeout.ms (default 30000) */
 };
 
 #endif

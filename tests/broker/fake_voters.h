@@ -40,7 +40,9 @@ struct fake_voter {
     struct sim_node *node;
     struct env_listener listener;
     bool listening;
-    int16_t max_version[128]; /* Indexed by API key. -1 advertises the highest known version. */
+    /* The highest version that the voter advertises for each API key; -1 means the latest known
+     * version. */
+    int16_t max_version[128];
     int16_t min_version[128];
 };
 

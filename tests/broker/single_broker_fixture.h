@@ -42,11 +42,11 @@ struct raw_conn {
 /* Starts a broker, waits until it is ready and creates topic "t". `overrides` is NULL or a
  * NULL-terminated list of "KEY=VALUE" settings. */
 struct one_broker *one_broker_new(uint64_t seed, const char *const *overrides);
-/* Kills the broker if it is still running. */
+/* Frees the fixture, first killing the broker if it is still running. */
 void one_broker_free(struct one_broker *b);
 void one_broker_run(struct one_broker *b, int64_t for_ms);
 
-/* Connects to port 9092. */
+/* Opens a client connection to the broker's port 9092. */
 struct raw_conn *raw_conn_new(struct one_broker *b);
 struct raw_conn *raw_conn_new_at(struct one_broker *b, uint16_t port);
 /* Closes the connection without flushing. */

@@ -61,7 +61,7 @@ static void test_new_replica_uses_requested_dir(void **state)
     for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++) {
         reassign(t, "moved", ids, 2);
         assert_int_equal(alter_log_dir(t, "/data/a", "moved"), KAFKA_REPLICA_NOT_AVAILABLE);
-        /* The latest request overrides the earlier one. */
+        /* A second AlterReplicaLogDirs request replaces the directory chosen by the first. */
         assert_int_equal(alter_log_dir(t, dirs[i], "moved"), KAFKA_REPLICA_NOT_AVAILABLE);
         reassign(t, "moved", ids, 3);
         assert_string_equal(dir_of(t, "moved"), dirs[i]);

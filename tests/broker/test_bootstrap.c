@@ -57,7 +57,8 @@ static void start_with(struct fixture *f, const void *file, size_t size)
     assert_int_equal(broker_settings_check(f->settings, &text), ERR_NONE);
     struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = f};
     for (int run = 0; run < 2; run++) {
-        /* The first run only formats the log directory. The second run reads the file. */
+        /* The first broker start only formats the log directory. The second reads
+         * bootstrap.checkpoint. */
         f->broker = broker_start(sim_node_env(f->node), f->settings, &callbacks);
         if (run == 0) {
             sim_run_until(f->sim, is_finished, f, 20000, 0);

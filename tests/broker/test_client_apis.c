@@ -69,7 +69,8 @@ static void test_in_flight_limit(void **state)
     /* The 65th request would append a record if the broker read it. */
     int32_t last = raw_conn_send(c, WIRE_PRODUCE, 9, new_produce_request(&arena, 1, 5));
     one_broker_run(b, 1000);
-    assert_int_equal(c->received, 0); /* An appended record would have completed the fetch. */
+    /* The fetch is still waiting, which shows that the broker has not read the Produce request. */
+    assert_int_equal(c->received, 0);
     struct fetch_response *r = raw_conn_receive(c, WIRE_FETCH, 12, first, &arena);
     assert_int_equal(r->responses.items[0].partitions.items[0].high_watermark, 0);
     for (int i = 1; i < 64; i++) {
@@ -91,7 +92,8 @@ static void test_metadata(void **state)
     struct metadata_request *r = request_new(WIRE_METADATA, &arena);
     r->topics.count = -1;
     struct metadata_response *out = raw_conn_call(c, WIRE_METADATA, 13, r, &arena);
-    assert_int_equal(out->topics.count, 2); /* "t" and __consumer_offsets. */
+    /* Expect the fixture's topic "t" and __consumer_offsets. */
+    assert_int_equal(out->topics.count, 2);
     assert_int_equal(out->brokers.count, 1);
     assert_int_equal(out->controller_id, 1);
     r->topics.count = 0;

@@ -108,7 +108,7 @@ void test_configs_precedence(void **state)
     assert_int_equal(alter(c, BROKER, "1", "log.retention.ms", NULL, NULL), 0);
     expect_config(c, TOPIC, "t", "retention.ms", "9000@4 9000@4 168@5");
 
-    /* A change takes effect immediately. */
+    /* A dynamic change of message.max.bytes applies to the very next Produce request. */
     assert_int_equal(produce(c, 2000), 0);
     assert_int_equal(alter(c, BROKER, "", "message.max.bytes", "1000", NULL), 0);
     assert_int_equal(produce(c, 2000), KAFKA_MESSAGE_TOO_LARGE);
@@ -195,7 +195,8 @@ void test_configs_validation(void **state)
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(c, BROKER, "", "log.retention.ms", "x", "'x' is not a number"),
                      KAFKA_INVALID_REQUEST);
-    /* Zero would delete all records, so it is rejected here as in the properties file. */
+    /* log.retention.ms=0 would delete all records, so it is rejected as a dynamic config, just as
+     * in the properties file. */
     assert_int_equal(alter(c, BROKER, "", "log.retention.ms", "0", "'0' is not valid"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(c, BROKER, "one", "log.retention.ms", "3", "not a broker id"),
@@ -231,7 +232,8 @@ void test_configs_validation(void **state)
     one_broker_free(b);
 }
 
-/* The expected values are the responses of Apache Kafka 4.4.0. */
+/* DescribeConfigs returns values in normalized form, such as "7" for " +007 ". The expected values
+ * are the responses of Apache Kafka 4.4.0. */
 void test_configs_canonical(void **state)
 {
     (void)state;
@@ -261,7 +263,8 @@ static void count_removal_hints(void *ctx, enum logger_level level, const char *
     *(int *)ctx += level == LOGGER_WARN && strstr(line, "--delete-config") != NULL;
 }
 
-/* Unsupported values that a Kafka controller wrote are logged, described and can be deleted. */
+/* If a Kafka controller has stored configs that this broker does not support, the broker logs a
+ * warning, shows them in DescribeConfigs and lets them be deleted. */
 void test_configs_stored_unsupported(void **state)
 {
     (void)state;
@@ -302,7 +305,8 @@ void test_configs_take_effect(void **state)
     expect_config(c, TOPIC, "__consumer_offsets", "segment.bytes",
                   "2000000@1 2000000@1 1073741824@5");
 
-    /* Imitate a dedicated controller with a different default. */
+    /* Give the controller a different num.partitions, as a dedicated controller could have. An
+     * auto-created topic must still use the broker's value. */
     b->broker->controller->config.num_partitions = 1;
     node_auto_create(b->broker, "auto");
     one_broker_run(b, 1000);
@@ -471,7 +475,8 @@ void test_legacy_alter_configs(void **state)
     assert_int_equal(replace(c, "t", "flush.ms", "x"), KAFKA_INVALID_CONFIG);
     assert_int_equal(replace(c, "t", "flush.ms", NULL), KAFKA_INVALID_REQUEST);
     assert_int_equal(replace(c, "t", "min.compaction.lag.ms", "9223372036854775807"), 0);
-    /* There is no conflict, because this request also removes the minimum lag. */
+    /* This value does not conflict with the larger min.compaction.lag.ms set above, because
+     * AlterConfigs replaces all of the topic's configs. */
     assert_int_equal(replace(c, "t", "max.compaction.lag.ms", "1"), 0);
     assert_int_equal(replace(c, "t", "flush.ms", "100"), 0);
     expect_config(c, TOPIC, "t", "flush.ms", "100@1 100@1");

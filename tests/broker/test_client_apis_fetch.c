@@ -79,8 +79,9 @@ void test_fetch_waits(void **state)
     one_broker_free(b);
 }
 
-/* A fetch returns the first batch in full and then honours the size limits (KIP-74). This also
- * holds for batches older than the 1024 whose positions are cached. */
+/* A fetch returns the first batch in full and then honours the size limits (KIP-74). The test
+ * writes 1200 batches, so that some fall outside the log's cache of the last 1024 batch
+ * positions. */
 void test_fetch_limits(void **state)
 {
     (void)state;

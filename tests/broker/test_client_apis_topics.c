@@ -60,7 +60,7 @@ static void expect_page(struct raw_conn *c, const struct query *query, const cha
             assert_int_equal(part->leader_id, 1);
             assert_int_equal(part->replica_nodes.count, 1);
             assert_int_equal(part->isr_nodes.count, 1);
-            /* The list is empty, not null. */
+            /* The ELR must be an empty list (count 0), not a null list (count -1). */
             assert_int_equal(part->eligible_leader_replicas.count, 0);
             assert_int_equal(part->last_known_elr.count, 0);
             assert_int_equal(part->offline_replicas.count, 0);
@@ -96,7 +96,8 @@ void test_topic_pages(void **state)
     EXPECT_PAGE(c, "a[0 1 2] > t:0", .limit = 3, .topic = "a");
     EXPECT_PAGE(c, "a[0] > a:1", .limit = -5, .topic = "a");
     EXPECT_PAGE(c, "a[] t[0] u[0 1]", .topic = "a", .partition = 9);
-    EXPECT_PAGE(c, "t[0] u[0 1]", .topic = "b"); /* The cursor's topic does not exist. */
+    /* If the cursor's topic does not exist, the page starts at the next topic in name order. */
+    EXPECT_PAGE(c, "t[0] u[0 1]", .topic = "b");
 
     EXPECT_PAGE(c, "nowhere[!3] t[0] u[0 1]", .names = {"u", "t", "u", "nowhere"});
     EXPECT_PAGE(c, "b*d[!17] t[0]", .names = {"t", "b*d"});

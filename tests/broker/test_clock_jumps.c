@@ -18,7 +18,8 @@ static struct epochs read_epochs(struct three_brokers *t)
                            partition->partition_epoch};
 }
 
-/* Steps the clock many times, so that jumps fall between the broker's clock readings. */
+/* Makes the node's wall clock jump and drift many times, so that some jumps happen in the middle of
+ * an interval that the broker is timing. */
 static void disturb_clock(struct three_brokers *t, struct sim_node *node)
 {
     static const int64_t jumps_ms[] = {HOUR_MS, -HOUR_MS, 0};

@@ -15,8 +15,8 @@ struct fixture {
     struct sim *sim;
     struct one_broker hosts[HOSTS + 1];
     char pattern[200];
-    int matches;  /* warnings and errors that contain `pattern` */
-    int warnings; /* all warnings and errors */
+    int matches;  /* The number of logged warnings and errors that contain `pattern`. */
+    int warnings; /* The total number of logged warnings and errors. */
 };
 
 static void on_log(void *ctx, const char *line)

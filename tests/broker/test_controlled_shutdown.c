@@ -169,11 +169,13 @@ static void test_controller_waits_for_stopping_broker(void **state)
 {
     (void)state;
     struct fixture *s = fixture_new(8);
-    assert_false(heartbeat(s, true)); /* Broker 2 still leads a partition. */
+    /* Broker 2 asks to shut down, but may not yet because it still leads a partition. */
+    assert_false(heartbeat(s, true));
     broker_stop(s->server->broker);
     one_broker_run(s->server, 2000);
     assert_false(s->server->stopped);
-    assert_true(heartbeat(s, true)); /* Broker 2 no longer leads any partition. */
+    /* Broker 2 may now shut down, because it no longer leads any partition. */
+    assert_true(heartbeat(s, true));
     one_broker_run(s->server, 500);
     assert_true(s->server->stopped);
     fixture_free(s);
@@ -189,7 +191,8 @@ static void test_controller_grace_period(void **state)
     assert_false(heartbeat(s, false)); /* Broker 2 confirms that it has seen the leader changes. */
     one_broker_run(s->server, 60);
     assert_false(s->server->stopped);
-    assert_false(heartbeat(s, true)); /* Broker 2 still leads a partition. */
+    /* Broker 2 asks to shut down, but may not yet because it still leads a partition. */
+    assert_false(heartbeat(s, true));
     one_broker_run(s->server, 2000);
     assert_false(s->server->stopped);
     assert_true(heartbeat(s, true));
@@ -290,7 +293,9 @@ static void test_stop_during_startup(void **state)
     static const char *const two_dirs[] = {"log.dirs=/data/a,/data/b", NULL};
     struct one_broker *b = one_broker_new(4, two_dirs);
     for (int64_t after_us = 0; after_us < 60000; after_us += 250) {
-        restart_and_stop(b, 1000000); /* A complete run closes both directories cleanly. */
+        /* First let the broker start fully and stop, so that both log directories are closed
+         * cleanly. */
+        restart_and_stop(b, 1000000);
         if (after_us % 500 == 0) {
             sim_disk_remove(b->node, "/data/b");
         }

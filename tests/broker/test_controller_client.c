@@ -75,7 +75,8 @@ static struct operation *new_producer_ids_operation(struct fake_voters *t)
     return operation_new(t, WIRE_ALLOCATE_PRODUCER_IDS, request);
 }
 
-/* Builds a call that forwards a client's request, including its original frame. */
+/* Builds a controller request that forwards a client's request, including the bytes that the client
+ * sent. */
 static struct operation *new_forwarded_operation(struct fake_voters *t, int16_t key, void *request)
 {
     struct operation *op = operation_new(t, key, request);
@@ -297,7 +298,7 @@ static void test_not_controller(void **state)
                         KAFKA_NOT_CONTROLLER);
     fake_voters_run(t, SHORT_MS);
     assert_int_equal(op->done + client->done, 0);
-    /* Both requests were retried after a backoff. */
+    /* After NOT_CONTROLLER, the broker must have sent each request a second time. */
     assert_int_equal(fake_voters_count(t, WIRE_ALLOCATE_PRODUCER_IDS, 2), 2);
     assert_int_equal(fake_voters_count(t, WIRE_ENVELOPE, 2), 2);
     respond_to_ids(t, fake_voters_last(t, WIRE_ALLOCATE_PRODUCER_IDS), 0, KAFKA_NOT_CONTROLLER);
@@ -426,7 +427,8 @@ static void test_timeouts(void **state)
     static const int32_t requested_ms[] = {3000, 0, 600000};
     static const int64_t waited_ms[] = {3000, 1000, 60000};
     for (int has_leader = 0; has_leader < 2;
-         has_leader++) { /* The quorum has no leader, or an unresponsive one. */
+         /* Test first without a quorum leader, and then with a leader that never responds. */
+         has_leader++) {
         struct fake_voters *t = fake_voters_new(9);
         if (has_leader) {
             fake_voters_set_leader(t, 2, 4);
@@ -517,7 +519,9 @@ static void test_cancelled(void **state)
         if (phase == BACKING_OFF) {
             respond_to_ids(t, fake_voters_last(t, WIRE_ALLOCATE_PRODUCER_IDS), 0,
                            KAFKA_NOT_CONTROLLER);
-            fake_voters_run(t, 20); /* The response arrives and the retry backoff begins. */
+            /* Let the NOT_CONTROLLER response arrive, so that the request is waiting to be
+             * retried. */
+            fake_voters_run(t, 20);
             assert_int_equal(fake_voters_count(t, WIRE_ALLOCATE_PRODUCER_IDS, 2), 1);
         }
         node_controller_cancel(t->broker, &op->call);

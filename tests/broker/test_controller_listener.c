@@ -52,7 +52,7 @@ static void test_envelope_is_executed(void **state)
     struct one_broker *b = one_broker_new(21, two_listeners);
     struct raw_conn *c = raw_conn_new_at(b, 9093);
     struct arena arena = {0};
-    /* Version 7 is flexible and version 4 is not, so their headers differ. */
+    /* Test CreateTopics v4 and v7, because only v7 uses the flexible request header. */
     for (int16_t version = 4; version <= 7; version += 3) {
         struct envelope envelope;
         const char *name = version == 4 ? "old" : "new";
@@ -77,7 +77,7 @@ static void test_envelope_is_executed(void **state)
     struct metadata_request *request = request_new(WIRE_METADATA, &arena);
     request->topics.count = -1;
     struct metadata_response *metadata = raw_conn_call(client, WIRE_METADATA, 12, request, &arena);
-    /* "t", __consumer_offsets and the two new topics. */
+    /* Expect the fixture's topic "t", __consumer_offsets and the two topics created above. */
     assert_int_equal(metadata->topics.count, 4);
     raw_conn_free(client);
     arena_free(&arena);
@@ -171,7 +171,7 @@ static void test_invalid_envelopes(void **state)
     }
     build_envelope(&envelope, WIRE_CONSUMER_GROUP_DESCRIBE, 0,
                    request_new(WIRE_CONSUMER_GROUP_DESCRIBE, &arena));
-    /* The API exists in Kafka but is not implemented here. */
+    /* ConsumerGroupDescribe is a valid Kafka API that this broker does not implement. */
     expect_rejected(c, &envelope, KAFKA_UNSUPPORTED_VERSION);
     build_envelope(&envelope, WIRE_CREATE_TOPICS, 7, new_create_request(&arena, "a"));
     envelope.out.bytes.data[0] = 99; /* Unknown API key. */

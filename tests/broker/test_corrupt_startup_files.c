@@ -9,7 +9,9 @@
 #include "tests/unit/log/disk_images.h"
 #include "tests/broker/single_broker_fixture.h"
 
-enum { STRIDE = 41 }; /* Test every 41st byte, or every byte if LOG_FLIPS is set. */
+/* Corrupt every 41st byte of each file, or every byte if the environment variable LOG_FLIPS is
+ * set. */
+enum { STRIDE = 41 };
 
 struct process {
     struct broker *broker;
@@ -125,7 +127,8 @@ static bool ends_with(const char *text, const char *tail)
     return length >= strlen(tail) && strcmp(text + length - strlen(tail), tail) == 0;
 }
 
-/* Excludes the files of data partitions, which the log module's tests cover. */
+/* Returns true for the metadata log's files and the log directory's top-level files. The log
+ * module's tests cover the files of data partitions. */
 static bool should_corrupt(const char *path)
 {
     bool metadata = strstr(path, "/__cluster_metadata-0/") != NULL;
@@ -168,7 +171,9 @@ static void open_damaged(struct one_broker *b, const struct file_image *file, st
     } else {
         counts->refused++;
         assert_int_not_equal(process.code, BROKER_EXIT_OK);
-        /* For files that are checked against each other, the error need only name the directory. */
+        /* The startup error must name the corrupt file. Some files are validated against each
+         * other, so the broker cannot tell which is wrong; for those, naming the directory is
+         * enough. */
         bool whole = ends_with(file->path, ".log") || ends_with(file->path, "-checkpoint") ||
                      ends_with(file->path, "partition.metadata") ||
                      ends_with(file->path, "meta.properties");
@@ -209,8 +214,8 @@ static void corrupt_each_file(bool truncate_file)
             open_damaged(b, file, &counts);
         }
         if (should_corrupt(file->path)) {
-            print_message("%s: %d starts failed, %d succeeded\n", file->path, counts.refused,
-                          counts.served);
+            print_message("corrupting %s: %d broker starts failed, %d succeeded\n", file->path,
+                          counts.refused, counts.served);
         }
         all.refused += counts.refused;
         all.served += counts.served;

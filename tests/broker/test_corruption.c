@@ -131,7 +131,8 @@ static void test_corruption_on_full_disk(void **state)
     three_brokers_free(t);
 }
 
-/* A foreign directory with the partition's name appears before the broker has created its own. */
+/* A directory with the partition's name and invalid contents appears before the broker has created
+ * its own. The broker must rename it to -stray and replicate normally. */
 static void test_foreign_directory(void **state)
 {
     (void)state;
@@ -199,7 +200,8 @@ static void test_corruption_found_by_leader(void **state)
     brokers_produce(t, "t", RECORDS);
     int32_t first = brokers_partition(t, 1, "t")->replicas.ids[0];
     brokers_stop(t, first);
-    brokers_start(t, first); /* The restart empties the broker's caches. */
+    /* Restart the broker to empty its caches, so that a later fetch reads the segment file. */
+    brokers_start(t, first);
     brokers_await_isr(t, first, "t", 3);
     int32_t second = brokers_partition(t, first, "t")->leader;
     assert_true(second != first);

@@ -11,7 +11,8 @@ static const struct uuid unassigned = {{[15] = DIRECTORY_UNASSIGNED}};
 static const struct uuid topic_id = {{[14] = 16}};
 static const struct uuid other_id = {{[14] = 17}};
 
-/* Index of the next recorded request to respond to. Responses must be sent in request order. */
+/* The index of the next received request that the fake controller must respond to. Responses must
+ * be sent in request order. */
 static int next_response;
 
 static void publish(struct fake_voters *t, enum record_key key, int16_t version,
@@ -222,7 +223,8 @@ static void check_places(struct fake_voters *t,
     }
 }
 
-/* A new replica goes to the directory with the fewest partitions and is reported once. */
+/* A new replica goes to the log directory with the fewest partitions, and the broker reports that
+ * directory to the controller only once. */
 static void test_placement_is_reported_once(void **state)
 {
     (void)state;
@@ -239,14 +241,17 @@ static void test_placement_is_reported_once(void **state)
         check_places(t, last_assignment(t), count);
         respond(t, last_assignment(t), KAFKA_NONE, KAFKA_NONE);
     }
-    assert_in_range(count[0], 2, 3); /* The first directory also holds the metadata log. */
+    /* The first log directory may get only two of the six replicas, because it also holds the
+     * metadata log. */
+    assert_in_range(count[0], 2, 3);
     int before = assignment_count(t);
     for (int32_t i = 0; i < 6; i++) {
         publish_directory(t, i, log_dir_id(dir_of(t, i)));
     }
     run_with_heartbeats(t, 20000);
     assert_int_equal(assignment_count(t), before);
-    /* An assignment that is reset in the metadata is reported again. */
+    /* If the metadata resets a replica's directory to UNASSIGNED, the broker reports the directory
+     * again. */
     publish_directory(t, 3, &unassigned);
     run_with_heartbeats(t, SHORT_MS);
     assert_int_equal(assignment_count(t), before + 1);
@@ -270,7 +275,7 @@ static bool has_assignment(const struct assign_replicas_to_dirs_request *request
     return found == 1;
 }
 
-/* One request groups its partitions by directory and topic. */
+/* An AssignReplicasToDirs request groups its partitions by log directory and topic. */
 static void test_request_grouping(void **state)
 {
     (void)state;
@@ -309,7 +314,8 @@ static void test_assigned_directory_is_used(void **state)
         assert_ptr_equal(dir_of(t, i), t->broker->dirs[1]);
     }
     assert_int_equal(assignment_count(t), 0);
-    /* If the metadata names the wrong directory, the replica stays and the broker corrects it. */
+    /* If the metadata names the wrong log directory, the replica is not moved; the broker reports
+     * the actual directory to the controller. */
     publish_directory(t, 0, log_dir_id(t->broker->dirs[0]));
     run_with_heartbeats(t, SHORT_MS);
     assert_int_equal(assignment_count(t), 1);
@@ -348,7 +354,8 @@ static void test_retry_with_backoff(void **state)
     }
 }
 
-/* A request holds at most 2250 partitions. The remainder follows without delay. */
+/* An AssignReplicasToDirs request holds at most 2250 partitions. The rest are sent in further
+ * requests without a backoff. */
 static void test_request_size_limit(void **state)
 {
     (void)state;
@@ -387,7 +394,7 @@ static void test_stop_with_pending_assignment(void **state)
         struct fake_voters *t = start_registered_broker(6, 30);
         publish_partition(t, 0, &unassigned);
         run_with_heartbeats(t, SHORT_MS);
-        if (waits) { /* The error starts the retry backoff. */
+        if (waits) { /* Reject the request, so that the broker is waiting to retry when it stops. */
             respond(t, last_assignment(t), KAFKA_STALE_BROKER_EPOCH, KAFKA_NONE);
         }
         broker_stop(t->broker);
@@ -414,7 +421,8 @@ static void test_failed_directory(void **state)
     const struct broker_heartbeat_request *h =
         fake_voters_decode(t, fake_voters_last(t, WIRE_BROKER_HEARTBEAT));
     assert_int_equal(h->offline_log_dirs.count, 1);
-    /* The replica stays assigned to the failed directory. */
+    /* The replica stays assigned to the failed directory, so no AssignReplicasToDirs request is
+     * sent. */
     assert_int_equal(assignment_count(t), 0);
     /* New replicas use the healthy directory. Replicas that may already have data in the failed
      * directory stay offline. */

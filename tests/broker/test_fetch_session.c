@@ -166,7 +166,8 @@ static void test_stale_high_watermark_is_resent(void **state)
     struct fetch_request *f = build_fetch(s, &s->server->topic_id, 0, 1, 1);
     f->session_id = id;
     f->session_epoch = 2;
-    f->topics.items[0].partitions.items[0].high_watermark = 1; /* The fetcher is up to date. */
+    /* A request with the current high watermark must get an empty response. */
+    f->topics.items[0].partitions.items[0].high_watermark = 1;
     const struct fetch_response *r = raw_conn_call(s->conn, WIRE_FETCH, 18, f, &s->arena);
     assert_int_equal(r->responses.count, 0);
     f->session_epoch = 3;
@@ -192,7 +193,8 @@ static void test_session_errors(void **state)
     assert_int_equal(r->error_code, KAFKA_FETCH_SESSION_TOPIC_ID_ERROR);
     /* The rejected requests did not advance the session epoch. */
     assert_int_equal(incremental_fetch(s, id, 1)->error_code, KAFKA_NONE);
-    /* A new request in the session fails the delayed request before it. */
+    /* A new Fetch request in a session makes the session's waiting request fail with
+     * INVALID_FETCH_SESSION_EPOCH. */
     f = build_fetch(s, &s->server->topic_id, 0, 0, 0);
     f->max_wait_ms = 20000;
     f->session_id = id;
@@ -316,9 +318,12 @@ static void test_eviction(void **state)
     one_broker_run(s->server, 100000);
     assert_int_equal(incremental_fetch(s, first, 1)->error_code, KAFKA_NONE);
     assert_int_equal(incremental_fetch(s, second, 1)->error_code, KAFKA_NONE);
-    /* Both sessions are now over two minutes old, but not idle. */
+    /* After this wait, both fetch sessions are over two minutes old but recently used, so only a
+     * larger session can evict one. */
     one_broker_run(s->server, 30000);
-    assert_int_equal(open_session(s), 0); /* A session of equal size evicts neither. */
+    /* A new session of the same size cannot evict a cached one, so none is created (session id
+     * 0). */
+    assert_int_equal(open_session(s), 0);
     int32_t larger = session_fetch(s, build_fetch(s, &s->many_id, 0, 5, 0), 0, 0)->session_id;
     assert_true(larger != 0);
     assert_int_equal(incremental_fetch(s, first, 2)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);

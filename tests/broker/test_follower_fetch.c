@@ -222,7 +222,8 @@ static void test_high_watermark_propagation(void **state)
     r->topics.items[0].partitions.items[0].high_watermark = 1;
     raw_conn_send(p->follower, WIRE_FETCH, 18, r);
     one_broker_run(p->server, 1000);
-    /* The fetch is still delayed when the broker is killed. */
+    /* With the current high watermark, the fetch waits. It is still waiting when fixture_free kills
+     * the broker. */
     assert_true(is_waiting(p->follower));
     fixture_free(p);
 }
@@ -241,7 +242,7 @@ static void test_invalid_replica_is_rejected(void **state)
         int16_t error;
     } rows[] = {{7, -1, KAFKA_UNKNOWN_LEADER_EPOCH},
                 {7, 5, KAFKA_UNKNOWN_LEADER_EPOCH},
-                {1, -1, KAFKA_UNKNOWN_LEADER_EPOCH}, /* The leader's own id. */
+                {1, -1, KAFKA_UNKNOWN_LEADER_EPOCH}, /* A fetch with the leader's own broker id. */
                 {2, p->epoch + 1, KAFKA_UNKNOWN_LEADER_EPOCH},
                 {2, p->epoch - 1, KAFKA_NOT_LEADER_OR_FOLLOWER}};
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -255,7 +256,7 @@ static void test_invalid_replica_is_rejected(void **state)
         one_broker_run(p->server, 200);
         assert_false(acknowledged(p));
     }
-    /* Broker 2 is not a replica of topic "t". */
+    /* A follower fetch for topic "t" is rejected, because broker 2 is not one of its replicas. */
     struct fetch_request *r = fetch_as(p, 2, p->epoch, 0);
     r->topics.items[0].topic_id = p->server->topic_id;
     assert_int_equal(follower_fetch(p, r, 15)->error_code, KAFKA_UNKNOWN_LEADER_EPOCH);
@@ -397,7 +398,9 @@ static void test_fetch_from_lagging_follower(void **state)
     (void)state;
     struct fixture *p = fixture_new(8);
     struct create_topics_request *r = request_new(WIRE_CREATE_TOPICS, &p->arena);
-    static int32_t both[] = {2, 1}; /* The fake broker 2 leads and serves no records. */
+    /* Make the fake broker 2 the leader. It serves no records, so the real broker 1 stays at offset
+     * 0. */
+    static int32_t both[] = {2, 1};
     r->timeout_ms = 5000;
     r->topics.count = 1;
     r->topics.items = arena_array(&p->arena, 1, sizeof *r->topics.items);
@@ -491,7 +494,7 @@ static void test_session_of_a_follower(void **state)
     assert_int_equal(log_end(replica_log(replica)), 1);
     assert_int_equal(replica_delete_records(replica, &offset), KAFKA_OFFSET_OUT_OF_RANGE);
     /* The follower acknowledges the record and gets the new high watermark immediately, even though
-     * a v17 request does not carry one. */
+     * Fetch v17 does not tell the leader which high watermark the follower has. */
     r->topics.count = 1;
     part->fetch_offset = 1;
     r->max_wait_ms = WAIT_MS;
@@ -519,7 +522,9 @@ static void test_session_of_a_follower(void **state)
         assert_int_equal(out->responses.count, 0);
     }
     produce(p);
-    one_broker_run(p->server, 20000); /* This spans an ISR shrink check, which runs every 15 s. */
+    /* Wait past one ISR shrink check (every 15 s). The follower fetched recently enough to stay in
+     * the ISR. */
+    one_broker_run(p->server, 20000);
     assert_int_equal(replica_isr_count(replica), 2);
     one_broker_run(p->server, 40000); /* The follower has stopped fetching and leaves the ISR. */
     assert_int_equal(replica_isr_count(replica), 1);

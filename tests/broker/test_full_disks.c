@@ -28,7 +28,8 @@ static void test_full_directory_does_not_block_others(void **state)
     brokers_produce(t, full, 1);
     brokers_produce(t, beside, 1);
     sim_disk_fail(brokers_get(t, 2)->node, 1U << SIM_WRITE, second_dir, 1, ERR_NO_SPACE, true);
-    (void)brokers_produce_at(t, 1, full); /* This acks=all request waits for the full follower. */
+    /* Ignore the result: this acks=all request waits for the follower whose disk is full. */
+    (void)brokers_produce_at(t, 1, full);
     for (int i = 0; i < 10; i++) {
         brokers_produce(t, beside, 1);
         brokers_run(t, 5000);
@@ -52,11 +53,13 @@ static void test_full_leader_hands_off(void **state)
     int32_t last = next % 3 + 1;
     brokers_set_free_space(t, first, 0);
     brokers_set_free_space(t, next, 20000);
-    brokers_run(t, 6000); /* Free space is measured at each checkpoint. */
+    /* Wait for the next periodic checkpoint, at which the brokers measure their free disk space. */
+    brokers_run(t, 6000);
     assert_int_equal(brokers_produce_at(t, first, "b"), KAFKA_KAFKA_STORAGE_ERROR);
     brokers_run(t, 10000);
     assert_int_equal(brokers_partition(t, last, "b")->leader, last);
-    /* This request may wait for a full follower that is still in the ISR. */
+    /* Ignore the result: this request may time out while a follower with a full disk is still in
+     * the ISR. */
     (void)brokers_produce_at(t, last, "b");
     brokers_run(t, 60000);
     assert_int_equal(brokers_produce_at(t, last, "b"), 0);
@@ -134,7 +137,9 @@ static void test_no_handoff_to_lagging_follower(void **state)
     brokers_create_topic(t, "b");
     brokers_produce(t, "b", 1);
     int32_t first = brokers_leader(t, "b");
-    int32_t lags = first == 1 ? 2 : 1; /* This follower would be the first candidate. */
+    /* Stall the follower with the lowest id, which the leader would otherwise choose as its
+     * successor. */
+    int32_t lags = first == 1 ? 2 : 1;
     int32_t next = 6 - first - lags;
     sim_disk_stall(brokers_get(t, lags)->node, 5000000);
     assert_int_equal(brokers_produce_acks(t, first, "b", 1), 0);
@@ -161,8 +166,8 @@ static void create_topics_in_second_dir(struct three_brokers *t, char led[2][3])
     assert_int_equal(count, 2);
 }
 
-/* A full broker stays out of the ISR even while it is caught up, because it would block the next
- * acks=all request. */
+/* A broker whose disk is full stays out of the ISR even while it is caught up, because it would
+ * block the next acks=all request. */
 static void test_full_broker_stays_out_of_isr(void **state)
 {
     (void)state;
@@ -181,8 +186,8 @@ static void test_full_broker_stays_out_of_isr(void **state)
     three_brokers_free(t);
 }
 
-/* A newly failing partition is handed off promptly, even while another partition's handoff is in a
- * long backoff. */
+/* When a full disk first affects a partition, its leadership moves promptly, even if attempts to
+ * move another partition's leadership are in a long retry backoff. */
 static void test_new_handoff_skips_backoff(void **state)
 {
     (void)state;
@@ -194,7 +199,9 @@ static void test_new_handoff_skips_backoff(void **state)
     assert_int_equal(brokers_produce_acks(t, 1, led[0], 1), 0);
     sim_disk_fail(brokers_get(t, 1)->node, 1U << SIM_WRITE, second_dir, 1, ERR_NO_SPACE, true);
     assert_int_equal(brokers_produce_acks(t, 1, led[0], 1), KAFKA_KAFKA_STORAGE_ERROR);
-    brokers_run(t, 70000); /* The handoff is retried after 62 s and then not until 126 s. */
+    /* Wait 70 s, so that the leadership handoff is in a long backoff: it was retried at 62 s and is
+     * not due again until 126 s. */
+    brokers_run(t, 70000);
     sim_disk_heal(brokers_get(t, 2)->node);
     brokers_run(t, 2000);
     assert_int_equal(brokers_produce_at(t, 1, led[1]), KAFKA_KAFKA_STORAGE_ERROR);
@@ -238,7 +245,9 @@ static void test_full_controller_resigns(void **state)
     assert_true(first > 0);
     struct one_broker *full = brokers_get(t, first);
     sim_disk_limit(full->node, sim_disk_used(full->node));
-    full->ready = false; /* The fixture now sends admin requests to other brokers. */
+    /* Mark the broker with the full disk as not ready, so that the fixture sends its admin requests
+     * to another broker. */
+    full->ready = false;
     brokers_create_topic(t, "new");
     int32_t next = brokers_active_controller(t);
     assert_true(next > 0 && next != first);
@@ -248,8 +257,8 @@ static void test_full_controller_resigns(void **state)
     three_brokers_free(t);
 }
 
-/* One broker is full while another restarts. Every partition ends up with a leader that can accept
- * records. */
+/* One broker's disk is full while another broker restarts. Every partition must end up with a
+ * leader that can accept records. */
 static void test_restart_while_peer_is_full(void **state)
 {
     (void)state;
@@ -267,7 +276,8 @@ static void test_restart_while_peer_is_full(void **state)
     three_brokers_free(t);
 }
 
-/* A full broker must still apply topic deletions, since they are how an operator frees space. */
+/* A broker whose disk is full must still apply topic deletions, since they are how an operator
+ * frees space. */
 static void test_full_broker_applies_deletions(void **state)
 {
     (void)state;
@@ -276,7 +286,8 @@ static void test_full_broker_applies_deletions(void **state)
     char names[TOPICS][TEST_TOPIC_NAME_BYTES];
     const char *led = brokers_fill_disk(t, FULL, names, TOPICS, 3, 30000);
     brokers_run(t, 3000);
-    /* The restart's metadata records use up the full broker's last free bytes. */
+    /* Restart broker 1. The resulting metadata records use up the last free bytes on broker 2's
+     * disk. */
     brokers_stop(t, 1);
     brokers_start(t, 1);
     brokers_run(t, 60000);
@@ -292,8 +303,8 @@ static void test_full_broker_applies_deletions(void **state)
     three_brokers_free(t);
 }
 
-/* Two log directories on one volume together leave at least half of the free-space reserve,
- * although each counts only its own writes. */
+/* The broker keeps some disk space in reserve. When two log directories share a volume, at least
+ * half of that reserve must stay free, although each directory tracks only its own writes. */
 static void test_reserve_on_shared_volume(void **state)
 {
     (void)state;

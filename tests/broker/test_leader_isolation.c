@@ -268,7 +268,8 @@ static void check_offset_not_available(uint64_t seed, bool only)
     silence_once_written(s, s->other, only ? 1 : 2);
     silence_once_written(s, third, only ? 1 : 2);
     brokers_kill(s->cluster, s->leader);
-    /* Slow down replication so that the client's requests arrive first. */
+    /* Slow down replication, so that the ListOffsets requests reach the new leader before its high
+     * watermark advances. */
     struct sim_path slow = {.delay_min_us = 50000, .delay_max_us = 50000};
     sim_path_set(node_of(s, s->other)->node, node_of(s, third)->node, slow);
     sim_path_set(node_of(s, third)->node, node_of(s, s->other)->node, slow);
@@ -298,7 +299,8 @@ static void test_offset_not_available(void **state)
     }
 }
 
-/* Fetches topic "u", which the isolated broker follows, in session `id` (0 opens a session). */
+/* Sends a Fetch request for topic "u", of which the isolated broker is a follower, in fetch session
+ * `id` (0 opens a new session). Returns the correlation id. */
 static int32_t send_session_fetch(struct fixture *s, int32_t id, int32_t epoch)
 {
     struct fetch_request *r = new_fetch_request(&s->arena, 0, epoch > 0 ? 60000 : 0, 1);
@@ -308,8 +310,9 @@ static int32_t send_session_fetch(struct fixture *s, int32_t id, int32_t epoch)
     return raw_conn_send(s->conn, WIRE_FETCH, 12, r);
 }
 
-/* Handling a request completes an earlier one, which releases a response that closes the
- * connection. The handler must survive the cancellation of its own request. */
+/* A connection can close while one of its requests is being handled, and the broker must survive
+ * that. Here a new Fetch completes a delayed Fetch, which unblocks a queued Metadata response,
+ * after which the isolated leader closes the connection. */
 static void test_connection_closes_inside_handler(void **state)
 {
     (void)state;

@@ -19,14 +19,15 @@ struct fixture {
     int64_t epoch; /* Broker epoch of broker 2. */
     struct env_listener listener;
     bool listening;
-    bool wrong_cluster; /* the listener responds as a broker of another cluster */
-    bool wrong_broker;  /* the listener responds as another broker of this cluster */
+    bool wrong_cluster; /* If true, fake broker 2 claims to belong to another cluster. */
+    bool wrong_broker;  /* If true, fake broker 2 responds as another broker of this cluster. */
     int accepted;
     env_conn conn; /* The most recently accepted connection. */
     bool lost;     /* The controller closed an accepted connection. */
 };
 
-/* Responds to the requests of the endpoint verifier. */
+/* Responds as broker 2 to the requests with which the controller checks that the advertised address
+ * really belongs to that broker. */
 static void on_accepted_frame(void *ctx, env_conn conn, struct buf *frame)
 {
     struct fixture *f = ctx;
@@ -118,8 +119,8 @@ static void heartbeat(struct fixture *f, struct raw_conn *c, bool want_fence)
     assert_int_equal(broker_2(f)->fenced, want_fence);
 }
 
-/* Registers and unfences broker 2 over `c`. Its listener stays open until the controller has tried
- * to verify it. */
+/* Registers and unfences broker 2 over connection `c`. Broker 2's listener stays open until the
+ * controller has connected to verify its advertised address. */
 static void register_and_unfence(struct fixture *f, struct raw_conn *c)
 {
     struct broker_registration_request *r = request_new(WIRE_BROKER_REGISTRATION, &f->arena);
@@ -279,11 +280,13 @@ static void a_newer_heartbeat_overrides_the_probe(void **state)
     one_broker_run(f->server, 50);
     struct sim_path far = {.delay_min_us = FAR_US, .delay_max_us = FAR_US};
     sim_path_set(f->server->node, f->server->client, far);
-    raw_conn_free(first); /* This starts a probe, which the slow network delays. */
+    /* Closing the heartbeat connection starts a liveness probe, which the slow network delays. */
+    raw_conn_free(first);
     assert_false(list_empty(&f->server->broker->probes));
     heartbeat(f, c, false);
     assert_false(fenced_soon(f));
-    /* The probe has ended with a refused connection. */
+    /* The liveness probe has finished. Its connection was refused, but the newer heartbeat
+     * prevented fencing. */
     assert_true(list_empty(&f->server->broker->probes));
     raw_conn_free(c);
     fixture_free(f);
@@ -315,7 +318,8 @@ static void a_broker_that_dies_during_a_probe_is_fenced(void **state)
     fixture_free(f);
 }
 
-/* The kernel closes a dying process's sockets one by one, so its listener may still accept. */
+/* The kernel closes a dying process's sockets one by one, so its listener may still accept the
+ * probe's connection and then close it. The controller must probe again and fence the broker. */
 static void a_probe_closed_after_accept_is_retried(void **state)
 {
     (void)state;

@@ -27,8 +27,9 @@ static void test_stale_broker_does_not_lead(void **state)
             (void)brokers_produce_at(t, first, "b");
         }
         int seconds = brokers_seconds_until_writable(t, last, "b");
-        print_message("restart=%d: leader is broker %d (full broker: %d) after %d s\n", restart,
-                      brokers_partition(t, last, "b")->leader, next, seconds);
+        print_message("restart=%d: broker %d is the leader (broker %d has a full disk); writable "
+                      "after %d s\n",
+                      restart, brokers_partition(t, last, "b")->leader, next, seconds);
         assert_in_range(seconds, 0, 30);
         three_brokers_free(t);
     }
@@ -53,8 +54,8 @@ static void test_stale_leader_does_not_block_producers(void **state)
     three_brokers_free(t);
 }
 
-/* A broker that can write records but not metadata misses its loss of leadership. It must stop
- * acknowledging records, because they would be lost. */
+/* A leader that can write records but not its metadata log never learns that it was replaced. It
+ * must stop acknowledging records, because they would be lost. */
 static void test_stale_leader_stops_acknowledging(void **state)
 {
     (void)state;
@@ -73,7 +74,8 @@ static void test_stale_leader_stops_acknowledging(void **state)
     int acknowledged = 0;
     int late = 0; /* Records acknowledged a minute or more after the leader changed. */
     int led_for = 0;
-    for (int s = 0; s < 900; s += 10) { /* The preferred leader is re-elected during this loop. */
+    /* Produce for 15 minutes, during which leadership moves back to the preferred leader. */
+    for (int s = 0; s < 900; s += 10) {
         brokers_run(t, 10000);
         int16_t error = brokers_produce_acks(t, next, "b", 1);
         led_for += brokers_partition(t, last, "b")->leader != next;
@@ -117,8 +119,8 @@ static void test_slow_broker_is_not_fenced(void **state)
     three_brokers_free(t);
 }
 
-/* The full broker cannot even persist the new controller's epoch, so it fetches no metadata
- * records. The partition must still get a working leader. */
+/* A broker whose disk is full cannot even persist the new controller's epoch, so it fetches no
+ * metadata records. The partition must still get a working leader. */
 static void test_no_space_for_new_quorum_epoch(void **state)
 {
     (void)state;
@@ -143,8 +145,8 @@ static void test_no_space_for_new_quorum_epoch(void **state)
     three_brokers_free(t);
 }
 
-/* With an exhausted quota, the volume reports free space while writes fail slowly. The broker must
- * stay fenced throughout. */
+/* With an exhausted file system quota, the volume reports free space although writes fail with
+ * ENOSPC. The broker must stay fenced for as long as its metadata writes fail. */
 static void test_broker_over_quota_stays_fenced(void **state)
 {
     (void)state;
@@ -164,14 +166,15 @@ static void test_broker_over_quota_stays_fenced(void **state)
     three_brokers_free(t);
 }
 
-/* Ten hours of metadata snapshots on a full disk must leave space for the metadata log. */
+/* A broker runs for ten hours on a nearly full disk. Its metadata snapshots must not use up the
+ * space that the metadata log needs. */
 static void test_snapshots_leave_space_for_log(void **state)
 {
     (void)state;
     enum { TOPICS = 60, FULL = 2 };
     struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
     char names[TOPICS][TEST_TOPIC_NAME_BYTES];
-    /* Long topic names make the snapshots large. */
+    /* Use 230-character topic names to make the metadata snapshots large. */
     const char *led = brokers_fill_disk(t, FULL, names, TOPICS, 230, 130000);
     for (int hour = 0; hour < 10; hour++) {
         brokers_create_topic(t, "new");
@@ -197,13 +200,16 @@ static void test_deposed_leader_ignores_old_metadata(void **state)
         int32_t follower = led % 3 + 1;
         follower = follower == brokers_active_controller(t) ? follower % 3 + 1 : follower;
         sim_disk_fail(brokers_get(t, led)->node, 1U << SIM_WRITE, "/data/a", 1, ERR_NO_SPACE, true);
-        brokers_kill(t, follower); /* This causes an ISR change in the old leader epoch. */
+        /* Restart a follower, so that the metadata log gets an ISR change that still names the old
+         * leader. */
+        brokers_kill(t, follower);
         brokers_start(t, follower);
         brokers_run(t, 15000);
         const struct replica *deposed = brokers_replica(t, led, "b");
         int32_t epoch = deposed->leader_epoch;
         assert_false(deposed->leading);
-        /* The fixture now sends admin requests to other brokers. */
+        /* Mark the broker with the full disk as not ready, so that the fixture sends its admin
+         * requests to another broker. */
         brokers_get(t, led)->ready = false;
         for (int i = 0; i < 100; i++) {
             char name[16];

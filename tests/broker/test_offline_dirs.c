@@ -40,7 +40,8 @@ static void test_healthy_directory_keeps_serving(void **state)
     brokers_fail_second_dir(t, 1, 1U << SIM_WRITE);
     assert_int_equal(brokers_produce_at(t, 1, "b"), KAFKA_KAFKA_STORAGE_ERROR);
     brokers_await_leader(t, 1, "b", false);
-    for (int run = 0; run < 3; run++) { /* Check after the failure and after two restarts. */
+    /* Run the checks after the log directory fails, and again after each of two restarts. */
+    for (int run = 0; run < 3; run++) {
         assert_true(brokers_metadata(t, 1, "b", 1).offline);
         assert_int_equal(brokers_metadata(t, 1, "b", 1).leader, -1);
         assert_false(brokers_metadata(t, 1, "a", 1).offline);
@@ -151,7 +152,9 @@ static void test_recreate_in_healthy_directory(void **state)
         brokers_produce(t, "b", 2);
         assert_int_equal(brokers_read(t, 1, "b", 0), 2);
         assert_false(brokers_metadata(t, 1, "b", 1).offline);
-        brokers_stop(t, 1); /* After the repair, the old replica is renamed to -stray. */
+        /* Repair the failed directory and restart. The old replica in it must be renamed to
+         * -stray. */
+        brokers_stop(t, 1);
         sim_disk_heal(brokers_get(t, 1)->node);
         brokers_start(t, 1);
         brokers_await_leader(t, 1, "b", true);
@@ -220,7 +223,7 @@ static void check_corrupt_offline_replica(bool at_start)
     const char *beside = brokers_in_second_dir(t, 1, "a") ? "a" : "c";
     assert_true(brokers_in_second_dir(t, 1, "b") && brokers_in_second_dir(t, 1, beside));
     brokers_produce(t, "b", RECORDS);
-    brokers_run(t, 6000); /* Wait until a checkpoint covers the records. */
+    brokers_run(t, 6000); /* Wait until the recovery point is checkpointed past the records. */
     assert_true(brokers_segment(t, 1, "b", path, sizeof path));
     if (at_start) {
         brokers_kill(t, 1);

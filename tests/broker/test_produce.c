@@ -119,7 +119,7 @@ static void test_batch_validation(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         int16_t error = produce(c, rows[i].spec);
         if (error != rows[i].error) {
-            fail_msg("row %zu: got %s, expected %s", i, kafka_error_name(error),
+            fail_msg("test case %zu: Produce returned %s, expected %s", i, kafka_error_name(error),
                      kafka_error_name(rows[i].error));
         }
     }
@@ -127,8 +127,9 @@ static void test_batch_validation(void **state)
     one_broker_free(b);
 }
 
-/* A topic is created between two in-flight batches, so the first fails. The second must be rejected
- * too, or the retry of the first would be out of order forever. */
+/* An idempotent producer's first batch fails because the topic does not exist yet, and its second
+ * arrives after the topic is created. The second must be rejected too, or the retry of the first
+ * would be out of sequence forever. */
 static void test_rejected_batch_is_not_overtaken(void **state)
 {
     (void)state;
@@ -218,7 +219,8 @@ static void test_record_errors_for_null_keys(void **state)
     one_broker_free(b);
 }
 
-/* A request that needs several validation jobs is appended completely and in order. */
+/* A Produce request that is too large to validate in one worker-thread job must still be appended
+ * completely and in order. */
 static void test_many_large_batches(void **state)
 {
     (void)state;
@@ -266,7 +268,8 @@ static int64_t receive_base_offset(struct raw_conn *c, int32_t id, struct arena 
     return out->responses.items[0].partition_responses.items[0].base_offset;
 }
 
-/* The small batch could be validated at once, while the large one before it is on a worker. */
+/* A large batch is validated on a worker thread. A small batch sent after it needs no worker, but
+ * must still be appended second. */
 static void test_small_batch_does_not_overtake(void **state)
 {
     (void)state;
@@ -288,7 +291,8 @@ static bool is_validating(void *ctx)
     return !list_empty(&b->broker->api.validations);
 }
 
-/* The sanitizers report a job that uses its cancelled request or is never freed. */
+/* Stops or crashes the broker while a worker thread is validating a batch. The test relies on the
+ * sanitizers to detect a use-after-free or a leak. */
 static void test_stop_and_crash_during_validation(void **state)
 {
     (void)state;
@@ -372,7 +376,8 @@ static void test_producers_are_described(void **state)
     struct raw_conn *c = raw_conn_new(b);
     struct arena arena = {0};
     int32_t partitions[] = {0, 0, 5};
-    assert_int_equal(produce(c, (struct batch_spec){0}), 0); /* This batch has no producer id. */
+    /* This batch has no producer id, so it must not add an entry to DescribeProducers. */
+    assert_int_equal(produce(c, (struct batch_spec){0}), 0);
     assert_int_equal(
         produce(c, (struct batch_spec){.producer_id = 8, .records = 3, .timestamp = 2000}), 0);
     assert_int_equal(produce(c, (struct batch_spec){.producer_id = 8, .sequence = 3, .records = 2}),

@@ -115,7 +115,8 @@ static void test_unknown_last_stable_offset(void **state)
         assert_int_equal(txn_append(log_of(b), ABORTED, TXN_NONE, 10 + i), ERR_NONE);
     }
     one_broker_run(b, 500);
-    /* Imitate the reload of producer state after a truncation. */
+    /* Make the last stable offset unknown, as it is while producer state is reloaded after a
+     * truncation. */
     log_of(b)->producers_loaded = false;
     assert_int_equal(list(c, 1, -1).error_code, KAFKA_OFFSET_NOT_AVAILABLE);
     assert_int_equal(list(c, 1, 11).error_code, KAFKA_OFFSET_NOT_AVAILABLE);

@@ -169,15 +169,21 @@ static void test_previous_epoch(void **state)
     stop_cleanly(t);
     restart_broker(t, 5);
     assert_int_equal(last_registration(t)->previous_broker_epoch, 77);
-    stop_cleanly(t); /* Stopping before registration keeps the previous epoch. */
+    /* A broker that stops before it has registered must report the same previous broker epoch at
+     * its next start. */
+    stop_cleanly(t);
     restart_broker(t, 6);
     assert_int_equal(last_registration(t)->previous_broker_epoch, 77);
-    restart_broker(t, 7); /* This restart kills the broker. */
+    /* Kill and restart the broker. It has lost no data, so it still reports its previous broker
+     * epoch. */
+    restart_broker(t, 7);
     assert_int_equal(last_registration(t)->previous_broker_epoch, 77);
     respond_to_registration(t, KAFKA_NONE);
     reach_registration(t);
     stop_cleanly(t);
-    remove_file(t, 1, DIR_CLEAN_FILE); /* A failed or new directory has no markers. */
+    /* Remove one log directory's clean-shutdown and fsync marker files, as if its disk had been
+     * replaced. The broker must then report no previous epoch. */
+    remove_file(t, 1, DIR_CLEAN_FILE);
     remove_file(t, 1, DIR_SYNCED_FILE);
     restart_broker(t, 8);
     assert_int_equal(last_registration(t)->previous_broker_epoch, -1);
@@ -202,8 +208,9 @@ static int64_t flush_messages_of_orders(struct fake_voters *t)
         ->flush_messages;
 }
 
-/* A higher flush.messages takes effect only after the on-disk marker no longer claims that all
- * acknowledged records are fsynced. */
+/* A marker file states that all acknowledged records are fsynced. Raising flush.messages takes
+ * effect only after that claim is withdrawn on disk, so that a later crash is reported as an
+ * unclean shutdown. */
 static void test_relaxed_flush_clears_previous_epoch(void **state)
 {
     (void)state;
@@ -216,7 +223,9 @@ static void test_relaxed_flush_clears_previous_epoch(void **state)
     assert_int_equal(flush_messages_of_orders(t), 1);
     fake_voters_run(t, SHORT_MS);
     assert_int_equal(flush_messages_of_orders(t), 1000);
-    set_flush_messages(t, "1"); /* Records acknowledged in the meantime may still be lost. */
+    /* Restoring flush.messages=1 does not make a crash safe, because records acknowledged under the
+     * higher value may not be fsynced yet. */
+    set_flush_messages(t, "1");
     replicas_reconfigure(t->broker->replicas);
     fake_voters_run(t, SHORT_MS);
     restart_broker(t, 5);
@@ -224,7 +233,8 @@ static void test_relaxed_flush_clears_previous_epoch(void **state)
     fake_voters_free(t);
 }
 
-/* A checkpointed partition that is missing from disk counts as data loss, despite the markers. */
+/* If a partition is listed in the high watermark checkpoint but missing from disk, the broker has
+ * lost data and must register without its previous broker epoch. */
 static void test_missing_partition_clears_previous_epoch(void **state)
 {
     (void)state;
@@ -282,7 +292,8 @@ static void test_duplicate_registration_is_retried(void **state)
     struct fake_voters *t = start_registering_broker(4);
     int64_t started_us = sim_now_us(t->sim);
     int attempts = 1;
-    while (sim_now_us(t->sim) - started_us < 9000000) { /* 9 s is the broker session timeout. */
+    /* Reject every registration as a duplicate for 9 s, the broker session timeout. */
+    while (sim_now_us(t->sim) - started_us < 9000000) {
         if (fake_voters_count(t, WIRE_BROKER_REGISTRATION, 2) == attempts) {
             respond_to_registration(t, KAFKA_DUPLICATE_BROKER_REGISTRATION);
             attempts++;
@@ -351,7 +362,7 @@ static void test_logs_open_during_heartbeat(void **state)
     fake_voters_respond(fake_voters_last(t, WIRE_BROKER_HEARTBEAT),
                         fake_voters_response(t, WIRE_BROKER_HEARTBEAT));
     fake_voters_run(t, 1000);
-    /* No third heartbeat is sent early. */
+    /* The third heartbeat must wait for the normal heartbeat interval. */
     assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 2);
     fake_voters_free(t);
 }
@@ -436,7 +447,8 @@ static void test_peer_shutdown_triggers_heartbeat(void **state)
     respond_to_heartbeat(t);
     apply_peer_registration(t, 20, true);
     assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
-    apply_peer_registration(t, 21, false); /* Broker 2 has restarted. */
+    /* A new broker epoch shows that broker 2 has restarted, which must not trigger a heartbeat. */
+    apply_peer_registration(t, 21, false);
     assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
     /* A shutdown in a new broker epoch triggers a heartbeat again. */
     apply_peer_registration(t, 21, true);

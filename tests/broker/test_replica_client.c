@@ -226,8 +226,8 @@ struct caller {
     int16_t version;
     int16_t code;
     bool framed;
-    struct caller *next;  /* A call to send from the completion callback. */
-    struct caller *other; /* A call to cancel from the completion callback. */
+    struct caller *next;  /* Another request to send from this request's completion callback. */
+    struct caller *other; /* Another request to cancel from this request's completion callback. */
 };
 
 static void send_call(struct fixture *s, struct caller *caller);
@@ -305,7 +305,8 @@ static void test_channels(void **state)
     assert_int_equal(s->conn_count, 2);
     assert_int_not_equal(s->requests[0].conn_index, s->requests[1].conn_index);
     assert_int_equal(s->requests[0].version, 18);
-    /* A pending request on one channel does not block the other channel. */
+    /* The two requests use separate connections, so the second can complete while the first is
+     * pending. */
     respond_to_fetch(s, 1, 7);
     run(s, 200);
     assert_int_equal(durable.done + others.done, 1);
@@ -365,12 +366,12 @@ static void test_unknown_endpoint(void **state)
     assert_int_equal(b.error, ERR_UNREACHABLE);
     assert_int_equal(c.done, 0);
     a = new_caller(REPLICA_CHANNEL_DURABLE);
-    send_call(s, &a); /* The client is freed before it can report this call's failure. */
+    send_call(s, &a); /* Free the client before it can report that this request failed. */
     fixture_free(s);
 }
 
-/* When the peer registers a new address, pending calls fail and new calls use that address, even if
- * they are sent from a callback of the old connection. */
+/* When the peer broker registers a new address, pending requests fail and new requests use that
+ * address, even if they are sent from a callback of the old connection. */
 static void test_address_change(void **state)
 {
     (void)state;
@@ -424,7 +425,7 @@ static void test_abandoned_request(void **state)
         assert_int_equal(delayed.done, how);
         send_call(s, &next);
         run(s, 200);
-        /* This call shares the connection with `next`, which is still pending. */
+        /* A third request must reuse the new connection, on which the second is still pending. */
         send_call(s, &third);
         run(s, 200);
         assert_true(s->conns[0].closed);
@@ -472,7 +473,7 @@ static void test_connection_failures(void **state)
     fixture_free(s);
 }
 
-/* The call's timeout also limits a connection attempt that hangs. */
+/* A request's timeout also limits a connection attempt that hangs. */
 static void test_connect_timeout(void **state)
 {
     (void)state;
@@ -499,7 +500,8 @@ static void test_connect_timeout(void **state)
     fixture_free(s);
 }
 
-/* Two calls wait for a connection that fails. The first call's callback cancels the second. */
+/* Two requests wait for a connection that fails. The first one's callback cancels the second, whose
+ * callback must then not run. */
 static void test_cancel_from_callback(void **state)
 {
     (void)state;

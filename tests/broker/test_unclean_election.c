@@ -127,7 +127,8 @@ static void test_last_in_sync_dies(void **state)
     brokers_kill(t, 1);
     brokers_start(t, 2);
     brokers_await_leader(t, 2, "u", false);
-    brokers_run(t, 20000); /* No leader is elected automatically. */
+    /* Even after 20 s, the out-of-sync replica must not have been elected. */
+    brokers_run(t, 20000);
     assert_int_equal(brokers_partition(t, 2, "u")->leader, -1);
     assert_int_equal(brokers_produce_at(t, 2, "u"), KAFKA_NOT_LEADER_OR_FOLLOWER);
 

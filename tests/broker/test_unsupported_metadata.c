@@ -1,5 +1,6 @@
-/* Unsupported metadata stops a node with exit code 3; at a start, before any file changes. Feature
- * levels and record type numbers are those of Apache Kafka 4.4.0. */
+/* Tests that a node exits with code 3 when it finds metadata that it does not support. At startup,
+ * it must do so before changing any file. Feature levels and record type numbers are those of
+ * Apache Kafka 4.4.0. */
 #include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
 #include "broker/quorum/quorum_internal.h"
@@ -9,7 +10,8 @@
 #define LOG_DIR       "/data/a/__cluster_metadata-0"
 #define SEGMENT       LOG_DIR "/00000000000000000000.log"
 #define ZERO_SNAPSHOT LOG_DIR "/00000000000000000000-0000000000.checkpoint"
-/* Frame version, record type, record version, body. */
+/* Builds a serialized metadata record from a string literal. Its bytes are the frame version, the
+ * record type, the record version and then the body. */
 #define RECORD(text)                                                                               \
     {                                                                                              \
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
@@ -36,7 +38,8 @@ static const struct {
 };
 enum { CASE_COUNT = sizeof cases / sizeof cases[0], NOT_CONTROL = -1 };
 
-/* Appends a batch of `copies` records to a file, which may be new. */
+/* Appends a batch with `copies` identical records to the file at `path`, creating the file if
+ * needed. */
 static void append_batch(struct one_broker *b, const char *path, int control_type,
                          struct wire_bytes value, int copies)
 {
@@ -97,7 +100,8 @@ static void assert_start_rejected(struct three_brokers *t, int32_t id, const cha
     struct one_broker *b = brokers_get(t, id);
     uint64_t before = 0;
     uint64_t after = 0;
-    sim_disk_remove(b->node, "/data/a/.lock"); /* as Kafka does when it stops */
+    /* Remove the lock file, as Kafka does when it shuts down. */
+    sim_disk_remove(b->node, "/data/a/.lock");
     sim_disk_walk(b->node, "/data", hash_file, &before);
     brokers_start(t, id);
     assert_rejected(b, message);
@@ -155,7 +159,8 @@ static void only_the_final_state_counts(void **state)
     struct one_broker *b = brokers_get(t, 1);
     write_snapshot(b, ZERO_SNAPSHOT, group_on);
     append_to_log(b, group_on);
-    append_batch(b, SEGMENT, NOT_CONTROL, no_op, 10000); /* replay takes several steps */
+    /* Add enough no-op records that the broker cannot replay the log in a single step. */
+    append_batch(b, SEGMENT, NOT_CONTROL, no_op, 10000);
     append_to_log(b, group_off);
     append_to_log(b, begin_transaction);
     append_to_log(b, level_33);
@@ -196,8 +201,8 @@ static void ignore_committed(void *ctx, const struct quorum_committed *committed
     (void)committed;
 }
 
-/* Makes the leader commit `record` without applying it, as a newer release could. Returns its id.
- */
+/* Makes the active controller commit `record` without applying it, to imitate a controller of a
+ * newer release. Returns that controller's node id. */
 static int32_t commit_from_leader(struct three_brokers *t, struct wire_bytes record)
 {
     static struct quorum_events events;

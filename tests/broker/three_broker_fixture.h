@@ -53,11 +53,13 @@ void brokers_await_isr(struct three_brokers *t, int32_t id, const char *topic, i
 void brokers_await_leader(struct three_brokers *t, int32_t id, const char *topic, bool has_leader);
 struct replica *brokers_replica(struct three_brokers *t, int32_t id, const char *topic);
 
-/* The state of a partition in a Metadata response from broker `via_id`. */
+/* A partition's leader, ISR size and offline status, as reported in a Metadata response. */
 struct partition_view {
     int32_t leader;
     int32_t isr;
-    bool offline; /* The replica on broker `id` is listed as offline. */
+    /* True if the broker passed to brokers_metadata as `id` is listed among the offline
+     * replicas. */
+    bool offline;
 };
 struct partition_view brokers_metadata(struct three_brokers *t, int32_t via_id, const char *topic,
                                        int32_t id);
@@ -75,8 +77,9 @@ int brokers_stray_files(struct three_brokers *t, int32_t id, const char *topic);
 
 /* Writes a 1 MiB filler file and limits the broker's disk so that `bytes` remain free. */
 void brokers_set_free_space(struct three_brokers *t, int32_t id, int64_t bytes);
-/* Creates `count` topics with one record each and names of `digits` digits. Then leaves `bytes`
- * free on broker `id` and produces until its disk is full. Returns the topic that filled it. */
+/* Fills the disk of broker `id`. First creates `count` topics with one record each, and stores
+ * their names, which are `digits` characters long, in `names`. Then limits the free space to
+ * `bytes` and produces to one topic until that fails. Returns that topic's name. */
 const char *brokers_fill_disk(struct three_brokers *t, int32_t id,
                               char (*names)[TEST_TOPIC_NAME_BYTES], int count, int digits,
                               int64_t bytes);

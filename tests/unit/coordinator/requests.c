@@ -105,11 +105,11 @@ static struct wire_str copied(struct test_call *a, const char *text)
 static struct wire_bytes subscription(struct test_call *a, const char *topic)
 {
     struct wire_out out = {0};
-    wire_put_i16(&out, 1); /* version */
+    wire_put_i16(&out, 1); /* The subscription's schema version. */
     wire_put_i32(&out, 1);
     wire_put_i16(&out, (int16_t)strlen(topic));
     wire_put_raw(&out, topic, strlen(topic));
-    wire_put_i32(&out, -1); /* user data */
+    wire_put_i32(&out, -1); /* The subscription's user data is null. */
     struct wire_bytes bytes = {arena_dup(&a->arena, out.bytes.data, out.bytes.size),
                                (int32_t)out.bytes.size};
     wire_out_free(&out);
@@ -161,7 +161,8 @@ struct test_call *join_fully(struct fixture *f, struct member_spec spec)
 struct test_call *sync_group(struct fixture *f, const char *group, const char *member,
                              int32_t generation, const char *plan)
 {
-    struct test_call *a = call_new(f, WIRE_SYNC_GROUP, 4); /* Version 5 must name the protocol. */
+    /* Use SyncGroup v4, because v5 would also require the protocol type and name. */
+    struct test_call *a = call_new(f, WIRE_SYNC_GROUP, 4);
     struct sync_group_request *r = request_of(a);
     r->group_id = copied(a, group);
     r->member_id = copied(a, member);

@@ -28,7 +28,7 @@ enum phase { OUT, JOINING, JOINED, SYNCING, MEMBER };
 /* A simulated consumer. The first half of the clients are static members. */
 struct client {
     const char *group;
-    char instance[16]; /* Empty for a dynamic member. */
+    char instance[16]; /* The group.instance.id; empty for a dynamic member. */
     char id[200];
     char plan[2000]; /* The assignment to send if this client is the group leader. */
     int32_t generation;
@@ -38,7 +38,7 @@ struct client {
 
 /* A commit or deletion of one group's offset for one topic. Writes are kept in log order. */
 struct write {
-    int64_t value; /* -1 for a deletion. */
+    int64_t value; /* The committed offset, or -1 for a deletion. */
     struct test_call *request;
     bool acknowledged;
 };
@@ -188,7 +188,8 @@ static void delete_some(struct chaos *c)
         add_write(c, key, -1, delete_offset(c->w, group, topic));
         return;
     }
-    for (int i = 0; i < TOPICS; i++) { /* The model needs one request for each topic. */
+    /* The test tracks writes per topic, so send one DeleteGroups request for each topic. */
+    for (int i = 0; i < TOPICS; i++) {
         add_write(c, key / TOPICS * TOPICS + i, -1, delete_group(c->w, group));
     }
 }

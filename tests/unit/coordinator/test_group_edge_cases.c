@@ -90,7 +90,8 @@ static void test_leave_with_fenced_member_id(void **state)
     fixture_free(f);
 }
 
-/* Once a loaded static member has sent a heartbeat, other IDs for its instance are fenced. */
+/* After a coordinator reload, a static member's heartbeat confirms its member ID. Any other member
+ * ID with the same group.instance.id is then fenced. */
 static void test_fencing_after_reload(void **state)
 {
     (void)state;
@@ -134,7 +135,7 @@ static void test_superseded_assignment(void **state)
     fixture_free(f);
 }
 
-/* A second JoinGroup from a member fails its first one. */
+/* If a member sends a second JoinGroup request while its first is waiting, the first one fails. */
 static void test_joins_twice(void **state)
 {
     (void)state;
@@ -142,16 +143,19 @@ static void test_joins_twice(void **state)
     char id[ID_MAX];
     struct member_spec spec = {.group = "g", .version = 3};
     assert_int_equal(join_alone(f, spec, id), 1);
-    struct test_call *other = join(f, spec); /* Waits for the first member to rejoin. */
+    /* A second member joins; its response waits for the first member to rejoin. */
+    struct test_call *other = join(f, spec);
     spec.member = id;
     struct test_call *pending = join(f, (struct member_spec){.group = "g"});
     assert_int_equal(await_join(pending)->error_code, KAFKA_MEMBER_ID_REQUIRED);
     struct test_call *first = join(f, spec);
-    assert_false(first->done || other->done); /* The rebalance waits for the pending member. */
+    /* The rebalance still waits for the client that was given a member ID but has not joined. */
+    assert_false(first->done || other->done);
     struct test_call *again = join(f, spec);
     assert_true(first->done);
     assert_int_equal(await_join(first)->error_code, KAFKA_UNKNOWN_MEMBER_ID);
-    fixture_run(f, 11000); /* The pending member expires. */
+    /* Wait until the unused member ID expires, which completes the rebalance. */
+    fixture_run(f, 11000);
     assert_int_equal(await_join(again)->generation_id, 2);
     assert_int_equal(await_join(other)->generation_id, 2);
     call_free(other);
@@ -227,7 +231,9 @@ static void test_commits(void **state)
     (void)state;
     for (int32_t limit = 3; limit <= 4; limit++) {
         struct groups_config config = quick_config();
-        config.offset_metadata_max_bytes = limit; /* commit() sends 4 bytes of metadata. */
+        /* The test commits 4 bytes of metadata, so a limit of 3 rejects it and a limit of 4 accepts
+         * it. */
+        config.offset_metadata_max_bytes = limit;
         struct fixture *f = group_fixture_new(9, &config);
         char id[ID_MAX];
         assert_int_equal(join_alone(f, (struct member_spec){.group = "g", .version = 3}, id), 1);
@@ -241,7 +247,8 @@ static void test_commits(void **state)
     }
 }
 
-/* Source: Kafka 4.4.0, observed by the differential test. */
+/* A group's first rebalance does not wait for a client that has only obtained a member ID. Kafka
+ * 4.4.0 behaves the same way. */
 static void test_first_rebalance_ignores_pending_members(void **state)
 {
     (void)state;
@@ -256,7 +263,8 @@ static void test_first_rebalance_ignores_pending_members(void **state)
     fixture_free(f);
 }
 
-/* Source: Kafka 4.4.0, observed by the differential test. */
+/* As in Kafka 4.4.0, an empty group ID is valid for OffsetCommit but not for Heartbeat or
+ * OffsetDelete. */
 static void test_empty_group_id(void **state)
 {
     (void)state;

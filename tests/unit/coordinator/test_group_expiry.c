@@ -16,7 +16,9 @@ static void test_expiry(void **state)
     snprintf(id, sizeof id, "%s", join_as_only_member(f, (struct member_spec){.group = "busy"}));
     assert_int_equal(await_commit(commit(f, "busy", id, 1, "t", 5)), 0);
     assert_int_equal(await_commit(commit(f, "idle", "", NO_GENERATION, "t", 6)), 0);
-    for (int i = 0; i < 16; i++) { /* 80 s covers the retention and one more expiry check. */
+    /* Run for 80 s in 5 s steps, which covers the 60 s offset retention and the next expiry
+     * check. */
+    for (int i = 0; i < 16; i++) {
         assert_int_equal(heartbeat(f, "busy", id, 1), 0);
         if (i < 12) {
             assert_int_equal(fetch_offset(f, "idle", "t", true, &error), 6);
@@ -137,7 +139,7 @@ static void check_requested_retention(bool reload)
         assert_int_equal(await_commit(a), 0);
     }
     if (reload) {
-        reload_coordinator(f); /* The expiry time survives a reload. */
+        reload_coordinator(f); /* The requested expiry time must survive a coordinator reload. */
     }
     fixture_run(f, 40000);
     assert_int_equal(fetch_offset(f, "short", "t", true, &error), -1);

@@ -60,14 +60,17 @@ static void test_commit_waits_for_all(void **state)
     struct fixture *f = pair_new(1);
     int16_t error = 0;
     struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 5);
-    fixture_run(f, 1000); /* The leader's own write has finished by now. */
+    /* The leader finishes its own write in this time, but the commit must still wait for the
+     * follower. */
+    fixture_run(f, 1000);
     assert_false(a->done);
     assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
     replicate_to_follower(f);
     assert_true(a->done);
     assert_int_equal(await_commit(a), KAFKA_NONE);
     assert_int_equal(fetch_offset(f, "g", "t", false, &error), 5);
-    /* One commit times out, and leadership is lost during the next. */
+    /* Without replication, a commit times out with COORDINATOR_NOT_AVAILABLE. If leadership moves
+     * while it waits, it fails with NOT_COORDINATOR. */
     a = commit(f, "g", "", NO_GENERATION, "t", 6);
     assert_int_equal(await_commit(a), KAFKA_COORDINATOR_NOT_AVAILABLE);
     a = commit(f, "g", "", NO_GENERATION, "t", 7);
@@ -98,7 +101,7 @@ static void test_load_waits_for_all(void **state)
     replicate_to_follower(f);
     assert_int_equal(fetch_offset(f, "g", "t", false, &error), 5);
     assert_int_equal(error, KAFKA_NONE);
-    /* Leadership is lost during a load. */
+    /* If the coordinator loses leadership while it is loading, requests get NOT_COORDINATOR. */
     a = commit(f, "g", "", NO_GENERATION, "t", 8);
     fixture_run(f, 100);
     set_leader(f, 1);
@@ -137,7 +140,8 @@ static struct buf *batch_of_commit(int64_t base_offset, int32_t epoch, int64_t v
     return buf;
 }
 
-/* The load includes batches that the broker fetched as a follower and has not written yet. */
+/* A new coordinator must also load the batches that it fetched as a follower but has not written to
+ * disk yet. */
 static void test_load_waits_for_the_disk(void **state)
 {
     (void)state;
@@ -207,7 +211,7 @@ static void test_group_survives_failover(void **state)
     a = commit(f, "g", id, 1, "t", 10);
     replicate_to_follower(f);
     assert_int_equal(await_commit(a), KAFKA_NONE);
-    /* A loaded member still expires if it sends no heartbeat. */
+    /* A member restored from the log is still removed if it sends no heartbeat. */
     fixture_run(f, 11000);
     replicate_to_follower(f);
     assert_string_equal(state_of(f, "g"), "Empty");
@@ -241,7 +245,8 @@ static void test_static_member_waits_for_all(void **state)
              await_join(one)->member_id.data);
     call_free(one);
     assert_int_equal(heartbeat(f, "g", id, 1), KAFKA_NONE);
-    /* One write times out, and leadership is lost during the next. */
+    /* JoinGroup fails with COORDINATOR_NOT_AVAILABLE if the new member ID is not replicated in
+     * time, and with NOT_COORDINATOR if leadership moves while it waits. */
     one = join(f, static_member);
     assert_int_equal(await_join(one)->error_code, KAFKA_COORDINATOR_NOT_AVAILABLE);
     call_free(one);

@@ -210,7 +210,9 @@ static void test_maximum_length_names(void **state)
     call_free(leader);
     call_free(one);
     name[5] = 'x';
-    memcpy(name + 1023, "\xc3\xa9", 2); /* This character straddles the limit of the message. */
+    /* Put a two-byte UTF-8 character across the 1024-byte limit at which an error message truncates
+     * the group ID. The character must not be split. */
+    memcpy(name + 1023, "\xc3\xa9", 2);
     struct test_call *describe = call_new(f, WIRE_DESCRIBE_GROUPS, 6);
     struct wire_str twice[] = {wire_str(name), wire_str("g"), wire_str("g")};
     ((struct describe_groups_request *)(uintptr_t)describe->call.request)->groups.items = twice;
@@ -255,7 +257,8 @@ static void test_described_in_rebalance(void **state)
     fixture_free(f);
 }
 
-/* A group is removed when its only pending member expires or leaves. */
+/* A group is removed if its only client obtained a member ID but then timed out or left without
+ * joining. */
 static void test_pending(void **state)
 {
     (void)state;
@@ -473,7 +476,7 @@ static void test_cancelled(void **state)
         join(f, (struct member_spec){.group = "g", .member = b, .metadata = "other"});
     assert_int_equal(await_join(two)->generation_id, generation + 1);
     again = join(f, (struct member_spec){.group = "g", .member = a, .metadata = "n"});
-    /* The retry gets the missed response, without another rebalance. */
+    /* The retried JoinGroup gets the response that the member missed, without another rebalance. */
     assert_int_equal(await_join(again)->generation_id, generation + 1);
     struct test_call *leader = sync_group(f, "g", a, generation + 1, NULL);
     call_free(leader);
@@ -527,12 +530,14 @@ static void test_coordinator_move(void **state)
     assert_memory_equal(((struct sync_group_response *)sync->call.response)->assignment.data,
                         "for-b", 5);
     call_free(sync);
-    fixture_run(f, 11000); /* The sessions of loaded members expire too. */
+    /* Members restored from the log must also expire after their 10 s session timeout. */
+    fixture_run(f, 11000);
     assert_int_equal(heartbeat(f, "g", b, generation), KAFKA_UNKNOWN_MEMBER_ID);
     fixture_free(f);
 }
 
-/* Reference values: Java 17, Utils.abs(id.hashCode()) of Kafka 4.3.1's clients. */
+/* Checks the mapping from group ID to __consumer_offsets partition. The expected values come from
+ * Utils.abs(id.hashCode()) in Kafka 4.3.1 on Java 17. */
 static void test_partition_for(void **state)
 {
     (void)state;
@@ -551,7 +556,8 @@ static void test_partition_for(void **state)
                 {"\xe6\x97\xa5\xe6\x9c\xac\xe8\xaa\x9e", 43, 5},
                 {"\xf0\x9f\x98\x80smile", 41, 6},
                 {"\xc3\xa9t\xc3\xa9-\xf0\x9f\x90\xb1", 39, 5},
-                {"polygenelubricants", 0, 0}}; /* hashes to Integer.MIN_VALUE */
+                /* The Java hash code of this ID is Integer.MIN_VALUE. */
+                {"polygenelubricants", 0, 0}};
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_int_equal(groups_partition_for(wire_str(rows[i].id), 50), rows[i].of_50);
         assert_int_equal(groups_partition_for(wire_str(rows[i].id), 7), rows[i].of_7);

@@ -8,11 +8,11 @@ static void test_commit_and_fetch(void **state)
     (void)state;
     struct fixture *f = group_fixture_new(1, NULL);
     int16_t error = 0;
-    /* An unknown group is not an error. */
+    /* OffsetFetch for an unknown group returns offset -1 without an error. */
     assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
     assert_int_equal(error, 0);
     struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 17);
-    assert_false(a->done); /* The response waits for the write. */
+    assert_false(a->done); /* The OffsetCommit response waits until the record is written. */
     assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
     assert_int_equal(error, 0);
     fetch_offset(f, "g", "t", true, &error);
@@ -22,7 +22,8 @@ static void test_commit_and_fetch(void **state)
     assert_int_equal(error, 0);
     assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "nowhere", 1)),
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    /* Kafka 4.4.0, from version 9. An unknown topic takes precedence over the group's error. */
+    /* As in Kafka 4.4.0, an OffsetCommit v9 with a generation for an unknown group gives
+     * GROUP_ID_NOT_FOUND. If the topic is unknown too, that error takes precedence. */
     assert_int_equal(await_commit(commit(f, "h", "", 5, "t", 1)), KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(await_commit(commit(f, "h", "", 5, "nowhere", 1)),
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
@@ -92,7 +93,8 @@ static void test_fetch_all_versions(void **state)
     assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 3)), 0);
     for (int16_t version = 1; version <= 10; version++) {
         if (version == 9) {
-            reload_coordinator(f); /* The results are the same after a reload. */
+            /* Test the remaining versions against offsets that were reloaded from the log. */
+            reload_coordinator(f);
         }
         for (int all = 0; all < 2; all++) {
             if (all == 1 && version == 1) {
@@ -246,11 +248,14 @@ static void test_delete_groups(void **state)
     assert_int_equal(await_group_delete(delete_group(f, "none")), KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(await_group_delete(delete_group(f, "g")), KAFKA_NON_EMPTY_GROUP);
     assert_int_equal(await_commit(commit(f, "g", id, 1, "t", 5)), 0);
+    /* OffsetDelete must fail here: the member's subscription cannot be parsed, so it counts as
+     * subscribed to every topic. */
     assert_int_equal(await_offset_delete(delete_offset(f, "g", "t")),
-                     KAFKA_GROUP_SUBSCRIBED_TO_TOPIC); /* Unparsable metadata matches any topic. */
+                     KAFKA_GROUP_SUBSCRIBED_TO_TOPIC);
     leave(f, "g", id);
     struct test_call *a = delete_group(f, "g");
-    call_free(a); /* The client disconnects before the response. */
+    /* The group must be deleted even if the client disconnects before the response. */
+    call_free(a);
     fixture_run(f, 100);
     assert_string_equal(state_of(f, "g"), "Dead");
     reload_coordinator(f);
@@ -458,7 +463,9 @@ static void test_shutdown_with_pending_requests(void **state)
         if (seed % 2 == 0) {
             struct record_list list = {0};
             put_leader(&list, topic_id_of(f, "__consumer_offsets"), 0, 1);
-            fixture_apply(f, &list); /* Starts a load, which the crash interrupts. */
+            /* The new leader epoch starts a coordinator reload, which fixture_free interrupts by
+             * crashing the broker. */
+            fixture_apply(f, &list);
             sim_run_until(f->sim, NULL, NULL, 1000, seed % 7);
             call_free(a);
             call_free(b);

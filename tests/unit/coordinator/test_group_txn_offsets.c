@@ -7,10 +7,11 @@
 
 enum { NO_OFFSET = -1, NO_GENERATION = -1 };
 
-/* Appends one batch for group "g" and partition t-0.
- *   =5   plain commit of 5     a5   commit of 5 in the transaction of producer a
- *   a+   commit marker         a-   abort marker
- *   =x   offset tombstone      =g   group tombstone */
+/* Appends one batch to __consumer_offsets for group "g" and partition t-0. `step` is one of:
+ * - "=5": a non-transactional commit of offset 5
+ * - "a5": a commit of offset 5 in a transaction of producer a
+ * - "a+" or "a-": a commit or abort marker of producer a
+ * - "=x" or "=g": a tombstone for the offset or for the group */
 static void append_step(struct fixture *f, struct replica *replica, const char *step)
 {
     struct batch_builder builder;
@@ -70,7 +71,8 @@ static void append_and_reload(struct fixture *f, const char *steps)
 static struct fixture *load(const char *steps)
 {
     struct groups_config config = quick_config();
-    config.load_buffer_bytes = 1; /* every transaction spans several reads */
+    /* Load one batch per read, so that every transaction spans several reads. */
+    config.load_buffer_bytes = 1;
     config.offsets_retention_ms = 10000;
     config.offsets_check_interval_ms = 5000;
     struct fixture *f = group_fixture_new(1, &config);
@@ -136,7 +138,9 @@ static void test_replay(void **state)
     }
 }
 
-/* Intended difference: Kafka reports the partition as unstable until the marker. */
+/* A non-transactional commit makes the offset stable although an older transaction is still open.
+ * This differs on purpose from Kafka, which returns UNSTABLE_OFFSET_COMMIT until the transaction
+ * ends. */
 static void test_new_commit_supersedes_open_transaction(void **state)
 {
     (void)state;

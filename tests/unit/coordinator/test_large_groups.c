@@ -44,7 +44,8 @@ static void test_many_protocols(void **state)
     fixture_free(f);
 }
 
-/* The leader sends two assignments per member. A linear member lookup would time out. */
+/* The leader of a 100,000-member group sends SyncGroup with two assignments per member. The test
+ * would time out if the coordinator searched for members linearly. */
 static void test_many_assignments(void **state)
 {
     (void)state;

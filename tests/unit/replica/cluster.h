@@ -29,7 +29,7 @@ enum { SESSION_MS = 400, LAG_MS = 250, BROKER_PORT = 9092 };
 
 struct cluster;
 
-/* A broker's connection to one peer on one channel. */
+/* A broker's connection to one peer for one class of requests (enum replica_channel). */
 struct connection {
     struct node *node;
     int32_t peer; /* A broker ID, or 0 for the controller. */
@@ -58,8 +58,9 @@ struct node {
     size_t publish_at;
     int64_t stalled_until_us;
     int64_t restart_at_us;
-    int64_t unreachable_since_us; /* When the controller lost contact, or -1. */
-    struct list produces;         /* Appends that wait for an acknowledgement. */
+    /* When the controller lost contact with this broker, or -1 while it is reachable. */
+    int64_t unreachable_since_us;
+    struct list produces; /* Appends that wait for an acknowledgement. */
     int64_t
         high_watermarks[PARTS_MAX]; /* The last high watermarks seen since the broker started. */
     struct replica_transport *transport;
@@ -106,16 +107,18 @@ struct cluster {
     int64_t broker_epochs[BROKERS + 1];
     bool fenced[BROKERS + 1];
     int64_t fenced_until_us[BROKERS + 1];
-    struct bytes *batches; /* the metadata log */
+    struct bytes *batches; /* The record batches of the fake controller's metadata log. */
     size_t batch_count;
     size_t batch_capacity;
     int64_t next_offset;
     uint64_t next_number;
-    bool reject_alters; /* AlterPartition fails with NOT_CONTROLLER. */
-    bool drop_alters;   /* AlterPartition gets no response. */
+    bool reject_alters; /* If true, the controller rejects AlterPartition with NOT_CONTROLLER. */
+    bool drop_alters;   /* If true, the controller never responds to AlterPartition. */
     /* The follower quota in bytes per second for brokers started later; 0 means unlimited. */
     int64_t follower_rate;
-    uint64_t metadata_one_in; /* Each tick delivers metadata with probability 1/N. */
+    /* Slows metadata propagation: on each controller tick, a broker receives its next metadata
+     * batch with probability 1/metadata_one_in. */
+    uint64_t metadata_one_in;
     bool producing;
     int16_t last_error; /* The error of the last failed append. */
     struct acked *acked;
@@ -128,7 +131,8 @@ struct cluster {
  * `soft` is set, there is also a topic "soft" that does not fsync. */
 struct cluster *cluster_new(uint64_t seed, bool soft);
 void cluster_free(struct cluster *c);
-void cluster_run(struct cluster *c, int64_t for_ms); /* Also checks the invariants. */
+/* Runs the simulation for `for_ms`, checking the replication invariants periodically. */
+void cluster_run(struct cluster *c, int64_t for_ms);
 bool cluster_until(struct cluster *c, bool (*reached)(struct cluster *c), int64_t for_ms);
 void cluster_crash(struct node *node, enum sim_crash how, int64_t restart_after_ms);
 void cluster_stall(struct node *node, int64_t for_ms);
@@ -143,8 +147,10 @@ void cluster_settings(void *ctx, const char *topic, struct replica_settings *out
 
 struct replica_transport *cluster_transport(struct node *node);
 void cluster_transport_init(struct node *node);
-void cluster_transport_drop(struct node *node); /* Call after replicas_free. */
-void cluster_drop_inbound(struct node *node);   /* Call before replicas_free. */
+/* Frees a crashed node's outgoing requests. Call it after replicas_free. */
+void cluster_transport_drop(struct node *node);
+/* Frees a crashed node's accepted connections. Call it before replicas_free. */
+void cluster_drop_inbound(struct node *node);
 void cluster_serve(struct node *node);
 /* An accepted connection. Responses are sent with cluster_respond. */
 struct inbound;
@@ -167,7 +173,9 @@ void controller_alter_partition(struct cluster *c, const struct alter_partition_
 bool cluster_produce(struct cluster *c, int part);
 void cluster_produces_drop(struct node *node);
 void cluster_check(struct cluster *c);
-void cluster_check_node(struct node *node); /* Runs after every response that the node receives. */
+/* Checks that an in-sync node has not truncated committed records. Runs after every response that
+ * the node receives. */
+void cluster_check_node(struct node *node);
 /* Checks that all logs are identical and hold every acknowledged record at its offset. */
 void cluster_check_logs(struct cluster *c);
 bool cluster_converged(struct cluster *c);

@@ -31,7 +31,9 @@ struct delayed_fetch {
     bool passing;
     bool reading;
     bool expired;
-    bool ready; /* The response has records, an error or new offsets. */
+    /* True if the Fetch response can be sent now, because it has records, an error or new
+     * offsets. */
+    bool ready;
     struct log_read read;
     struct env_timer timer;
     struct env_post recheck;
@@ -103,7 +105,8 @@ static void on_read(struct log_read *read)
     continue_pass(p);
 }
 
-/* Returns true if the partition has records to read. */
+/* Fills in one partition of the Fetch response. Returns true if there are records to read for
+ * it. */
 static bool evaluate_partition(struct delayed_fetch *p, struct delayed_partition *part,
                                struct replica *replica)
 {

@@ -4,7 +4,7 @@
 #include "tests/unit/replica/cluster.h"
 
 struct produce {
-    struct list node; /* in node.produces */
+    struct list node; /* Entry in the broker's list of unacknowledged appends. */
     struct replica_append append;
     struct node *to;
     int part;
@@ -29,7 +29,8 @@ static const char *describe_partition(const struct cluster *c, int part)
         }                                                                                          \
     } while (0)
 
-/* Returns the end offset that survives the kinds of crash used with this topic. */
+/* Returns the offset up to which the replica must keep its records in a crash: the fsynced end
+ * offset with flush.messages=1, and the log end offset otherwise. */
 static int64_t safe_end(const struct part *part, const struct replica *replica)
 {
     return part->durable ? log_durable_end(replica_log(replica)) : log_end(replica_log(replica));
@@ -51,7 +52,8 @@ static void check_members(struct cluster *c, int index, int64_t end, const char 
     }
 }
 
-/* Detects excessive truncation at once, before the next fetch repairs the log and hides it. */
+/* Checks that an in-sync broker has not truncated its log below the high watermark. This runs after
+ * every response, because the next fetch would restore the records and hide the bug. */
 void cluster_check_node(struct node *node)
 {
     struct cluster *c = node->cluster;
@@ -162,7 +164,8 @@ static void check_high_watermarks(struct cluster *c, int index)
         CHECK(c, index, high_watermark <= safe_end(part, replica),
               "broker %d has high watermark %lld, above its log end offset\n", id,
               (long long)high_watermark);
-        /* A fully truncated log can restart at a lower offset, the base of its first batch. */
+        /* The high watermark must not decrease, unless the follower discarded its whole log and
+         * restarted it at the base offset of the leader's first batch. */
         bool restarted = log_end(replica_log(replica)) <= node->high_watermarks[index];
         CHECK(c, index, high_watermark >= node->high_watermarks[index] || restarted,
               "broker %d's high watermark went from %lld back to %lld\n", id,
@@ -195,7 +198,8 @@ static void check_logs_agree(struct cluster *c, int index, struct replica *a, st
     for (int64_t offset = end - 1; offset >= start; offset -= step) {
         int32_t here = log_epoch_at(la, offset);
         int32_t there = log_epoch_at(lb, offset);
-        /* Epochs can be unknown if a crash moved the log start offset back. */
+        /* Accept an unknown leader epoch (-1), which occurs if a crash moved the log start offset
+         * back. */
         CHECK(c, index, here == there || here < 0 || there < 0,
               "offset %lld has leader epoch %d on one replica and %d on another\n",
               (long long)offset, here, there);
@@ -288,8 +292,8 @@ static uint64_t *numbers_of(struct cluster *c, int index, const struct bytes *lo
         assert_int_equal(record_iterator_init(&walk, log->data + at, log->size - at, 1 << 20, NULL),
                          ERR_NONE);
         CHECK(c, index, next < 0 || walk.batch.base_offset == next,
-              "a batch at %lld follows offset %lld\n", (long long)walk.batch.base_offset,
-              (long long)next - 1);
+              "offsets are not contiguous: a batch with base offset %lld follows offset %lld\n",
+              (long long)walk.batch.base_offset, (long long)next - 1);
         while (record_iterator_next(&walk, &record)) {
             numbers[record.offset] = strtoull((const char *)record.value.data, NULL, 10);
         }
@@ -305,7 +309,9 @@ static uint64_t *numbers_of(struct cluster *c, int index, const struct bytes *lo
 static void check_part(struct cluster *c, int index)
 {
     struct replica *first = cluster_replica(&c->nodes[1], index);
-    int64_t from = c->parts[index].start; /* A replica can lose its log start offset in a crash. */
+    /* Skip deleted records. The test tracks the deletion offset itself, because a replica can
+     * forget its log start offset in a crash. */
+    int64_t from = c->parts[index].start;
     for (int32_t id = 1; id <= BROKERS; id++) {
         int64_t start = log_start(replica_log(cluster_replica(&c->nodes[id], index)));
         from = start > from ? start : from;

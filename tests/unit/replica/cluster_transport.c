@@ -6,10 +6,10 @@
 enum { FRAME_MAX = 64 << 20 };
 
 struct pending_call {
-    struct list node; /* in link.calls */
+    struct list node; /* Entry in the connection's list of pending requests. */
     struct connection *link;
-    struct replica_call *call; /* NULL once cancelled */
-    struct buf *frame;         /* NULL once sent */
+    struct replica_call *call; /* The caller's request, or NULL once it has been cancelled. */
+    struct buf *frame;         /* The encoded request, or NULL once it has been sent. */
     int32_t correlation;
     int16_t version;
     int16_t api_key;
@@ -127,7 +127,8 @@ static void on_timeout(struct env_timer *timer)
 static const struct env_conn_events out_events = {
     .connected = on_connected, .frame = on_response, .closed = on_closed};
 
-/* Closes a connection that has only cancelled calls, so that they cannot delay the next one. */
+/* Closes the connection if all its pending requests were cancelled, so that they cannot delay the
+ * next request. */
 static void unblock(struct connection *connection)
 {
     bool blocked = !list_empty(&connection->calls);

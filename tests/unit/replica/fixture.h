@@ -26,13 +26,17 @@ struct fixture {
     struct log_dir *dir;
     struct image *image;
     struct replica_manager *replicas;
-    struct groups *groups; /* If set, receives leadership changes of __consumer_offsets. */
+    /* An optional group coordinator, which is notified of leadership changes of
+     * __consumer_offsets. */
+    struct groups *groups;
     int64_t next_record;
-    const struct replica_transport *links; /* Used by the next fixture_open. */
+    /* The transport that the next fixture_open gives to the replica manager, or NULL. */
+    const struct replica_transport *links;
     int32_t min_isr;
-    int64_t flush_messages; /* Applies to topics whose names start with "any". */
+    /* The flush.messages config of test topics whose names start with "any". */
+    int64_t flush_messages;
     bool completed;
-    /* Counts of the replica manager's callbacks. */
+    /* How often the became_leader, lost_leadership and logs_opened callbacks have run. */
     int elected;
     int lost;
     int settled;
@@ -47,7 +51,7 @@ void fixture_run(struct fixture *f, int64_t for_ms);
 void fixture_wait(struct fixture *f, const bool *flag);
 /* Opens the log directory and an empty replica manager. The disk persists across fixture_close. */
 void fixture_open(struct fixture *f);
-/* Shuts down cleanly and keeps the metadata image. */
+/* Closes the replica manager and the log directory cleanly. The metadata image is kept. */
 void fixture_close(struct fixture *f);
 /* Applies and publishes the metadata records, then empties the list. */
 void fixture_apply(struct fixture *f, struct record_list *list);

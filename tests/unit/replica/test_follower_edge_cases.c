@@ -302,7 +302,8 @@ static void test_new_dir_is_reported_after_open(void **state)
     fixture_apply(f, &list);
     assert_int_equal(misplaced(f), 0);
     fixture_run(f, 1000);
-    assert_int_equal(misplaced(f), 1); /* The replica is now in /data/a. */
+    /* The replica has been recreated in /data/a, which must be reported to the controller. */
+    assert_int_equal(misplaced(f), 1);
     assert_int_equal(replica_check(fixture_replica(f, id, 0), -1, false), 0);
     log_dir_free(two.dirs[1]);
     f->dir = two.dirs[0];

@@ -154,7 +154,8 @@ static void test_stale_response_is_ignored(void **state)
         struct replica *replica = orders(&test);
         int32_t epoch = replica_leader_epoch(replica);
         fetch(&test, EPOCH);
-        if (i == 3) { /* A metadata update overtakes the response. */
+        /* In this case, a metadata update arrives before the AlterPartition response. */
+        if (i == 3) {
             put_isr(&list, test.id, 0, local_only, 1);
             fixture_apply(test.w, &list);
         }
@@ -199,8 +200,8 @@ static void test_read_replica_candidates(void **state)
                                   .last_fetched_epoch = -1,
                                   .known_high_watermark = INT64_MAX};
     assert_true(replica_follower_fetch(replica, &fetch));
-    assert_int_equal(replica_list_read_replicas(replica, 1, readers),
-                     0); /* Broker 2 is not in the ISR. */
+    /* Broker 2 is not in the ISR yet, so it must not be offered as a read replica. */
+    assert_int_equal(replica_list_read_replicas(replica, 1, readers), 0);
     struct record_list list = {0};
     put_isr(&list, test.id, 0, pair, 2);
     fixture_apply(test.w, &list);
@@ -291,7 +292,8 @@ static void test_leader_isolation(void **state)
         fetch_at(&test, EPOCH + 1, 0);
         fixture_run(test.w, 1000);
     }
-    /* Broker 3 does not fetch, and broker 2 is not in the ISR. */
+    /* The leader is now isolated: its only in-sync follower, broker 3, does not fetch, and the
+     * fetches of the out-of-sync broker 2 do not count. */
     assert_true(replicas_leader_is_isolated(all, &test.id, 0));
     put_isr(&list, test.id, 0, pair, 2);
     fixture_apply(test.w, &list);

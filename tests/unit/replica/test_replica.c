@@ -26,7 +26,7 @@ static void on_done(struct replica_append *append)
 
 static int counter;
 
-/* Returns true if the append completed immediately. */
+/* Appends one record. Returns true if the append completed immediately. */
 static bool append(struct replica *replica, struct wait *wait, int16_t acks, int64_t producer,
                    int32_t sequence)
 {
@@ -99,7 +99,9 @@ static void test_durability(void **state)
     struct replica *soft = fixture_replica(f, fixture_topic(f, "soft", 1, local_only, 1), 0);
     struct wait a;
     struct wait b;
-    assert_false(append(hard, &a, -1, -1, -1)); /* The first append creates the directory. */
+    /* Append to both topics before slowing the disk, because the first append also creates the
+     * partition directory. */
+    assert_false(append(hard, &a, -1, -1, -1));
     assert_false(append(soft, &b, -1, -1, -1));
     fixture_wait(f, &a.done);
     fixture_wait(f, &b.done);
@@ -168,7 +170,8 @@ static void test_durability_changed(void **state)
     assert_true(a.done);
     assert_int_equal(replica_high_watermark(any), 4);
     fixture_run(f, 5000);
-    set_flush_messages(f, 1); /* The log is fsynced even without another append. */
+    /* Setting flush.messages=1 must fsync the existing records, even without another append. */
+    set_flush_messages(f, 1);
     fixture_run(f, 5000);
     assert_int_equal(log_durable_end(replica_log(any)), 4);
     assert_int_equal(replica_high_watermark(any), 4);
@@ -208,7 +211,8 @@ static void test_duplicate(void **state)
     assert_false(append(replica, &first, -1, 7, 0));
     assert_false(append(replica, &again, -1, 7, 0));
     assert_false(again.done);
-    replica_append_cancel(&first.append); /* The client disconnects, but its record remains. */
+    /* Cancel the first append, as if its client had disconnected. Its record stays in the log. */
+    replica_append_cancel(&first.append);
     fixture_wait(f, &again.done);
     assert_false(first.done);
     assert_int_equal(again.append.error, 0);
@@ -216,7 +220,9 @@ static void test_duplicate(void **state)
     assert_int_equal(log_end(replica_log(replica)), 1);
     sim_disk_stall(f->node, 100000);
     assert_false(append(replica, &first, -1, -1, -1));
-    assert_false(append(replica, &late, -1, 7, 0)); /* The original is already on disk. */
+    /* This duplicate must be acknowledged despite the stalled disk, because the original batch is
+     * already written. */
+    assert_false(append(replica, &late, -1, 7, 0));
     fixture_run(f, 10);
     assert_true(late.done && !first.done);
     assert_int_equal(late.append.base_offset, 0);
@@ -473,7 +479,8 @@ static void test_stray(void **state)
         fixture_run(f, 3000);
         assert_true(replicas_logs_opened(f->replicas));
         struct replica *replica = fixture_replica(f, id, 0);
-        if (stuck) { /* A failed rename takes the replica offline and is not retried. */
+        /* If the old directory cannot be renamed to "-stray", the new replica stays offline. */
+        if (stuck) {
             assert_int_equal(replica_check(replica, -1, true), KAFKA_KAFKA_STORAGE_ERROR);
         } else {
             assert_int_equal(replica_check(replica, -1, true), 0);
@@ -497,8 +504,8 @@ static void test_failed_log(void **state)
     replica_watch(replica, &watcher.watch);
     fixture_wait(f, &wait.done);
     assert_int_equal(wait.append.error, KAFKA_KAFKA_STORAGE_ERROR);
-    assert_int_equal(watcher.fired, 1); /* Delayed fetches are notified. */
-    assert_int_equal(f->lost, 1);       /* The lost_leadership callback runs. */
+    assert_int_equal(watcher.fired, 1); /* The log failure must wake delayed fetches. */
+    assert_int_equal(f->lost, 1);       /* The failure must be reported as lost leadership. */
     assert_int_equal(replica_check(replica, -1, false), KAFKA_KAFKA_STORAGE_ERROR);
     assert_true(append(replica, &wait, 1, -1, -1));
     assert_int_equal(wait.append.error, KAFKA_KAFKA_STORAGE_ERROR);

@@ -49,12 +49,13 @@ static void test_deletion_on_full_disk(void **state)
     fixture_free(f);
 }
 
-/* A new partition waits until a deleted one is removed from the checkpoint files. Shutdown
- * completes even if a full disk blocks that write. */
+/* A new partition cannot open until a deleted partition has been removed from the checkpoint files.
+ * Shutdown must complete even if a full disk prevents rewriting those files. */
 static void test_opening_waits_for_a_checkpoint(void **state)
 {
     (void)state;
-    for (int late = 0; late < 2; late++) { /* The disk fills before or during shutdown. */
+    /* The broker notices the full disk before shutdown (late=0) or during it (late=1). */
+    for (int late = 0; late < 2; late++) {
         struct fixture *f = fixture_new(2);
         struct uuid id = fixture_topic(f, "orders", 1, local_only, 1);
         struct record_list list = {0};

@@ -16,7 +16,7 @@ static const int32_t elsewhere[] = {2};
 static const char *const names[TOPICS] = {"any0", "soft1", "hard2", "hard3"};
 
 struct topic {
-    uint64_t id; /* 0 if the topic does not exist. */
+    uint64_t id; /* The number from which the topic ID is built; 0 if the topic does not exist. */
     bool away[PARTITIONS];
     int64_t acked[PARTITIONS];
 };
@@ -62,7 +62,8 @@ static struct waiting *find_free_slot(struct scenario *s)
     while (i + 1 < WAITS && s->waits[i].used && !s->waits[i].done) {
         i++;
     }
-    assert_true(i + 1 < WAITS); /* Running out of slots means that appends never complete. */
+    /* If every entry of `waits` is still in use, appends are not completing. */
+    assert_true(i + 1 < WAITS);
     return &s->waits[i];
 }
 

@@ -1,8 +1,8 @@
 /* Replication rules, tested one at a time on three brokers with a fake controller. */
 #include "tests/unit/replica/cluster.h"
 
-/* Indexes of partition 0 of topics "hard" (flush.messages=1) and "soft" (no fsync). Broker 1
- * initially leads HARD, with brokers 2 and 3 in the ISR. */
+/* Indexes into cluster.parts of two test partitions: HARD has flush.messages=1, and SOFT is not
+ * fsynced on append. Broker 1 initially leads HARD, with brokers 2 and 3 in the ISR. */
 enum { HARD = 0, SOFT = 2 };
 
 static int64_t expected_acks; /* The number of acknowledged records that all_acked waits for. */
@@ -46,7 +46,7 @@ static void test_fetch_validation(void **state)
     struct cluster *c = cluster_new(1, false);
     assert_true(produce_within(c, HARD, 1000));
     assert_true(cluster_until(c, cluster_converged, 1000));
-    controller_elect(c, HARD, 1); /* Starts leader epoch 1. */
+    controller_elect(c, HARD, 1); /* Re-elect broker 1 to start leader epoch 1. */
     cluster_run(c, 300);
     assert_true(produce_within(c, HARD, 1000));
     assert_true(cluster_until(c, cluster_converged, 1000));
@@ -96,7 +96,8 @@ static void test_fetch_validation(void **state)
     assert_int_equal(fetch.error, KAFKA_OFFSET_OUT_OF_RANGE);
 
     fetch = fetch_of(c, 2, replica);
-    fetch.last_fetched_epoch = 0; /* The logs diverge at the start of epoch 1. */
+    /* A follower whose whole log is from epoch 0 diverges where the leader's epoch 1 starts. */
+    fetch.last_fetched_epoch = 0;
     assert_false(replica_follower_fetch(replica, &fetch));
     assert_int_equal(fetch.error, KAFKA_NONE);
     assert_int_equal(fetch.diverging_epoch, 0);
@@ -112,7 +113,8 @@ static void test_min_isr_is_strict(void **state)
     int64_t high_watermark = c->parts[HARD].high_watermark;
     cluster_crash(&c->nodes[2], SIM_POWER, 3000);
     cluster_crash(&c->nodes[3], SIM_POWER, 3000);
-    /* The batch reaches only the leader's log, and then the ISR shrinks to the leader. */
+    /* With both followers down, the batch must not be acknowledged, even after the ISR shrinks to
+     * the leader. */
     assert_false(produce_within(c, HARD, 1500));
     assert_int_equal(c->parts[HARD].isr_count, 1);
     struct replica *replica = leader_of(c, HARD);
@@ -142,7 +144,8 @@ static void test_isr_shrink_waits_for_metadata(void **state)
     assert_false(produce_within(c, HARD, 1500));
     assert_int_equal(c->parts[HARD].isr_count, 2); /* The controller has committed the shrink. */
     cluster_run(c, 500);
-    assert_int_equal(c->counts.rejected_alters, 0); /* The leader does not resend the change. */
+    /* The leader must not resend the ISR change, which the controller would reject as stale. */
+    assert_int_equal(c->counts.rejected_alters, 0);
     assert_int_equal(replica_isr_count(replica), 3);
     assert_false(produce_within(c, HARD, 100));
     c->metadata_one_in = pace;
@@ -206,11 +209,13 @@ static void test_hung_follower_leaves_and_returns(void **state)
     struct cluster *c = cluster_new(6, false);
     c->producing = true;
     cluster_run(c, 200);
-    cluster_stall(&c->nodes[3], SESSION_MS); /* The pause is too short to cause fencing. */
+    /* Pause broker 3 for long enough to drop out of the ISR, but not to be fenced. */
+    cluster_stall(&c->nodes[3], SESSION_MS);
     cluster_run(c, SESSION_MS + 10);
     assert_true(c->counts.shrinks > 0);
     cluster_run(c, 500);
-    assert_int_equal(c->parts[HARD].isr_count, 3); /* The follower catches up under load. */
+    /* The lagging broker must catch up while the producers keep writing. */
+    assert_int_equal(c->parts[HARD].isr_count, 3);
     c->producing = false;
     assert_true(cluster_until(c, cluster_converged, 5000));
     cluster_check_logs(c);
@@ -223,7 +228,8 @@ static void slow_syncs(struct cluster *c, int32_t id, int64_t ms)
     sim_disk_latency(c->nodes[id].sim, SIM_SYNC, latency);
 }
 
-/* Produces to every partition once, because creating its directory costs extra fsyncs. */
+/* Produces to every partition once, so that the extra fsyncs for creating partition directories do
+ * not distort later latency checks. */
 static void warm_up(struct cluster *c)
 {
     for (int part = 0; part < c->part_count; part++) {
@@ -241,7 +247,9 @@ static void test_syncs_overlap(void **state)
         slow_syncs(c, id, 60);
     }
     for (int i = 0; i < 5; i++) {
-        assert_true(produce_within(c, HARD, 95)); /* Sequential fsyncs would take 120 ms. */
+        /* The leader's and followers' 60 ms fsyncs must overlap; in sequence they would take 120
+         * ms. */
+        assert_true(produce_within(c, HARD, 95));
         cluster_run(c, 300);
     }
     cluster_free(c);
@@ -279,7 +287,7 @@ static void test_late_follower_begins_where_the_leader_does(void **state)
     log_advance_start(replica_log(replica), start);
     assert_true(cluster_until(c, cluster_converged, 10000));
     assert_true(c->counts.out_of_range > 0);
-    /* The other follower also adopts the new log start offset. */
+    /* Every replica, including the follower that stayed up, must adopt the new log start offset. */
     cluster_run(c, 300);
     for (int32_t id = 1; id <= BROKERS; id++) {
         replica = cluster_replica(&c->nodes[id], HARD);
@@ -322,12 +330,14 @@ static void test_delete_records_waits_for_live_replicas(void **state)
     fires = 0;
     replica_watch(replica, &watch);
     assert_int_equal(replica_delete_records(replica, &offset), 0);
-    cluster_run(c, 1); /* The watch fires, which wakes delayed fetches. */
+    /* DeleteRecords must notify the replica's watchers, which wakes delayed fetches. */
+    cluster_run(c, 1);
     assert_int_equal(fires, 1);
     replica_watch(replica, &watch);
     assert_int_equal(log_start(replica_log(replica)), offset);
     assert_int_equal(replica_low_watermark(replica), 0);
-    /* Follower fetches are delayed for at most 100 ms. */
+    /* The followers must advance their log start offsets within 150 ms, since a fetch waits at most
+     * 100 ms. */
     assert_true(cluster_until(c, all_trimmed, 150));
     cluster_run(c, 1);
     assert_int_equal(fires, 2);
@@ -363,19 +373,21 @@ static bool all_have_metadata(struct cluster *c)
     return true;
 }
 
-/* A partition that joins a fetcher does not wait 100 ms for the delayed fetch to return. */
+/* When a follower starts replicating another partition from the same leader, it resends its Fetch
+ * request instead of waiting up to 100 ms for the pending one to return. */
 static void test_new_partition_restarts_fetch(void **state)
 {
     (void)state;
     struct cluster *c = cluster_new(10, false);
     warm_up(c);
     for (int i = 0; i < 20; i++) {
-        /* Brokers 2 and 3 always have a fetch for partition 0 in flight to broker 1. */
+        /* Alternate the leader of partition 1 between brokers 1 and 2. The followers always have a
+         * Fetch request for partition 0 pending at broker 1. */
         controller_elect(c, HARD + 1, i % 2 == 0 ? 1 : 2);
         assert_true(cluster_until(c, all_have_metadata, 1000));
         cluster_run(c, 5);
         assert_true(produce_within(c, HARD + 1, 60));
-        cluster_run(c, 150); /* Lets the fetches become idle again. */
+        cluster_run(c, 150); /* Wait until the followers' fetches are idle at the leader again. */
     }
     assert_true(cluster_until(c, cluster_converged, 1000));
     cluster_free(c);
@@ -410,7 +422,8 @@ static int64_t end_at(struct cluster *c, int32_t id, int part)
     return replica != NULL ? log_durable_end(replica_log(replica)) : -1;
 }
 
-static int64_t wanted_end; /* has_end waits for broker `wanted_at` to reach this offset. */
+/* The log end offset that has_end() waits for, on the broker given by `wanted_at`. */
+static int64_t wanted_end;
 static int32_t wanted_at;
 
 static bool has_end(struct cluster *c)
@@ -438,14 +451,16 @@ static void test_truncate_at_divergence(void **state)
     assert_true(cluster_until(c, cluster_converged, 1000));
     int64_t high_watermark = c->parts[HARD].high_watermark;
     struct replica *leader = leader_of(c, HARD);
-    sim_block(c->nodes[3].sim, one, true); /* Broker 3 gets one more response but cannot fetch. */
+    /* Block traffic from broker 3 to the leader. Broker 3 still receives the response to its
+     * pending fetch, but cannot send another. */
+    sim_block(c->nodes[3].sim, one, true);
     assert_true(cluster_produce(c, HARD));
     int64_t shared = log_assigned_end(replica_log(leader));
     wait_end(c, 2, shared);
     wait_end(c, 3, shared);
     assert_true(cluster_produce(c, HARD));
     wait_end(c, 2, log_assigned_end(replica_log(leader)));
-    cluster_run(c, 10); /* Broker 2 reports its new end offset. */
+    cluster_run(c, 10); /* Let broker 2's next fetch report its new log end offset to the leader. */
     assert_int_equal(end_at(c, 3, HARD), shared);
     sim_partition(one, c->nodes[2].sim, true);
     sim_partition(one, c->nodes[3].sim, true);
@@ -499,11 +514,12 @@ static void test_returning_broker_catches_up(void **state)
         struct cluster *c = cluster_new(12 + i, false);
         warm_up(c);
         cluster_crash(&c->nodes[1], crash_kinds[i],
-                      1500); /* Broker 1 is both a leader and a follower. */
+                      1500); /* Crash broker 1, which leads one partition and follows the other. */
         c->producing = true;
         cluster_run(c, 1400);
         assert_int_equal(c->parts[HARD].isr_count, 2);
-        assert_true(largest_lag(c, 1600) > 0); /* The follower catches up under load. */
+        /* The lagging broker must catch up while the producers keep writing. */
+        assert_true(largest_lag(c, 1600) > 0);
         assert_int_equal(c->parts[HARD].isr_count, BROKERS);
         assert_int_equal(c->parts[HARD + 1].isr_count, BROKERS);
         c->producing = false;
@@ -548,7 +564,9 @@ static void check_latency_during_catch_up(int64_t bytes_per_ms, int64_t sync_ms,
 static void test_catch_up_does_not_delay_producers(void **state)
 {
     (void)state;
-    check_latency_during_catch_up(20, 0, 100); /* 3000 bytes take 150 ms */
+    /* At 20 bytes/ms, a 3000-byte catch-up response takes 150 ms. A produce that completes within
+     * 100 ms was therefore not queued behind one. */
+    check_latency_during_catch_up(20, 0, 100);
     check_latency_during_catch_up(0, 30, 45);
 }
 

@@ -173,7 +173,8 @@ static void run_seed(uint64_t seed)
         }
     }
     cluster_heal(c);
-    cluster_run(c, LAST_MS); /* Recovery must also work under load. */
+    /* Keep producing after the faults end, so that the replicas recover under load. */
+    cluster_run(c, LAST_MS);
     c->producing = false;
     await_convergence(c, seed);
     uint64_t before = c->counts.acked;

@@ -52,7 +52,9 @@ static void test_rate_change_applies_immediately(void **state)
     throttle.rate = 10 * RATE;
     assert_in_range(sent(&throttle, &now_ms, 20000), 150 * RATE, 250 * RATE);
     throttle.rate = RATE;
-    assert_int_equal(sent(&throttle, &now_ms, 5000), 0); /* The window exceeds the lower quota. */
+    /* After the quota is lowered, nothing may be sent while the recent average rate is still above
+     * it. */
+    assert_int_equal(sent(&throttle, &now_ms, 5000), 0);
     throttle.rate = INT64_MAX;
     assert_int_equal(sent(&throttle, &now_ms, 1000), 1000 / STEP_MS * CHUNK_BYTES);
 }
