@@ -36,7 +36,7 @@ static int report_usage_error(const char *message, bool check)
     return check ? CHECK_UNKNOWN : 2;
 }
 
-/* Detects a health check even if the rest of the command line could not be parsed. */
+/* Returns true if --check or --wait-healthy is present, even if the other arguments are invalid. */
 static bool has_check_option(int argc, char **argv)
 {
     bool any = false;
@@ -87,7 +87,8 @@ static bool needs_cluster(const struct options *o)
            o->command != COMMAND_FORGET;
 }
 
-/* Runs against one cluster. `next` receives the context to switch to, or "". */
+/* Runs the console against one cluster and returns the exit status. If the user chose to switch
+ * clusters, `next` receives that cluster's name in console.ini. */
 static int run(struct options *o, char next[APP_NEXT_BYTES])
 {
     struct context context;
@@ -139,7 +140,8 @@ int main(int argc, char **argv)
         return 0;
     }
     char next[APP_NEXT_BYTES] = "";
-    bool read_only = o.target.read_only; /* --read-only persists across context switches. */
+    /* --read-only stays in effect when the user switches to another cluster. */
+    bool read_only = o.target.read_only;
     int status = run(&o, next);
     while (next[0] != '\0') {
         char name[APP_NEXT_BYTES];

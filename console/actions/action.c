@@ -1,10 +1,11 @@
-/* The state machine shared by all actions.
+/* The state machine shared by all admin actions (elections, reassignments, config changes, etc.).
  *
- * Happy path: the operator confirms the preview, a newer snapshot yields the same plan, the request
- * is sent and succeeds, and a later snapshot verifies the result.
+ * Happy path: the operator confirms the previewed plan. The plan is rebuilt from fresh cluster
+ * metadata and is unchanged, so the admin request is sent. It succeeds, and a later poll of the
+ * cluster shows the change.
  *
  * Failure modes:
- * - The newer snapshot yields a different plan: a new preview is shown.
+ * - Fresh metadata yields a different plan: a new preview is shown.
  * - The target was deleted or the cluster is unreachable: nothing is sent.
  * - The cluster rejects the request: the outcome gives the Kafka error and a remedy.
  * - The response is lost or progress cannot be read: the outcome is reported as unknown. */
@@ -100,7 +101,9 @@ bool action_reversible(const struct action *a)
  * unsupported or not authorized, a controller is assumed. */
 static bool has_active_controller(const struct model *m)
 {
-    enum { LATE_MS = 10000 }; /* Every metadata poll also lists reassignments. */
+    /* Metadata and ListPartitionReassignments are polled together. If the last reassignment
+     * response is this much older than the metadata, the controller is presumed to be down. */
+    enum { LATE_MS = 10000 };
     const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
     if (moves->state == MODEL_READ) {
         return m->parts[MODEL_CLUSTER].read_ms - moves->read_ms < LATE_MS;
@@ -114,7 +117,8 @@ static const char *cluster_id_of(const struct model *m)
     return m->cluster_id == NULL ? "" : m->cluster_id;
 }
 
-/* Builds the plan, starting with the line that identifies the cluster. */
+/* Computes the changes that the action would make to cluster state `m` and stores them in `plan`.
+ * Returns false, with an error in `text`, if the action does not apply to this cluster. */
 static bool build_plan(const struct action *a, struct action_plan *plan, const struct model *m,
                        const struct action_plan *previewed, struct err_text *text)
 {
@@ -122,7 +126,8 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     char where[TEXT_MAX];
     const struct journal_entry *entry = a->spec.entry;
     memset(plan, 0, sizeof *plan);
-    /* Different clusters often use the same group and topic names. */
+    /* Refuse to resume or undo an action that was run on a different cluster, because this cluster
+     * may have unrelated topics and groups with the same names. */
     if (entry != NULL && strcmp(entry->cluster_id, cluster_id_of(m)) != 0) {
         err_set(text, "action %s was run on another cluster (%s)", entry->id, entry->cluster_id);
         return false;
@@ -148,7 +153,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     return exists;
 }
 
-/* Takes ownership of the plan's memory. */
+/* Presents `plan` to the operator for confirmation. The action takes ownership of plan->arena. */
 static void open_preview(struct action *a, const struct action_plan *plan)
 {
     arena_free(&a->plan.arena);
@@ -230,7 +235,7 @@ static void set_outcome(struct action *a, enum action_result result)
     a->verified = false;
 }
 
-/* Returns true if no request preceded the current one. */
+/* Returns true if the current admin request is the first one that this action has sent. */
 static bool is_first_request(const struct action *a)
 {
     return a->sent_count <= 1;
@@ -262,7 +267,7 @@ int16_t action_map_coordinator_error(int16_t code)
     return code == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_REQUEST_TIMED_OUT : code;
 }
 
-/* Ends the action before all of its batches have completed. */
+/* Ends the action early, and reports the reason `why` and how many of its changes were applied. */
 static void finish_stopped(struct action *a, const char *why)
 {
     char safe[TEXT_MAX];
@@ -273,7 +278,8 @@ static void finish_stopped(struct action *a, const char *why)
     text_add(a->advice, "You can resume or undo this action; see `barnabas plans`.");
 }
 
-/* Ends the action with an unknown outcome. `done` partitions are known to have succeeded. */
+/* Ends the action when it is unknown whether the cluster applied the last request. `done` is the
+ * number of partitions in that request that are known to have succeeded. */
 static void finish_unknown(struct action *a, const char *why, int done)
 {
     char safe[TEXT_MAX];
@@ -343,7 +349,8 @@ void action_abort(struct action *a, const char *why)
     }
 }
 
-/* Closes an action that has finished in the background. Returns false if it did so. */
+/* Closes the action if it was running in the background and has finished. Returns false in that
+ * case, so that the caller shows the result in the message line; otherwise returns true. */
 static bool close_hidden(struct action *a)
 {
     bool ended = a->hidden && a->state == ACTION_OUTCOME;
@@ -391,8 +398,9 @@ static void revalidate(struct action *a, const struct model *m, const struct act
     }
 }
 
-/* Gives up once progress has been unreadable for too long. The controller may never return, and no
- * other action can start until this one ends. */
+/* Ends the action with an unknown outcome if polls have failed to read its progress for
+ * ACTION_VERIFY_TIMEOUT_MS. The controller may never come back, and waiting forever would prevent
+ * the operator from starting another action. */
 static void check_progress_timeout(struct action *a, const char *why, int64_t now_ms)
 {
     char message[TEXT_MAX] = "";
@@ -431,7 +439,8 @@ static void verify_batch(struct action *a, const struct model *m)
     }
 }
 
-/* The preview of an impossible plan is outdated only if the reason changes or disappears. */
+/* Returns true if the plan on screen (`shown`) differs from one built from the latest metadata
+ * (`now`). If neither plan can be executed, only their error messages are compared. */
 static bool is_outdated(const struct action_plan *shown, const struct action_plan *now)
 {
     return shown->possible || now->possible ? !same_plan(shown, now)
@@ -462,7 +471,8 @@ static void refresh_plan(struct action *a, const struct model *m)
     bool exists = build_plan(a, &now, m, &a->plan, &error);
     if (a->state != ACTION_CHECKING) {
         a->outdated = !exists || (!a->plan.pending && is_outdated(&a->plan, &now));
-        if (exists && a->plan.pending && !now.pending) { /* The missing data has arrived. */
+        /* The cluster data that the plan was waiting for has arrived, so show the full preview. */
+        if (exists && a->plan.pending && !now.pending) {
             struct action_plan complete;
             arena_free(&now.arena);
             memset(&now, 0, sizeof now);
@@ -516,7 +526,8 @@ const char *action_required_name(const struct action *a)
     return a->typed_count < count ? names[a->typed_count] : NULL;
 }
 
-/* Prompts for the next confirmation name, or starts revalidation if none remains. */
+/* Prompts for the next cluster or resource name that the operator must type as confirmation. Once
+ * all are typed, starts rechecking the plan against fresh cluster metadata. */
 static void advance_confirmation(struct action *a, int64_t now_ms)
 {
     if (action_required_name(a) != NULL) {

@@ -29,12 +29,19 @@ enum {
     ACTION_GROUP_BYTES = 512,
     ACTION_MAX_DETAILS = 8,
     ACTION_MAX_REPLICAS = 32,
-    ACTION_BATCH_ROWS = 50,   /* Partitions changed between two health checks. */
-    ACTION_BATCH_COPIES = 10, /* Partitions per batch if the batch copies data. */
-    /* How long an accepted batch may take to appear in the cluster metadata. */
+    /* The default number of partitions to change at a time. Cluster health is checked in
+     * between. */
+    ACTION_BATCH_ROWS = 50,
+    /* The number of partitions to reassign at a time when replica data must be copied. */
+    ACTION_BATCH_COPIES = 10,
+    /* How long to wait for a change that the controller accepted to appear in cluster metadata. */
     ACTION_VERIFY_TIMEOUT_MS = 30000,
-    ACTION_WATCH_MS = 10000, /* How long to poll for the result after the last response. */
-    ACTION_LATE_MS = 3000,   /* Delay before the panel names the node that it is waiting for. */
+    /* How long to keep polling after an action's final response, to show the operator its
+     * effect. */
+    ACTION_WATCH_MS = 10000,
+    /* If fresh metadata takes longer than this to arrive after the operator confirms, the UI says
+     * which node (such as the controller) it is waiting for. */
+    ACTION_LATE_MS = 3000,
     ACTION_CONFIGS_BYTES = 1024,
     ACTION_CLUSTER_BYTES = 64,
     ACTION_ENTRY_ID_BYTES = 32
@@ -56,7 +63,9 @@ enum action_id {
     ACTION_CONFIG,
     ACTION_GROUP_DELETE,
     ACTION_UNREGISTER,
-    ACTION_DRAIN, /* rebalance.c relies on the order of this value and the next four. */
+    /* Do not reorder ACTION_DRAIN to ACTION_TOPIC_REPLICAS: rebalance.c uses them as array
+     * indexes. */
+    ACTION_DRAIN,
     ACTION_SPREAD,
     ACTION_BALANCE_LEADERS,
     ACTION_BALANCE_BYTES,
@@ -70,16 +79,17 @@ enum action_reset_target {
     ACTION_TO_LATEST,
     ACTION_TO_OFFSET,
     ACTION_TO_SHIFT,
-    ACTION_TO_TIME,    /* The first record at or after a timestamp. */
-    ACTION_TO_FILE,    /* The offsets in a CSV file. */
+    ACTION_TO_TIME,    /* Reset to the first record at or after a timestamp. */
+    ACTION_TO_FILE,    /* Reset to the offsets listed in a CSV file. */
     ACTION_TO_NOTHING, /* Delete the committed offsets. */
-    ACTION_TO_JOURNAL  /* The previous offsets in a journal entry (undo). */
+    /* Undo an earlier reset by restoring the offsets saved in the action journal. */
+    ACTION_TO_JOURNAL
 };
 
 /* The parameters of a requested action. Which fields apply depends on `id`. */
 struct action_spec {
     enum action_id id;
-    /* For an offset reset, empty means all of the group's topics. */
+    /* The target topic. For an offset reset, an empty name means all of the group's topics. */
     char topic[ACTION_TOPIC_BYTES];
     int32_t partition; /* For an offset reset, -1 means all partitions of the topic. */
     /* The target broker. A bulk election covers the partitions whose preferred leader is this
@@ -91,16 +101,21 @@ struct action_spec {
      * throttle: bytes per second, or 0 to remove it. */
     int64_t offset;
     int32_t replicas[ACTION_MAX_REPLICAS]; /* The new assignment, preferred leader first. */
-    int replica_count;                     /* 0 cancels the ongoing reassignment. */
+    /* The length of `replicas`. A length of 0 cancels the ongoing reassignment. */
+    int replica_count;
     /* The journal entry to resume or undo. The action owns it after action_open() succeeds. */
     struct journal_entry *entry;
-    /* Limits a bulk election or an offset reset to these rows; NULL means no limit. A row names a
-     * partition, a topic (partition -1) or a preferred leader (empty topic, broker id in
-     * `partition`). The action owns it after action_open() succeeds. */
+    /* The items that the operator selected for a bulk election or an offset reset, or NULL if there
+     * is no selection. Each element of selection->rows is one of:
+     * - a partition;
+     * - a whole topic (`partition` is -1);
+     * - a broker (`topic` is empty and `partition` holds the broker id).
+     * The action owns the selection after action_open() succeeds. */
     struct journal_entry *selection;
     bool undo;     /* True to undo the journal entry, false to resume it. */
     int32_t count; /* The partition count; for ACTION_TOPIC_REPLICAS, the replication factor. */
-    int32_t replication_factor; /* For a new topic; -1 uses the cluster's default. */
+    /* The replication factor of a new topic, or -1 for the cluster's default. */
+    int32_t replication_factor;
     /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. */
     char configs[ACTION_CONFIGS_BYTES];
 };
@@ -131,11 +146,11 @@ enum err action_spec_reset(struct action_spec *spec, const char *group, const ch
 /* Parses a topic, config, group or unregister command. */
 enum err action_spec_resource(struct action_spec *spec, const char *const words[], int count,
                               struct err_text *text);
-/* Specifies the inverse of a journaled config change. Returns ERR_TOO_LARGE if the previous values
- * do not fit in one request. */
+/* Fills in `spec` to restore the config values from before the change recorded in `entry`. Returns
+ * ERR_TOO_LARGE if those values do not fit in spec->configs. */
 enum err action_spec_undo_config(struct action_spec *spec, const struct journal_entry *entry,
                                  struct err_text *text);
-/* Specifies making `broker` the current and preferred leader of a partition. */
+/* Fills in `spec` to make `broker` both the current and the preferred leader of a partition. */
 enum err action_spec_set_leader(struct action_spec *spec, const char *topic, int32_t partition,
                                 int32_t broker, struct err_text *text);
 /* Parses "drain ID", "spread ID", "balance leaders" or "balance bytes". */
@@ -143,10 +158,11 @@ enum err action_spec_rebalance(struct action_spec *spec, const char *const words
                                struct err_text *text);
 /* Parses a replication throttle: a rate per second such as "20MB", or "off". */
 enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text);
-/* Specifies moving all current and preferred leaderships off `broker`. */
+/* Fills in `spec` to move all current and preferred leaderships off `broker`. */
 void action_spec_evacuate(struct action_spec *spec, int32_t broker);
-/* Specifies resuming or undoing a journal entry, and takes ownership of the entry. Returns
- * ERR_UNSUPPORTED if the entry does not allow that; on error the caller keeps the entry. */
+/* Fills in `spec` to resume or undo the earlier action recorded in `entry`. On success, `spec` owns
+ * `entry`. Returns ERR_UNSUPPORTED if that action cannot be resumed or undone; the caller then
+ * still owns `entry`. */
 enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entry, bool undo,
                             struct err_text *text);
 
@@ -154,11 +170,15 @@ enum action_state {
     ACTION_CLOSED,
     ACTION_RESUME_PROMPT, /* Prompting to resume, undo or forget an interrupted action. */
     ACTION_PREVIEW,
-    ACTION_TYPING,    /* Waiting for the operator to type a confirmation name. */
-    ACTION_CHECKING,  /* Confirmed; waiting for a newer snapshot to revalidate the plan. */
-    ACTION_READY,     /* The caller must send the current batch and call action_sent(). */
-    ACTION_IN_FLIGHT, /* Waiting for the response. */
-    ACTION_VERIFYING, /* Waiting for the accepted batch to appear in a snapshot. */
+    ACTION_TYPING, /* Waiting for the operator to confirm by typing the cluster or resource name. */
+    /* The operator has confirmed. Waiting for fresh metadata to check that the plan is still
+     * valid. */
+    ACTION_CHECKING,
+    /* The next admin request is ready; the caller must send it and call action_sent(). */
+    ACTION_READY,
+    ACTION_IN_FLIGHT, /* Waiting for the response to an admin request. */
+    /* The request succeeded. Waiting for its effect to appear in the cluster metadata. */
+    ACTION_VERIFYING,
     ACTION_OUTCOME
 };
 
@@ -168,101 +188,126 @@ struct action_detail {
     char text[TEXT_MAX];
 };
 
-/* The requests that a batch can need, in the order in which they are sent. */
+/* The types of admin request that an action can send. If a set of partitions needs several types,
+ * they are sent in this order. */
 enum action_phase {
-    ACTION_PHASE_REPLICAS, /* AlterPartitionReassignments */
-    ACTION_PHASE_LEADERS,  /* ElectLeaders */
-    ACTION_PHASE_OFFSETS,  /* OffsetCommit or OffsetDelete */
-    ACTION_PHASE_RESOURCE, /* A topic, config, group or broker request; see
-                              admin_send_resource_change(). */
+    ACTION_PHASE_REPLICAS, /* Sends AlterPartitionReassignments. */
+    ACTION_PHASE_LEADERS,  /* Sends ElectLeaders. */
+    ACTION_PHASE_OFFSETS,  /* Sends OffsetCommit or OffsetDelete. */
+    /* Sends a request such as CreateTopics, DeleteGroups or IncrementalAlterConfigs. */
+    ACTION_PHASE_RESOURCE,
     ACTION_PHASE_COUNT
 };
 
 enum action_row_state { ACTION_ROW_PENDING, ACTION_ROW_DONE, ACTION_ROW_FAILED };
 
 struct action_brokers {
-    const int32_t *ids; /* Valid for the lifetime of the plan. */
+    /* Points to memory that stays valid until the enclosing action_plan is freed. */
+    const int32_t *ids;
     int count;
 };
 
 /* One planned change. `before` and `after` are committed offsets in an offset reset, and leader ids
  * otherwise. In a config or resource change, `topic` is the config or resource name. */
 struct action_row {
-    const char *topic; /* Valid for the lifetime of the plan. */
+    /* Points to memory that stays valid until the enclosing action_plan is freed. */
+    const char *topic;
     int32_t partition;
     int64_t before;
     int64_t after;
-    /* Depends on the action: the high watermark (offset reset), the preferred leader (bulk
-     * election), the partition size in bytes (rebalance), 1 for a broker row (throttle), or 1 if
-     * already applied (resume and undo). */
+    /* An extra value whose meaning depends on the type of action:
+     * - offset reset: the partition's high watermark;
+     * - bulk election: the id of the preferred leader;
+     * - rebalance: the partition's size in bytes;
+     * - throttle: 1 if the resource is a broker, 0 if it is a topic;
+     * - resume or undo: 1 if this change has already been applied. */
     int64_t end;
-    const char *skip_reason; /* The reason why the row is skipped, or NULL. */
+    const char *skip_reason; /* Why this change will be skipped, or NULL if it will be applied. */
     const char *from_text;   /* The old value of a config or resource; NULL if it has none. */
     const char *to_text;
-    const char *from_inherited; /* The inherited config value and its source, or NULL. */
+    /* The value that the config inherits when it has no override, as display text such as
+     * "604800000 (default)". May be NULL. */
+    const char *from_inherited;
     const char *to_inherited;
     struct uuid topic_id;
-    struct action_brokers replicas;    /* The current assignment. */
+    struct action_brokers replicas;    /* The partition's current replica assignment. */
     struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
     bool cancel_first;                 /* An ongoing reassignment must be cancelled first. */
     enum action_row_state state;
 };
 
-/* The changes that the preview shows. The plan is rebuilt and compared before anything is sent. */
+/* The list of changes that an action will make, which the operator previews and confirms. Before
+ * anything is sent, the plan is rebuilt from fresh metadata to check that it has not changed. */
 struct action_plan {
     bool possible;
     bool already_applied; /* The cluster is already in the requested state. */
-    bool obsolete;        /* Later changes have made the plan permanently inapplicable. */
-    bool pending;         /* The plan needs cluster data that is still being fetched. */
+    /* The action can never be resumed or undone, because its partitions have since been deleted or
+     * reassigned. */
+    bool obsolete;
+    bool pending; /* The plan needs cluster data that is still being fetched. */
     char title[TEXT_MAX];
     struct action_detail details[ACTION_MAX_DETAILS];
     int detail_count;
-    char fingerprint[TEXT_MAX]; /* Compared during revalidation, but not displayed. */
+    /* Identifies the target (for example by topic id), to detect that it was recreated between the
+     * preview and execution. It is not displayed. */
+    char fingerprint[TEXT_MAX];
     char notice[TEXT_MAX]; /* A warning, or the reason why the plan cannot run; may be empty. */
     int32_t new_leader;    /* The broker to elect. */
-    /* The name to type to confirm a destructive action, or empty. */
+    /* The topic name, group id or broker id that the operator must type to confirm a destructive
+     * action. Empty for other actions. */
     char confirm_name[ACTION_GROUP_BYTES];
-    unsigned phases;         /* A bit mask of 1u << enum action_phase. */
-    struct action_row *rows; /* Allocated in `arena`. */
+    /* The request types that the plan needs, with one bit per enum action_phase value. */
+    unsigned phases;
+    /* The planned changes, one per partition or resource; allocated in `arena`. */
+    struct action_row *rows;
     int row_count;
-    int change_count;        /* The number of rows that change something. */
-    bool needs_verification; /* The action completes only when a snapshot shows the change. */
-    bool unclean;            /* The election type is UNCLEAN. */
-    bool copies_data;        /* The plan adds replicas, so a batch can take a long time. */
-    int batch_rows;          /* The batch size; 0 means ACTION_BATCH_ROWS. */
+    /* The number of entries in `rows` that are neither skipped nor already applied. */
+    int change_count;
+    /* If true, a successful response is not enough: the action completes only once the change
+     * appears in the cluster metadata. */
+    bool needs_verification;
+    bool unclean;     /* The election type is UNCLEAN. */
+    bool copies_data; /* The plan adds replicas, whose data can take a long time to copy. */
+    int batch_rows; /* The number of partitions to change at a time; 0 selects ACTION_BATCH_ROWS. */
     struct arena arena;
 };
 
-/* Returns true if the row must be included in the request for `phase`. */
+/* Returns true if applying the planned change `row` requires an admin request of type `phase`. */
 bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
                       enum action_phase phase);
-/* Returns true if the row must be included in any request. */
+/* Returns true if the planned change `row` has any effect: it is neither skipped nor a no-op. */
 bool action_row_changes(const struct action_plan *plan, const struct action_row *row);
 bool action_brokers_equal(struct action_brokers a, struct action_brokers b);
 
-/* Counts the consecutive rows, starting at `first`, that have the same topic. */
+/* Counts the consecutive entries of plan->rows, from index `first`, that belong to the same
+ * topic. */
 int action_rows_of_topic(const struct action_plan *plan, int first);
 
-/* The contents of one request: the rows in [from, to) that need `phase`. */
+/* The part of a plan that is sent in one admin request. `phase` is the request type, and [from, to)
+ * is a range of indexes into the plan's list of changes. */
 struct action_batch {
     enum action_phase phase;
     int from;
     int to;
 };
 struct wire_str;
-/* Returns the index of the partition's row in the plan, or -1 if the batch does not include it. */
+/* Returns the index in plan->rows of the given partition, or -1 if that partition is not part of
+ * the request described by `batch`. */
 int action_batch_find(const struct action_plan *plan, struct action_batch batch,
                       struct wire_str topic, int32_t partition);
 
 /* The result of an admin request. Its pointers are valid only during the callback. */
 struct action_response {
-    enum err error;      /* A transport error, or ERR_NONE if a response arrived. */
-    const char *why;     /* A complete description of `error`. */
-    bool not_sent;       /* After `error`: nothing was sent. Otherwise the outcome is unknown. */
+    enum err error;  /* A transport error, or ERR_NONE if a response arrived. */
+    const char *why; /* A human-readable description of the transport error. */
+    /* True if the transport error occurred before the request was sent. If false, the broker may
+     * have applied the request despite the error. */
+    bool not_sent;
     int16_t code;        /* The top-level Kafka error code, or that of a failed partition. */
     const char *message; /* The broker's error message, or NULL. */
-    int done;            /* The number of partitions or resources that succeeded despite `code`. */
-    const bool *failed;  /* Indexed by plan row; NULL if there are no per-row results. */
+    int done; /* The number of partitions or resources that succeeded, even if others failed. */
+    /* failed[i] is true if the plan's i-th change failed. NULL without per-partition results. */
+    const bool *failed;
 };
 
 /* Returns true if a request that failed with `code` may still have been applied. */
@@ -285,76 +330,95 @@ enum action_result {
 struct action {
     enum action_state state;
     const char *bootstrap; /* The bootstrap servers; borrowed. */
-    /* The --command-config path for the equivalent Kafka command, or NULL. Borrowed; the caller
-     * sets it after action_open(). */
+    /* The --command-config path to include when displaying the equivalent kafka-*.sh command, or
+     * NULL. The caller owns the string and sets this field after action_open(). */
     const char *command_config;
     struct action_spec spec;
     struct action_plan plan;
-    struct action_batch batch;             /* The current batch; valid from ACTION_READY on. */
-    struct model_counts health;            /* Partition health before the first batch. */
-    enum model_health health_status;       /* Cluster health before the first batch. */
-    char cluster_id[ACTION_CLUSTER_BYTES]; /* The previewed cluster; empty if it has no id. */
-    char entry_id[ACTION_ENTRY_ID_BYTES];  /* The journal entry's id; empty until written. */
-    int sent_count;                        /* The number of requests sent. */
-    bool touched;                          /* The cluster has applied at least part of the plan. */
-    bool stop; /* The operator requested a stop after the current batch. */
+    /* The partitions currently being changed. Set once the state reaches ACTION_READY. */
+    struct action_batch batch;
+    /* The counts of offline and under-min-ISR partitions when the action started. */
+    struct model_counts health;
+    /* Cluster health when the action started. The action stops if health gets worse. */
+    enum model_health health_status;
+    /* The id of the cluster that the plan was built for; empty if it reports no id. */
+    char cluster_id[ACTION_CLUSTER_BYTES];
+    /* The id of this action in the on-disk action journal; empty until it is recorded there. */
+    char entry_id[ACTION_ENTRY_ID_BYTES];
+    int sent_count; /* The number of requests sent. */
+    bool touched;   /* The cluster has applied at least part of the plan. */
+    bool stop;      /* The operator asked to stop once the current batch of partitions is done. */
     /* The name of a protected cluster, which the operator must type to confirm any action;
      * otherwise NULL. The caller sets it after action_open(). */
     const char *protected_name;
-    char typed[ACTION_GROUP_BYTES + 1]; /* The confirmation name typed so far. */
-    int typed_count;                    /* The number of confirmation names typed correctly. */
-    bool mistyped;                      /* The last name typed did not match. */
-    bool drawn;                         /* The whole preview has been drawn. */
-    int row_top;                        /* The index of the first visible row. */
-    int page;                           /* The number of visible rows. */
-    int rows_seen;                      /* One past the last row that has been displayed. */
-    bool confirmed_early;               /* `y` was pressed before the last row was displayed. */
-    bool outdated;                      /* The latest snapshot no longer matches the preview. */
-    bool replanned;       /* Revalidation failed, and this preview replaced the confirmed one. */
+    /* The text that the operator has typed so far at the "type the name to confirm" prompt. */
+    char typed[ACTION_GROUP_BYTES + 1];
+    /* How many of the required names (cluster, then resource) the operator has typed correctly. */
+    int typed_count;
+    bool mistyped; /* The operator typed the wrong name at the confirmation prompt. */
+    bool drawn; /* The preview fits on screen and has been drawn, so the operator may confirm it. */
+    /* The scroll position: the index of the first planned change visible in the preview. */
+    int row_top;
+    int page; /* The number of planned changes that fit on screen at once. */
+    /* How far the operator has scrolled through the preview, as a count of planned changes. */
+    int rows_seen;
+    /* The operator pressed `y` (confirm) before scrolling to the end of the preview. */
+    bool confirmed_early;
+    bool outdated; /* The cluster has changed since the preview was built. */
+    /* The confirmed plan no longer matched the cluster, so a new plan is shown for confirmation. */
+    bool replanned;
     bool hidden;          /* The action is running in the background. */
     int64_t confirmed_ms; /* When the operator confirmed the preview. */
-    bool late;            /* Revalidation has waited ACTION_LATE_MS for fresh data. */
+    /* Fresh metadata has still not arrived ACTION_LATE_MS after the operator confirmed. */
+    bool late;
     int64_t response_ms;
-    int64_t unreadable_since_ms; /* When the batch's progress became unreadable; 0 while it is
-                                    readable. */
-    int64_t copied_ms;           /* When the batch was last seen copying data. */
+    /* When polls began failing to read the action's progress, or 0 if the last poll succeeded. */
+    int64_t unreadable_since_ms;
+    /* The last time that a poll showed this action's reassignments still in progress. */
+    int64_t copied_ms;
     enum action_result result;
     char headline[TEXT_MAX]; /* A one-line summary of the outcome. */
     char advice[TEXT_MAX];
-    char observed[TEXT_MAX]; /* The cluster state after the response; empty until it is read. */
-    bool verified;           /* The observed state matches the plan. */
+    /* Describes the target's state (such as its leader) after the change; empty until polled. */
+    char observed[TEXT_MAX];
+    bool verified; /* A poll has confirmed that the cluster is in the planned state. */
 };
 
-/* Confirms the preview of a possible plan. The action then waits for any required names, and for a
- * newer snapshot. */
+/* Records that the operator confirmed the previewed plan; plan.possible must be true. Before
+ * sending anything, the action may prompt for the cluster or resource name, and then rechecks the
+ * plan against fresh metadata. */
 void action_confirm(struct action *a, int64_t now_ms);
 /* Returns the next name that the operator must type to confirm, or NULL. The name of a protected
  * cluster comes first, then the target of a destructive action. */
 const char *action_required_name(const struct action *a);
-/* Submits a confirmation name in ACTION_TYPING. Returns false if the name does not match. */
+/* Checks the cluster or resource name that the operator typed as confirmation, and returns false if
+ * it is wrong. The state must be ACTION_TYPING. */
 bool action_submit_name(struct action *a, const char *name, int64_t now_ms);
-/* Builds a plan from the snapshot and opens its preview. `a` must be zeroed before its first use.
- * Returns ERR_BUSY if another action is open, or ERR_NOT_FOUND if the target does not exist, and
- * sets `text`. */
+/* Plans the action `spec` against cluster state `m` and opens its preview. `a` must be zeroed
+ * before its first use. Returns ERR_BUSY if another action is open, or ERR_NOT_FOUND if the target
+ * does not exist, with an error message in `text`. */
 enum err action_open(struct action *a, const struct model *m, const char *where,
                      const struct action_spec *spec, struct err_text *text);
-/* Opens the prompt about an interrupted action, unless another action is open. Always takes
- * ownership of the journal entry. */
+/* Asks the operator whether to resume the interrupted action recorded in `entry`, unless another
+ * action is open. Always takes ownership of `entry`. */
 void action_offer_resume(struct action *a, struct journal_entry *entry);
 /* Releases the action's memory and closes it. Valid in any state. */
 void action_free(struct action *a);
 /* Returns true while the action's panel is visible and receives all keys. */
 bool action_is_open(const struct action *a);
-/* Returns true if the action needs a fresh snapshot, to revalidate the plan or verify its
- * result. */
+/* Returns true if the caller should poll the cluster now, because the action needs fresh metadata
+ * to recheck its plan or to verify its result. */
 bool action_wants_snapshot(const struct action *a, int64_t now_ms);
-/* Advances the action with a new snapshot. The return value is that of action_on_response(). */
+/* Passes the latest poll result `m` to the action. Returns false if the action has just finished in
+ * the background, in which case the caller must display a->headline. */
 bool action_on_snapshot(struct action *a, const struct model *m);
-/* Reports that polling the cluster failed; `why` must not be empty. The return value is that of
- * action_on_response(). */
+/* Notifies the action that polling the cluster failed with the non-empty error `why`. Returns false
+ * if this ends a background action, in which case the caller must display a->headline. */
 bool action_on_poll_error(struct action *a, const char *why, int64_t now_ms);
-void action_sent(struct action *a); /* Valid only in ACTION_READY. */
-/* Ends an action in ACTION_READY without sending its batch. */
+/* Records that the caller has sent the next admin request. The state must be ACTION_READY. */
+void action_sent(struct action *a);
+/* Ends the action with error `why` instead of sending its next admin request. The state must be
+ * ACTION_READY. */
 void action_abort(struct action *a, const char *why);
 /* Returns the action's type as written to the journal, such as "elect" or "evacuate". */
 const char *action_name(const struct action *a);
@@ -363,23 +427,25 @@ bool action_reversible(const struct action *a);
 struct action_progress {
     int done;
     int failed;
-    int left; /* Rows that have not been attempted. */
+    int left; /* The number of planned changes that have not been attempted yet. */
 };
 struct action_progress action_progress(const struct action *a);
 /* Returns true if requests remain to be sent, so that quitting would leave the action
  * unfinished. */
 bool action_has_more(const struct action *a);
-/* Handles the response in ACTION_IN_FLIGHT. Returns false if the action finished in the background,
- * in which case the caller must display a->headline. */
+/* Handles the response to the action's in-flight admin request. Returns false if the action has
+ * just finished in the background, in which case the caller must display its result
+ * (a->headline). */
 bool action_on_response(struct action *a, const struct action_response *response, int64_t now_ms);
 
 /* Writes the equivalent Apache Kafka command line to `out`. */
 void action_format_kafka_cli(const struct action *a, char out[TEXT_MAX]);
-/* Returns true if this type of action lists its rows in the preview. */
+/* Returns true if the preview of this type of action lists each changed partition or config. */
 bool action_has_rows(const struct action *a);
 /* Returns the plural suffix for `count`: "s", or "" for 1. */
 const char *action_plural(int64_t count);
-/* Formats one row of the plan and returns `out`. */
+/* Formats the planned change at index `row`, such as "orders-3  leader 1 -> 2", and returns
+ * `out`. */
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX]);
 
 #endif

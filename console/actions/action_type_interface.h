@@ -5,28 +5,33 @@
 #include "console/actions/action.h"
 
 struct action_ops {
-    const char *name; /* The type name in the journal. */
+    const char *name; /* The name of this action type in the action journal, such as "elect". */
     bool reversible;
-    /* Builds the plan from a snapshot. During revalidation, `previewed` is the confirmed plan, and
-     * targets derived from changing values such as log end offsets are kept from it. Returns false
-     * and sets `text` if the action's target does not exist. */
+    /* Computes the action's changes from cluster state `m` and stores them in `plan`. `previewed`
+     * is the plan already shown to the operator, or NULL. Values that change constantly, such as
+     * log end offsets, are copied from it so that the two plans stay comparable. Returns false,
+     * with an error in `text`, if the action's target does not exist. */
     bool (*plan)(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                  const struct action_plan *previewed, struct err_text *text);
     /* Returns true if all data that the plan depends on was read at or after `since_ms`. Sets `why`
      * if the data cannot be read. */
     bool (*is_fresh)(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                      char why[TEXT_MAX]);
-    const char *confirm_hint; /* The key hint, such as "y: elect". */
-    const char *failed;       /* The prefix of an error, such as "Election failed". */
-    const char *api;          /* The Kafka API that the broker must support. */
-    const char *state_label;  /* The label of the observed state, such as "leader". */
-    /* Appends a description of the row's change. NULL if the preview lists no rows. */
+    /* Tells the operator which key confirms the action, such as "y: elect". */
+    const char *confirm_hint;
+    const char *failed; /* The prefix of an error, such as "Election failed". */
+    const char *api;    /* The Kafka API that the broker must support. */
+    /* The UI label for the state that is displayed after the action, such as "leader". */
+    const char *state_label;
+    /* Appends a description of one planned change to `out`. NULL for action types whose preview
+     * does not list individual changes. */
     void (*row)(const struct action_row *row, char out[TEXT_MAX]);
     void (*done)(const struct action *a, char headline[TEXT_MAX]);
-    const char *unknown; /* The advice shown if the outcome is unknown. */
+    /* The advice to display when it is unknown whether the cluster applied the request. */
+    const char *unknown;
     const char *(*advice)(int16_t code);
-    /* Describes the state in a snapshot taken after the response, and returns true if it matches
-     * the plan. Writes nothing if the snapshot lacks the data. */
+    /* Returns true if cluster state `m`, polled after the request, shows that the action took
+     * effect. Also describes the target's current state in `now`, if `m` contains the target. */
     bool (*verify)(const struct action *a, const struct model *m, char now[TEXT_MAX]);
 };
 
@@ -62,19 +67,23 @@ void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX]);
 void action_leader_text(const struct model *m, const struct model_partition *p, char out[TEXT_MAX]);
 /* Stores the topic name. Returns ERR_INVALID and sets `text` if the name is too long. */
 enum err action_spec_set_topic(struct action_spec *spec, const char *topic, struct err_text *text);
-/* Allocates enough rows for every partition in the cluster. */
+/* Allocates plan->rows with enough capacity to change every partition in the cluster. */
 void action_reserve_rows(struct action_plan *plan, const struct model *m);
-/* Adds a row for the partition, initially with an unchanged leader. */
+/* Appends an entry for partition `p` to the plan and returns it. The entry's old and new leader
+ * both start as the current leader. */
 struct action_row *action_add_partition(struct action_plan *plan, const struct model_partition *p);
-/* Appends the row's leader and replica changes, or the reason why it is skipped. */
+/* Appends to `out` a partition's planned leader and replica changes, or why they will be
+ * skipped. */
 void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX]);
-/* Adds the only row of a single-partition plan. plan->possible must already be set. */
+/* Makes `p` the only partition in the plan, with `after` as its new leader. The caller must set
+ * plan->possible first. */
 struct action_row *action_add_single_row(struct action_plan *plan, const struct model_partition *p,
                                          int64_t after);
-/* The freshness check for plans that depend only on brokers, leaders and ISRs. */
+/* Returns true if the brokers, leaders and ISRs in `m` were fetched at or after `since_ms`. */
 bool action_cluster_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                           char why[TEXT_MAX]);
-/* The freshness check for plans that also depend on ongoing reassignments. */
+/* Returns true if both the metadata and the list of ongoing reassignments in `m` were fetched at or
+ * after `since_ms`. */
 bool action_reassignments_fresh(const struct action_spec *spec, const struct model *m,
                                 int64_t since_ms, char why[TEXT_MAX]);
 /* Appends a warning if changing the replication factor from `old_count` to `count` puts durability
@@ -85,16 +94,18 @@ void action_warn_replicas(char notice[TEXT_MAX], int count, int old_count, int64
 bool action_copy_blocks_writes(const struct model_partition *p);
 /* Returns true if the broker is known to have less than `bytes` of free disk space. */
 bool action_lacks_disk_space(const struct model_broker *b, int64_t bytes);
-/* Marks the plan as waiting for the configs of `resource` (such as "broker 2"), or as impossible if
- * reading them failed. */
+/* Handles a plan that needs the configs of `resource` (such as "broker 2") before they are
+ * available. The plan waits for DescribeConfigs, or displays the error if that request failed. */
 void action_await_settings(struct action_plan *plan, const struct model_settings *s,
                            const char *resource);
-/* Starts a plan that changes a resource, with capacity for `rows` rows. */
+/* Initializes a plan that alters a topic, group, broker or config, with space for `rows`
+ * changes. */
 void action_resource_begin(struct action_plan *plan, int rows);
-/* Adds a row with a resource's old and new values; NULL means absent. */
+/* Adds a planned change of the resource or config `name` from value `from` to value `to`. A NULL
+ * value means that the resource or config does not exist on that side of the change. */
 struct action_row *action_resource_row(struct action_plan *plan, const char *name, const char *from,
                                        const char *to);
-/* Outcome messages shared by all resource changes. */
+/* The success, unknown-outcome and error messages of topic, group, broker and config actions. */
 void action_resource_done(const struct action *a, char headline[TEXT_MAX]);
 extern const char action_resource_unknown[];
 const char *action_resource_advice(int16_t code);
@@ -105,41 +116,47 @@ struct action_brokers action_replicas_of(struct action_plan *plan, const struct 
 /* Returns the assignment that the partition will have once any ongoing reassignment completes. */
 struct action_brokers action_target_replicas(struct action_plan *plan,
                                              const struct model_partition *p);
-/* Returns true if the partition has replicas `order`, or is being reassigned to them. */
+/* Returns true if the partition's replica list equals `order`, or will once its ongoing
+ * reassignment completes. */
 bool action_has_target_replicas(const struct model_partition *p, struct action_brokers order);
-/* Returns the assignment with `first` moved to the front and `last`, if present, to the end. */
+/* Returns a copy of the partition's replica list with broker `first` moved to the front and broker
+ * `last`, if it is a replica, moved to the end. */
 struct action_brokers action_reordered(struct action_plan *plan, const struct model_partition *p,
                                        int32_t first, int32_t last);
 /* Sets the error for a group that is missing from the snapshot: either the group does not exist, or
  * ListGroups failed on some broker. */
 void action_set_missing_group_error(const struct model *m, const char *group,
                                     struct err_text *text);
-/* The freshness check for plans that depend on a group's members and offsets. */
+/* Returns true if the target group's members and offsets were fetched at or after `since_ms`. */
 bool action_group_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                         char why[TEXT_MAX]);
 /* Appends the broker ids, as in "1,2,3". */
 void action_brokers_list(char text[TEXT_MAX], struct action_brokers b);
 
-/* Selects the first batch and enters ACTION_READY. The plan must contain a change. */
+/* Starts executing the plan: selects the first batch of partitions and sets the state to
+ * ACTION_READY. The plan must contain at least one change. */
 void batch_begin(struct action *a, const struct model *m);
-/* Returns true if no request follows the current one. */
+/* Returns true if the current admin request is the last one that the action needs to send. */
 bool batch_is_last_request(const struct action *a);
-/* Sets the state of the current batch's pending rows. */
+/* Marks every unfinished partition in the current batch as done or failed, according to `state`. */
 void batch_mark_rows(struct action *a, enum action_row_state state);
-/* Applies per-row results to the current batch. `failed` is indexed by plan row. */
+/* Records which partitions in the current request succeeded. failed[i] is true if the change in
+ * a->plan.rows[i] failed. */
 void batch_apply_results(struct action *a, const bool *failed);
 
-/* Abandons the current batch. Its pending rows count as failed if part of the batch was applied, by
- * this request (`touched`) or an earlier phase. Otherwise they count as not attempted. */
+/* Abandons the current batch of partitions. If the cluster has applied part of the batch, its
+ * unfinished partitions are reported as failed; otherwise as not attempted. `touched` is true if
+ * the latest request changed anything. */
 void batch_abort(struct action *a, bool touched);
 
 enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_END };
-/* Decides the next step in ACTION_VERIFYING, from a snapshot taken after the response. Sets `why`
- * when it returns BATCH_STEP_STOP. */
+/* Decides whether the action should keep waiting, send its next request, stop early or finish. `m`
+ * is the cluster state polled after the last response. For BATCH_STEP_STOP, `why` receives the
+ * reason. */
 enum batch_step batch_advance(struct action *a, const struct model *m, char why[TEXT_MAX]);
 
-/* Returns true if the row lowers the replication factor by removing the current leader, or by
- * removing an in-sync replica while keeping a lagging one. */
+/* Returns true if the planned change `row` lowers the replication factor unsafely: it removes the
+ * current leader, or removes an in-sync replica while keeping a lagging one. */
 bool batch_removes_needed_replica(const struct action_row *row, const struct model_partition *p);
 
 /* Returns the remedy for an ElectLeaders error. */

@@ -47,7 +47,8 @@ static bool may_delete_records(const char *key, const char *from, const char *to
 {
     static const char *const bounds[] = {"retention.ms", "retention.bytes", "retention.minutes",
                                          "retention.hours"};
-    key += strncmp(key, "log.", 4) == 0 ? 4 : 0; /* Broker configs have a "log." prefix. */
+    /* Strip the "log." prefix, so that broker configs match their topic-level names. */
+    key += strncmp(key, "log.", 4) == 0 ? 4 : 0;
     if (strcmp(key, "cleanup.policy") == 0) {
         from = from == NULL ? "" : from;
         to = to == NULL ? "compact,delete" : to;
@@ -77,7 +78,8 @@ static const char *own_value(const struct model_settings *s, const struct model_
     return now != NULL && now->set && !elsewhere ? now->value : NULL;
 }
 
-/* Adds a row for KEY=VALUE or KEY. Returns the reason why the config cannot be altered, or NULL. */
+/* Adds one config change to the plan. `word` is KEY=VALUE to set a config, or KEY to delete it.
+ * Returns NULL on success, or the reason why the config cannot be altered. */
 static const char *add_setting(struct action_plan *plan, const struct model_settings *s,
                                const char *word, bool *loses_data)
 {

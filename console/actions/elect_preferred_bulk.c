@@ -1,5 +1,5 @@
-/* Preferred leader election for a topic, a broker, the marked rows or the whole cluster. Partitions
- * whose preferred leader is unavailable are listed and skipped. */
+/* Preferred leader election for many partitions: those of a topic, a broker, the operator's
+ * selection or the whole cluster. Partitions whose preferred leader is unavailable are skipped. */
 #include <stdio.h>
 #include <string.h>
 
@@ -71,7 +71,8 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
     }
 }
 
-/* Names the first few marked items, because the rows list only partitions that need an election. */
+/* Adds a preview line that names the first few topics, partitions or brokers that the operator
+ * selected. The rest of the preview lists only the partitions that need an election. */
 static void describe_selection(struct action_plan *plan, const struct journal_entry *selection)
 {
     enum { NAMED = 5 };

@@ -58,7 +58,8 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s-%d", spec->topic,
                  (int)spec->partition);
     }
-    action_add_single_row(plan, p, MODEL_UNKNOWN); /* The controller chooses the leader. */
+    /* The new leader is recorded as unknown, because the controller chooses it. */
+    action_add_single_row(plan, p, MODEL_UNKNOWN);
     return true;
 }
 

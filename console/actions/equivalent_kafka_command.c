@@ -233,7 +233,8 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
     }
 }
 
-/* A truncated command could do something different, so it is never shown. */
+/* Writes the equivalent kafka-*.sh command to `out`. If it does not fit, writes a placeholder
+ * instead, because running a truncated command could have a different effect. */
 void action_format_kafka_cli(const struct action *a, char out[TEXT_MAX])
 {
     enum { WIDEST = 4 }; /* The longest UTF-8 sequence, in bytes. */

@@ -17,7 +17,8 @@ void action_spec_evacuate(struct action_spec *spec, int32_t broker)
 
 struct leader_counts {
     const struct model *m;
-    int64_t *leaders; /* Projected leader counts, indexed like m->brokers. */
+    /* The number of partitions that each broker will lead, in the order of m->brokers. */
+    int64_t *leaders;
 };
 
 static int64_t *leaders_of(struct leader_counts *s, int32_t broker)
@@ -49,8 +50,8 @@ static bool is_better(struct leader_counts *s, const struct model_replica *a,
                : *leaders_of(s, a->broker) < *leaders_of(s, b->broker);
 }
 
-/* Chooses the new leader, or returns NULL if no replica is eligible. A current leader on another
- * broker is kept. */
+/* Chooses the replica that should lead `p` instead of broker `away_from`, or returns NULL if none
+ * is eligible. If another broker already leads the partition, it remains the leader. */
 static const struct model_replica *choose_leader(struct leader_counts *s,
                                                  const struct model_partition *p, int32_t away_from)
 {
@@ -113,7 +114,7 @@ static void add_rows(struct action_plan *plan, const struct model *m, int32_t br
     mem_free(s.leaders);
 }
 
-/* Adds a line with the number of leaderships that each broker receives. */
+/* Adds a line to the preview with the number of leaderships that each broker will take over. */
 static void add_shares(struct action_plan *plan, const struct model *m)
 {
     char *text = action_add_detail(plan, "to");

@@ -30,7 +30,8 @@ struct journal {
     int plan_fd; /* The locked plan file of the running action, or -1. */
     char id[ACTION_ENTRY_ID_BYTES];
     char undoes[ACTION_ENTRY_ID_BYTES]; /* The id of the entry being undone, or empty. */
-    /* The last entry that was closed because nothing was left to do. */
+    /* The id of the last journal entry that was marked finished because resuming or undoing it
+     * required no changes. This prevents marking the same entry twice. */
     char last_closed_id[ACTION_ENTRY_ID_BYTES];
     char root[JOURNAL_PATH_BYTES];
 };
@@ -95,7 +96,8 @@ static const char *undone_id(const struct action *a)
     return a->spec.entry != NULL && a->spec.undo ? a->spec.entry->id : NULL;
 }
 
-/* A resumed action appends to its original plan file. */
+/* Returns true if `a` resumes an interrupted action, and so appends to that action's journal
+ * file. */
 static bool is_resume(const struct action *a)
 {
     return a->spec.entry != NULL && !a->spec.undo;
@@ -364,7 +366,8 @@ static void write_end(const struct journal *l, const struct action *a, const cha
     }
 }
 
-/* Appends a final status to an earlier entry. `undone_by` may be NULL. */
+/* Appends a final status to the journal file of the earlier action `id`. `undone_by` is the id of
+ * the action that undid it, or NULL. */
 static void end_earlier(struct journal *l, const struct action *a, const char *id,
                         const char *status, const char *undone_by)
 {
@@ -412,13 +415,17 @@ void journal_write_outcome(struct journal *l, const struct action *a)
         break;
     case ACTION_NOT_SENT:
     case ACTION_REJECTED:
-        if (!is_resume(a)) { /* A resumed action is partly applied and stays unfinished. */
+        /* A failed attempt to resume writes no final status, because the original action is still
+         * partly applied. */
+        if (!is_resume(a)) {
             write_end(l, a, JOURNAL_CHANGED_NOTHING);
         }
         break;
     case ACTION_PARTIAL:
     case ACTION_UNKNOWN:
-        if (!a->plan.needs_verification) { /* A resumable action gets no final status. */
+        /* Write a final status only if the action cannot be resumed. An entry without a status is
+         * later offered to the operator for resuming. */
+        if (!a->plan.needs_verification) {
             write_end(l, a, a->result == ACTION_PARTIAL ? "done in part" : "unknown");
         }
         break;
@@ -426,8 +433,8 @@ void journal_write_outcome(struct journal *l, const struct action *a)
     close_plan_file(l);
 }
 
-/* Returns the cluster's newest matching entry. Incomplete plan files are skipped, because no
- * request was sent for them. */
+/* Returns the newest journal entry for `cluster_id` that satisfies `matches`, or NULL. Partly
+ * written entries are skipped, because their actions never sent a request. */
 static struct journal_entry *
 find_newest(struct journal *l, const char *cluster_id,
             bool (*matches)(const struct journal *l, const struct journal_entry *r, int32_t broker),
@@ -476,8 +483,8 @@ struct journal_entry *journal_find_evacuation(struct journal *l, const char *clu
     return find_newest(l, cluster_id, is_evacuation, broker);
 }
 
-/* Finds the id of the newest entry that may have changed something. Leaves "last" if there is
- * none. */
+/* Resolves the alias "last" in `id` to the id of the newest action that may have changed the
+ * cluster. If there is no such action, `id` remains "last". */
 static void find_last(const struct journal *l, char id[ACTION_ENTRY_ID_BYTES])
 {
     char **ids = NULL;

@@ -1,12 +1,12 @@
-/* The action journal and audit log, which make actions resumable, reversible and traceable.
+/* The action journal and audit log, which make admin actions resumable, reversible and traceable.
  *
  * The files are in $XDG_STATE_HOME/barnabas (default ~/.local/state/barnabas) and are readable only
  * by their owner:
  * - audit.jsonl has a line before and after each request, with the user, cluster, old and new
  *   values, undo command and result. A summary also goes to syslog.
- * - plans/ID.jsonl has a header, one line per row and a `planned` marker, all synced before the
- *   first request. One line per event follows, and `end` comes last. The file is locked while the
- *   action runs, so an unlocked file without `end` belongs to an interrupted action.
+ * - plans/ID.jsonl has a header, one line per planned change and a `planned` marker, all synced
+ *   before the first request. One line per event follows, and `end` comes last. The file is locked
+ *   while the action runs, so an unlocked file without `end` belongs to an interrupted action.
  *
  * A request is not sent unless it has been journaled. The caller frees returned entries with
  * journal_entry_free(). */
@@ -21,13 +21,16 @@ struct journal;
 
 /* Creates the journal handle without accessing any file. */
 struct journal *journal_new(void);
-/* Frees the handle, which may be NULL. A running action is left as interrupted. */
+/* Frees `l`, which may be NULL. An action that is still running will appear in the journal as
+ * interrupted. */
 void journal_free(struct journal *l);
 
-/* Journals the batch of an action in ACTION_READY. The first call also writes the plan and assigns
- * the entry's id. On error, sets `text`; the batch must not be sent. */
+/* Records the admin request that action `a` is about to send. The first call for an action also
+ * saves its whole plan and sets a->entry_id. On failure, `text` holds the error and the caller must
+ * not send the request. */
 enum err journal_write_request(struct journal *l, struct action *a, struct err_text *text);
-/* Journals a response. Call this before action_on_response(). */
+/* Records the response to an admin request in the journal. Call this before
+ * action_on_response(). */
 void journal_write_response(struct journal *l, const struct action *a,
                             const struct action_response *response);
 /* Writes the final status if the action has finished or has nothing left to do. */
@@ -39,7 +42,8 @@ enum err journal_load(struct journal *l, const char *id, struct journal_entry **
                       struct err_text *text);
 /* Returns the cluster's newest interrupted action, or NULL. */
 struct journal_entry *journal_find_unfinished(struct journal *l, const char *cluster_id);
-/* Returns the broker's newest evacuation that has not been undone, or NULL. */
+/* Returns the newest `evacuate` action (which moves all leaderships off a broker) for `broker` that
+ * has not been undone, or NULL. */
 struct journal_entry *journal_find_evacuation(struct journal *l, const char *cluster_id,
                                               int32_t broker);
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.

@@ -5,10 +5,11 @@
 
 #include "console/actions/action.h"
 
-#define JOURNAL_CHANGED_NOTHING "nothing was changed" /* A status value stored in the journal. */
+/* The final status stored in the journal for an action that was rejected or never sent. */
+#define JOURNAL_CHANGED_NOTHING "nothing was changed"
 
 struct journal_entry {
-    struct arena arena; /* Holds all strings and rows of the entry. */
+    struct arena arena; /* Owns the memory of the entry's strings and planned changes. */
     char id[ACTION_ENTRY_ID_BYTES];
     const char *kind; /* The action's type, from action_name(). */
     const char *title;
@@ -26,7 +27,8 @@ struct journal_entry {
     int row_count;
 };
 
-/* Stored instead of an entry id if an undo found the cluster already in its original state. */
+/* The value stored in `undone_by` when an undo had nothing to do, because something else had
+ * already reverted the change. The text is part of the journal's file format. */
 #define JOURNAL_UNDONE_EXTERNALLY "what was found so"
 
 /* Returns the display text for a status or `undone_by` value as stored in the journal. */

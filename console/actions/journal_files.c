@@ -192,7 +192,9 @@ enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *f
         plan_path(root, id, path);
         *fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (*fd >= 0) {
-            flock(*fd, LOCK_EX | LOCK_NB); /* No other process knows the new file yet. */
+            /* The result of flock() is ignored, because this process has only just created the
+             * file. */
+            flock(*fd, LOCK_EX | LOCK_NB);
             return sync_folder(root, text);
         }
         if (errno != EEXIST) {
@@ -337,7 +339,8 @@ static void read_row(struct journal_entry *r, const json_t *o)
     }
 }
 
-/* Returns the number of rows that the header declares, or -1 if that number is invalid. */
+/* Parses the header line of a journal file into `r`. Returns the number of planned changes that the
+ * header declares, or -1 if that number is invalid. */
 static int64_t read_head(struct journal_entry *r, const json_t *o)
 {
     r->kind = string_of(&r->arena, o, "action");
@@ -377,7 +380,8 @@ static void read_line(struct journal_entry *r, const json_t *o, int64_t *expecte
     } else if (json_is_string(end)) {
         r->status = string_of(&r->arena, o, "end");
     } else if (json_object_get(o, "resumed_ms") != NULL) {
-        r->status = r->undone_by = ""; /* Resuming reopens the entry, even after an undo. */
+        /* A resumed action is running again, so clear any earlier finished or undone status. */
+        r->status = r->undone_by = "";
     } else if (json_is_string(by)) {
         r->undone_by = string_of(&r->arena, o, "undone_by");
     }

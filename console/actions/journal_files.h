@@ -30,7 +30,7 @@ int journal_list(const char *root, char ***ids);
 enum err journal_read(const char *root, const char *id, struct journal_entry **out,
                       struct err_text *text);
 
-/* Returns the name under which the phase is stored in the journal. */
+/* Returns the name that journal files use for a request type, such as "replicas" or "leader". */
 const char *journal_phase_name(enum action_phase phase);
 json_t *journal_number(int64_t n);
 json_t *journal_brokers(struct action_brokers b);

@@ -7,10 +7,11 @@
 
 #include "console/actions/action.h"
 
-/* Returns the offsets in the `before` field of the rows of `*out`, which the caller frees. Returns
- * ERR_INVALID if the file is unreadable, malformed or empty. */
+/* Reads the CSV file at `path` into a new *out, which the caller frees. Each line becomes an
+ * element of (*out)->rows, with its offset in the `before` field. Returns ERR_INVALID if the file
+ * is unreadable, malformed or empty. */
 enum err offsets_csv_read(const char *path, struct journal_entry **out, struct err_text *text);
-/* Writes the plan's target offsets. */
+/* Writes the new offsets of an offset reset plan as "topic,partition,offset" lines. */
 void offsets_csv_write(const struct action_plan *plan, FILE *to);
 
 #endif

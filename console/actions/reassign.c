@@ -89,8 +89,9 @@ static bool matches_spec(const struct action_spec *spec, const struct model_part
                                       (struct action_brokers){spec->replicas, spec->replica_count});
 }
 
-/* Returns true if the ongoing reassignment must be cancelled first. In Apache Kafka, a replacement
- * that adds no replica would wait for the previous reassignment's unwanted replicas to catch up. */
+/* Returns true if the ongoing reassignment must be cancelled before the new one is submitted.
+ * Otherwise, if the new assignment adds no replica, Apache Kafka would keep waiting for replicas
+ * that the old reassignment was adding, even though they are no longer wanted. */
 static bool needs_cancellation(const struct action_spec *spec, const struct model_partition *p)
 {
     bool unwanted = false;
@@ -104,7 +105,8 @@ static bool needs_cancellation(const struct action_spec *spec, const struct mode
     return unwanted && spec->replica_count > 0;
 }
 
-/* Returns true if the broker will still have a replica after any required cancellation. */
+/* Returns true if `broker` has a replica of `p`. A replica that is still being added does not count
+ * if its reassignment is about to be cancelled. */
 static bool has_replica(const struct action_spec *spec, const struct model_partition *p,
                         int32_t broker)
 {

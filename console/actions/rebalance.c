@@ -207,7 +207,7 @@ static int least_needed(const struct broker_load *l, const struct model_partitio
     return best;
 }
 
-/* Counts the live brokers that are not in `b`. */
+/* Counts the live brokers that are not in replica list `b`. */
 static int free_brokers(const struct broker_load *l, struct action_brokers b)
 {
     int count = 0;
@@ -303,8 +303,8 @@ static void describe_final_load(struct action_plan *plan, const struct broker_lo
     }
 }
 
-/* Blocks the plan and returns true if a live broker's disk usage is unknown, because that broker
- * would appear empty. */
+/* Returns true, and explains why in plan->notice, if a live broker has not reported its disk usage.
+ * Balancing cannot proceed then, because that broker would appear to be empty. */
 static bool await_sizes(struct action_plan *plan, const struct model *m)
 {
     for (int i = 0; i < m->broker_count; i++) {
@@ -340,7 +340,8 @@ static void warn_blocked(struct action_plan *plan, const struct model *m)
     }
 }
 
-/* Blocks the plan and returns true if it would fill a broker's disks. */
+/* Returns true, and sets an error in plan->notice, if a broker lacks the disk space for the
+ * replicas that it would receive. */
 static bool fills_disk(struct action_plan *plan, const struct model *m)
 {
     char size[TEXT_MAX];
@@ -421,8 +422,9 @@ static bool is_applicable(const struct action_plan *previewed, const struct acti
            (!elects || (p->leader == row->before && r != NULL && r->in_sync));
 }
 
-/* Partition sizes change constantly, and so would the placement. The previewed plan is therefore
- * kept as long as all of its rows can still be applied. */
+/* Copies the plan that the operator previewed into `plan`, and returns true, if all of its
+ * reassignments are still valid. Planning again would give a different placement each time, because
+ * partition sizes change constantly. */
 static bool reuse_previewed(struct action_plan *plan, const struct model *m,
                             const struct action_plan *previewed)
 {

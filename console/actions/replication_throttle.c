@@ -30,7 +30,7 @@ enum err action_spec_throttle(struct action_spec *spec, const char *word, struct
             return ERR_NONE;
         }
     }
-    err_set(text, "expected a rate per second (throttle 20MB), or off");
+    err_set(text, "expected a throttle rate in bytes per second, such as 20MB, or \"off\"");
     return ERR_INVALID;
 }
 
@@ -51,7 +51,8 @@ static void add_row(struct action_plan *plan, const char *name, bool broker, con
     action_resource_row(plan, name, from, to)->end = broker;
 }
 
-/* Adds rows for the live brokers. Returns false if a broker's configs are not available. */
+/* Plans setting the throttle rate of every live broker to `to` (NULL removes the throttle). Returns
+ * false if some broker's current configs have not been fetched. */
 static bool add_brokers(struct action_plan *plan, const struct model *m, const char *to)
 {
     for (int i = 0; i < m->broker_count; i++) {
@@ -72,7 +73,8 @@ static bool add_brokers(struct action_plan *plan, const struct model *m, const c
     return true;
 }
 
-/* A broker's config is sent to the broker itself, so one that is down keeps its old rate. */
+/* Warns that brokers that are down will keep their old throttle rate, because a broker config
+ * change must be sent to that broker. */
 static void warn_down_brokers(struct action_plan *plan, const struct model *m)
 {
     int count = 0;

@@ -119,7 +119,8 @@ static void target_text(const struct action_spec *spec, char out[TEXT_MAX])
     }
 }
 
-/* Returns per-partition targets (in each row's `before`), or NULL if all share one target. */
+/* Returns the list of per-partition target offsets when resetting from a CSV file or undoing a
+ * reset. Returns NULL when one rule, such as "earliest", applies to all partitions. */
 static const struct journal_entry *targets_of(const struct action_spec *spec)
 {
     return spec->reset_target == ACTION_TO_JOURNAL ? spec->entry
@@ -144,7 +145,8 @@ static const struct action_row *find_row(const struct action_row *rows, int coun
     return NULL;
 }
 
-/* Returns the new offset, MODEL_NONE to delete it, or MODEL_UNKNOWN if data is missing. */
+/* Returns the offset to commit for partition `p`, MODEL_NONE if the committed offset is to be
+ * deleted, or MODEL_UNKNOWN if the offsets needed to compute it have not been fetched. */
 static int64_t target_of(const struct action_spec *spec, const struct model_partition *p,
                          const struct model_offset *o)
 {
@@ -169,7 +171,7 @@ static int64_t target_of(const struct action_spec *spec, const struct model_part
     case ACTION_TO_JOURNAL: {
         const struct journal_entry *from = targets_of(spec);
         const struct action_row *row = find_row(from->rows, from->row_count, o);
-        ASSERT(row != NULL); /* is_selected() checked that the row exists. */
+        ASSERT(row != NULL); /* is_selected() has already checked that this partition is listed. */
         return row->before == MODEL_NONE ? MODEL_NONE : clamp(row->before, start, end);
     }
     case ACTION_TO_EARLIEST:
@@ -184,8 +186,8 @@ static int64_t target_of(const struct action_spec *spec, const struct model_part
     UNREACHABLE("unknown offset reset target");
 }
 
-/* Log start and end offsets keep moving, so a previewed target is kept while it is still in
- * range. */
+/* Returns the offset to reset to. "Earliest" and "latest" keep moving, so the offset that the
+ * operator saw in the preview is reused, clamped to the log's current range. */
 static int64_t stable_target(const struct action_spec *spec, const struct model_partition *p,
                              const struct model_offset *o, const struct action_plan *previewed)
 {
@@ -213,7 +215,7 @@ static bool is_selected(const struct action_spec *spec, const struct model_offse
                                       (spec->partition < 0 || spec->partition == o->partition));
 }
 
-/* Adds a row. Returns the reason why its offset cannot be reset, or NULL. */
+/* Adds one partition to the reset plan. Returns NULL, or the reason why it cannot be reset. */
 static const char *add_row(struct action_plan *plan, const struct action_spec *spec,
                            const struct model *m, const struct model_offset *o,
                            const struct action_plan *previewed)
@@ -276,7 +278,9 @@ static void validate(struct action_plan *plan, const struct model_group *g, cons
 {
     char *notice = plan->notice;
     char safe[TEXT_MAX];
-    bool waits = plan->pending; /* Wait for log offsets only if nothing else blocks the reset. */
+    /* Clear the "waiting for log offsets" flag. It is restored below unless the reset fails for
+     * another reason, such as active group members. */
+    bool waits = plan->pending;
     plan->pending = false;
     if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
         plan->pending = true;
@@ -302,7 +306,8 @@ static void validate(struct action_plan *plan, const struct model_group *g, cons
     }
 }
 
-/* An undo is a single OffsetCommit, so it cannot delete offsets that the reset created. */
+/* When undoing a reset, warns about partitions that originally had no committed offset. The undo
+ * only sends OffsetCommit, so it cannot delete their offsets again. */
 static void warn_created_offsets(char notice[TEXT_MAX], const struct journal_entry *from)
 {
     int created = 0;

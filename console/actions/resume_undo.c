@@ -1,8 +1,8 @@
-/* Resumes or undoes a journaled action.
+/* Resumes or undoes an action that was recorded in the action journal.
  *
- * The plan depends on the cluster's current state, not on the journaled results. A partition in the
- * source state is changed. A partition in the target state is skipped, and so is one in any other
- * state, because another client has changed it. */
+ * The remaining work is derived from the cluster's current state, not from recorded responses. A
+ * partition is changed only if it still has the expected starting assignment. It is skipped if it
+ * already has the desired assignment, or if another client has reassigned it. */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,14 +11,16 @@
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS };
 
-/* Permanent reasons to skip a row. They are compared by address. */
+/* Reasons for skipping a partition that a retry cannot fix. is_obsolete() recognizes these strings
+ * by pointer comparison. */
 static const char skip_unchanged[] = "not changed by the original action";
 static const char skip_deleted[] = "the partition was deleted";
 static const char skip_recreated[] = "the topic was deleted and recreated";
 static const char skip_modified[] = "the replicas have changed since the action";
 
-/* These actions cannot be resumed: the cluster's state does not show whether an offset or resource
- * change was applied, and an unclean election must never be repeated implicitly. */
+/* Returns true for single-request actions, which cannot be resumed. For offset, topic, group and
+ * config changes, the cluster's state does not show whether the request was applied. An unclean
+ * election must never be repeated implicitly. */
 static bool is_one_request(const struct journal_entry *r)
 {
     return (r->phases & (1u << ACTION_PHASE_RESOURCE | 1u << ACTION_PHASE_OFFSETS)) != 0 ||
@@ -37,7 +39,8 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
                 journal_status_text(entry->undone_by));
         return ERR_UNSUPPORTED;
     }
-    /* Batched actions need no such check, because the cluster's state shows what was applied. */
+    /* Refuse to undo a single-request action that the journal says had no effect. For
+     * reassignments, the cluster metadata is used instead to determine what needs undoing. */
     if (undo && is_one_request(entry) && strcmp(entry->status, JOURNAL_CHANGED_NOTHING) == 0) {
         err_set(text, "action %s (%s) changed nothing, so there is nothing to undo", entry->id,
                 entry->title);
@@ -67,7 +70,8 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
     return ERR_NONE;
 }
 
-/* A preferred election can only elect the first replica; otherwise the current leader stays. */
+/* Returns the leader to plan for: `wanted` if it is first in replica list `order`, otherwise the
+ * current leader `now`. A preferred election can elect only the first replica. */
 static int64_t target_leader(struct action_brokers order, int64_t wanted, int64_t now)
 {
     return order.count > 0 && order.ids[0] == wanted ? wanted : now;
@@ -79,8 +83,9 @@ static bool in_sync(const struct model_partition *p, int64_t broker)
     return r != NULL && r->in_sync;
 }
 
-/* Returns the reason why the partition cannot be given replicas `order` and `leader`, or NULL. An
- * undo cancels the action's own ongoing reassignment instead of waiting for it. */
+/* Checks whether partition `p` can be moved from replica list `source` to replica list `order` with
+ * the given leader. Returns NULL if so, otherwise the reason. An ongoing reassignment prevents the
+ * move, unless it is the very reassignment that is being undone. */
 static const char *blocker(const struct model_partition *p, const struct action_spec *spec,
                            const struct action_row *original, struct action_brokers source,
                            struct action_brokers order, int64_t leader)
@@ -110,7 +115,7 @@ static const char *blocker(const struct model_partition *p, const struct action_
     return NULL;
 }
 
-/* Returns true if `order` includes a broker that has no replica yet. */
+/* Returns true if replica list `order` includes a broker that has no replica of `p` yet. */
 static bool adds_replica(const struct model_partition *p, struct action_brokers order)
 {
     bool any = false;
@@ -161,7 +166,8 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
     plan->copies_data = plan->copies_data || copied;
 }
 
-/* Returns true if every row is either already applied or permanently skipped. */
+/* Returns true if nothing is left to resume or undo: every planned change is either already applied
+ * or can never be applied (for example, because its topic was deleted). */
 static bool is_obsolete(const struct action_plan *plan)
 {
     bool all = true;

@@ -1,9 +1,9 @@
-/* Runs a plan in batches.
+/* Applies a large election or reassignment plan to a few partitions (a batch) at a time.
  *
- * Happy path: each phase of a batch is sent, accepted and then seen in a newer snapshot, before the
- * next phase or batch starts.
+ * Happy path: each admin request is sent, succeeds and becomes visible in the cluster metadata
+ * before the next request is sent.
  *
- * Failure modes, each of which stops the action: a request fails or gets no response; a batch does
+ * Failure modes, each of which stops the action: a request fails or gets no response; a change does
  * not take effect in time; cluster health degrades while batches remain; a partition in the next
  * batch has changed since the preview; the operator requests a stop. */
 #include <string.h>
@@ -87,7 +87,8 @@ static bool batch_needs(const struct action *a, int phase)
     return false;
 }
 
-/* Returns the first phase at or after `phase` that the batch needs, or ACTION_PHASE_COUNT. */
+/* Returns the next request type (enum action_phase), starting from `phase`, that the current batch
+ * of partitions requires. Returns ACTION_PHASE_COUNT if no further request is required. */
 static int phase_from(const struct action *a, int phase)
 {
     while (phase < ACTION_PHASE_COUNT && !batch_needs(a, phase)) {
@@ -96,11 +97,11 @@ static int phase_from(const struct action *a, int phase)
     return phase;
 }
 
-/* Advances to the next batch. Returns false if no changes remain. */
+/* Selects the next batch of partitions to change. Returns false if the plan has no changes left. */
 static bool next_batch(struct action *a)
 {
     const struct action_plan *plan = &a->plan;
-    /* Offset and resource changes are never split into batches. */
+    /* Offset resets and topic, group or config changes are always applied all at once. */
     bool whole = (plan->phases & (1u << ACTION_PHASE_OFFSETS | 1u << ACTION_PHASE_RESOURCE)) != 0;
     int max_rows = plan->batch_rows > 0 ? plan->batch_rows : ACTION_BATCH_ROWS;
     int changes = 0;
@@ -123,7 +124,8 @@ void batch_begin(struct action *a, const struct model *m)
     a->state = ACTION_READY;
 }
 
-/* Returns true if this request cancels a reassignment, so a second one must set the new target. */
+/* Returns true if the current request only cancels some partition's ongoing reassignment, so that a
+ * second request is needed to assign its new replicas. */
 static bool needs_cancellation(const struct action *a)
 {
     bool any = false;
@@ -164,7 +166,8 @@ void batch_apply_results(struct action *a, const bool *failed)
         if (!action_row_needs(&a->plan, row, a->batch.phase)) {
             continue;
         }
-        bool whole = !row->cancel_first; /* Whether this was the row's last request. */
+        /* `whole` stays true if this partition needs no further requests. */
+        bool whole = !row->cancel_first;
         for (int phase = (int)a->batch.phase + 1; phase < ACTION_PHASE_COUNT; phase++) {
             whole = whole && !action_row_needs(&a->plan, row, (enum action_phase)phase);
         }
@@ -180,7 +183,8 @@ void batch_abort(struct action *a, bool touched)
 {
     touched = touched || phase_from(a, 0) < (int)a->batch.phase;
     if (touched) {
-        batch_mark_rows(a, ACTION_ROW_FAILED); /* A partly applied row counts as failed. */
+        /* Partitions whose change was only partly applied are reported as failed. */
+        batch_mark_rows(a, ACTION_ROW_FAILED);
     }
 }
 
@@ -189,7 +193,8 @@ static bool order_is(const struct model_partition *p, struct action_brokers want
     return !model_is_reassigning(p) && action_has_target_replicas(p, want);
 }
 
-/* Returns NULL if the topic was deleted, even if it has been recreated. */
+/* Looks up the partition that the planned change `row` refers to. Returns NULL if its topic was
+ * deleted, even if a new topic has the same name. */
 static const struct model_partition *partition_of(const struct action_row *row,
                                                   const struct model *m)
 {
@@ -209,7 +214,8 @@ static bool is_copying(const struct action *a, const struct model *m)
     return false;
 }
 
-/* Returns true if the snapshot shows the effect of the current phase on the whole batch. */
+/* Returns true if cluster state `m` shows the requested leader or replicas for every partition in
+ * the last request. */
 static bool is_applied(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -226,7 +232,8 @@ static bool is_applied(const struct action *a, const struct model *m)
     return true;
 }
 
-/* After a stop, marks each pending row of the batch as done or failed according to the snapshot. */
+/* When an action stops early, marks each unfinished partition in the current batch as done if
+ * cluster state `m` shows its planned leader and replicas, and as failed otherwise. */
 static void mark_from_snapshot(struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -278,7 +285,8 @@ static bool matches_preview(const struct action_row *row, const struct model *m)
     return row->before == row->after || row->to_replicas.count == 0 || (to != NULL && to->in_sync);
 }
 
-/* Returns the first row of the batch that has changed since the preview, or -1. */
+/* Returns the plan index of the first partition in the batch whose leader, replicas or ISR no
+ * longer fit the plan that the operator previewed, or -1 if there is none. */
 static int find_changed_row(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -315,7 +323,9 @@ static int64_t blocked_by_copies(const struct action *a, const struct model *m)
 static bool health_degraded(const struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     struct model_counts now = model_count(m);
-    int64_t blocked = blocked_by_copies(a, m); /* The preview warned about these partitions. */
+    /* Partitions that are under min ISR only while a new replica catches up do not count as
+     * degraded health. The operator was warned about them before confirming. */
+    int64_t blocked = blocked_by_copies(a, m);
     enum model_health status = model_evaluate_health(m);
     if (has_increased(now.offline, a->health.offline)) {
         text_add(why, "%lld more partition%s went offline",
@@ -329,7 +339,8 @@ static bool health_degraded(const struct action *a, const struct model *m, char 
                blocked == 0) {
         struct model_reason reasons[MODEL_MAX_REASONS];
         char text[TEXT_MAX];
-        int count = model_reasons(m, reasons); /* The most severe reason comes first. */
+        /* model_reasons() lists health problems by severity, so reasons[0] is the worst. */
+        int count = model_reasons(m, reasons);
         text_add(why, "cluster health degraded to %s (was %s)%s%s", model_health_name(status),
                  model_health_name(a->health_status), count == 0 ? "" : ": ",
                  count == 0 ? "" : model_reason_text(&reasons[0], text, sizeof text));
@@ -337,8 +348,9 @@ static bool health_degraded(const struct action *a, const struct model *m, char 
     return why[0] != '\0';
 }
 
-/* Notes which cancellations have completed, and returns true if any has. The new target can then be
- * sent; a cancellation alone may leave the replicas in a different order. */
+/* Finds partitions whose previous reassignment has now been cancelled, clears their cancel_first
+ * flag, and returns true if there are any. The caller can then send their new assignment, which is
+ * needed even for an undo because cancelling may reorder the replicas. */
 static bool collect_cancellations(const struct action *a, const struct model *m)
 {
     bool any = false;
@@ -353,7 +365,8 @@ static bool collect_cancellations(const struct action *a, const struct model *m)
     return any;
 }
 
-/* Returns the first row whose cancelled reassignment another client has replaced, or -1. */
+/* Detects that another client started a new reassignment of a partition whose reassignment this
+ * action was cancelling. Returns that partition's index in the plan, or -1 if there is none. */
 static int find_conflicting_row(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {

@@ -38,8 +38,9 @@ struct app {
     uv_loop_t loop;
     uv_poll_t keys;
     uv_timer_t clock;
-    uv_timer_t retry; /* Retries a frame that was skipped for a slow terminal. */
-    uv_timer_t tick;  /* Advances to the next snapshot under --replay. */
+    /* Redraws the screen later if the terminal was too slow to accept the last output. */
+    uv_timer_t retry;
+    uv_timer_t tick; /* With --replay, advances to the next recorded cluster snapshot. */
     uv_prepare_t prepare;
     uv_signal_t signals[SIGNAL_COUNT];
     struct screen *screen;
@@ -50,8 +51,10 @@ struct app {
     struct admin_client *admin;
     struct executor executor; /* Executes the current action. */
     struct record_loader loader;
-    struct context_monitor *contexts; /* NULL until the contexts view is first opened. */
-    struct recorder *recorder;        /* NULL if recording is disabled. */
+    /* Monitors all configured clusters; NULL until the user first opens the cluster list. */
+    struct context_monitor *contexts;
+    /* Saves poll results to disk for later playback; NULL if that is disabled. */
+    struct recorder *recorder;
     struct playback playback;
     struct mock *mock;
     struct script *script;        /* NULL if input comes from the terminal. */
@@ -61,7 +64,8 @@ struct app {
     const char *bootstrap; /* The bootstrap servers. */
     struct journal *journal;
     bool resume_offered; /* The journal has been checked for an interrupted change to resume. */
-    bool title_set;      /* The window title currently shows title_health. */
+    /* True once the terminal's window title shows the cluster health stored in title_health. */
+    bool title_set;
     enum model_health title_health;
     bool dirty;
     bool shutting_down;
@@ -108,7 +112,7 @@ static void on_read(void *ctx)
     process_ui_output(ctx);
 }
 
-/* The other clusters are polled only while the contexts view is visible. */
+/* Polls the health of all clusters in console.ini, but only while the cluster list is on screen. */
 static void update_context_monitor(struct app *app)
 {
     bool visible = ui_view(&app->ui)->id == VIEW_CONTEXTS;
@@ -125,7 +129,8 @@ static void schedule_replay(struct app *app);
 
 static void process_ui_output(struct app *app)
 {
-    /* During shutdown, send no more requests but still journal an action's result. */
+    /* During shutdown, send no more requests, but still write a finished action's result to the
+     * action journal. */
     if (app->shutting_down) {
         if (app->journal != NULL) {
             journal_write_outcome(app->journal, &app->ui.action);
@@ -163,7 +168,8 @@ static void on_tick(uv_timer_t *timer)
     process_ui_output(app);
 }
 
-/* Schedules the next snapshot of a replay at its recorded pace. */
+/* With --replay, starts the timer that shows the next recorded cluster snapshot, using the delay
+ * between the original polls. */
 static void schedule_replay(struct app *app)
 {
     int64_t gap_ms = playback_gap_ms(&app->playback);
@@ -180,7 +186,9 @@ static void on_snapshot(void *ctx, const struct model *m)
     struct app *app = ctx;
     app->ui.now_ms = clock_ms();
     ui_show(&app->ui, m);
-    process_ui_output(app); /* Journal a completed action before looking for interrupted ones. */
+    /* This writes the final status of a finished action to the journal. It must run before the
+     * check below for interrupted actions. */
+    process_ui_output(app);
     app->resume_offered =
         app->resume_offered || journal_lookup_offer_resume(&app->ui, app->journal);
 }
@@ -268,8 +276,8 @@ static void on_signal(uv_signal_t *handle, int number)
     }
 }
 
-/* Records the latest snapshot. This runs from a timer rather than on arrival, because decoding and
- * compressing a large snapshot in the same loop iteration would delay key handling. */
+/* Saves the latest poll result to disk for later playback. This runs from a timer, because
+ * compressing a large result right after decoding it would delay keyboard input. */
 static void record_snapshot(struct app *app)
 {
     struct err_text text = {""};
@@ -401,8 +409,8 @@ static enum theme_palette palette(void)
     return no_color != NULL && no_color[0] != '\0' ? THEME_MONO : THEME_COLOR;
 }
 
-/* Creates the poller and the admin client, and starts the mock cluster if any. --replay needs
- * none. */
+/* Creates the poller and the admin client, and starts the mock cluster if --mock was given. Does
+ * nothing with --replay, which needs no cluster. */
 static enum err open_cluster(struct app *app, const struct options *o, struct err_text *text)
 {
     static const struct poll_events events = {on_snapshot, on_poll_ended};
@@ -431,7 +439,8 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
             poll_on_demand(app->poll);
         }
         e = admin_client_new(&app->loop, app->bootstrap, connection, &app->admin, text);
-        ASSERT(e == ERR_NONE); /* The poller has already validated these addresses. */
+        /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
+        ASSERT(e == ERR_NONE);
         if (o->target.read_only) {
             admin_client_set_read_only(app->admin);
         }
@@ -492,7 +501,8 @@ static void run(struct app *app, const struct options *o, const char *notice,
             uv_close((uv_handle_t *)&app->keys, NULL);
         }
         uv_run(&app->loop, UV_RUN_NOWAIT);
-        record_snapshot(app); /* Record a snapshot that arrived after the last timer tick. */
+        /* Save the final poll result, which the periodic timer may not have saved yet. */
+        record_snapshot(app);
     }
     ASSERT(app->shutting_down);
     snprintf(next, APP_NEXT_BYTES, "%s", app->ui.switch_to);

@@ -6,8 +6,9 @@
 
 enum { APP_NEXT_BYTES = 64 };
 
-/* Runs until the user quits. `next` receives the context to switch to, or "". Returns the exit
- * status: 0 on success, 1 if the terminal was lost or a script failed, or 2 if startup failed. */
+/* Runs the console until the user quits. If the user chose to switch clusters, `next` receives that
+ * cluster's name in console.ini; otherwise "". Returns the exit status: 0 on success, 1 if the
+ * terminal was lost or a script failed, or 2 if startup failed. */
 int app_run(const struct options *o, char next[APP_NEXT_BYTES]);
 
 #endif

@@ -37,7 +37,7 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
     }
 }
 
-/* Writes the rows to a new file. An existing file is never overwritten. */
+/* Exports the displayed table to a new file at `path`. An existing file is never overwritten. */
 static void write_rows(struct ui *ui, const char *path)
 {
     bool json = ends_in(path, ".json");

@@ -4,8 +4,8 @@
 
 #include "console/ui/ui.h"
 
-/* Performs and clears the requests in ui->copy and ui->write_to. The result appears in the UI's
- * message line. */
+/* Carries out a clipboard copy (ui->copy) or file export (ui->write_to) that the user requested,
+ * and clears those fields. The result appears in the UI's message line. */
 void export_run_pending(struct ui *ui, struct screen *screen);
 
 #endif

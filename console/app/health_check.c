@@ -6,7 +6,8 @@
 
 enum { RECHECK_TIMEOUT_MS = 1500, RECHECK_INTERVAL_MS = 250 };
 
-/* Data that could not be read might hide a problem, so it makes any result but critical unknown. */
+/* Returns the cluster's health for --check. If some data could not be fetched, it might hide a
+ * problem, so the result is "unknown" unless a critical problem was already found. */
 static enum model_health evaluate_health(const struct model *m)
 {
     struct model_reason reasons[MODEL_MAX_REASONS];
@@ -16,7 +17,7 @@ static enum model_health evaluate_health(const struct model *m)
     return unread && health != MODEL_HEALTH_CRITICAL ? MODEL_HEALTH_UNKNOWN : health;
 }
 
-/* Maps a snapshot's health to an exit status. */
+/* Returns the --check exit status that corresponds to the cluster's health. */
 static int status_of(const struct model *m)
 {
     switch (evaluate_health(m)) {

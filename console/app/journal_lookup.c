@@ -5,7 +5,8 @@ static const char *cluster_id_of(const struct ui *ui)
     return ui->model == NULL || ui->model->cluster_id == NULL ? "" : ui->model->cluster_id;
 }
 
-/* An evacuation that can no longer be undone must not prevent a new evacuation of the broker. */
+/* Returns true if `a` is an undo that can no longer be applied, because its partitions have since
+ * been deleted or reassigned. */
 static bool is_obsolete(const struct action *a)
 {
     return a->state == ACTION_PREVIEW && a->spec.id == ACTION_REPLAY && a->plan.obsolete;
@@ -54,8 +55,9 @@ void journal_lookup_run(struct ui *ui, struct journal *journal)
     case UI_LOOKUP_FORGET:
         e = journal_forget(journal, ui->lookup_id, &why);
         if (e == ERR_NONE) {
-            ui_set_message(ui, STYLE_NORMAL,
-                           "action forgotten; changes already applied remain in effect");
+            ui_set_message(
+                ui, STYLE_NORMAL,
+                "interrupted action abandoned; the changes it already made remain in effect");
         }
         break;
     }
@@ -66,7 +68,8 @@ void journal_lookup_run(struct ui *ui, struct journal *journal)
 
 bool journal_lookup_offer_resume(struct ui *ui, struct journal *journal)
 {
-    /* A key meant for another prompt could accidentally abandon the interrupted action. */
+    /* Do not ask about resuming while the user is typing elsewhere: a stray keystroke could be
+     * taken as the choice to abandon the interrupted action. */
     bool typing = ui->prompt.open || ui->interval_menu_open || ui->action.state != ACTION_CLOSED;
     if (ui->read_only || typing || cluster_id_of(ui)[0] == '\0') {
         return false;

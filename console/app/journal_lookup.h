@@ -5,7 +5,8 @@
 #include "console/actions/journal.h"
 #include "console/ui/ui.h"
 
-/* Runs and clears the UI's pending journal lookup. Errors are shown in the status line. */
+/* Reads the action journal for the undo, resume, forget, evacuate or restore command queued in
+ * ui->lookup, and clears that field. Errors are shown in the message line. */
 void journal_lookup_run(struct ui *ui, struct journal *journal);
 /* Offers to resume the cluster's interrupted action, if there is one. Returns false without
  * checking if the cluster id is unknown, the console is read-only or a prompt is open. */

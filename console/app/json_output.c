@@ -424,7 +424,8 @@ void json_print(const struct model *m, const struct view_target *target, FILE *t
     print(json_document(m, target), to);
 }
 
-/* Sets field NAME to the text. For binary data, sets NAME to null and NAME_hex to the bytes. */
+/* Adds a record's key, value or header value to `o` as field `name`. For binary data, that field is
+ * null and a field "<name>_hex" holds the bytes in hexadecimal. */
 static void set_part(json_t *o, const char *name, struct message_part part)
 {
     char other[32];
@@ -504,7 +505,7 @@ static json_t *brokers_of(struct action_brokers b)
     return list;
 }
 
-/* Encodes a change to a setting or a whole resource, as opposed to a partition. */
+/* Returns the JSON for a planned change to a config, topic, group or broker. */
 static json_t *object_of(const struct action_row *row)
 {
     json_t *o = json_object();
@@ -515,8 +516,8 @@ static json_t *object_of(const struct action_row *row)
     return o;
 }
 
-/* If the leader's replica is being removed, the controller picks the next leader, so it is
- * unknown. */
+/* Returns the partition's leader after the planned change. Returns MODEL_UNKNOWN if the change
+ * removes the leader's replica, because the controller then picks the new leader. */
 static int64_t leader_after(const struct action_row *row)
 {
     bool stays = row->to_replicas.count == 0;
@@ -554,7 +555,9 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     static const char *const results[] = {"done", "refused", "wrong", "unknown"};
     ASSERT(status >= 0 && status < (int)(sizeof results / sizeof *results));
     bool ended = a->state == ACTION_OUTCOME;
-    bool planned = a->state != ACTION_CLOSED; /* There is no plan if the target does not exist. */
+    /* The action stays closed, with no plan to print, if its topic, group or broker was not
+     * found. */
+    bool planned = a->state != ACTION_CLOSED;
     json_t *o = json_object();
     json_t *plan = json_object();
     char kafka[TEXT_MAX];

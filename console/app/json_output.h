@@ -21,8 +21,8 @@ void json_print_contexts(const struct view_contexts *c, FILE *to);
 /* Prints the result of --check. */
 void json_print_check(const struct model *m, enum model_health verdict, FILE *to);
 
-/* Prints a command's plan and result. `status` is its exit status (0 to 3). `ending` is the message
- * to report if the action itself has no outcome. */
+/* Prints an admin command's planned changes and result as JSON. `status` is the exit status (0 to
+ * 3). `ending` is the message to print if the action did not run to an outcome, as in a dry run. */
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to);
 
 #endif

@@ -18,8 +18,8 @@ struct context_monitor *context_monitor_new(struct uv_loop_s *loop, void (*chang
                                             void *ctx);
 /* Pauses or resumes polling and the `changed` callback. */
 void context_monitor_pause(struct context_monitor *c, bool paused);
-/* Returns the rows to display, valid until context_monitor_free. They are updated just before
- * `changed` runs. */
+/* Returns the health summary of each cluster. The result is valid until context_monitor_free(), and
+ * is updated just before each `changed` callback. */
 const struct view_contexts *context_monitor_rows(const struct context_monitor *c);
 /* Returns true once every cluster has responded or failed. */
 bool context_monitor_all_reported(const struct context_monitor *c);

@@ -86,8 +86,9 @@ static const char *parse_help(struct options *o, const char *value)
 
 #define FIELD(member) .field_offset = offsetof(struct options, member)
 
-/* An option has a parse function, or names a connection setting, or is stored directly in a field
- * of struct options: a string if the option takes a value, otherwise a bool. */
+/* The table of command-line options. Each option is handled in one of three ways: by its `parse`
+ * function, as the client connection setting named in `setting`, or by storing its value at
+ * `field_offset` in struct options (a string, or a bool for a flag). */
 static const struct option_row {
     const char *name;
     char letter;       /* The short option, or 0. */
@@ -95,7 +96,9 @@ static const struct option_row {
     const char *help;
     /* Returns NULL if the value is valid, otherwise a description of the expected value. */
     const char *(*parse)(struct options *o, const char *value);
-    const char *setting; /* A setting from client_config.h, which also supplies the help text. */
+    /* The client setting (see client_config.h) that this option sets, or NULL. The setting's
+     * documentation is used as the option's help text. */
+    const char *setting;
     size_t field_offset;
 } rows[] = {
     {"bootstrap-server", 'b', "HOST:PORT[,...]", "brokers to connect to (default: 127.0.0.1:9092)",
@@ -113,13 +116,15 @@ static const struct option_row {
      "TOPIC:PARTITION [earliest|latest|OFFSET|-N|TIME]",
      .parse = parse_once},
     {"replay", 0, "FILE|last",
-     "play a recording instead of connecting to a cluster; with --once, print its last snapshot",
+     "play back recorded cluster state instead of connecting to a cluster; with --once, print the "
+     "last recorded state",
      FIELD(replay)},
     {"mock", 0, "FILE", "use a simulated cluster described by FILE", FIELD(mock)},
-    {"script", 0, "FILE", "run the key script FILE without a terminal", FIELD(script)},
+    {"script", 0, "FILE", "run without a terminal, reading key presses from the script FILE",
+     FIELD(script)},
     {"no-history", 0, NULL,
-     "do not record snapshots (by default the last hour, up to 64 MB, is kept in "
-     "$XDG_STATE_HOME/barnabas/history)",
+     "do not record cluster state for later playback (by default the last hour, up to 64 MB, is "
+     "kept in $XDG_STATE_HOME/barnabas/history)",
      FIELD(no_history)},
     {"redact", 0, NULL, "hash the names of topics, groups, hosts and clients in recordings",
      FIELD(redact)},
@@ -130,11 +135,12 @@ static const struct option_row {
      .parse = parse_wait_healthy},
     {"dry-run", 0, NULL, "preview a command without changing anything", FIELD(dry_run)},
     {"confirm", 0, "NAME",
-     "confirm a command by naming the target of a destructive change, or the protected cluster",
+     "confirm a destructive command by repeating the name of its topic, group or broker; on a "
+     "protected cluster, give the cluster's name first",
      .parse = parse_confirm},
     {"format", 0, "table|json|csv",
-     "output format (default: table); csv is for --once and uses raw bytes, milliseconds and "
-     "records per second; for json see console/docs/json.md",
+     "output format (default: table). CSV works with --once and prints unscaled numbers. The JSON "
+     "format is described in console/docs/json.md",
      .parse = parse_format},
     {"timeout", 0, "SECONDS", "how long to wait for the cluster (default: 5)",
      .parse = parse_timeout},
@@ -159,7 +165,8 @@ static const char *help_of(const struct option_row *row)
     return row->setting != NULL ? setting_of(row)->doc : row->help;
 }
 
-/* Stores a connection setting. It is validated later, together with the context's settings. */
+/* Stores the value of a connection option such as --socks5. It is validated later, together with
+ * the cluster's settings from console.ini. */
 static const char *store_setting(struct options *o, const struct option_row *row, const char *value)
 {
     if (o->target.set_count == TARGET_MAX_SET) {
@@ -250,7 +257,8 @@ static enum err parse_operands(struct options *o, char **words, int count, struc
     if (count == 0) {
         return ERR_NONE;
     }
-    if (o->once) { /* All operands are arguments of the view. */
+    /* With --once, the positional arguments belong to the view, as in "--once group NAME". */
+    if (o->once) {
         for (int i = 0; i < OPTIONS_MAX_WORDS; i++) {
             o->words[i] = i < count ? words[i] : "";
         }
@@ -259,7 +267,8 @@ static enum err parse_operands(struct options *o, char **words, int count, struc
     }
     const char *next = count > 1 ? words[1] : "";
     const struct command *c = commands_find(words[0], next);
-    /* "topic NAME" is interactive only. In a shell it is probably a misspelled subcommand. */
+    /* Commands that open a screen, such as "topic NAME", work only in the interactive console. On
+     * the command line, NAME is probably a misspelled subcommand, so report a usage error. */
     if (c != NULL && c->id == COMMAND_OPEN) {
         c = NULL;
     }
@@ -283,7 +292,8 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
     char *words[OPTIONS_MAX_WORDS + 2];
     int word_count = 0;
     for (int i = 1; i < argc;) {
-        /* Operands are collected here because getopt_long would treat -20 as an option. */
+        /* Collect positional arguments by hand, because getopt_long would mistake a negative number
+         * (such as the offset shift -20) for an option. */
         const char *arg = argv[i];
         if (arg[0] != '-' || (arg[1] >= '0' && arg[1] <= '9')) {
             words[word_count] = argv[i++];
@@ -302,7 +312,7 @@ static const struct form {
     const char *help;
 } forms[] = {
     {"barnabas [-b HOST:PORT[,...]]", "start the console (? for help, q to quit)"},
-    {"barnabas --once VIEW [--format json]", "print one snapshot"},
+    {"barnabas --once VIEW [--format json]", "print one view of the cluster and exit"},
     {"barnabas --check", "check the health of the cluster"},
     {"barnabas COMMAND ...", "make a change to the cluster"},
 };
@@ -495,11 +505,11 @@ void options_man(struct bytes *to)
     man_commands(to, true);
     man_keys(to);
     man_heading(to, "INTERACTIVE COMMANDS");
-    man_text(
-        to,
-        "The : prompt accepts all COMMANDS except plans. TOPIC:PARTITION, GROUP, and the BROKER of "
-        "evacuate and restore default to the selected row. A screen name such as topics opens that "
-        "screen, and topics /RE also filters it. The prompt accepts these additional commands:");
+    man_text(to, "Press : in the console to type a command. Every command in the COMMANDS section "
+                 "is accepted, except \"plans\". If you omit the partition or group (or the "
+                 "broker, for \"evacuate\" and \"restore\"), the selected table row is used. "
+                 "Typing a screen name such as \"topics\" opens that screen, and \"topics /REGEX\" "
+                 "also filters it. These additional commands are available:");
     man_commands(to, false);
     man_screens(to);
     man_scripts(to);
@@ -529,8 +539,8 @@ void options_man(struct bytes *to)
              "the plan of each change, saved before it starts so that an interrupted change can be "
              "resumed or undone");
     man_term(to, "$XDG_STATE_HOME/barnabas/history/",
-             "snapshots of the last hour, up to 64 MB; they contain no record keys, record values "
-             "or settings");
+             "the cluster state recorded during the last hour, up to 64 MB, for playback; it "
+             "contains no record keys, record values or configs");
     man_heading(to, "SEE ALSO");
     man_text(to, "barnabasd(8)");
 }

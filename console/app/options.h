@@ -27,13 +27,17 @@ struct options {
     const char *confirm[OPTIONS_MAX_CONFIRM]; /* Values of --confirm; unused entries are NULL. */
     bool once;
     bool check;
-    const char *replay; /* A recording's path or "last"; NULL to use a live cluster. */
-    const char *mock;   /* Path of a mock cluster description, or NULL. */
-    const char *script; /* Path of a key script, or NULL to use the terminal. */
-    bool no_history;    /* Do not record snapshots. */
-    bool redact;        /* Hash the names in recordings. */
-    bool wait_healthy;  /* Implies `check`. */
-    enum view_id view;  /* The view that --once prints. */
+    /* --replay: the path of recorded cluster history, or "last" for the newest. NULL if not
+     * given. */
+    const char *replay;
+    const char *mock; /* Path of a mock cluster description, or NULL. */
+    /* Path of a script of key presses (--script), or NULL to read from the terminal. */
+    const char *script;
+    bool no_history; /* --no-history: do not save poll results to disk for later playback. */
+    bool redact;     /* --redact: hash topic, group, host and client names in the saved history. */
+    /* --wait-healthy: wait for the cluster to become healthy. Also sets `check`. */
+    bool wait_healthy;
+    enum view_id view; /* The view that --once prints. */
     enum output_format format;
     int64_t timeout_ms;
     int64_t interval_ms;

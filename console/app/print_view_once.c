@@ -21,7 +21,7 @@ struct once {
     uv_loop_t loop;
     uv_timer_t timer;
     struct poll *poll;
-    const struct model *model; /* The latest snapshot. */
+    const struct model *model; /* The cluster state from the latest poll. */
     bool rejected;             /* The brokers rejected this client, so retrying is pointless. */
     char why[512];             /* The error of the last poll, or "". */
 };
@@ -58,7 +58,7 @@ static void print_errors(const struct model *m, unsigned parts, FILE *out)
     }
 }
 
-/* Prints one view of a snapshot in the requested format. */
+/* Prints one view of cluster state `m` as a table, JSON or CSV. */
 static void print_model(const struct model *m, const struct view_target *target,
                         enum output_format format, FILE *to)
 {
@@ -137,8 +137,9 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
     struct once o = {.is_sufficient = is_sufficient};
     struct err_text text;
     uv_loop_init(&o.loop);
-    /* Limit each poll stage to a quarter of the timeout, so that one slow broker cannot prevent the
-     * other brokers' data from being printed. */
+    /* A poll sends several dependent sets of requests in sequence. Give each set at most a quarter
+     * of the timeout, so that one slow broker cannot prevent the other brokers' data from being
+     * printed. */
     int64_t stage_ms = options->timeout_ms / 4;
     if (poll_new(&o.loop, options->target.bootstrap, options->target.connection,
                  stage_ms < POLL_STAGE_MS ? stage_ms : POLL_STAGE_MS, options->timeout_ms, &events,
@@ -163,7 +164,8 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
     return 0;
 }
 
-/* Loads the last snapshot of a recording. Returns 0, or 2 after printing an error. */
+/* Loads the last cluster state in the --replay recording into *m. Returns the exit status: 0, or 2
+ * after printing an error. */
 static int load_last_snapshot(const struct options *options, const struct model **m)
 {
     struct err_text text;
@@ -245,7 +247,8 @@ static const struct record_page *read_messages(const struct options *o, const st
     }
     uv_loop_init(&r.loop);
     enum err e = admin_client_new(&r.loop, o->target.bootstrap, o->target.connection, &admin, text);
-    ASSERT(e == ERR_NONE); /* The poller has already validated these addresses. */
+    /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
+    ASSERT(e == ERR_NONE);
     admin_client_set_read_only(admin);
     record_fetcher_start(&peek, admin, target->topic, target->partition, p->leader, target->from,
                          on_messages, &r);
@@ -367,7 +370,8 @@ int print_snapshot_run(const struct options *options)
     unsigned parts = view_ops_of(options->view)->parts;
     bool good = parse_target(options, &target, topic, &text);
     if (good && options->replay != NULL && target.id == VIEW_MESSAGES) {
-        err_set(&text, "messages are never recorded");
+        err_set(&text,
+                "cannot show messages with --replay: recordings do not contain message data");
         good = false;
     }
     if (!good) {

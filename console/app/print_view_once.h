@@ -1,4 +1,4 @@
-/* Implements --once: fetches one snapshot and prints a view of it. */
+/* Implements --once: polls the cluster once and prints one view, such as the list of topics. */
 #ifndef CONSOLE_APP_PRINT_VIEW_ONCE_H
 #define CONSOLE_APP_PRINT_VIEW_ONCE_H
 

@@ -13,7 +13,7 @@ struct record_loader {
     void *ctx;
 };
 
-/* All arguments are borrowed. `r` must stay at the same address until it is freed. */
+/* Initializes the loader. `ui`, `admin` and `ctx` must outlive it, and `r` must not be moved. */
 void record_loader_init(struct record_loader *r, struct ui *ui, struct admin_client *admin,
                         void (*changed)(void *ctx), void *ctx);
 /* Starts a fetch if the current view needs records. Call it after every UI event. */

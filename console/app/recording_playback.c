@@ -92,7 +92,8 @@ static void return_to_live(struct playback *r, struct ui *ui)
     }
 }
 
-/* Opens this cluster's recording and sets the index to the position of the live snapshot. */
+/* Opens the recorded history of the connected cluster, positioned at the present so that the user
+ * can step backwards. Shows a message and returns false if there is no earlier history. */
 static bool open_recording(struct playback *r, struct ui *ui)
 {
     struct err_text text = {""};
@@ -115,8 +116,9 @@ static bool open_recording(struct playback *r, struct ui *ui)
     return r->index > 0;
 }
 
-/* Parses the argument of :at. With --replay, relative times count back from the end of the
- * recording. Shows a message and returns false if the time is invalid. */
+/* Parses the time given to the ":at TIME" command, which jumps to that point in the recorded
+ * history. With --replay, relative times count back from the end of the recording. Shows a message
+ * and returns false if the time is invalid. */
 static bool parse_seek_time(const struct playback *r, struct ui *ui, const char *word,
                             int64_t *at_ms)
 {
@@ -129,8 +131,8 @@ static bool parse_seek_time(const struct playback *r, struct ui *ui, const char 
     return good;
 }
 
-/* Returns the index of the nearest snapshot that is at least `minutes` away from the displayed
- * one. */
+/* Returns the index of the recorded cluster snapshot to show after jumping `minutes` forwards, or
+ * backwards if `minutes` is negative. */
 static int index_by_minutes(const struct playback *r, const struct ui *ui, int minutes)
 {
     int64_t at_ms = ui_displayed_model(ui)->taken_ms + INT64_C(60000) * minutes;

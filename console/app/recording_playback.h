@@ -1,4 +1,5 @@
-/* Steps the UI through recorded snapshots, either from a live session or with --replay. */
+/* Lets the user step through past cluster states that the console recorded to disk, either during a
+ * live session or with --replay. */
 #ifndef CONSOLE_APP_RECORDING_PLAYBACK_H
 #define CONSOLE_APP_RECORDING_PLAYBACK_H
 
@@ -8,11 +9,12 @@
 struct playback {
     char *folder;                /* The history directory, or NULL if there is none. */
     struct recording *recording; /* The open recording; NULL while live data is shown. */
-    int index;                   /* Index of the displayed snapshot. */
-    bool replay;                 /* Started with --replay, so there is no live data. */
+    int index;   /* The position in the recording of the cluster snapshot on screen. */
+    bool replay; /* Started with --replay, so there is no live data. */
 };
 
-/* Copies `folder`, the history directory, which may be NULL. */
+/* Initializes `r`. `folder` is the directory that holds recordings, or NULL; the string is
+ * copied. */
 void playback_init(struct playback *r, const char *folder);
 /* Opens a recording for --replay and shows its first snapshot. `source` is a file, a directory, or
  * "last" for the newest recording. */
@@ -20,15 +22,17 @@ enum err playback_replay(struct playback *r, const char *source, struct ui *ui,
                          struct err_text *text);
 void playback_free(struct playback *r);
 
-/* Performs and clears the UI's pending step or seek. Errors appear in the UI's message line. */
+/* Moves through the recording as the user requested in ui->step, ui->minutes or ui->at, and clears
+ * those fields. Errors appear in the UI's message line. */
 void playback_update(struct playback *r, struct ui *ui);
 /* With --replay, returns the delay until the next snapshot (100 ms to 5 s), or -1 at the end. */
 int64_t playback_gap_ms(const struct playback *r);
 
-/* Returns the history directory, or NULL if there is no state directory. The caller frees it. */
+/* Returns the directory that holds recordings, or NULL if neither XDG_STATE_HOME nor HOME is
+ * usable. The caller frees the string. */
 char *playback_folder(void);
-/* Resolves "last" to the newest recording (NULL if there is none) and copies any other `source`.
- * The caller frees the result. */
+/* Returns the path for the --replay argument `source`: the newest recording in `folder` if `source`
+ * is "last" (NULL if there is none), otherwise a copy of `source`. The caller frees it. */
 char *playback_path(const char *folder, const char *source);
 
 #endif

@@ -1,7 +1,9 @@
-/* Happy path: poll the cluster, build and print the plan, revalidate it against a newer snapshot,
- * send it, and poll until the result is visible.
+/* Runs one admin action from the command line.
  *
- * Failure modes: the plan is impossible, changes during revalidation or is rejected
+ * Happy path: poll the cluster, build and print the plan, check it again against fresh metadata,
+ * send the admin requests, and poll until the result is visible.
+ *
+ * Failure modes: the plan cannot be applied, no longer matches the cluster or is rejected
  * (RUN_ACTION_FAILED); the cluster does not respond in time, before or after the request is sent
  * (RUN_ACTION_UNKNOWN). */
 #include "console/app/run_action.h"
@@ -23,7 +25,7 @@
 struct action_run {
     const struct options *options;
     uv_loop_t loop;
-    uv_timer_t timeout; /* Limits each wait for a snapshot. */
+    uv_timer_t timeout; /* Ends the command if a poll of the cluster takes too long. */
     uv_signal_t interrupt;
     bool interrupted; /* SIGINT was received. */
     bool finished;    /* The result is final, and nothing more is sent. */
@@ -33,11 +35,12 @@ struct action_run {
     struct executor executor;
     struct action action;
     struct action_spec spec;
-    int reported_count;        /* The number of completed rows last printed. */
-    const struct model *model; /* The latest snapshot. */
-    char why[512];             /* The last poll error, or the data that the plan is waiting for. */
-    bool pending;              /* The plan is waiting for more data. */
-    bool access_denied;        /* The cluster rejected the console's connections. */
+    int reported_count; /* The number of completed changes shown in the last progress message. */
+    const struct model *model; /* The cluster state from the latest poll. */
+    /* The reason to print on a timeout: the last poll error, or which cluster data is missing. */
+    char why[512];
+    bool pending;       /* Planning needs cluster data that has not been fetched yet. */
+    bool access_denied; /* The cluster rejected the console's connections. */
     bool opened;
     bool printed;                /* The confirmed plan has been printed. */
     struct err_text start_error; /* The reason why the action could not start, or empty. */
@@ -54,7 +57,8 @@ static enum err parse_spec(const struct options *o, struct action_spec *spec, st
     const char *words[OPTIONS_MAX_WORDS + 1] = {o->name};
     memcpy(words + 1, o->words, sizeof o->words);
     if (takes_entry_id(o->command)) {
-        return ERR_NONE; /* The parameters come from the journal. */
+        /* Undo and resume read their parameters from the action journal instead. */
+        return ERR_NONE;
     }
     return action_spec_parse(spec, commands_find(o->name, o->words[0]), words, o->word_count + 1,
                              clock_ms(), text);
@@ -100,7 +104,8 @@ static enum err load_entry(struct action_run *p, struct err_text *text)
     return e;
 }
 
-/* Finds the evacuation to undo. This needs the cluster id, so it runs after the first poll. */
+/* For the `restore` command, finds the journal entry of the `evacuate` action to undo. Entries are
+ * matched by cluster id, so this must run after the first poll. */
 static enum err find_evacuation(struct action_run *p, struct err_text *text)
 {
     const char *id = p->model->cluster_id == NULL ? "" : p->model->cluster_id;
@@ -143,7 +148,8 @@ static void finish(struct action_run *p)
 {
     p->finished = true;
     executor_stop(&p->executor);
-    uv_stop(&p->loop); /* Callbacks of the current loop iteration still run. */
+    /* uv_stop() lets the current loop iteration finish, so callbacks must check p->finished. */
+    uv_stop(&p->loop);
 }
 
 static void on_timeout(uv_timer_t *timer)
@@ -174,7 +180,8 @@ static void on_response(void *ctx, const struct action_response *response)
     }
 }
 
-/* Takes the confirmation names from the --confirm options. */
+/* Checks the --confirm values against the cluster or resource names that the action requires as
+ * confirmation. Returns false if one is missing or wrong. */
 static bool submit_names(struct action_run *p)
 {
     for (int i = 0; p->action.state == ACTION_TYPING; i++) {
@@ -189,7 +196,8 @@ static bool submit_names(struct action_run *p)
     return true;
 }
 
-/* Discards a plan that lacks data, so that it is rebuilt after the next poll. */
+/* Discards a plan that is still waiting for cluster data, so that it is rebuilt after the next
+ * poll. */
 static void close_pending(struct action_run *p)
 {
     snprintf(p->why, sizeof p->why, "%s", p->action.plan.notice);
@@ -201,7 +209,7 @@ static void close_pending(struct action_run *p)
     p->opened = false;
 }
 
-/* Builds and confirms the plan after a complete poll. */
+/* Plans the action once the cluster has been polled, and starts it unless this is a dry run. */
 static void open_action(struct action_run *p)
 {
     bool finds = p->options->command == COMMAND_RESTORE && p->spec.entry == NULL;
@@ -230,12 +238,14 @@ static void open_action(struct action_run *p)
         finish(p);
         return;
     }
-    action_confirm(&p->action, clock_ms()); /* Running the command is the confirmation. */
+    /* On the command line there is no "press y" prompt, so confirm the plan automatically. */
+    action_confirm(&p->action, clock_ms());
     if (!submit_names(p)) {
         finish(p);
         return;
     }
-    if (p->options->format == FORMAT_TABLE) { /* Print the plan now, since it may run for hours. */
+    /* Print the plan before executing it, because a reassignment may take hours. */
+    if (p->options->format == FORMAT_TABLE) {
         print_plan(&p->action, stdout);
         fflush(stdout);
         p->printed = true;
@@ -257,7 +267,8 @@ static void advance(struct action_run *p)
 {
     print_progress(p);
     if (p->action.state == ACTION_READY) {
-        uv_timer_stop(&p->timeout); /* The request has its own timeout. */
+        /* Stop the polling timeout; the admin request about to be sent has its own. */
+        uv_timer_stop(&p->timeout);
     }
     executor_advance(&p->executor);
     switch (p->action.state) {
@@ -269,7 +280,8 @@ static void advance(struct action_run *p)
             finish(p);
         }
         break;
-    case ACTION_PREVIEW: /* Revalidation produced a different plan. */
+    /* The cluster changed after the plan was printed, so exit without applying it. */
+    case ACTION_PREVIEW:
         finish(p);
         break;
     case ACTION_RESUME_PROMPT:
@@ -290,7 +302,9 @@ static void on_snapshot(void *ctx, const struct model *m)
     model_unref(p->model);
     p->model = model_ref(m);
     if (p->opened && m->unreachable_ms == 0) {
-        if (p->action.state == ACTION_VERIFYING) { /* Keep waiting while the cluster responds. */
+        /* Restart the timeout after each successful poll, so that a long reassignment can
+         * finish. */
+        if (p->action.state == ACTION_VERIFYING) {
             uv_timer_start(&p->timeout, on_timeout, (uint64_t)p->options->timeout_ms, 0);
         }
         action_on_snapshot(&p->action, m);
@@ -309,7 +323,8 @@ static void on_poll_end(void *ctx, const char *why)
     }
     const struct model_part *cluster = p->model != NULL ? &p->model->parts[MODEL_CLUSTER] : NULL;
     if (why[0] == '\0' && cluster != NULL && cluster->read_ms == 0 && cluster->error != NULL) {
-        /* Controllers do not serve Metadata. */
+        /* The node responded but provided no metadata, as happens when the bootstrap address is a
+         * controller. Retrying would not help. */
         snprintf(p->why, sizeof p->why, "%s", cluster->error);
         finish(p);
     } else if (why[0] != '\0' && !p->opened && poll_auth_failed(p->poll)) {
@@ -426,7 +441,7 @@ static int report(const struct action_run *p)
     return fflush(stdout) == 0 ? status : RUN_ACTION_UNKNOWN;
 }
 
-/* Runs the plans and forget commands, which need no cluster. */
+/* Runs `barnabas plans` or `barnabas forget`, which use only the local action journal. */
 static int run_journal_command(const struct options *o, struct journal *journal)
 {
     struct err_text text;
@@ -492,7 +507,8 @@ static int run(struct action_run *p)
     }
     enum err e =
         admin_client_new(&p->loop, o->target.bootstrap, o->target.connection, &p->client, &text);
-    ASSERT(e == ERR_NONE); /* The poller has just parsed the same addresses. */
+    /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
+    ASSERT(e == ERR_NONE);
     if (o->target.read_only) {
         admin_client_set_read_only(p->client);
     }

@@ -6,8 +6,9 @@
 #include "console/app/options.h"
 
 enum {
-    RUN_ACTION_DONE = 0,   /* Applied, already in effect, or possible (--dry-run). */
-    RUN_ACTION_FAILED = 1, /* Not applied, or only partly applied. */
+    /* The change was applied or already in effect, or --dry-run found it valid. */
+    RUN_ACTION_DONE = 0,
+    RUN_ACTION_FAILED = 1, /* The change was not applied, or was only partly applied. */
     RUN_ACTION_USAGE = 2,  /* The arguments are invalid. */
     RUN_ACTION_UNKNOWN = 3 /* The cluster did not respond, or the outcome is unknown. */
 };

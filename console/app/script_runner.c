@@ -22,22 +22,25 @@ enum { WAIT_TIMEOUT_MS = 60000, MAX_SIDE = 500, MAX_PASS_SECONDS = 3600 };
 struct step {
     int line;
     size_t verb;
-    char *args; /* The arguments that follow the verb. */
+    char *args; /* The rest of the script line after the command name. */
 };
 
 struct script {
     char *path;
-    /* The arguments of the current script_step call, borrowed. */
+    /* The next three fields hold the arguments of script_step() and are valid only during that
+     * call. */
     struct ui *ui;
     struct screen *screen;
     struct err_text *error;
     struct step *steps;
     size_t count;
     size_t capacity;
-    size_t current;   /* Index of the current step. */
-    size_t consumed;  /* Bytes of the current step's arguments already consumed. */
+    size_t current; /* Index of the current step. */
+    /* How many bytes of a `keys` or `type` line have already been sent as key presses. */
+    size_t consumed;
     int64_t since_ms; /* When the current `wait` step began, or 0. */
-    int64_t left_ms;  /* Time remaining in the current `pass` step. */
+    /* How much further the current `pass SECONDS` command must advance the mock clock. */
+    int64_t left_ms;
 };
 
 void script_format_error(const struct script *s, const char *why, struct err_text *text)
@@ -52,8 +55,7 @@ static enum script_state fail(const struct script *s, const char *why)
     return SCRIPT_FAILED;
 }
 
-/* Each verb has a check function, which returns NULL for valid arguments and otherwise describes
- * the expected ones. */
+/* Parses a screen size such as "80x24". Returns false if it is malformed or out of range. */
 
 static bool parse_size(const char *args, int *columns, int *rows)
 {
@@ -62,6 +64,8 @@ static bool parse_size(const char *args, int *columns, int *rows)
            *columns <= MAX_SIDE && *rows <= MAX_SIDE;
 }
 
+/* Each check_* function validates the arguments of one script command. It returns NULL if they are
+ * valid, otherwise a description of the expected arguments. */
 static const char *check_size(const char *args)
 {
     int columns = 0;
@@ -79,8 +83,8 @@ static enum script_state do_size(struct script *s, const char *args)
     return SCRIPT_RUNNING;
 }
 
-/* Returns the key named by the first word, or 0. *size is the word's length with trailing
- * spaces. */
+/* Parses the first word of `args` as a key name, such as "Enter", and returns its key code, or 0 if
+ * it is unknown. *size receives the number of bytes consumed, including trailing spaces. */
 static int next_key(const char *args, size_t *size)
 {
     char word[16];
@@ -233,7 +237,8 @@ static const char *check_pass(const char *args)
 static enum script_state do_pass(struct script *s, const char *args)
 {
     if (!clock_is_frozen()) {
-        return fail(s, "pass requires --mock");
+        return fail(
+            s, "the script command \"pass\" advances a simulated clock, so it requires --mock");
     }
     s->left_ms = s->left_ms == 0 ? strtol(args, NULL, 10) * 1000 : s->left_ms;
     int64_t part_ms = s->left_ms < s->ui->interval_ms ? s->left_ms : s->ui->interval_ms;
@@ -319,7 +324,7 @@ static const struct script_verb verbs[] = {
     {"save-screen", "FILE", "save the screen's text"},
     {"save-looks", "FILE",
      "save the screen's text, with a line of colour and style codes below each line"},
-    {"save-model", "FILE", "save the whole snapshot as JSON"},
+    {"save-model", "FILE", "save all polled cluster state as JSON"},
     {NULL, NULL, NULL},
 };
 
@@ -332,7 +337,7 @@ static const struct {
     {check_file, save_styles}, {check_file, save_model},
 };
 _Static_assert(sizeof handlers / sizeof *handlers == sizeof verbs / sizeof *verbs - 1,
-               "every verb needs a handler");
+               "every script command needs a handler");
 
 const struct script_verb *script_verbs(void)
 {

@@ -25,10 +25,13 @@ enum err script_open(const char *path, struct script **out, struct err_text *tex
 void script_free(struct script *s); /* Accepts NULL. */
 
 enum script_state {
-    SCRIPT_RUNNING, /* A step ran; the caller must process the UI's output. */
-    SCRIPT_WAITING, /* The step is waiting for a condition; retry after the next snapshot. */
+    /* A script step ran; the caller must handle its effects as it would after a key press. */
+    SCRIPT_RUNNING,
+    /* A `wait` step's condition is not met yet; call script_step() again after the next poll. */
+    SCRIPT_WAITING,
     SCRIPT_ENDED,
-    SCRIPT_FAILED /* `text` holds the line number and the error. */
+    /* The step failed; script_step() stored the line number and the error in `text`. */
+    SCRIPT_FAILED
 };
 /* Runs the next step. No request may be pending, and the UI must have been drawn since the last
  * step. */

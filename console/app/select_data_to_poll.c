@@ -4,7 +4,8 @@
 
 enum { MAX_PARTITIONS = 500 }; /* Limit on partitions polled for the topics view. */
 
-/* Adds a topic's settings and partitions, for its overrides and follower lag columns. */
+/* Requests a topic's configs and partition offsets in the next poll. The topics table needs them to
+ * show config overrides and follower lag. */
 static void add_topic(const struct ui *ui, const char *name, struct poll_scope *scope)
 {
     const struct model_topic *t = ui->model == NULL ? NULL : model_find_topic(ui->model, name);
@@ -43,7 +44,8 @@ void poll_scope_add_entry(const struct journal_entry *r, struct poll_scope *scop
     }
 }
 
-/* Adds the data that the open action needs, whichever view it was started from. */
+/* Requests the configs, groups and offsets that the current admin action needs in the next poll,
+ * regardless of which view is on screen. */
 static void add_action(const struct action *a, struct poll_scope *scope)
 {
     if (a->state == ACTION_CLOSED) {
@@ -69,7 +71,7 @@ static void add_action(const struct action *a, struct poll_scope *scope)
 struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
 {
     const struct view *v = ui_view(ui);
-    /* Every screen shows the cluster's health in its status line. */
+    /* Always poll the data needed to evaluate cluster health, which every screen displays. */
     struct poll_scope scope = {.parts = v->ops->parts | MODEL_HEALTH_PARTS};
     bool scoped = v->scope.topic != NULL || v->scope.broker != MODEL_NO_BROKER;
     add_rows(ui, rows, &scope);

@@ -5,10 +5,11 @@
 #include "console/cluster/poller.h"
 #include "console/ui/ui.h"
 
-/* Returns the poll scope for the rows visible on a screen of `rows` lines. The caller must free it
- * or pass it to poll_set_scope. */
+/* Returns the set of cluster data to poll for what is visible on a terminal that is `rows` lines
+ * high. The caller must free the result or pass it to poll_set_scope(). */
 struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows);
-/* Adds the log offsets of a journal entry's partitions to the scope. `r` may be NULL. */
+/* Extends `scope` so that the poller fetches the log offsets of every partition listed in `r`. `r`
+ * may be NULL. */
 void poll_scope_add_entry(const struct journal_entry *r, struct poll_scope *scope);
 
 #endif

@@ -25,7 +25,8 @@ static bool is_forbidden(struct ui *ui)
     return ui->recorded != NULL;
 }
 
-/* Applies the console's options to a new action, and polls at once if the plan needs more data. */
+/* Copies the protected cluster name and the --command-config path into a newly opened action. Also
+ * triggers a poll if the action needs cluster data that has not been fetched yet. */
 static void apply_options(struct ui *ui)
 {
     ui->action.protected_name = ui->protected_name;
@@ -33,7 +34,8 @@ static void apply_options(struct ui *ui)
     ui->refresh = ui->refresh || ui->action.plan.pending;
 }
 
-/* Opens the preview. On failure, shows the error; the caller keeps ownership of the selection. */
+/* Opens the confirmation preview for the action `spec`. On failure, shows the error and returns
+ * false; the caller must then free spec->selection. */
 static bool open_action(struct ui *ui, const struct action_spec *spec)
 {
     struct err_text why;
@@ -58,8 +60,9 @@ static bool is_marked(const struct ui *ui, const struct row *row)
     return marks_has(&ui_view(ui)->table.marks, row->id.name, row->id.number);
 }
 
-/* Returns the single marked row or, without marks, the row under the cursor. Returns NULL if
- * several rows are marked, or if the row disappeared while the command was typed. */
+/* Returns the table row that a command applies to: the one that the user marked or, if none is
+ * marked, the one under the cursor. Returns NULL if several rows are marked, or if a refresh
+ * removed the row while the user was typing. */
 static const struct row *selected_row(const struct ui *ui)
 {
     const struct table *t = &ui_view(ui)->table;
@@ -82,7 +85,8 @@ static bool reject_multiple_marks(struct ui *ui, const char *what)
     return count > 1;
 }
 
-/* Returns the marked rows as a selection, which the caller frees. */
+/* Returns the topics, partitions or brokers that the user marked in the table, in the format of
+ * action_spec.selection. The caller frees the result. */
 static struct journal_entry *marked_rows(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
@@ -122,12 +126,13 @@ static void elect(struct ui *ui)
         ui_displayed_model(ui) == NULL) {
         ui_set_message(
             ui, STYLE_NORMAL,
-            "to elect, select a row in overview (1), brokers (2), topics (3), partitions (4)");
+            "to elect leaders, select a row in the overview, brokers, topics or partitions");
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_ALL && marked_count(ui) > 0) {
-        ui_set_message(ui, STYLE_WARNING,
-                       "here e elects all preferred leaders, but rows are marked (U: unmark all)");
+        ui_set_message(
+            ui, STYLE_WARNING,
+            "this view elects leaders cluster-wide, but rows are marked (U: unmark all)");
         return;
     }
     if (many) {
@@ -172,7 +177,7 @@ static void prompt_reassign(struct ui *ui)
     }
     if (p == NULL) {
         ui_set_message(ui, STYLE_NORMAL,
-                       "to reassign, select a partition in the partitions view (4)");
+                       "to reassign, select a partition in the partitions view (press 4)");
         return;
     }
     bool any = false;
@@ -203,7 +208,8 @@ static void prompt_reset(struct ui *ui)
         return;
     }
     if (selected_group(ui) == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "to reset offsets, select a group in the groups view (5)");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "to reset offsets, select a group in the groups view (press 5)");
     } else {
         command_open_prompt(ui, "reset-offsets ");
     }
@@ -234,7 +240,9 @@ void ui_resume_or_undo(struct ui *ui, struct journal_entry *entry, bool undo)
     }
 }
 
-/* Queues a journal lookup for the broker named by `word`, or else for the selected broker. */
+/* Starts an `evacuate` or `restore` command by asking the application to search the action journal
+ * for an earlier evacuation of the broker. `word` is the broker id, or NULL for the selected
+ * broker. */
 static void queue_broker_lookup(struct ui *ui, enum ui_lookup lookup, const char *word)
 {
     const struct view *v = ui_view(ui);
@@ -252,9 +260,8 @@ static void queue_broker_lookup(struct ui *ui, enum ui_lookup lookup, const char
         id = row->id.number;
     }
     if (id < 0 || ui_displayed_model(ui) == NULL) {
-        ui_set_message(
-            ui, STYLE_NORMAL,
-            "select a broker in the brokers view (2), or give its id, as in :evacuate 1");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "select a broker in the brokers view, or give its id, as in :evacuate 1");
         return;
     }
     ui->lookup = lookup;
@@ -278,12 +285,12 @@ static void prompt_delete(struct ui *ui)
     const struct view *v = ui_view(ui);
     const struct row *row = selected_row(ui);
     int size = 0;
-    if (v->ops->deletes && reject_multiple_marks(ui, "Ctrl+D deletes one item")) {
+    if (v->ops->deletes && reject_multiple_marks(ui, "only one item can be deleted at a time")) {
         return;
     }
     if (!v->ops->deletes || row == NULL) {
         ui_set_message(ui, STYLE_NORMAL,
-                       "to delete, select a topic (3), a group (5) or a stopped broker (2)");
+                       "select the topic, group or stopped broker that you want to delete");
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_BROKER) {
@@ -297,7 +304,7 @@ static void prompt_delete(struct ui *ui)
     }
 }
 
-/* Appends " KEY=VALUE" with the current value. */
+/* Appends " KEY=VALUE" to `command`, using the config's name and current value. */
 static void add_setting(char command[PROMPT_MAX_BYTES + 1], const struct model_setting *setting)
 {
     size_t used = strlen(command);
@@ -332,7 +339,8 @@ void action_dialog_edit_config(struct ui *ui)
         ui_set_message(ui, STYLE_NORMAL,
                        "to alter a config, press d on a topic or broker and select the config");
     } else if (strlen(command) == PROMPT_MAX_BYTES) {
-        /* A truncated command could set a wrong value. */
+        /* The command filled the prompt buffer. Reject it, because a config value may be cut
+         * short. */
         ui_set_message(ui, STYLE_WARNING, "the command would be too long; mark fewer configs");
     } else {
         command_open_prompt(ui, command);
@@ -349,16 +357,16 @@ static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_
         return false;
     }
     if (ui_view(ui)->ops->elects != VIEW_ELECTS_PARTITION || row == NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "%s needs TOPIC:PARTITION, or a row in the partitions view (4)", command);
+        ui_set_message(ui, STYLE_NORMAL, "%s needs TOPIC:PARTITION, or a selected partition",
+                       command);
         return false;
     }
     snprintf(name, PROMPT_MAX_BYTES, "%s:%d", row->id.name, (int)row->id.number);
     return true;
 }
 
-/* Copies the id of the selected group to `name`, or shows an error and returns false. *of_rows is
- * set if the view lists the partitions of that group and some are marked. */
+/* Copies the id of the selected consumer group to `name`, or shows an error and returns false. Sets
+ * *of_rows to true if the user has marked individual partitions of that group. */
 static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows)
 {
     const char *group = selected_group(ui);
@@ -368,11 +376,11 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
     }
     if (group == NULL) {
         ui_set_message(ui, STYLE_NORMAL,
-                       "reset-offsets needs a group id, or a row in the groups view (5)");
+                       "reset-offsets needs a group: type its id or select it in the groups view");
         return false;
     }
     if (snprintf(name, PROMPT_MAX_BYTES, "%s", group) >= PROMPT_MAX_BYTES) {
-        /* The truncated id could be the id of another group. */
+        /* Reject a group id that does not fit: once truncated, it could match a different group. */
         ui_set_message(ui, STYLE_WARNING,
                        "the group id exceeds %d bytes; use kafka-consumer-groups.sh",
                        PROMPT_MAX_BYTES - 1);
@@ -385,7 +393,9 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
 static bool is_named(const struct ui *ui, enum command_id id, const char *const words[], int count)
 {
     switch ((int)id) {
-    case COMMAND_RESET: /* The arguments are either TARGET TOPIC or GROUP TARGET. */
+    /* Two arguments are ambiguous: "earliest my-topic" omits the group, while "my-group earliest"
+     * names it. In a group view, check whether the first is a known group. */
+    case COMMAND_RESET:
         return count > 2 && (!ui_view(ui)->ops->resets ||
                              model_find_group(ui_displayed_model(ui), words[1]) != NULL);
     case COMMAND_UNCLEAN:
@@ -448,7 +458,7 @@ void action_dialog_run_command(struct ui *ui, const struct command *c, const cha
         if (ui_displayed_model(ui) == NULL) {
             ui_set_message(ui, STYLE_NORMAL, "the cluster has not responded yet");
         } else if (c->id == COMMAND_ELECT && first == NULL && marked_count(ui) > 0) {
-            elect(ui); /* The election covers only the marked rows. */
+            elect(ui); /* Elect leaders only for the items that the user marked in the table. */
         } else {
             start_command(ui, c, words, count);
         }

@@ -1,5 +1,6 @@
-/* Starts actions from keys and commands. The target is the one named in the command, else the
- * marked rows, else the row under the cursor. */
+/* Starts admin actions in response to key presses and typed commands. An action applies to the
+ * topic, partition, group or broker named in the command. If none is named, it applies to the table
+ * rows that the user marked, or else to the row under the cursor. */
 #ifndef CONSOLE_UI_ACTION_DIALOG_H
 #define CONSOLE_UI_ACTION_DIALOG_H
 

@@ -93,7 +93,7 @@ static void add_progress(struct lines *l, const struct action *a)
     }
 }
 
-/* Adds the commands that resume or undo the action. */
+/* Adds lines to the panel that show the shell commands for resuming or undoing the action. */
 static void add_journal_commands(struct lines *l, const struct action *a)
 {
     bool changed = a->result == ACTION_DONE || a->result == ACTION_PARTIAL;
@@ -201,7 +201,7 @@ static bool close_action(struct action *a)
     return false;
 }
 
-/* Scrolls the rows and returns true if `key` is a navigation key. */
+/* If `key` is a navigation key, scrolls the list of planned changes and returns true. */
 static bool scroll(struct action *a, int key)
 {
     int page = a->page > 1 ? a->page : 1;
@@ -280,14 +280,15 @@ bool action_handle_key(struct action *a, int key, int64_t now_ms)
     case ACTION_TYPING:
         return typing_key(a, key, now_ms);
     case ACTION_CHECKING:
-        return key == 'y' ? true : close_action(a); /* Nothing has been sent yet. */
+        /* No request has been sent yet, so any key other than a repeated `y` cancels the action. */
+        return key == 'y' ? true : close_action(a);
     case ACTION_READY:
     case ACTION_IN_FLIGHT:
     case ACTION_VERIFYING:
         a->stop = a->stop || (key == 's' && !batch_is_last_request(a));
         a->hidden = key == KEY_CODE_ESCAPE || key == 'q' || key == KEY_CTRL('c');
         return !a->hidden;
-    case ACTION_RESUME_PROMPT: /* Handled by action_choose(). */
+    case ACTION_RESUME_PROMPT: /* Keys at the resume prompt go to action_choose() instead. */
     case ACTION_OUTCOME:
     case ACTION_CLOSED:
         break;
@@ -304,7 +305,8 @@ void action_mark_drawn(struct action *a, bool whole, int rows)
     }
     int last = count > rows ? count - rows : 0;
     a->page = rows;
-    a->row_top = a->row_top > last ? last : a->row_top; /* The window may have grown. */
+    /* Clamp the scroll position, in case the terminal was enlarged. */
+    a->row_top = a->row_top > last ? last : a->row_top;
     int seen = a->row_top + rows < count ? a->row_top + rows : count;
     a->rows_seen = seen > a->rows_seen ? seen : a->rows_seen;
 }

@@ -18,13 +18,16 @@ struct action_line {
     bool one_line; /* The line is truncated instead of wrapped in a small window. */
 };
 
-/* Fills `lines` with the panel's sanitized text, title first, and returns the number of lines. The
- * plan's rows belong after the first `*rows_at` lines. */
+/* Fills `lines` with the panel's text, title first, and returns the number of lines. *rows_at
+ * receives the line index at which the caller should insert the scrollable list of planned
+ * changes. */
 int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LINES], int *rows_at);
-/* Returns the number of plan rows that the panel lists in the current state. */
+/* Returns the number of planned changes that the panel lists, which is 0 except during the
+ * preview. */
 int action_row_count(const struct action *a);
-/* Records that the panel was drawn with `rows` plan rows, starting at a->row_top. `whole` is false
- * if the window was too small for the panel. */
+/* Records how much of the preview the operator has seen, which determines whether it can be
+ * confirmed. `rows` is the number of planned changes on screen. `whole` is false if the terminal
+ * was too small for the panel. */
 void action_mark_drawn(struct action *a, bool whole, int rows);
 /* Handles a key while the panel is open. Returns false if the key closed or hid the panel. */
 bool action_handle_key(struct action *a, int key, int64_t now_ms);
@@ -35,8 +38,8 @@ enum action_choice {
     ACTION_CHOICE_UNDO,
     ACTION_CHOICE_FORGET
 };
-/* Handles a key at the prompt about an interrupted action, and closes the prompt. The caller owns
- * the journal entry returned in `*record`. */
+/* Returns the operator's choice (resume, undo, forget or decide later) for a key pressed at the
+ * "interrupted action" prompt, and closes the prompt. The caller must free *entry. */
 enum action_choice action_choose(struct action *a, int key, struct journal_entry **entry);
 
 #endif

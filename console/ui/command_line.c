@@ -17,7 +17,8 @@ const char *command_complete_line(int index)
     return index >= count ? NULL : commands_in_prompt(&table[index]) ? table[index].name : "";
 }
 
-/* Yields topic names, then group names. Names with spaces or unprintable characters are skipped. */
+/* Returns tab-completion candidate number `index`: topic names first, then group ids, then NULL.
+ * Returns "" for a name that contains spaces or unprintable characters. */
 const char *command_complete_name(const void *names, int index)
 {
     const struct model *m = names;
@@ -33,7 +34,8 @@ const char *command_complete_name(const void *names, int index)
 void command_open_prompt(struct ui *ui, const char *text)
 {
     struct table *t = &ui_view(ui)->table;
-    /* Pin the cursor to its row, since the command may apply to that row. */
+    /* Keep the cursor on the same item if the table refreshes while the user is typing, because the
+     * command may apply to the selected item. */
     t->moved = t->moved || !t->at_end;
     prompt_open(&ui->prompt, ':', text, command_complete_line);
 }
@@ -43,8 +45,9 @@ static void seek_messages(struct ui *ui, const char *word)
     struct view *v = ui_view(ui);
     struct record_page_start from;
     if (v->id != VIEW_MESSAGES) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "from applies to messages; press Enter on a partition (4) to view them");
+        ui_set_message(
+            ui, STYLE_NORMAL,
+            "the :from command works only in the messages view; press Enter on a partition");
     } else if (!record_page_parse_start(word, ui->now_ms, &from)) {
         ui_set_message(ui, STYLE_WARNING, ":from expects %s", RECORD_PAGE_USAGE);
     } else {
@@ -78,7 +81,8 @@ static void open_messages(struct ui *ui, const char *rest)
     view_stack_open_target(ui, &to);
 }
 
-/* Runs :topic, :broker or :group, which open the named object as Enter on its row would. */
+/* Runs the command ":topic NAME", ":broker ID" or ":group NAME", which opens that object's
+ * details. */
 static void open_named(struct ui *ui, const char *kind, const char *name)
 {
     const struct model *m = ui_displayed_model(ui);

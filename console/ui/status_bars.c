@@ -17,7 +17,8 @@ static void draw_title(const struct ui *ui, struct screen *s)
     const struct model *shown = ui_displayed_model(ui);
     const char *cluster = shown == NULL ? NULL : shown->cluster_id;
     text_add(right, "cluster ");
-    if (ui->context != NULL) { /* The context name is easier to recognize than the cluster id. */
+    /* Show the cluster's name from console.ini first; it is easier to recognize than the id. */
+    if (ui->context != NULL) {
         text_add(right, "%s %s ", text_sanitize(ui->context, safe), glyph(GLYPH_DOT));
     }
     text_add(right, "%s", cluster == NULL ? glyph(GLYPH_MISSING) : text_sanitize(cluster, safe));
@@ -80,7 +81,7 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     screen_put(s, row, at, STYLE_NORMAL, text);
 }
 
-/* Returns the first error among the snapshot parts that the view displays, or NULL. */
+/* Returns the first error that occurred while fetching the data for the current view, or NULL. */
 static const char *first_part_error(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
@@ -106,7 +107,7 @@ static const char *empty_table_text(const struct view *v)
                                         : "(no row matches the filter)";
 }
 
-/* Returns true if the view needs a snapshot and none has arrived yet. */
+/* Returns true if the current view displays cluster data and no poll result has arrived yet. */
 static bool is_waiting(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
@@ -129,7 +130,8 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
     } else if (ui->message[0] != '\0') {
         screen_put(s, row, 0, ui->message_style, text_sanitize(ui->message, safe));
     } else if (ui->poll_error[0] != '\0' && !is_waiting(ui)) {
-        /* While waiting for the first snapshot, draw_waiting shows the error instead. */
+        /* Show the poll error here only once there is cluster data on screen. Before that,
+         * draw_waiting() shows it on the "connecting" screen. */
         screen_put(s, row, 0, STYLE_CRITICAL, text_sanitize(ui->poll_error, safe));
     } else if (part_error != NULL) {
         screen_put(s, row, 0, STYLE_WARNING, text_sanitize(part_error, safe));
@@ -159,7 +161,8 @@ struct hint {
     const char *label;
 };
 
-/* Returns the hints for a menu, a prompt or playback, or NULL if the view's normal keys apply. */
+/* Returns the keyboard hints for the bottom bar while a menu, a prompt or playback is active.
+ * Returns NULL otherwise, in which case the current view's own hints are shown. */
 static const struct hint *special_hints(const struct ui *ui)
 {
     static const struct hint interval[] = {{"1, 2...", "choose"}, {"Esc", "cancel"}, {0}};
@@ -227,7 +230,8 @@ struct panel {
     int row;
     int columns;
     bool brief; /* Omit optional lines and truncate long ones. */
-    bool wrap;  /* Wrap long changes instead of truncating them to one line. */
+    /* Wrap the description of each planned change instead of truncating it to one line. */
+    bool wrap;
 };
 
 static void panel_text(struct panel *p, const char *label, const char *text, enum style style)
@@ -246,8 +250,8 @@ static void panel_text(struct panel *p, const char *label, const char *text, enu
     }
 }
 
-/* Fits "NAME  CHANGE" in `cells` cells, shortening the name first so that the change stays
- * visible. */
+/* Shortens a preview line such as "orders-3  leader 1 -> 2" to `cells` terminal columns. The name
+ * is shortened first, so that the description of the change stays visible. */
 static char *fit_change(const char *text, int cells, char out[TEXT_MAX])
 {
     enum { MIN_NAME_CELLS = 16 };
@@ -280,7 +284,8 @@ static void panel_change(struct panel *p, const char *text)
     }
 }
 
-/* Draws `available` of the planned changes, and a scroll hint if there are more. */
+/* Draws up to `available` entries of the list of planned changes, and a scroll hint if there are
+ * more. */
 static void panel_changes(struct panel *p, const struct action *a, int available)
 {
     char text[TEXT_MAX];
@@ -288,7 +293,9 @@ static void panel_changes(struct panel *p, const struct action *a, int available
     int count = action_row_count(a);
     for (int i = 0; i < available; i++) {
         int row = a->row_top + i;
-        if (p->wrap) { /* All changes fit, so ignore the scroll position. */
+        /* Wrapping is used only when the whole list fits on screen, so there is no scroll
+         * offset. */
+        if (p->wrap) {
             panel_change(p, action_row_text(a, i, text));
             continue;
         }
@@ -325,7 +332,8 @@ static void panel_lines(struct panel *p, const struct action *a, int available)
     }
 }
 
-/* Returns the dialog's height when it shows `available` changes with the options in `layout`. */
+/* Returns the height in lines of the action dialog if it lists `available` planned changes, using
+ * the width and wrapping options in `layout`. */
 static int panel_height(const struct action *a, struct panel layout, int available)
 {
     struct panel p = {.columns = layout.columns, .brief = layout.brief, .wrap = layout.wrap};
@@ -339,7 +347,8 @@ static int draw_panel(struct ui *ui, struct screen *s, int top)
     const struct action *a = &ui->action;
     int rows = screen_rows(s);
     int count = action_row_count(a);
-    int available = count < rows ? count : rows; /* At most one change fits per screen row. */
+    /* Each planned change takes at least one line, so list no more than the screen height. */
+    int available = count < rows ? count : rows;
     int min_changes = available < MIN_VISIBLE_CHANGES ? available : MIN_VISIBLE_CHANGES;
     struct panel p = {.s = s, .columns = screen_columns(s), .wrap = count < rows};
     int height = panel_height(a, p, available);
@@ -362,7 +371,8 @@ static int draw_panel(struct ui *ui, struct screen *s, int top)
         return rows - 2;
     }
     action_mark_drawn(&ui->action, true, available);
-    /* Measure again, because action_mark_drawn may have changed the dialog's last line. */
+    /* Recompute the dialog's height: action_mark_drawn() may have replaced the "scroll to the end"
+     * hint with the confirmation hint, which can wrap differently. */
     int at = rows - panel_height(a, p, available);
     for (int i = 0; i < p.columns; i++) {
         screen_put(s, at - 1, i, STYLE_DIM, glyph(GLYPH_BAR));

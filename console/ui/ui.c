@@ -61,7 +61,8 @@ static void show_action_result(struct ui *ui)
     ui->bell = ui->bell || !done;
 }
 
-/* Clears the message line. While a prompt hides an action's result, its expiry is postponed. */
+/* Clears the message line on a key press. The result of a background action is kept until the user
+ * has had RESULT_DISPLAY_MS to read it; that time restarts while a prompt covers the line. */
 static void drop_message(struct ui *ui)
 {
     if (ui->message_expiry_ms > 0 && ui->prompt.open) {
@@ -177,7 +178,8 @@ static bool handle_time_key(struct ui *ui, enum input input)
     case INPUT_LATER:
     case INPUT_MINUTE_LATER:
         if (ui->recorded == NULL && ui->step >= 0 && ui->minutes >= 0) {
-            ui_set_message(ui, STYLE_NORMAL, "already showing live data; [ steps back");
+            ui_set_message(ui, STYLE_NORMAL,
+                           "already showing live data; press [ to go back in time");
         } else if (input == INPUT_LATER) {
             ui->step++;
         } else {
@@ -193,7 +195,9 @@ static bool handle_time_key(struct ui *ui, enum input input)
     return true;
 }
 
-enum { MAX_COPY_BYTES = 48 << 10 }; /* xterm accepts about 100 kB after base64 encoding. */
+/* The limit on text copied to the clipboard. The text is sent to the terminal in base64, and xterm
+ * accepts only about 100 kB. */
+enum { MAX_COPY_BYTES = 48 << 10 };
 
 /* Appends a row's name on a new line: "orders", "orders-3" or a broker id. */
 static void add_name(struct bytes *to, const struct view *v, const struct row *row)
@@ -210,7 +214,8 @@ static void add_name(struct bytes *to, const struct view *v, const struct row *r
     }
 }
 
-/* Puts the names of the marked rows, or else of the selected row, in ui->copy. */
+/* Queues the names of the table rows that the user marked for copying to the clipboard. If no row
+ * is marked, uses the row under the cursor. */
 static void copy_names(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
@@ -261,7 +266,8 @@ static void prompt_input(struct ui *ui, int key)
     enum prompt_event event = prompt_key(&ui->prompt, key);
     if (ui->prompt.lead == '/') {
         if (event == PROMPT_EDITED) {
-            /* Ignore errors while the user is still typing. */
+            /* Apply the filter as the user types. Ignore errors, since the pattern may be
+             * incomplete. */
             table_filter(t, ui->prompt.text, NULL);
         } else if (event == PROMPT_CANCELLED) {
             table_filter(t, ui->saved_filter, NULL);
@@ -273,7 +279,8 @@ static void prompt_input(struct ui *ui, int key)
     }
 }
 
-/* The prompt starts empty, because users replace a filter more often than they extend it. */
+/* Opens the table filter prompt. It starts empty, because users replace a filter more often than
+ * they extend it. */
 static void open_filter(struct ui *ui)
 {
     memcpy(ui->saved_filter, ui_view(ui)->table.filter, sizeof ui->saved_filter);
@@ -284,7 +291,7 @@ static void toggle_problem_filter(struct ui *ui)
 {
     struct view *v = ui_view(ui);
     if (v->ops->has_problem == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "this screen has no problem filter");
+        ui_set_message(ui, STYLE_NORMAL, "this screen cannot be filtered to show only problems");
         return;
     }
     v->problems_only = !v->problems_only;
@@ -295,8 +302,9 @@ static void next_format(struct ui *ui)
 {
     struct view *v = ui_view(ui);
     if (!v->ops->shows_records) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "f applies to messages; press Enter on a partition (4) to view them");
+        ui_set_message(
+            ui, STYLE_NORMAL,
+            "the f key changes the format of messages; press Enter on a partition first");
         return;
     }
     ui->format = (enum record_page_format)((ui->format + 1) % RECORD_PAGE_FORMATS);
@@ -420,12 +428,15 @@ void ui_paste(struct ui *ui, int key)
 void ui_key(struct ui *ui, int key, int screen_rows_count)
 {
     drop_message(ui);
-    bool typing = ui->prompt.open || key == ':'; /* The user may be repeating :quit. */
+    /* Quitting during an action takes two attempts. Remember the first attempt while the user is
+     * typing a command, since that command may be the second ":quit". */
+    bool typing = ui->prompt.open || key == ':';
     ui->quit_warned = ui->quit_warned && (typing || key == ui->last_key);
     ui->last_key = key;
     if (action_is_open(&ui->action)) {
-        /* If ':' or '/' closes the dialog, it also opens the prompt. Otherwise the text typed next
-         * would trigger key bindings. */
+        /* The action dialog receives the key first. If ':' or '/' closes the dialog, continue below
+         * to open the command or filter prompt, so that the text typed next is not taken as
+         * shortcuts. */
         action_dialog_handle_key(ui, key);
         if (action_is_open(&ui->action) || (key != ':' && key != '/')) {
             return;
@@ -435,8 +446,9 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
         prompt_input(ui, key);
         return;
     }
-    ui_view(ui)->table.selection_lost =
-        false; /* The user has now seen the cursor's new position. */
+    /* If a refresh removed the selected row, the user has by now seen where the cursor moved,
+     * so commands may use the selection again. */
+    ui_view(ui)->table.selection_lost = false;
     if (ui->interval_menu_open) {
         choose_interval(ui, key);
         return;

@@ -1,5 +1,5 @@
-/* The console's user interface as a state machine: it takes keys and snapshots and draws frames. It
- * has no event loop and does no network or file I/O.
+/* The console's user interface as a state machine: it takes key presses and polled cluster state,
+ * and draws the screen. It has no event loop and does no network or file I/O.
  *
  * The application sets `now_ms` before each call. Afterwards it acts on the output fields, such as
  * `quit`, `refresh`, `paused`, `interval_ms` and the state of `action`. */
@@ -29,9 +29,11 @@ enum {
 /* Operations that need the action journal, which the application reads on behalf of the UI. */
 enum ui_lookup {
     UI_LOOKUP_NOTHING,
-    UI_LOOKUP_EVACUATE, /* Restore the broker if it is evacuated; otherwise call ui_evacuate. */
-    UI_LOOKUP_RESTORE,  /* Restore the evacuated broker. */
-    UI_LOOKUP_UNDO,     /* Undo, resume and forget apply to the entry in lookup_id. */
+    /* Move all leaderships off the broker, or move them back if that was already done. */
+    UI_LOOKUP_EVACUATE,
+    UI_LOOKUP_RESTORE, /* Move leaderships back to a broker that was evacuated. */
+    /* This and the next two values apply to the past action whose id is in ui.lookup_id. */
+    UI_LOOKUP_UNDO,
     UI_LOOKUP_RESUME,
     UI_LOOKUP_FORGET
 };
@@ -39,13 +41,17 @@ enum ui_lookup {
 struct ui {
     struct view *stack[UI_MAX_DEPTH]; /* Open views; the last one is visible. */
     int depth;
-    const struct model *model;    /* Reference to the latest snapshot; NULL until one arrives. */
-    const struct model *recorded; /* Reference to the snapshot being played back; NULL when live. */
-    int past_index;               /* Position in the recording, from 1 to past_count. */
+    /* The latest polled cluster state (reference-counted); NULL before the first poll. */
+    const struct model *model;
+    /* The past cluster state on screen during playback; NULL while showing live data. */
+    const struct model *recorded;
+    int past_index; /* Position in the recording, from 1 to past_count. */
     int past_count;
     enum record_page_format format;
-    const struct view_contexts *contexts; /* Borrowed; NULL until the contexts view opens. */
-    char switch_to[64]; /* With `quit`: the context to switch to, or "" to exit. */
+    /* The health of each configured cluster (not owned); NULL until the cluster list is opened. */
+    const struct view_contexts *contexts;
+    /* When `quit` is set, the name of the cluster to connect to next, or "" to exit the program. */
+    char switch_to[64];
     struct prompt prompt;
     struct action action;
     int64_t now_ms;                        /* Current Unix time. */
@@ -55,12 +61,13 @@ struct ui {
     int64_t message_expiry_ms; /* Key presses before this time do not clear the message. */
     char poll_error[512];      /* Why the last poll failed, or "" if it succeeded. */
     const char *bootstrap;     /* The bootstrap servers; borrowed. */
-    /* Context names from console.ini, suggested while the cluster is unreachable. */
+    /* The names of the clusters in console.ini, suggested as alternatives if connecting fails. */
     char context_names[TEXT_MAX];
-    const char *context;        /* The current context's name, or NULL; borrowed. */
-    bool read_only;             /* Changes to the cluster are rejected. */
+    const char *context; /* The name of the current cluster in console.ini, or NULL. Not owned. */
+    bool read_only;      /* Changes to the cluster are rejected. */
     const char *command_config; /* The --command-config path, or NULL; borrowed. */
-    /* For a protected cluster, the name that confirms each change; otherwise NULL. Borrowed. */
+    /* If console.ini marks the cluster as protected, the cluster name that the user must type to
+     * confirm each change; otherwise NULL. Not owned. */
     const char *protected_name;
     bool hide_internal;
     bool hide_title; /* The title line is hidden. */
@@ -69,35 +76,41 @@ struct ui {
     bool quit;
     int last_key;
     bool quit_warned; /* The user tried to quit and was warned that a change is in progress. */
-    bool refresh;     /* Output: poll the cluster now. */
-    bool bell;        /* Output: ring the bell. The application clears this. */
-    int step;         /* Output: snapshots to step in the recording; negative is backwards. */
-    int minutes;      /* Output: minutes to step in the recording. */
-    char at[32];      /* Output: the time typed after :at, or "". */
-    bool repaint;     /* Repaint the whole screen with the next frame. */
+    bool refresh;     /* Asks the application to poll the cluster immediately. */
+    bool bell;        /* Asks the application to ring the terminal bell and clear this flag. */
+    /* Asks the application to move playback by this many recorded polls (negative is backwards). */
+    int step;
+    /* Asks the application to move playback by this many minutes (negative is backwards). */
+    int minutes;
+    /* The time that playback should jump to, as typed in the ":at TIME" command, or "". */
+    char at[32];
+    bool repaint;            /* Repaint the whole screen with the next frame. */
     bool interval_menu_open; /* The next key selects a refresh interval. */
-    char *copy;              /* Output: clipboard text, or NULL. The application frees it. */
-    char write_to[PROMPT_MAX_BYTES + 1]; /* Output: the file to export the rows to, or "". */
+    char *copy; /* Text that the application should copy to the clipboard and then free, or NULL. */
+    /* The file to which the application should export the current table, or "". */
+    char write_to[PROMPT_MAX_BYTES + 1];
     enum ui_lookup lookup;
     int32_t lookup_broker;
     char lookup_id[ACTION_ENTRY_ID_BYTES];
 };
 
-/* Initializes the UI on the overview. `bootstrap` must outlive the UI. */
+/* Initializes the UI with the overview screen open. `bootstrap` must outlive the UI. */
 void ui_init(struct ui *ui, const char *bootstrap, int interval_ms);
 void ui_free(struct ui *ui);
 void ui_key(struct ui *ui, int key, int screen_rows_count);
 void ui_paste(struct ui *ui, int key);
-/* Installs the latest snapshot. The UI takes its own reference. */
+/* Updates the UI with newly polled cluster state. The UI takes its own reference to `m`. */
 void ui_show(struct ui *ui, const struct model *m);
-/* Shows recorded snapshot `index` (from 1) of `count`, or returns to live data if `m` is NULL.
- * Changes to the cluster are rejected during playback. The UI takes its own reference. */
+/* Shows the past cluster state `m`, which is number `index` (from 1) of `count` in a recording. If
+ * `m` is NULL, returns to live data. Admin actions are disabled during playback. The UI takes its
+ * own reference to `m`. */
 void ui_show_recorded(struct ui *ui, const struct model *m, int index, int count);
-/* Sets the rows of the contexts view. `contexts` is borrowed. */
+/* Supplies the per-cluster health shown in the cluster list. The caller still owns `contexts`. */
 void ui_show_contexts(struct ui *ui, const struct view_contexts *contexts);
-/* Returns the displayed snapshot, live or recorded, or NULL if there is none yet. */
+/* Returns the cluster state that is on screen, live or played back, or NULL if there is none
+ * yet. */
 const struct model *ui_displayed_model(const struct ui *ui);
-/* Replaces the message line. */
+/* Sets the printf-style message that is shown at the bottom of the screen. */
 void ui_set_message(struct ui *ui, enum style style, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 /* Reports the end of a poll. `why` is the error message, or "" on success. */

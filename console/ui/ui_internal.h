@@ -4,14 +4,16 @@
 
 #include "console/ui/ui.h"
 
-/* Pushes a view onto the stack, unless the same unscoped view is already on top. */
+/* Opens view `to` on top of the current one. Does nothing if both are the same cluster-wide
+ * view. */
 void view_stack_push(struct ui *ui, const struct view_target *to);
-/* Opens a view of the whole cluster. */
+/* Opens view `id` without restricting it to one topic, group or broker. */
 void view_stack_open(struct ui *ui, enum view_id id);
 /* Opens a view, or shows a message if that view is unavailable during playback. */
 void view_stack_open_target(struct ui *ui, const struct view_target *to);
-/* These open the details and the settings of the selected row, respectively. */
+/* Opens the detail view for the selected table row. */
 void view_stack_open_selected(struct ui *ui);
+/* Opens the configs of the selected topic or broker. */
 void view_stack_describe(struct ui *ui);
 /* Returns to the previous view, if there is one. */
 void view_stack_pop(struct ui *ui);
@@ -23,8 +25,9 @@ void view_stack_toggle_internal(struct ui *ui);
 /* Opens the `:` prompt, prefilled with `text`. */
 void command_open_prompt(struct ui *ui, const char *text);
 void command_run(struct ui *ui, const char *text);
-/* Tab completion sources for struct prompt: the commands, and the topic and group names in the
- * snapshot passed as `names`. */
+/* Tab-completion callbacks, which return candidate number `index`, or NULL after the last. The
+ * first completes command names; the second completes topics and groups from `names`, a struct
+ * model. */
 const char *command_complete_line(int index);
 const char *command_complete_name(const void *names, int index);
 

@@ -26,7 +26,8 @@ void view_stack_push(struct ui *ui, const struct view_target *to)
     v->opened_from = ui_view(ui)->ops;
     v->format = ui->format;
     v->contexts = ui->contexts;
-    /* This must follow view_new, because `to` may point into the covered view's snapshot. */
+    /* Release the previous view's cluster data only after view_new() has copied the strings in
+     * `to`, because they may point into that data. */
     view_release_snapshot(ui_view(ui));
     ui->stack[ui->depth++] = v;
     view_show(v, ui_displayed_model(ui));
@@ -53,7 +54,8 @@ void view_stack_pop(struct ui *ui)
 void view_stack_open_target(struct ui *ui, const struct view_target *to)
 {
     if (to->id == VIEW_MESSAGES && ui->recorded != NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "messages are never recorded; Esc returns to live data");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "recordings do not contain messages; press Esc to return to live data");
     } else {
         view_stack_push(ui, to);
     }
@@ -68,7 +70,8 @@ void view_stack_open_selected(struct ui *ui)
         action_dialog_edit_config(ui);
         return;
     }
-    /* The application restarts with the selected cluster. */
+    /* Enter in the cluster list switches clusters: quit this session, and main() starts a new one
+     * for the cluster named in switch_to. */
     if (v->id == VIEW_CONTEXTS && row != NULL) {
         snprintf(ui->switch_to, sizeof ui->switch_to, "%s", row->id.name);
         action_dialog_quit(ui);
@@ -87,8 +90,9 @@ void view_stack_describe(struct ui *ui)
     const struct row *row = table_selected(&v->table);
     struct view_target to = {.id = VIEW_CONFIGS, .broker = MODEL_NO_BROKER};
     if (!v->ops->has_settings || row == NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "select a topic (3, 4) or broker (2) for its settings; 9 shows all brokers");
+        ui_set_message(
+            ui, STYLE_NORMAL,
+            "select a topic or broker to see its configs, or press 9 to compare all brokers");
         return;
     }
     if (row->id.name[0] == '\0') {

@@ -1,5 +1,7 @@
-/* Happy path: the batch is journaled, a Metadata request confirms the cluster id, the admin request
- * is sent, and its response is journaled and passed to the callback.
+/* Sends the admin requests of a confirmed action.
+ *
+ * Happy path: the request is recorded in the action journal, a Metadata request confirms the
+ * cluster id, the admin request is sent, and its response is journaled and passed to the callback.
  *
  * Failure modes: nothing is sent if the journal cannot be written, no broker responds, or the
  * bootstrap address now resolves to a different cluster. */
@@ -53,7 +55,7 @@ static void send(struct executor *executor)
                                    on_response, executor);
         break;
     case ACTION_PHASE_COUNT:
-        UNREACHABLE("no such phase");
+        UNREACHABLE("invalid admin request type");
     }
 }
 
@@ -68,7 +70,7 @@ static void on_cluster_id(void *ctx, const struct client_result *from)
     if (executor->ended) {
         return;
     }
-    /* Old brokers cannot report a cluster id. */
+    /* Send the request if the cluster id matches, or if the broker is too old to report one. */
     if ((from->not_sent && from->error == ERR_UNSUPPORTED) ||
         (from->error == ERR_NONE && !has_id) ||
         (has_id && (wanted[0] == '\0' || wire_str_is(r->cluster_id, wanted)))) {
@@ -87,7 +89,8 @@ static void on_cluster_id(void *ctx, const struct client_result *from)
 
 static void check_cluster_id(struct executor *executor)
 {
-    wire_defaults(&wire_metadata_request, &executor->metadata); /* The topic list is empty. */
+    /* Request metadata for no topics, because only the cluster id is needed. */
+    wire_defaults(&wire_metadata_request, &executor->metadata);
     struct client_request r = client_request_of(WIRE_METADATA, &executor->metadata,
                                                 METADATA_TIMEOUT_MS, on_cluster_id, executor);
     r.min_version = WITH_CLUSTER_ID;

@@ -1,4 +1,5 @@
-/* Executes a confirmed action: journals each batch and sends it to the cluster. */
+/* Executes an action that the operator has confirmed: records each admin request in the action
+ * journal, then sends it to the cluster. */
 #ifndef CONSOLE_ACTIONS_REQUESTS_ACTION_EXECUTOR_H
 #define CONSOLE_ACTIONS_REQUESTS_ACTION_EXECUTOR_H
 
@@ -21,12 +22,14 @@ struct executor {
 void executor_init(struct executor *executor, struct journal *journal, struct admin_client *client,
                    struct action *action,
                    void (*callback)(void *ctx, const struct action_response *response), void *ctx);
-/* Journals and sends a batch that is ready, or journals the final status. Call this after every
- * event that may have changed the action's state. */
+/* Journals and sends the action's next admin request if one is ready, or journals the final status
+ * if the action has ended. Call this after every event that may have changed the action's state. */
 void executor_advance(struct executor *executor);
-/* Stops sending, even if a batch is only waiting for the cluster id check. */
+/* Prevents an admin request from being sent if the executor is still verifying the cluster id for
+ * it. Used during shutdown. */
 void executor_stop(struct executor *executor);
-/* Call this after freeing the admin client. */
+/* Frees any unfinished request. Free the admin client first, since it may still use that
+ * request. */
 void executor_free(struct executor *executor);
 
 #endif

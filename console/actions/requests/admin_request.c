@@ -48,7 +48,8 @@ static void on_response(void *ctx, const struct client_result *from)
                     r->partition_count, action_plural(r->partition_count));
         }
     } else if (from->kafka_error != KAFKA_NONE) {
-        r->result.code = from->kafka_error; /* FindCoordinator failed. */
+        /* The request was not sent because FindCoordinator failed; report that error code. */
+        r->result.code = from->kafka_error;
     } else {
         r->result = (struct action_response){
             .error = from->error, .why = from->error_message, .not_sent = from->not_sent};

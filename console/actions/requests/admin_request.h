@@ -1,8 +1,8 @@
-/* Builds and sends the admin request for one batch of an action, and reduces the response to a
+/* Builds and sends Kafka admin requests for console actions, and summarizes each response in a
  * struct action_response.
  *
- * The caller owns the struct admin_request and keeps it at the same address until `done` runs.
- * `done` runs once, from a later event-loop callback, unless the client is freed first. */
+ * The caller owns the struct admin_request and keeps it at the same address until the `done`
+ * callback runs. `done` runs once, asynchronously, unless the client is freed first. */
 #ifndef CONSOLE_ACTIONS_REQUESTS_ADMIN_REQUEST_H
 #define CONSOLE_ACTIONS_REQUESTS_ADMIN_REQUEST_H
 
@@ -24,11 +24,14 @@ struct admin_request {
     enum action_id id;
     const struct action_plan *plan;
     struct action_batch batch;
-    bool *failed; /* Indexed by plan row; NULL if the API's results are not tracked per row. */
+    /* failed[i] is true if the plan's i-th change failed. NULL without per-partition results. */
+    bool *failed;
     int partition_count; /* The number of partitions in the request. */
     int result_count;    /* The number of partitions found in the response. */
-    int pending;         /* The number of throttle requests still in flight. */
-    bool any_sent;       /* At least one throttle request reached a connection. */
+    /* For a throttle change, the number of IncrementalAlterConfigs requests still in flight. */
+    int pending;
+    /* For a throttle change, true if at least one of its requests was sent to a broker. */
+    bool any_sent;
     struct action_response result;
     struct err_text message;
     void (*read_response)(struct admin_request *r, const void *body);
@@ -36,11 +39,13 @@ struct admin_request {
     void *ctx;
 };
 
-/* Sends AlterPartitionReassignments (KIP-455) through any broker. Borrows `plan` until `done`. */
+/* Sends AlterPartitionReassignments (KIP-455) through any broker. `plan` must stay valid until the
+ * `done` callback runs. */
 void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
                               const struct action_plan *plan, struct action_batch batch,
                               admin_request_done_fn *done, void *ctx);
-/* Sends ElectLeaders (KIP-460) through any broker. Borrows `plan` until `done`. */
+/* Sends ElectLeaders (KIP-460) through any broker. `plan` must stay valid until the `done` callback
+ * runs. */
 void admin_send_elections(struct admin_request *r, struct admin_client *a,
                           const struct action_plan *plan, struct action_batch batch,
                           admin_request_done_fn *done, void *ctx);
@@ -53,7 +58,7 @@ void admin_send_offsets(struct admin_request *r, struct admin_client *a, const c
 void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
                                 const struct action_spec *spec, const struct action_plan *plan,
                                 admin_request_done_fn *done, void *ctx);
-/* Releases the memory of a request whose `done` has not run. Harmless after `done`. */
+/* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
 void admin_request_free(struct admin_request *r);
 
 /* Returns a client request that passes its response to r->read_response and then calls r->done. */

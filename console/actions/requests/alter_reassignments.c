@@ -41,8 +41,8 @@ static void add_row(struct admin_request *r, struct alter_partition_reassignment
     p->partition_index = row->partition;
     p->replicas.items = arena_dup(&r->arena, row->to_replicas.ids,
                                   (size_t)row->to_replicas.count * sizeof *p->replicas.items);
-    /* Cancel first if necessary: in Apache Kafka, a replacement reassignment would wait for the
-     * replicas that the previous one added. */
+    /* If cancel_first is set, this request only cancels the ongoing reassignment. Otherwise Apache
+     * Kafka would make the new reassignment wait for the replicas that the old one added. */
     p->replicas.count =
         row->to_replicas.count > 0 && !row->cancel_first ? row->to_replicas.count : CANCEL;
     r->partition_count++;

@@ -2,7 +2,8 @@
 #include "console/actions/requests/admin_request.h"
 
 enum {
-    BY_NAME_MAX = 9, /* Later OffsetCommit versions identify topics by id. */
+    /* The last OffsetCommit version that identifies topics by name rather than by id. */
+    BY_NAME_MAX = 9,
     NO_GENERATION = -1
 };
 
@@ -121,7 +122,9 @@ void admin_send_offsets(struct admin_request *r, struct admin_client *a, const c
 {
     ASSERT(plan->possible && plan->change_count > 0);
     *r = (struct admin_request){.done = done, .ctx = ctx};
-    if (plan->rows[0].after == MODEL_NONE) { /* A plan never mixes deletions and commits. */
+    /* An offset reset either deletes all of its offsets or commits all of them, so the first
+     * partition determines which API to use. */
+    if (plan->rows[0].after == MODEL_NONE) {
         send_delete(r, a, group, plan);
     } else {
         send_commit(r, a, group, plan);

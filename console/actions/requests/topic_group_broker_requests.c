@@ -63,7 +63,7 @@ static void read_response(struct admin_request *o, const void *body)
         break;
     }
     default:
-        UNREACHABLE("not a resource action");
+        UNREACHABLE("the action is not a topic, group, broker or config change");
     }
 }
 
@@ -146,7 +146,8 @@ static void send_config(struct admin_request *o, struct admin_client *a,
          INT16_MAX, r);
 }
 
-/* One request of a throttle change. Each broker gets its own request, and all topics share one. */
+/* One of the IncrementalAlterConfigs requests that change the replication throttle. Each broker's
+ * rate needs its own request, and all topic configs share one. */
 struct part {
     struct admin_request *request;
     int count; /* The number of resources in the request. */
@@ -161,7 +162,8 @@ static void complete_throttle(struct admin_request *o)
     response.code = o->result.code;
     response.done =
         o->result.code == KAFKA_NONE && o->result.error == ERR_NONE ? 0 : o->result.done;
-    /* One broker was not reached, but others responded. */
+    /* If only some of the requests had a connection error, report it as a Kafka error code, so that
+     * the results from the other brokers are still taken into account. */
     if (o->result.error != ERR_NONE &&
         (o->result.done > 0 || (o->result.not_sent && o->any_sent))) {
         response.error = ERR_NONE;
@@ -179,7 +181,8 @@ static void on_part(void *ctx, const struct client_result *from)
     bool no_error_yet = o->result.error == ERR_NONE && o->result.code == KAFKA_NONE;
     int succeeded = 0;
     o->any_sent = o->any_sent || !from->not_sent;
-    /* The first failure is reported, but an unknown outcome replaces a definite one. */
+    /* Keep the first error, unless this request was sent and got no response. That takes priority,
+     * because the operator must know that the change may have been applied. */
     if (from->error != ERR_NONE && (no_error_yet || !from->not_sent)) {
         o->result.error = from->error;
         o->result.not_sent = from->not_sent;
@@ -206,7 +209,7 @@ static void on_part(void *ctx, const struct client_result *from)
     }
 }
 
-/* Adds the row's leader and follower throttle configs. */
+/* Adds the leader and follower throttle configs of one broker or topic (`row`) to request `r`. */
 static void add_throttle(struct admin_request *o, struct incremental_alter_configs_request *r,
                          const struct action_row *row)
 {
@@ -248,7 +251,8 @@ static void send_part(struct admin_request *o, struct admin_client *a,
                       &request);
 }
 
-/* The plan lists brokers before topics. */
+/* Sends one throttle request per broker, then a single request for all topics. This relies on
+ * plan->rows listing the brokers first. */
 static void send_throttle(struct admin_request *o, struct admin_client *a,
                           const struct action_plan *plan)
 {
@@ -311,6 +315,6 @@ void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
         send_unregister(o, a, spec);
         break;
     default:
-        UNREACHABLE("not a resource action");
+        UNREACHABLE("the action is not a topic, group, broker or config change");
     }
 }

@@ -1,4 +1,5 @@
-/* The contexts view: the health of each cluster in console.ini. Enter switches to a cluster. */
+/* The cluster list (the ":contexts" command), which shows the health of each cluster defined in
+ * console.ini. Pressing Enter connects to the selected cluster. */
 #include "console/ui/views/view.h"
 
 static void name_value(const struct row *row, struct cell *c)
@@ -43,7 +44,7 @@ static const struct column columns[] = {
     {"verdict", 9, 0, TEXT_LEFT, 0, health_value},
     {"data age", 8, 0, TEXT_RIGHT, 0, age_value},
     {"why", 20, 0, TEXT_LEFT, 1, problem_value},
-    {"asked at", 14, 0, TEXT_LEFT, 5, bootstrap_value},
+    {"bootstrap", 14, 0, TEXT_LEFT, 5, bootstrap_value},
 };
 
 static void load(struct view *v)

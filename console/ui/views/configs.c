@@ -5,7 +5,8 @@
 #include "console/ui/views/view.h"
 
 struct line {
-    const struct model_setting *setting; /* When comparing brokers, the first broker's setting. */
+    /* The config shown on this line. When comparing brokers, it is taken from the first broker. */
+    const struct model_setting *setting;
     bool differs;
     bool per_broker;       /* The setting is expected to differ between brokers. */
     char values[TEXT_MAX]; /* Each broker's value, shown if they differ. */
@@ -131,7 +132,8 @@ static void load(struct view *v)
     }
 }
 
-/* The problem filter keeps overrides and settings that unexpectedly differ between brokers. */
+/* Selects the configs to show in "problems only" mode: those that are overridden, and those that
+ * unexpectedly differ between brokers. */
 static bool has_problem(const struct row *row)
 {
     const struct line *l = row->item;

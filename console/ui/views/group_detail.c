@@ -45,7 +45,8 @@ static void behind_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     cell_estimate(c, l->offset == NULL ? MODEL_NONE : l->offset->lag_ms);
-    /* The lag comes from a record timestamp, so omit the "~" of an estimate. */
+    /* If the time lag was measured from a record's timestamp, display it without the "~" prefix
+     * that marks estimates. */
     if (l->offset != NULL && l->offset->lag_read) {
         text_age(l->offset->lag_ms, c->text);
     }
@@ -72,7 +73,7 @@ static void status_value(const struct row *row, struct cell *c)
         cell_text(c, "below log start");
         c->style = STYLE_CRITICAL;
     } else if (model_at_marker(o)) {
-        cell_text(c, "ok, a marker");
+        cell_text(c, "ok (txn marker)");
         c->style = STYLE_GOOD;
     } else if (o->progress != MODEL_KEEPS_UP && model_at_open_transaction(o)) {
         cell_text(c, "transaction");

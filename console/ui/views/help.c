@@ -3,7 +3,8 @@
 #include "console/term/key_bindings.h"
 #include "console/ui/views/view.h"
 
-enum { IS_KEY, IS_COMMAND }; /* The kind of row, stored in row_id.number. */
+/* Whether a line of the help table describes a key or a command; stored in row_id.number. */
+enum { IS_KEY, IS_COMMAND };
 
 static void keys_value(const struct row *row, struct cell *c)
 {

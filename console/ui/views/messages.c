@@ -1,6 +1,7 @@
 /* The message views: a page of records from one partition, and a single record in full.
  *
- * Records are kept out of snapshots, so their contents never end up in a recording. */
+ * Fetched records are stored separately from the polled cluster state, so their contents are never
+ * written to the console's on-disk history. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

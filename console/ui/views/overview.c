@@ -1,6 +1,7 @@
-/* The overview: health problems with their age and remedy, followed by summary figures.
+/* The overview screen: each health problem with its duration and remedy, followed by cluster
+ * totals.
  *
- * Pressing Enter on a problem lists exactly the objects that it counts. */
+ * Pressing Enter on a problem lists the affected partitions, brokers or groups. */
 #include <stdio.h>
 
 #include "common/base/assert.h"
@@ -8,9 +9,11 @@
 #include "console/ui/views/view.h"
 
 struct line {
-    struct model_reason reason; /* A summary row sets only the label and the count. */
+    /* The health problem on this line. Lines with totals, such as the topic count, use only
+     * reason.what and reason.count. */
+    struct model_reason reason;
     char note[160];
-    bool spark; /* `note` is a sparkline. */
+    bool spark; /* True if `note` holds a sparkline chart rather than text. */
     enum view_id opens;
 };
 
@@ -33,8 +36,8 @@ static void severity_value(const struct row *row, struct cell *c)
     c->numeric = true;
 }
 
-/* When no broker responds, the table is dimmed as stale, but the row that says so must stand
- * out. */
+/* Highlights the "cluster unreachable" line, so that it stands out while the rest of the table is
+ * dimmed as stale. */
 static enum style text_style(const struct line *l)
 {
     return l->reason.id == MODEL_REASON_UNREACHABLE ? STYLE_CRITICAL : STYLE_NORMAL;
@@ -55,7 +58,8 @@ static void count_value(const struct row *row, struct cell *c)
     }
 }
 
-/* Shows how long a problem has lasted. ">3m" means that it predates the first snapshot. */
+/* Shows how long a problem has lasted. A ">" prefix, as in ">3m", means that the problem already
+ * existed when the console started. */
 static void since_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
@@ -118,7 +122,7 @@ static void quorum_line(const struct model *m, struct line *l)
     }
 }
 
-/* Notes the group with the largest total lag. */
+/* Writes the name and lag of the consumer group with the largest total lag to l->note. */
 static void group_line(const struct model *m, struct line *l)
 {
     int64_t worst = -1;
@@ -199,7 +203,7 @@ static enum view_id detail_view(enum model_reason_id id)
     case MODEL_REASON_REASSIGNING:
         return VIEW_REASSIGNMENTS;
     }
-    UNREACHABLE("no such reason");
+    UNREACHABLE("unknown type of health problem");
 }
 
 static void load(struct view *v)
@@ -250,7 +254,8 @@ static bool header_line(const struct view *v, int index, struct cell *line)
             text_add(line->text, "%-8s %s", model_severity_name(l->reason.severity),
                      l->reason.cause);
         } else if (l != NULL && l->reason.id == MODEL_REASON_UNREAD) {
-            char safe[TEXT_MAX]; /* The error may be too long for its column. */
+            /* Repeat the fetch error above the table, because its table column may truncate it. */
+            char safe[TEXT_MAX];
             text_add(line->text, "%-8s %s", "unknown", text_sanitize(l->reason.what, safe));
         } else {
             text_add(line->text, " ");

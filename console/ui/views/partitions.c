@@ -74,8 +74,9 @@ static void isr_value(const struct row *row, struct cell *c)
     c->style = model_under_replicated(p) ? STYLE_WARNING : STYLE_NORMAL;
 }
 
-/* Appends one follower's lag. It is shown as an upper bound ("<N") if it is within the sampling
- * error, or if the follower died while in the ISR and its exact offset is unknown. */
+/* Appends one follower's lag to the cell. Leader and follower offsets are read at slightly
+ * different times, so a lag within that measurement error is shown as an upper bound ("<N"). The
+ * same applies if the follower died while in the ISR and its exact offset is unknown. */
 static void add_lag(struct cell *c, const struct model_replica *r, struct model_lag lag)
 {
     char text[TEXT_MAX];
@@ -108,7 +109,8 @@ static void lag_value(const struct row *row, struct cell *c)
             text_add(c->text, "%s", r->in_sync ? "" : "!");
             separator = " ";
             c->style = r->in_sync ? c->style : STYLE_WARNING;
-            /* The lag of an unresponsive replica is based on its last reported offset. */
+            /* If the follower's offset has not been refreshed recently, append the age of the lag
+             * value. */
             view_add_age(c, model_known(lag.records) ? lag.taken_ms : 0, row->owner);
         }
     }

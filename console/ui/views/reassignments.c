@@ -45,7 +45,7 @@ static void removing_value(const struct row *row, struct cell *c)
 struct progress {
     int64_t copied_bytes;
     int64_t total_bytes;
-    int64_t rate;   /* Total bytes per second. */
+    int64_t rate;   /* The combined copy rate of the new replicas, in bytes per second. */
     int64_t lag;    /* Total lag in records. */
     int64_t lag_ms; /* Largest time lag of any new replica. */
 };
@@ -176,7 +176,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
         add_throttles(v->model, line->text);
         return true;
     }
-    /* Use a second line, so that a narrow window does not truncate the warning. */
+    /* Put the warning about throttled topics on its own line, so that it fits a narrow terminal. */
     if (index == 1 && topics > 0) {
         text_add(line->text, "throttled topics: %d%s", topics,
                  v->table.row_count > 0 ? "" : "; remove with :throttle off");

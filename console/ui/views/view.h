@@ -22,7 +22,7 @@ enum view_id {
     VIEW_EVENTS, /* Changes observed since the console started. */
     VIEW_REASSIGNMENTS,
     VIEW_CONFIGS,
-    VIEW_LOG_DIRS, /* This and the following views have no digit key. */
+    VIEW_LOG_DIRS, /* This and the following views have no number-key shortcut. */
     VIEW_GROUP,    /* One group's members and offsets. */
     VIEW_MESSAGES, /* A page of records from one partition. */
     VIEW_MESSAGE,  /* One record in full. */
@@ -34,11 +34,11 @@ enum view_id {
 
 /* Restricts a view to part of the cluster. */
 struct view_scope {
-    char *topic;       /* NULL for all topics. Owned by the view. */
-    int32_t partition; /* The partition, in the message views. */
-    int64_t offset;    /* The record's offset, in VIEW_MESSAGE. */
+    char *topic;       /* Show only this topic, or all topics if NULL. The view owns the string. */
+    int32_t partition; /* The partition whose records are shown; used only by the message views. */
+    int64_t offset;    /* The offset of the record to show; used only by VIEW_MESSAGE. */
     char *group;
-    int32_t broker; /* MODEL_NO_BROKER for all brokers. */
+    int32_t broker; /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
     enum model_reason_id reason;
 };
@@ -62,39 +62,48 @@ struct view {
     const struct view_ops *ops;
     struct view_scope scope;
     struct table table;
-    const struct model *model; /* Reference to the displayed snapshot, or NULL. */
+    /* The cluster state that the view displays (reference-counted), or NULL. */
+    const struct model *model;
     bool hide_internal;
     bool problems_only;
-    /* The view that this one was opened from, whose keys the help lists first. May be NULL. */
+    /* The type of the previous view, or NULL. The help screen lists that view's shortcuts first. */
     const struct view_ops *opened_from;
-    void *extra; /* Storage for rows that are not model objects; freed on every reload. */
-    /* Records are not part of a snapshot. The application fetches them (record_loader.h). */
-    const struct record_page *messages; /* A reference; NULL until the records arrive. */
+    /* Memory that the view's load() function allocates for its table rows; freed on every
+     * reload. */
+    void *extra;
+    /* The next four fields are for the views that display Kafka records. Records are fetched on
+     * demand (see record_loader.h), not by the periodic cluster poll. */
+    /* The fetched records (reference-counted); NULL until they arrive. */
+    const struct record_page *messages;
     struct record_page_start from;
     bool wants_messages; /* The application should fetch records starting at `from`. */
     enum record_page_format format;
-    const struct view_contexts *contexts; /* Borrowed; NULL until the contexts are loaded. */
+    /* The health of each configured cluster, for the cluster list. Not owned; NULL until loaded. */
+    const struct view_contexts *contexts;
 };
 
-/* Identifies a view to open and its scope. The strings are borrowed. */
+/* Identifies a view to open and the topic, group or broker to show in it. Does not own its
+ * strings. */
 struct view_target {
     enum view_id id;
     const char *topic;
     int32_t partition;
     int64_t offset;
-    const struct record_page *messages; /* Borrowed; NULL if they must be fetched. */
+    /* Records that were already fetched (not owned), or NULL if the view must fetch them. */
+    const struct record_page *messages;
     struct record_page_start from;
     const char *group;
     int32_t broker;
     enum model_reason_id reason;
 };
 
-/* The scope of the preferred leader election that the `e` key starts on a row. */
+/* Which partitions get a preferred leader election when the user presses `e` on a table row. */
 enum view_elects {
     VIEW_ELECTS_NONE,
-    VIEW_ELECTS_PARTITION, /* One partition; row ids are {topic, partition}. Also enables `m`. */
-    VIEW_ELECTS_TOPIC,     /* One topic; row ids are {topic, 0}. */
-    VIEW_ELECTS_BROKER,    /* Partitions that prefer the broker; row ids are {"", broker}. */
+    /* The selected partition. Such views also allow reassigning it with the `m` key. */
+    VIEW_ELECTS_PARTITION,
+    VIEW_ELECTS_TOPIC,  /* All partitions of the selected topic. */
+    VIEW_ELECTS_BROKER, /* All partitions whose preferred leader is the selected broker. */
     VIEW_ELECTS_ALL
 };
 
@@ -102,23 +111,32 @@ struct view_ops {
     const char *name;
     const struct column *columns;
     int column_count;
-    unsigned parts; /* Bit mask (1u << model_part_id) of the data that the view needs. */
-    enum model_part_id rows_from; /* The snapshot part that supplies the rows. */
-    bool row_partitions;          /* Row ids are {topic, partition}. */
-    bool row_groups;              /* Row ids are {group, 0}. */
+    /* The kinds of cluster data to poll for this view, with one bit per enum model_part_id
+     * value. */
+    unsigned parts;
+    /* The kind of cluster data (such as groups or log directories) that the table lists. */
+    enum model_part_id rows_from;
+    /* True if each table row is a partition, identified by topic name and partition number. */
+    bool row_partitions;
+    bool row_groups; /* True if each table row is a consumer group, identified by its group id. */
     enum view_elects elects;
-    bool has_settings;  /* The `d` key shows the settings of the row's topic or broker. */
-    bool deletes;       /* The row's object can be deleted or unregistered. */
+    bool has_settings; /* The `d` key shows the settings of the row's topic or broker. */
+    /* True if the user can delete the selected topic or group, or unregister the selected
+     * broker. */
+    bool deletes;
     bool shows_records; /* The view displays records. */
     bool resets;        /* The `o` key resets the offsets of the row's group. */
-    /* Adds the rows with table_add. v->model is non-NULL unless `parts` is 0. */
+    /* Fills the view's table by calling table_add() for each row. The cluster state v->model is
+     * non-NULL, except in views that need no cluster data. */
     void (*load)(struct view *v);
-    bool (*has_problem)(
-        const struct row *row); /* Predicate of the problem filter (`!`); may be NULL. */
-    /* Sets `to` to the view that Enter opens, or returns false if there is none. May be NULL. */
-    bool (*open)(const struct view *v, const struct row *row, struct view_target *to);
-    /* Fills in header line `index`, shown above the table. Returns false after the last. May be
+    /* Returns true if the row should be shown in "problems only" mode (the `!` key). May be
      * NULL. */
+    bool (*has_problem)(const struct row *row);
+    /* Called when the user presses Enter on `row`. Stores the detail view to open in `to`, or
+     * returns false if the row has none. This callback may be NULL. */
+    bool (*open)(const struct view *v, const struct row *row, struct view_target *to);
+    /* Writes line number `index` of the text above the table to `line`, or returns false if there
+     * is no such line. This callback may be NULL. */
     bool (*head)(const struct view *v, int index, struct cell *line);
 };
 
@@ -141,9 +159,11 @@ extern const struct view_ops view_help;
 const struct view_ops *view_ops_of(enum view_id id);
 /* Returns true if the key's operation is available in this view. */
 bool view_supports_key(const struct view_ops *ops, enum input input);
-/* Returns true if the key's operation is specific to certain views. */
+/* Returns true if the keyboard shortcut `input` works only in some views, rather than
+ * everywhere. */
 bool view_is_specific_key(enum input input);
-/* Names the APIs and ACLs needed to read a snapshot part, for the manual page. */
+/* Returns text for the manual page that names the Kafka APIs and ACLs needed to fetch one kind of
+ * cluster data. */
 const char *view_required_acls(enum model_part_id part);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
@@ -153,10 +173,11 @@ bool view_extra_by_name(const char *name, enum view_id *id);
 /* Creates the view described by `to`, copying its strings. Free it with view_free. */
 struct view *view_new(const struct view_target *to);
 void view_free(struct view *v); /* Accepts NULL. */
-/* Displays a snapshot, keeping the cursor, filter and sort order. The view takes its own
- * reference. */
+/* Refills the view from cluster state `m`, keeping the cursor, filter and sort order. The view
+ * takes its own reference to `m`. */
 void view_show(struct view *v, const struct model *m);
-/* Releases the snapshot and rows of a covered view. The next view_show reloads them. */
+/* Releases a view's cluster data and table rows while another view is open on top of it. The next
+ * view_show() reloads them. */
 void view_release_snapshot(struct view *v);
 /* Reloads the rows after a change to hide_internal, problems_only or format. */
 void view_reload(struct view *v);
@@ -166,16 +187,18 @@ void view_set_messages(struct view *v, const struct record_page *m);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */
 char *view_title(const struct view *v, char out[TEXT_MAX]);
 
-/* If a value read at `read_ms` is stale compared with the snapshot, appends its age ("@53s") to the
- * cell and returns true. */
+/* Marks a table cell as stale if its value, fetched at `read_ms`, is older than
+ * MODEL_UNRESPONSIVE_MS: appends the age (such as "@53s") and returns true. */
 bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m);
 /* Formatting helpers shared by several views. */
-const char *view_trend_arrow(enum model_trend trend); /* An arrow, or "" if steady. */
+/* Returns an up or down arrow for a growing or shrinking value, or "" for a steady one. */
+const char *view_trend_arrow(enum model_trend trend);
 enum style view_progress_style(enum model_progress progress);
 enum style view_severity_style(enum model_health severity);
 const char *view_fault_name(enum model_fault fault);
 enum style view_fault_style(enum model_fault fault);
-/* A view_ops.open function that opens the partitions of the topic named by the row id. */
+/* Handles Enter on a table row that names a topic, by opening the list of that topic's
+ * partitions. */
 bool view_open_topic(const struct view *v, const struct row *row, struct view_target *to);
 
 #endif

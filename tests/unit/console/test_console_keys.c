@@ -385,7 +385,7 @@ static void test_explicit_and_default_command_targets(void **state)
     ui.lookup = UI_LOOKUP_NOTHING;
     static const char *const invalid[][2] = {
         {"1:lead 2\n", "lead needs TOPIC:PARTITION"},
-        {"1:reset-offsets latest\n", "reset-offsets needs a group id"},
+        {"1:reset-offsets latest\n", "reset-offsets needs a group"},
         {"1:lead orders:0\n", "usage: lead TOPIC:PARTITION BROKER"},
         {"1:topic\n", "usage: topic create NAME PARTITIONS [REPLICAS], topic grow NAME"},
         {"1:topic delete\n", "usage: topic delete NAME"},

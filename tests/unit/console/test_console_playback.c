@@ -104,7 +104,7 @@ static void test_seek_to_time(void **state)
     assert_int_equal(index_after_keys("\033"), RECORDED);
     assert_int_equal(index_after_keys(":at noon\n"), RECORDED);
     assert_int_equal(index_after_keys("]"), RECORDED);
-    assert_non_null(strstr(ui.message, "[ steps back"));
+    assert_non_null(strstr(ui.message, "press [ to go back"));
 }
 
 /* With --replay, relative times count back from the end of the recording. */

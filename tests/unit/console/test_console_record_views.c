@@ -77,11 +77,11 @@ static void test_outdated_fetch_is_ignored(void **state)
     keys("-:messages orders\n");
     assert_true(shows("usage: messages TOPIC:PARTITION"));
     keys("f");
-    assert_true(shows("f applies to messages"));
+    assert_true(shows("the f key changes the format"));
     ui_show_recorded(&ui, model, 1, 2);
     keys("4g\n"); /* Messages cannot be opened during playback. */
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
-    assert_true(shows("messages are never recorded"));
+    assert_true(shows("recordings do not contain messages"));
 }
 
 static void test_contexts_view(void **state)

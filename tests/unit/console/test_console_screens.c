@@ -203,7 +203,7 @@ static void test_events_need_two_snapshots(void **state)
     struct model *m = model_copy(model);
     ui_show(&ui, model);
     keys("7");
-    assert_true(shows("events need at least two snapshots"));
+    assert_true(shows("events appear after the second poll"));
     m->first_ms = m->taken_ms - 2000;
     model_freeze(m);
     ui_show(&ui, m);
@@ -447,7 +447,7 @@ static void test_interrupted_change_is_offered(void **state)
     ui.lookup = UI_LOOKUP_NOTHING;
     keys(":evacuate x\n4E");
     assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
-    assert_true(shows("select a broker in the brokers view (2)"));
+    assert_true(shows("select a broker in the brokers view"));
 }
 
 static void test_a_read_only_console_changes_nothing(void **state)
@@ -487,7 +487,7 @@ static void test_undrawn_preview_cannot_be_confirmed(void **state)
     assert_false(ui.quit);
     assert_true(shows("nothing was changed"));
     keys("5e");
-    assert_true(shows("to elect, select a row in overview (1), brokers (2)"));
+    assert_true(shows("to elect leaders, select a row in the overview"));
 }
 
 /* A scroll position left over from a smaller window must not hide any change. */
