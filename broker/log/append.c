@@ -205,7 +205,8 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
         if (e == ERR_NONE) {
             if (!batch_derive_max_timestamp(buf->data + at, &batch, INLINE_DECOMPRESS_MAX_BYTES) &&
                 batch.max_timestamp < env_wall_ms(log->env)) {
-                /* The unread records may be newer. Overestimating only delays their expiry. */
+                /* The header has no maximum timestamp, and the records could not all be decoded to
+                 * find it. Use the current time: an overestimate only delays retention. */
                 batch.max_timestamp = env_wall_ms(log->env);
             }
             append_batch(log, buf, at, &batch);

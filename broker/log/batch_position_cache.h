@@ -1,5 +1,5 @@
-/* The file positions of the latest batches of a log, so that reads near the end need no disk job.
- */
+/* Caches the file positions of a log's most recent batches, so that a fetch near the log end offset
+ * can locate its data without reading the disk. */
 #ifndef BROKER_LOG_BATCH_POSITION_CACHE_H
 #define BROKER_LOG_BATCH_POSITION_CACHE_H
 

@@ -1,4 +1,6 @@
-/* Happy path: one streaming pass over the records finds nothing to correct, and the batch is
+/* Validates the record batches of Produce requests.
+ *
+ * Happy path: one streaming pass over the records finds nothing to correct, and the batch is
  * appended from the request buffer as it arrived.
  *
  * Failure modes: a batch is accepted or rejected as a whole. A batch that cannot be parsed gets one
@@ -10,10 +12,12 @@
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
-/* Rough costs relative to decompressing one byte. */
+/* Constants for estimating the CPU cost of validating a batch. One unit of cost is the work of
+ * decompressing one byte. */
 enum { UNCOMPRESSED_BYTES_PER_COST = 16, DECOMPRESSOR_SETUP_COST = 2048 };
 
-/* No uncompressed batch can be larger. The limit bounds how long one batch occupies a worker. */
+/* The limit on a batch's decompressed size, which is also the largest possible uncompressed batch.
+ * It bounds how long one batch can occupy a worker thread. */
 enum { DECOMPRESSED_BYTES_MAX = INT32_MAX };
 
 struct record_summary {
@@ -31,7 +35,8 @@ static void reject(struct validation_result *result, int16_t error, const char *
 static void reject_record(struct validation_result *result, int32_t index, int16_t error,
                           const char *message)
 {
-    if (result->error != KAFKA_INVALID_TIMESTAMP) { /* That error takes precedence, as in Kafka. */
+    /* As in Kafka, INVALID_TIMESTAMP takes precedence over the errors of other records. */
+    if (result->error != KAFKA_INVALID_TIMESTAMP) {
         reject(result, error, message);
     }
     if (result->record_error_count < VALIDATION_RECORD_ERRORS_MAX) {
@@ -40,7 +45,7 @@ static void reject_record(struct validation_result *result, int32_t index, int16
     }
 }
 
-/* Returns NULL if the timestamp is acceptable. */
+/* Returns an error message for the producer, or NULL if the record's timestamp is acceptable. */
 static const char *timestamp_problem(const struct batch *batch, int64_t timestamp,
                                      const struct log_config *config, int64_t now_ms)
 {
@@ -79,12 +84,14 @@ static void check_header(const uint8_t *data, const struct batch *batch,
     }
 }
 
-/* Returns the parser's error; errors of single records go into `result`. */
+/* Checks the key and timestamp of every record, and reports invalid records in `result`. Returns an
+ * error only if the records cannot be decoded within the size limits. */
 static enum err check_records(const uint8_t *data, const struct batch *batch,
                               const struct log_config *config, int64_t now_ms, size_t budget,
                               struct record_summary *summary, struct validation_result *result)
 {
-    /* Consumers will see the records' own timestamps, whatever type the producer claimed. */
+    /* Ignore a LogAppendTime flag set by the producer, so that the iterator returns each record's
+     * own timestamp. The flag is also cleared in the stored batch. */
     struct batch as_stored = *batch;
     as_stored.attributes &= (uint16_t)~BATCH_LOG_APPEND_TIME;
     struct record_iterator walk;
@@ -110,15 +117,16 @@ static enum err check_records(const uint8_t *data, const struct batch *batch,
         }
         summary->needs_rewrite |= record.offset != index;
     }
-    /* Rewriting also clears the base timestamp of a batch whose records have none. Otherwise the
-     * batch would look as if its maximum were unset, and be decompressed whenever it is indexed. */
+    /* If no record has a timestamp, rewrite the batch to clear its base timestamp too. Otherwise it
+     * would look as if the producer had omitted the maximum timestamp, and the batch would be
+     * decompressed every time it is indexed. */
     summary->needs_rewrite |= summary->max_timestamp < 0 && batch->base_timestamp >= 0;
     summary->decompressed_bytes = (size_t)walk.decompressed_bytes;
     record_iterator_free(&walk);
     return walk.in.error;
 }
 
-/* Returns NULL if every consumer can decode the batch. */
+/* Returns an error message for the producer, or NULL if every consumer can decode the batch. */
 static const char *encoding_problem(const uint8_t *data, const struct batch *batch, enum err parsed)
 {
     if (parsed == ERR_BUSY) {
@@ -175,8 +183,8 @@ bool validate_batch(uint8_t *data, size_t size, const struct log_config *config,
     bool compressed = batch_codec(&batch) != BATCH_NONE;
     bool recompress = target_codec(&batch, config) != batch_codec(&batch);
     bool may_rewrite = budget == VALIDATION_UNLIMITED;
-    /* Compressed input counts several times, so that a batch which will probably exceed the budget
-     * is not decompressed twice. */
+    /* Estimate the CPU cost, assuming that compressed data expands eightfold. A batch that will
+     * probably exceed `budget` is then deferred now, instead of being decompressed twice. */
     size_t cost =
         compressed ? DECOMPRESSOR_SETUP_COST + 8 * size : size / UNCOMPRESSED_BYTES_PER_COST;
     *result = (struct validation_result){0};

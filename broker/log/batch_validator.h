@@ -17,12 +17,12 @@ struct record_error {
 
 struct validation_result {
     int16_t error;         /* Kafka error code */
-    const char *message;   /* static; NULL on success */
+    const char *message;   /* static error message for the producer; NULL on success */
     struct buf *rewritten; /* if not NULL, the batch to append instead of the original */
     struct record_error *record_errors;
     size_t record_error_count;
     size_t record_error_capacity;
-    size_t cost; /* the work done, in decompressed bytes or their equivalent */
+    size_t cost; /* estimated CPU cost of the validation; decompressing one byte costs 1 */
 };
 
 #define VALIDATION_UNLIMITED SIZE_MAX

@@ -17,9 +17,13 @@ struct flush_task {
     size_t file_count;
     size_t file_capacity;
     struct bytes snapshot;
-    struct bytes epochs; /* empty if leader-epoch-checkpoint is up to date */
-    bool sync;           /* sync each file; otherwise dir_close.c calls syncfs once for all logs */
-    bool names; /* sync new directory entries now, because a checkpoint may precede that syncfs */
+    struct bytes epochs; /* new content of leader-epoch-checkpoint; empty if it is up to date */
+    /* True to fsync each file. If false, one syncfs covers all logs when the log directory
+     * closes. */
+    bool sync;
+    /* True if the partition directory has new files. It is then synced immediately, because the
+     * recovery point may be checkpointed before the final syncfs. */
+    bool names;
 };
 
 static void flush_release(struct task *task)
@@ -67,7 +71,7 @@ static void flush_finished(struct task *task)
 {
     struct log *log = task->log;
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "close log %s", log->name);
+        err_wrap(&task->text, "cannot close log %s", log->name);
         if (task->error == ERR_NO_SPACE) {
             log_fail_alone(log, task->error, &task->text);
         } else {
@@ -79,7 +83,7 @@ static void flush_finished(struct task *task)
     log->entry->clean = true;
     log->closing.state = CLOSING_FLUSHED;
     for (size_t i = 0; i < log->segment_count; i++) {
-        log->segments[i]->flushed = true; /* This lets the recovery point advance. */
+        log->segments[i]->flushed = true; /* The recovery point may now pass this segment. */
     }
 }
 
@@ -108,7 +112,8 @@ static void submit_final_flush(struct log *log)
                     &file->txns);
     }
     producers_snapshot(&log->producers, &task->snapshot);
-    /* Only missing epochs require a write. Opening drops entries outside the log's offset range. */
+    /* Rewrite leader-epoch-checkpoint only if it lacks an epoch. Extra entries outside the log's
+     * offset range are harmless, because they are dropped when the log is opened. */
     if (log_has_unsaved_epoch(log, log->assigned)) {
         epochs_format(&log->epochs, &task->epochs);
     }
@@ -137,7 +142,9 @@ static void finish_close(struct log *log)
         entry->high_watermark = entry->checkpointed_high_watermark;
     }
     log->state = LOG_CLOSED;
-    cleaner_discard(log); /* The next open completes a swap that ran out of disk space. */
+    /* If a compaction's segment swap is waiting for disk space, abandon it. The swap is completed
+     * when the log is next opened. */
+    cleaner_discard(log);
     for (size_t i = 0; i < log->segment_count; i++) {
         file_cache_evict(log->segments[i]);
     }
@@ -195,8 +202,8 @@ struct delete_task {
     struct task task;
     char *from;
     char *to;
-    bool renamed; /* the old name is gone, but the parent directory may need a sync */
-    bool gone;    /* there is no renamed directory to schedule for removal */
+    bool renamed; /* the partition directory was renamed or removed, but maybe not durably */
+    bool gone;    /* true if no -delete directory needs to be scheduled for removal */
 };
 
 static void delete_release(struct task *task)
@@ -247,7 +254,7 @@ static void delete_finished(struct task *task)
         return;
     }
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "delete log %s", log->name);
+        err_wrap(&task->text, "cannot delete log %s", log->name);
         if (task->error != ERR_NO_SPACE) {
             dir_fail(dir, task->error, &task->text);
         }
@@ -270,7 +277,7 @@ static void delete_submit(struct log *log)
     task->to = dir_unique_path(log->dir, log->entry->topic, log->entry->partition, "-delete");
     task->renamed = log->closing.renamed;
     task->gone = log->closing.renamed;
-    log->state = LOG_BROKEN; /* This prevents a second deletion job. */
+    log->state = LOG_BROKEN; /* Leaving LOG_DELETING prevents a second deletion job. */
     cleaner_discard(log);
     task_submit(&task->task, log->jobs.bulk_queue);
 }

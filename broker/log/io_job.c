@@ -11,8 +11,9 @@ static void task_release(void *self)
     }
 }
 
-/* Records the I/O error for the next broker process, which may see the same page cache. Failure is
- * ignored: a file system that cannot create a file needs a remount, which drops the cache. */
+/* Creates .barnabas-write-failed, which warns the next broker process that data in the page cache
+ * may not be on disk. If the file cannot be created, the file system needs a remount, which drops
+ * the page cache anyway. */
 static void mark_write_failure(struct env_fs *fs, const char *dir_path)
 {
     struct env_file *file = NULL;

@@ -7,19 +7,20 @@
 struct task {
     struct env_task base;
     const struct task_ops *ops;
-    struct list delay_node; /* in dir_cleaner.delayed_reads */
+    struct list delay_node; /* links a read into dir_cleaner.delayed_reads during a segment swap */
     struct log_dir *dir;
     struct log *log;  /* NULL if the directory owns the task */
-    const char *path; /* the owner's directory; worker threads may read it */
+    const char *path; /* the partition or log directory; worker threads may read it */
     bool skip_run;    /* complete with ERR_CANCELLED instead of running */
     enum err error;
     struct err_text text;
 };
 
 struct task_ops {
-    void (*run)(struct task *task, struct env_fs *fs); /* on a worker; sets error and text */
-    void (*finished)(struct task *task);               /* applies the result on the event loop */
-    void (*release)(struct task *task);                /* frees the task's data; may be NULL */
+    /* Does the file I/O on a worker thread, and reports failure in task->error and task->text. */
+    void (*run)(struct task *task, struct env_fs *fs);
+    void (*finished)(struct task *task); /* applies the result on the event loop */
+    void (*release)(struct task *task);  /* frees the task's data; may be NULL */
 };
 
 /* Allocates `size` zeroed bytes that begin with a struct task. The task belongs to `log`, or to

@@ -121,8 +121,8 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
     if (e == ERR_NONE) {
         e = partition_metadata_parse(content.data, content.size, &found, &load->task.text);
         if (!used && (e != ERR_NONE || uuid_equal(&found, &load->topic_id))) {
-            /* The directory has no data, so its creation may have been interrupted. The file may be
-             * incomplete or unsynced, and is written again. */
+            /* The partition has no data, so a crash may have interrupted its creation. Write
+             * partition.metadata again, because it may be incomplete or unsynced. */
             e = init_directory(load, fs);
             found = load->topic_id;
         } else if (e != ERR_NONE) {

@@ -7,13 +7,14 @@
 
 struct load {
     struct task task;
-    /* Inputs. */
+    /* Inputs: the log's config, its checkpointed offsets and how it was last shut down. */
     struct uuid topic_id;
-    bool fresh; /* the directory is created later, by the first write */
+    bool fresh; /* the partition is new; its first write will create its directory */
     bool clean;
     bool old_time_indexes;
-    bool had_write_failure; /* data that is read may exist only in the page cache */
-    bool verify;            /* check the CRC of every batch in the log */
+    /* An earlier run had an I/O error, so data may be in the page cache but not on disk. */
+    bool had_write_failure;
+    bool verify; /* check the CRC of every batch in the log */
     bool compacted;
     int32_t index_interval_bytes;
     int64_t recovery_point; /* -1 if unknown */
@@ -21,7 +22,7 @@ struct load {
     int64_t start_offset;
     struct manifest_entry *manifest;
     size_t manifest_count;
-    /* Results. */
+    /* Results, which are moved into the log when the job has finished. */
     struct log_open_result opened;
     struct segment_summary *segments;
     size_t segment_count;
@@ -29,7 +30,7 @@ struct load {
     struct epochs epochs;
     bool epoch_file_current; /* leader-epoch-checkpoint already matches `epochs` */
     struct producers producers;
-    /* Working state of the job. */
+    /* Working state of the job: the files found in the partition directory. */
     int64_t *bases;
     size_t base_count;
     size_t base_capacity;
@@ -44,7 +45,7 @@ struct load {
     size_t swap_capacity;
     bool found_metadata;
     bool txns;             /* the directory contains .txnindex files */
-    bool no_producers;     /* the manifest reports no producer state at the log end */
+    bool no_producers;     /* the log had no producer state at its last clean shutdown */
     int64_t best_snapshot; /* offset of the newest usable producer snapshot, or -1 */
     size_t index_count;
     size_t time_index_count;

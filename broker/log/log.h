@@ -85,7 +85,7 @@ void log_dir_space(const struct log_dir *dir, int64_t *free_bytes, int64_t *tota
 int64_t log_reserved_bytes(int64_t total_bytes);
 /* Returns true if the directory is offline because it could not be opened or had an I/O error. */
 bool log_dir_failed(const struct log_dir *dir);
-/* Returns true from a write that ran out of disk space until space is available again. */
+/* Returns true if a write has run out of disk space and not enough space has been freed since. */
 bool log_dir_full(const struct log_dir *dir);
 /* Returns true if the partition exists in this directory with this topic ID, open or not. */
 bool log_dir_has_partition(const struct log_dir *dir, const char *topic, int32_t partition,
@@ -126,26 +126,27 @@ void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
 void log_dir_free(struct log_dir *dir);
 
 struct log_config {
-    int32_t segment_bytes;                  /* segment.bytes */
-    int64_t segment_ms;                     /* segment.ms */
-    int64_t segment_jitter_ms;              /* segment.jitter.ms */
-    int32_t index_interval_bytes;           /* index.interval.bytes */
-    int32_t segment_index_bytes;            /* segment.index.bytes */
-    int32_t max_message_bytes;              /* max.message.bytes */
-    int64_t flush_messages;                 /* flush.messages; 1 syncs every write */
-    int64_t flush_ms;                       /* flush.ms */
-    int64_t retention_ms;                   /* retention.ms; -1 for no limit */
-    int64_t retention_bytes;                /* retention.bytes; -1 for no limit */
-    int64_t file_delete_delay_ms;           /* file.delete.delay.ms */
-    bool cleanup_delete;                    /* cleanup.policy includes "delete" */
-    bool compacted;                         /* cleanup.policy includes "compact" */
-    bool log_append_time;                   /* message.timestamp.type=LogAppendTime */
-    int64_t timestamp_before_max_ms;        /* message.timestamp.before.max.ms */
-    int64_t timestamp_after_max_ms;         /* message.timestamp.after.max.ms */
-    int32_t max_decompressed_message_bytes; /* limit on one record of a compressed batch */
-    bool recompress;                        /* compression.type is not "producer" */
-    enum batch_codec codec;                 /* compression.type, if recompress is set */
-    int compression_level;                  /* the codec's level, or COMPRESSION_DEFAULT_LEVEL */
+    int32_t segment_bytes;           /* segment.bytes */
+    int64_t segment_ms;              /* segment.ms */
+    int64_t segment_jitter_ms;       /* segment.jitter.ms */
+    int32_t index_interval_bytes;    /* index.interval.bytes */
+    int32_t segment_index_bytes;     /* segment.index.bytes */
+    int32_t max_message_bytes;       /* max.message.bytes */
+    int64_t flush_messages;          /* flush.messages; 1 syncs every write */
+    int64_t flush_ms;                /* flush.ms */
+    int64_t retention_ms;            /* retention.ms; -1 for no limit */
+    int64_t retention_bytes;         /* retention.bytes; -1 for no limit */
+    int64_t file_delete_delay_ms;    /* file.delete.delay.ms */
+    bool cleanup_delete;             /* cleanup.policy includes "delete" */
+    bool compacted;                  /* cleanup.policy includes "compact" */
+    bool log_append_time;            /* message.timestamp.type=LogAppendTime */
+    int64_t timestamp_before_max_ms; /* message.timestamp.before.max.ms */
+    int64_t timestamp_after_max_ms;  /* message.timestamp.after.max.ms */
+    /* The maximum size of one record of a compressed batch after decompression. */
+    int32_t max_decompressed_message_bytes;
+    bool recompress;        /* compression.type is not "producer" */
+    enum batch_codec codec; /* compression.type, if recompress is set */
+    int compression_level;  /* the codec's level, or COMPRESSION_DEFAULT_LEVEL */
     int64_t producer_id_expiration_ms;
     double min_cleanable_dirty_ratio; /* min.cleanable.dirty.ratio */
     int64_t min_compaction_lag_ms;    /* min.compaction.lag.ms */
@@ -163,11 +164,12 @@ struct log_config log_config_default(void);
  * An I/O error fails all logs of the directory. Corruption (ERR_CORRUPT) fails only the affected
  * log, and the text names the file and offset. */
 struct log_events {
-    void (*written)(void *ctx, struct log *log); /* log_end has changed */
-    void (*durable)(void *ctx, struct log *log); /* log_durable_end has advanced */
+    void (*written)(void *ctx, struct log *log); /* the log end offset has changed */
+    void (*durable)(void *ctx, struct log *log); /* more records have been synced */
     void (*failed)(void *ctx, struct log *log, enum err error, const struct err_text *text);
-    /* Queued batches are waiting for disk space. If this is NULL, as for the metadata log, a full
-     * disk never rejects appends: they are queued and retried. */
+    /* Called when queued batches cannot be written because the disk is full. If this callback is
+     * NULL, as for the metadata log, a full disk never rejects appends: they are queued and
+     * retried. */
     void (*full)(void *ctx, struct log *log);
 };
 
@@ -229,7 +231,8 @@ struct log_append_result {
     int64_t base_offset; /* for a duplicate, the offset of the original batch */
     int64_t last_offset;
     int64_t append_time_ms; /* Unix time; -1 unless the topic uses LogAppendTime */
-    bool duplicate;         /* nothing was appended; the original may not be durable yet */
+    /* True for a retry of an earlier batch, which may not be durable yet. Nothing was appended. */
+    bool duplicate;
 };
 
 /* The error message that producers receive when the disk is full. */
@@ -256,32 +259,35 @@ bool log_has_producer(const struct log *log, int64_t producer_id);
 
 /* A read request. The caller owns it and must not move it until it completes or is cancelled. */
 struct log_read {
-    /* Inputs. */
+    /* Inputs, which the caller sets before calling log_read. */
     int64_t offset;
-    int64_t limit_offset; /* exclusive; the log lowers it to the log end offset */
+    int64_t limit_offset; /* exclusive upper bound; capped at the log end offset */
     uint32_t max_bytes;
     bool min_one_batch; /* return the first batch even if it exceeds max_bytes */
     bool want_bytes;    /* return a copy in `bytes` instead of a file range */
-    /* If positive, the log may return a copy instead of a file range. It does so for uncached
-     * ranges up to this size. If too many files are pinned, it also shortens the result to this
-     * size and copies it. 0 always returns a file range, unless want_bytes is set. */
+    /* The maximum number of bytes that the log may copy into memory instead of returning a file
+     * range for sendfile. The log copies a small result that it had to read from disk anyway. If
+     * fetch responses hold too many files open, it also shortens a larger result to this size and
+     * copies it. 0 disables copying, unless want_bytes is set. */
     uint32_t copy_max_bytes;
     void (*done)(struct log_read *read);
     void *ctx;
-    /* Results. */
+    /* Results, which the log sets when the read completes. */
     /* ERR_OUT_OF_RANGE if `offset` is below the log start offset or above the limit; ERR_CORRUPT,
      * ERR_IO, ERR_CLOSED or ERR_CANCELLED. */
     enum err error;
-    struct env_file *file; /* the caller owns this reference; NULL if empty or copied */
+    /* The segment file to send from, or NULL if the result is empty or in `bytes`. The caller owns
+     * this reference. */
+    struct env_file *file;
     int64_t at;
-    uint32_t size;       /* bytes of whole batches, all from one segment */
-    struct buf *bytes;   /* the copy, if `file` is NULL; the caller owns it */
+    uint32_t size;       /* size of the result in bytes: whole batches from one segment */
+    struct buf *bytes;   /* a copy of the batches if `file` is NULL; the caller owns it */
     int64_t next_offset; /* the offset to read next; equals `offset` if size is 0 */
-    bool more_segments;  /* another segment starts below limit_offset */
+    bool more_segments;  /* true if a later segment also starts below limit_offset */
     struct err_text text;
     /* The remaining fields are private to the log. */
     void *log_task;
-    bool must_copy;         /* the file could not be pinned, so the range is copied */
+    bool must_copy;         /* fetch responses hold too many files open, so copy the data */
     bool awaits_truncation; /* the read must wait for a running truncation */
 };
 
@@ -295,7 +301,7 @@ void log_read_cancel(struct log_read *read);
 #define LOG_MAX_TIMESTAMP INT64_C(-3)
 struct log_lookup {
     int64_t timestamp_ms;
-    int64_t limit_offset; /* exclusive; the log lowers it to the log end offset */
+    int64_t limit_offset; /* exclusive upper bound; capped at the log end offset */
     void (*done)(struct log_lookup *lookup);
     void *ctx;
     enum err error;
@@ -315,7 +321,7 @@ struct log_producer {
     int16_t epoch;
     int32_t last_sequence; /* -1 if none of the producer's batches is retained */
     int64_t last_timestamp;
-    int32_t coordinator_epoch; /* from the last transaction marker, or -1 */
+    int32_t coordinator_epoch; /* epoch in the producer's last transaction marker, or -1 */
     int64_t txn_first_offset;  /* first offset of the open transaction, or -1 */
 };
 
@@ -334,8 +340,8 @@ size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
                             void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
                             void *ctx);
 
-/* Starts a leader epoch at the assigned end offset. A new leader calls this before it serves
- * requests (KIP-101). */
+/* Starts a leader epoch at the offset that the next appended record will get. A new leader calls
+ * this before it serves requests (KIP-101). */
 void log_begin_epoch(struct log *log, int32_t leader_epoch);
 /* Returns the latest leader epoch, or -1 if there is none. */
 int32_t log_last_epoch(const struct log *log);

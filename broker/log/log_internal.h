@@ -27,7 +27,7 @@ struct pending_batch {
 
 struct load;
 
-/* The owner's callbacks, and the events that have not been delivered yet. */
+/* The callbacks of the module that opened the log, and the events not yet delivered to it. */
 struct log_owner {
     struct log_events events;
     void *ctx;
@@ -40,7 +40,7 @@ struct log_owner {
 
 struct log_opening {
     void (*done)(void *ctx, struct log *log, const struct log_open_result *opened);
-    struct load *load;      /* the load job, until it can be submitted */
+    struct load *load;      /* the job that loads the segments; NULL once it is submitted */
     int64_t high_watermark; /* recovered from the checkpoint file */
 };
 
@@ -48,19 +48,20 @@ struct log_opening {
 struct log_writer {
     enum env_worker worker;
     struct env_queue *queue;
-    struct list batches; /* pending batches that have a file position */
+    struct list batches; /* batches waiting to be written, with file positions assigned */
     bool busy;           /* a write or truncation job is in flight */
     struct env_post post;
-    struct list file_wait_node; /* in file_cache.waiting_logs */
-    bool file_reserved;         /* the write in flight holds a file cache slot */
-    bool file_granted;          /* the log has reached the front of waiting_logs */
+    /* Links the log into file_cache.waiting_logs while it waits to open a segment file. */
+    struct list file_wait_node;
+    bool file_reserved; /* the running write has reserved a slot in the open file cache */
+    bool file_granted;  /* the log has waited for the open file cache and may write next */
 };
 
-/* Jobs that run concurrently with the write queue. */
+/* The log's background disk jobs, which may run at the same time as its writes. */
 struct log_jobs {
-    struct env_queue *bulk_queue; /* for rolls, deletions and recovery */
-    struct env_queue *read_queue; /* opened by the first read from disk */
-    int segment_changes;          /* rolls, deletions and swaps in flight */
+    struct env_queue *bulk_queue; /* job queue for segment rolls, deletions and recovery */
+    struct env_queue *read_queue; /* job queue for disk reads; created on first use */
+    int segment_changes; /* number of running segment rolls, deletions and compaction swaps */
 };
 
 enum truncation_state {
@@ -69,25 +70,27 @@ enum truncation_state {
     TRUNCATION_FULL       /* all records are being removed; the log restarts at `offset` */
 };
 
-/* A truncation lasts from the request until the files match the in-memory offsets. */
+/* A truncation in progress. The in-memory offsets change immediately, and the truncation is
+ * complete when the segment files match them. */
 struct log_truncation {
     enum truncation_state state;
     int64_t offset;          /* target of the latest truncation, or -1 */
-    int64_t file_end_offset; /* a lower bound on the end offset that it leaves */
-    uint64_t checkpoint;     /* the checkpoint request that must complete first */
-    struct list deferred;    /* batches appended during the truncation */
+    int64_t file_end_offset; /* a lower bound on the log end offset after the truncation */
+    /* Sequence number of the checkpoint write that must finish before the files are truncated. */
+    uint64_t checkpoint;
+    struct list deferred; /* batches appended during the truncation */
 };
 
 /* The log's group commit state. */
 struct log_commit {
     struct sync_member sync;
-    enum env_worker worker;       /* selects one of log_dir.committers */
-    int64_t end_offset;           /* the log end offset when the running round began */
+    enum env_worker worker;       /* the kind of worker thread whose group commit syncs this log */
+    int64_t end_offset;           /* the log end offset when the running sync started */
     int64_t unsynced_since_ms;    /* time of the oldest unsynced write, or -1 */
     struct env_timer flush_timer; /* enforces flush.ms */
 };
 
-/* The partition directory is created before the first write. */
+/* Tracks the creation of the partition directory, which is deferred until the first write. */
 struct log_creation {
     struct sync_member sync;
     bool done;
@@ -96,28 +99,30 @@ struct log_creation {
 /* The state of the leader-epoch-checkpoint file. */
 struct log_epoch_file {
     struct sync_member sync;
-    bool dirty;         /* the cache has changed since the last write began */
-    int64_t end_offset; /* the file has all epochs that start below this */
+    bool dirty;         /* the leader epoch cache has changed since the file was last written */
+    int64_t end_offset; /* the file contains every leader epoch that starts below this offset */
 };
 
 struct log_retention {
-    /* The checkpoint request that must complete before segments are deleted; 0 if none are due. */
+    /* Sequence number of the log start offset checkpoint that must be written before segments are
+     * deleted, or 0 if no deletion is pending. */
     uint64_t checkpoint;
-    bool checking_timestamps; /* a job of timestamp_check.c is in flight */
+    bool checking_timestamps; /* a job is verifying the age of a segment that looks expired */
 };
 
 enum cleaning_state {
     CLEANING_IDLE,
-    CLEANING_PAUSED,      /* between steps; the compaction can be cancelled immediately */
-    CLEANING_RUNNING,     /* a worker is running a step */
-    CLEANING_SWAP_PAUSED, /* segments are reserved for a swap, which cannot be cancelled */
+    CLEANING_PAUSED,  /* between steps; the compaction can be cancelled immediately */
+    CLEANING_RUNNING, /* a worker thread is running a compaction step */
+    /* A compacted segment is about to replace the old ones. This cannot be cancelled. */
+    CLEANING_SWAP_PAUSED,
     CLEANING_SWAP_RUNNING /* a worker is swapping the segment files */
 };
 
 struct log_cleaning {
     enum cleaning_state state;
-    struct compaction *compaction; /* NULL in CLEANING_IDLE */
-    bool cancelled;                /* stop after the current step or swap */
+    struct compaction *compaction; /* the compaction in progress, or NULL */
+    bool cancelled;                /* stop compacting after the current step or segment swap */
 };
 
 enum closing_state {
@@ -133,7 +138,7 @@ struct log_closing {
     void (*closed)(void *ctx, enum err error, const struct err_text *text);
     void (*deleted)(void *ctx, enum err error);
     void *ctx;
-    bool renamed; /* the deletion only has to sync the log directory */
+    bool renamed; /* the partition directory is already renamed; a retry only has to sync */
     struct env_post post;
 };
 
@@ -156,9 +161,10 @@ struct log {
     int64_t written;  /* log end offset */
     int64_t durable;  /* end offset of the synced batches */
     int64_t high_watermark;
-    int64_t bytes;       /* total size of the segments */
-    uint32_t generation; /* incremented by every truncation request */
-    uint32_t layout;     /* incremented when segment files are rewritten */
+    int64_t bytes; /* total size of the segments */
+    /* incremented by every truncation, so that jobs can detect stale results */
+    uint32_t generation;
+    uint32_t layout; /* incremented when segment files are rewritten */
 
     struct segment **segments; /* sorted by base offset; the last one is active */
     size_t segment_count;
@@ -181,7 +187,8 @@ struct log {
     struct log_closing closing;
 };
 
-/* Submits the load job, unless it must still wait for a rename or a checkpoint. */
+/* Starts the job that loads the log's segments. Does nothing while an old partition of the same
+ * name is still being renamed or removed from the checkpoint files. */
 void log_open_step(struct log *log);
 /* Detaches the log from its directory entry, so that the partition can be opened again. */
 void log_detach(struct log *log);
@@ -208,12 +215,13 @@ size_t log_segment_index(const struct log *log, int64_t offset);
 /* Returns the index of the first segment that is not flushed. Segments are flushed in order. */
 size_t log_first_unflushed(const struct log *log);
 void log_add_segment(struct log *log, struct segment *segment);
-/* Returns true if a read job that began at `generation` and `layout` must be repeated: it was
- * cancelled, the files have changed, or it failed during a truncation. */
+/* Returns true if a read must be repeated because it was cancelled or raced with a truncation or
+ * compaction. `generation` and `layout` are the log's counters from when the read started. */
 bool log_read_is_stale(const struct log *log, uint32_t generation, uint32_t layout, enum err error);
 /* Returns true if a read failed while a truncation is running, so an immediate retry is useless. */
 bool log_read_hit_truncation(const struct log *log, enum err error);
-/* Completes a read task with ERR_CANCELLED after the running write or truncation, for a retry. */
+/* Delays a read task until the running write or truncation has finished. The task then completes
+ * with ERR_CANCELLED, which makes the reader retry. */
 void log_wait_for_truncation(struct log *log, struct task *task);
 void log_destroy(struct log *log);
 
@@ -244,14 +252,16 @@ void epoch_checkpoint_truncate(struct log *log, int64_t offset);
 
 /* Submits the pending truncation if nothing blocks it. Returns true while there is a truncation. */
 bool truncation_step(struct log *log);
-/* Returns an end offset that recovery is certain to reach. This is the durable end offset, or less
- * during and shortly after a truncation. */
+/* Returns the offset up to which the log is certain to survive a crash. This is the end offset of
+ * the synced records, or less during and shortly after a truncation. */
 int64_t log_recoverable_end(const struct log *log);
 
-/* Confirms the segment's age in the background, then applies retention again. */
+/* Starts a background job that verifies the largest timestamp of a segment that looks expired, and
+ * then applies retention again. */
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark);
 
-/* Starts deleting the segments below the log start offset once their checkpoint is on disk. */
+/* Starts deleting the segments below the log start offset, once that offset has been
+ * checkpointed. */
 void retention_step(struct log *log);
 
 #endif

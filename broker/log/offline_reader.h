@@ -6,7 +6,8 @@
 #include "broker/env/env.h"
 #include "common/wire/batch.h"
 
-/* `data` holds the whole batch, with a valid CRC, until the call returns. */
+/* Called for each batch whose CRC is valid. `data` holds the whole batch until the callback
+ * returns. */
 typedef void log_inspect_fn(void *ctx, const struct batch *batch, const uint8_t *data);
 
 /* Visits the batches of one file that start at or after `from_offset`. Returns ERR_CORRUPT at the
@@ -14,8 +15,9 @@ typedef void log_inspect_fn(void *ctx, const struct batch *batch, const uint8_t 
 enum err log_inspect_file(struct env_fs *fs, const char *path, int64_t from_offset,
                           log_inspect_fn *visit, void *ctx, struct err_text *text);
 
-/* Does the same for all segments in a partition directory, in offset order. An invalid batch is not
- * an error here: it ends the log, as a torn write does in recovery. */
+/* Calls `visit` for the batches of all segments in a partition directory, starting at
+ * `from_offset`. An invalid batch ends the log without an error, as a torn write does in
+ * recovery. */
 enum err log_inspect_segments(struct env_fs *fs, const char *dir, int64_t from_offset,
                               log_inspect_fn *visit, void *ctx, struct err_text *text);
 

@@ -24,7 +24,7 @@ struct lookup_task {
     bool is_first_candidate; /* this is the first segment of a MAX_TIMESTAMP search */
     int64_t start_offset;
     int64_t limit_offset;
-    /* Results. */
+    /* The matching record, filled in by the worker thread. */
     int64_t offset; /* -1 if the segment has no matching record */
     int64_t found_timestamp_ms;
     int32_t leader_epoch;
@@ -36,8 +36,8 @@ static void lookup_release(struct task *task)
     env_file_unref(t->file);
 }
 
-/* A malformed batch, stored before produce validated records, matches from its first offset, so
- * that no record is skipped. */
+/* Reports the batch's first offset as the lookup result. This is the fallback for a batch whose
+ * records cannot be parsed, and ensures that a consumer skips no record. */
 static void match_whole_batch(struct lookup_task *t, const struct batch *batch)
 {
     t->offset = batch->base_offset > t->start_offset ? batch->base_offset : t->start_offset;
@@ -172,7 +172,9 @@ static enum err search_max_timestamp(struct lookup_task *t, struct env_fs *fs)
     scan.exact_timestamps = true;
     enum err e = scan_largest(t, &scan, &best, &largest, &largest_empty);
     if (e == ERR_NONE && largest_empty > largest && t->from > 0) {
-        scan.at = 0; /* The index pointed to an emptied batch, so scan the whole segment. */
+        /* Compaction has emptied the batch that the time index points to, so scan the whole
+         * segment. */
+        scan.at = 0;
         e = scan_largest(t, &scan, &best, &largest, &largest_empty);
     }
     if (e == ERR_NONE && largest >= 0) {
@@ -275,7 +277,7 @@ static void lookup_finished(struct task *task)
         if (task->error == ERR_CORRUPT) {
             log_fail(log, task->error, &task->text);
         }
-        err_wrap(&lookup->text, "find an offset by timestamp in %s", log->name);
+        err_wrap(&lookup->text, "cannot find an offset by timestamp in %s", log->name);
         complete_lookup(lookup, task->error);
         return;
     }
@@ -305,7 +307,8 @@ static bool may_improve_result(const struct log_lookup *lookup, const struct seg
  * [start, limit). */
 static int64_t largest_floor(const struct segment *segment, int64_t start, int64_t limit)
 {
-    const struct segment_index *index = &segment->index; /* empty if the segment is flushed */
+    /* The in-memory index is empty once a rolled segment has been flushed. */
+    const struct segment_index *index = &segment->index;
     if (segment->base_offset < start) {
         return start;
     }

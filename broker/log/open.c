@@ -13,7 +13,8 @@ static void apply_load(struct log *log, struct load *load)
         segment->age_unconfirmed = segment->size > 0;
         segment->sealed = i + 1 < load->segment_count;
         if (segment->sealed && segment->size == 0) {
-            /* Segments are searched by end offset, so an empty one must span its gap. */
+            /* Segments are looked up by their end offset, so extend an empty segment to the next
+             * segment's base offset. */
             segment->end_offset = load->segments[i + 1].base_offset;
         }
         log_add_segment(log, segment);
@@ -40,7 +41,8 @@ static void apply_load(struct log *log, struct load *load)
     log->entry->on_disk = log->creation.done;
     log->entry->topic_id = log->topic_id;
     if (log_first_unflushed(log) + 1 < log->segment_count) {
-        write_queue_schedule(log); /* Recovery had no disk space to write an index. */
+        /* Retry writing the indexes of rolled segments, for which recovery had no disk space. */
+        write_queue_schedule(log);
     }
 }
 
@@ -65,7 +67,7 @@ static void load_finished(struct task *task)
         load->opened.text = log->dir->text;
     }
     if (load->opened.error != ERR_NONE) {
-        err_wrap(&load->opened.text, "open log %s", log->name);
+        err_wrap(&load->opened.text, "cannot open log %s", log->name);
         /* A log that failed to open must be recovered again at the next start. */
         log->dir->close.unclean = log->dir->close.unclean || !load->fresh;
         log->state = LOG_BROKEN;
@@ -213,7 +215,9 @@ void log_open_step(struct log *log)
         return;
     }
     log->opening.load = NULL;
-    if (dir->failed) { /* Its checkpoints may still describe a deleted partition. */
+    /* Fail the open, because the offline directory's checkpoints may still hold the offsets of a
+     * deleted partition with this name. */
+    if (dir->failed) {
         load->task.error = dir->error;
         load->task.text = dir->text;
     } else if (cannot_wait) {
@@ -266,7 +270,7 @@ void log_configure(struct log *log, const struct log_config *config)
 {
     log->config = *config;
     if (!config->compacted) {
-        cleaner_cancel(log); /* No more records may be removed. */
+        cleaner_cancel(log); /* cleanup.policy does not include "compact", so stop compacting. */
     }
     if (log->state == LOG_OPEN) {
         group_commit_schedule(log);

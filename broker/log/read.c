@@ -9,18 +9,18 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-/* Limit on the concurrent reads per directory that open their own file. */
+/* The maximum number of concurrent reads per log directory that have to open a segment file. */
 enum { OPENING_MAX = 16 };
 
 struct read_task {
     struct task task;
-    struct list waiting;   /* in file_cache.waiting_reads */
+    struct list waiting;   /* links the read into file_cache.waiting_reads while it is delayed */
     struct log_read *read; /* NULL once the read is cancelled */
     int64_t base_offset;
     struct env_file *file; /* if NULL, the job opens the file */
-    bool opening;          /* counted in file_cache.reads_opening */
+    bool opening;          /* the read has to open its file, and counts toward OPENING_MAX */
     bool opened;
-    bool located; /* the range is already known from the batch position cache */
+    bool located; /* the byte range to read is already known from the batch position cache */
     bool index_on_disk;
     int64_t from; /* file position at which the scan starts */
     int64_t file_size;
@@ -33,7 +33,7 @@ struct read_task {
     bool whole_first;
     bool want_bytes;
     uint32_t copy_max_bytes;
-    /* Results. */
+    /* The byte range that was found, filled in by the worker thread. */
     int64_t at;
     int64_t size;
     int64_t next_offset;
@@ -143,7 +143,7 @@ static void read_run(struct task *task, struct env_fs *fs)
         e = env_fs_read(fs, t->file, t->bytes->data, (size_t)t->size, t->at, &t->bytes->size,
                         &task->text);
         if (e == ERR_NONE && t->bytes->size != (size_t)t->size) {
-            err_set(&task->text, "segment %lld ends inside the requested range",
+            err_set(&task->text, "the file of segment %lld is shorter than expected",
                     (long long)t->base_offset);
             e = ERR_CORRUPT;
         }
@@ -184,7 +184,8 @@ static void start_waiting_read(struct log_dir *dir)
     }
 }
 
-/* Gives the caller the copy or a file reference. Returns false if the file cannot be pinned. */
+/* Stores the result in the caller's log_read, as copied bytes or as a reference to the segment
+ * file. Returns false if the file cannot be kept open for the fetch response. */
 static bool transfer_result(struct read_task *t, struct segment *segment)
 {
     struct log_read *read = t->read;
@@ -226,8 +227,8 @@ static void read_finished(struct task *task)
                  (task->error != ERR_NONE && read->offset < log->start);
     read->awaits_truncation = log_read_hit_truncation(log, task->error);
     if (stale || (task->error == ERR_NONE && t->past_end)) {
-        /* Retry a stale read. If the offset is in a gap at the segment's end, try the next
-         * segment. */
+        /* Retry a read that raced with truncation, compaction or deletion. If the offset is in a
+         * gap at the end of this segment, continue with the next segment. */
         if (dispatch(log, read, stale ? -1 : t->base_offset + 1)) {
             complete_read(read, read->error);
         }
@@ -238,7 +239,7 @@ static void read_finished(struct task *task)
     }
     if (task->error != ERR_NONE) {
         read->text = task->text;
-        err_wrap(&read->text, "read %s at offset %lld", log->name, (long long)read->offset);
+        err_wrap(&read->text, "cannot read %s at offset %lld", log->name, (long long)read->offset);
         complete_read(read, task->error);
         return;
     }
@@ -282,7 +283,8 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
     return task;
 }
 
-/* Submits the job, or delays it for a truncation, a swap or the limit on opening files. */
+/* Submits the read job. The job is delayed during a truncation, while compaction replaces the
+ * segment, or while too many other reads are opening files. */
 static void submit_read(struct log *log, struct read_task *task, const struct segment *segment)
 {
     struct log_dir *dir = log->dir;
@@ -302,7 +304,8 @@ static void submit_read(struct log *log, struct read_task *task, const struct se
     task_submit(&task->task, log->jobs.read_queue);
 }
 
-/* Finds the range in the batch position cache. Returns false if the offset is not cached. */
+/* Finds the byte range to read in the batch position cache. Returns false if the requested offset
+ * is not cached. */
 static bool locate_in_cache(const struct log *log, struct log_read *read, int64_t limit,
                             int64_t *segment_base)
 {
@@ -330,7 +333,8 @@ static bool locate_in_cache(const struct log *log, struct log_read *read, int64_
     return true;
 }
 
-/* Returns true if the result must be a copy instead of a file range. */
+/* Returns true if the batches must be copied into memory instead of being sent from the file with
+ * sendfile. */
 static bool must_copy(struct log *log, const struct log_read *read, const struct segment *segment)
 {
     if (read->want_bytes || read->must_copy) {
@@ -371,8 +375,8 @@ static bool read_segment(struct log *log, struct log_read *read, struct segment 
     return completed;
 }
 
-/* Returns false if the segment's first write is still to come. Comparing its base offset with the
- * limit is not enough, because the segment may start with an offset gap. */
+/* Returns false if segment `i` is still waiting for its first write. A base offset below the log
+ * end offset does not prove that it has data, because the segment may start with an offset gap. */
 static bool is_readable(const struct log *log, size_t i)
 {
     const struct segment *segment = log->segments[i];
@@ -390,8 +394,9 @@ static bool dispatch(struct log *log, struct log_read *read, int64_t from_base)
     read->at = 0;
     read->next_offset = read->offset;
     read->more_segments = false;
-    /* The lowered limit also applies to retries. Otherwise, moving on to the next segment could
-     * skip records that were appended to this one during the search. */
+    /* Cap the read at the current log end offset, and keep that cap for retries. Otherwise a read
+     * that moves on to the next segment could skip records that were appended to the previous one
+     * meanwhile. */
     if (read->limit_offset > log->written) {
         read->limit_offset = log->written;
     }

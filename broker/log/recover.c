@@ -94,7 +94,9 @@ static enum err load_index(struct load *load, struct env_fs *fs, int64_t base, i
         e = index_decode(index, &offsets, &times, base, size, &load->task.text);
     }
     if (e == ERR_NONE && size > 0 && index->time_count == 0) {
-        e = ERR_NOT_FOUND; /* Closing a segment with timestamps always adds a time index entry. */
+        /* Have the index rebuilt: a cleanly closed segment whose records have timestamps always has
+         * a time index entry. */
+        e = ERR_NOT_FOUND;
     }
     bytes_free(&offsets);
     bytes_free(&times);
@@ -428,7 +430,8 @@ static enum err load_active_index(struct load *load, struct env_fs *fs)
     }
     last->flushed = false;
     enum err e = load_index(load, fs, last->base_offset, last->size, &last->index);
-    /* load_index reports an empty time index as missing, but it is valid without timestamps. */
+    /* load_index reports an empty time index as missing, but an empty one is valid if the segment's
+     * records have no timestamps. */
     return e == ERR_NOT_FOUND && last->max_timestamp < 0 ? ERR_NONE : e;
 }
 
@@ -455,7 +458,8 @@ static enum err restart_at_log_start(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* Checks that the log reaches its checkpointed offsets, unless they are below the log start. */
+/* Returns ERR_CORRUPT if the log ends below its checkpointed recovery point or high watermark,
+ * unless the missing records are below the log start offset. */
 static enum err check_end(struct load *load)
 {
     bool has_all = load->opened.end_offset >= checkpointed_end(load);
@@ -661,7 +665,8 @@ enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
         if (strcmp(segment_suffixes[i], ".snapshot") == 0 ||
             (keep_txns && strcmp(segment_suffixes[i], ".txnindex") == 0)) {
-            continue; /* These files stay valid without the segment. */
+            /* The producer snapshot, and a .txnindex that compaction rewrote, are still needed. */
+            continue;
         }
         e = segment_remove_file(fs, load->task.path, base_offset, segment_suffixes[i],
                                 &load->task.text);

@@ -51,7 +51,8 @@ static void drop_run(struct task *task, struct env_fs *fs)
     struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
     enum err e = ERR_NONE;
     if (t->active_base >= 0) {
-        /* If no other segment remains, this file's name preserves the log end offset. */
+        /* Create the empty active segment before deleting all the others, so that its file name
+         * preserves the log end offset. */
         struct env_file *file = NULL;
         e = segment_open_file(fs, t->task.path, t->active_base, ".log",
                               ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &task->text);
@@ -85,7 +86,7 @@ static void drop_finished(struct task *task)
         return;
     }
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "delete segments of %s", log->name);
+        err_wrap(&task->text, "cannot delete segments of %s", log->name);
         log_fail(log, task->error, &task->text);
         return;
     }
@@ -102,7 +103,8 @@ static void drop_finished(struct task *task)
         memmove(log->segments, log->segments + 1, log->segment_count * sizeof *log->segments);
     }
     txns_keep(&log->producers.aborted, log->segments[0]->base_offset, INT64_MAX);
-    /* The write queue may have replaced the empty segment while the job ran. */
+    /* Record that the job created the empty active segment's file, unless an append has replaced
+     * that segment meanwhile. */
     if (log->segments[0]->base_offset == t->active_base) {
         log->segments[0]->exists = true;
     }
@@ -165,7 +167,9 @@ static void delete_below_start(struct log *log)
 {
     if (below_start(log, 0)) {
         log->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
-        write_queue_schedule(log); /* On a full disk the checkpoint may never complete. */
+        /* Try the deletion now as well, because on a full disk it must not wait for the
+         * checkpoint. */
+        write_queue_schedule(log);
     }
 }
 
@@ -185,9 +189,9 @@ void log_advance_start(struct log *log, int64_t offset)
     delete_below_start(log);
 }
 
-/* Rolls an idle log so that its records can be compacted; Kafka rolls only on append. The age
- * counts from the first timestamp, or from creation if that timestamp is earlier or in the
- * future. */
+/* Rolls the active segment of an idle log after segment.ms, so that its records can be compacted;
+ * Kafka rolls only on append. The segment's age counts from its first record timestamp, or from its
+ * creation time if that timestamp is older or in the future. */
 static void roll_by_age(struct log *log)
 {
     const struct segment *active = log_active_segment(log);

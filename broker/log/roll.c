@@ -60,7 +60,8 @@ static void roll_finished(struct task *task)
     ASSERT(segment->base_offset == t->base_offset && segment->busy);
     segment->busy = false;
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "close segment %lld of %s", (long long)t->base_offset, log->name);
+        err_wrap(&task->text, "cannot flush rolled segment %lld of %s", (long long)t->base_offset,
+                 log->name);
         if (task->error == ERR_NO_SPACE) {
             segment->snapshot = t->snapshot;
             t->snapshot = (struct bytes){0};
@@ -81,7 +82,8 @@ static void roll_finished(struct task *task)
     index_free(&segment->index);
     struct env_file *file = segment->file != NULL ? env_file_ref(segment->file) : NULL;
     if (file != NULL) {
-        file_cache_put(log, segment, file); /* The cache may now close the file. */
+        /* The segment is synced, so the file cache may now close its file. */
+        file_cache_put(log, segment, file);
     }
     if (!log->failed && at < log_first_unflushed(log) && segment->end_offset > log->durable &&
         segment->end_offset <= log->written) {

@@ -6,32 +6,36 @@
 
 struct segment {
     int64_t base_offset;
-    int64_t end_offset;    /* includes queued batches; equals base_offset if empty */
+    int64_t end_offset;    /* next offset, including batches that are queued for writing */
     int64_t size;          /* in bytes, including queued batches */
     int64_t written;       /* bytes that are already in the file */
     int64_t max_timestamp; /* -1 if the segment is empty */
     int64_t max_timestamp_offset;
-    int64_t first_timestamp;     /* of the first batch, for segment.ms; -1 if empty */
-    int64_t created_ms;          /* Unix time */
-    int64_t modified_ms;         /* Unix time; used if the records have no timestamps */
-    int64_t confirmed_timestamp; /* found by timestamp_check.c; 0 if not checked */
-    int64_t jitter_ms;           /* subtracted from segment.ms */
-    int32_t unindexed_bytes;     /* bytes appended since the last index entry */
-    bool age_unconfirmed;        /* max_timestamp was loaded from disk and may be too low */
-    bool exists;                 /* the .log file has been created */
-    bool dirty;                  /* written since the last sync began */
-    bool name_dirty;             /* the new file's directory entry needs a sync */
-    bool sealed;                 /* the segment was rolled and accepts no more batches */
-    bool flushed;                /* sealed and synced, with indexes only on disk */
-    bool busy;                   /* a roll, deletion or compaction job is using it */
-    bool idle;                   /* the file was unused since the last idle check */
+    int64_t first_timestamp; /* timestamp of the first batch, for segment.ms; -1 if empty */
+    int64_t created_ms;      /* Unix time */
+    /* Unix time of the last write. Retention uses it if the records have no timestamps. */
+    int64_t modified_ms;
+    /* The largest timestamp as verified before time-based deletion, or 0 if not verified. */
+    int64_t confirmed_timestamp;
+    int64_t jitter_ms;       /* random share of segment.jitter.ms, subtracted from segment.ms */
+    int32_t unindexed_bytes; /* bytes appended since the last index entry */
+    /* max_timestamp was loaded from disk and may be too low, so retention must verify it. */
+    bool age_unconfirmed;
+    bool exists;     /* the .log file has been created */
+    bool dirty;      /* written since the last sync began */
+    bool name_dirty; /* the new file's directory entry needs a sync */
+    bool sealed;     /* the segment was rolled and accepts no more batches */
+    bool flushed;    /* the segment is rolled and synced; its indexes are only on disk */
+    bool busy;       /* a roll, deletion or compaction job is using it */
+    bool idle;       /* the file is closed if it stays unused until the next idle check */
     struct segment_index index;
-    struct bytes snapshot; /* producer snapshot for the roll job; may be empty */
+    struct bytes snapshot; /* producer snapshot to write once the segment is rolled; may be empty */
     struct env_file *file; /* NULL while the file is closed */
-    struct list lru;       /* in file_cache.idle */
-    struct log_dir *dir;   /* the directory whose cache holds `file` */
-    struct list pin_node;  /* in file_cache.pinned */
-    struct log *log;       /* the segment's log; set while the file is pinned */
+    struct list lru;       /* links the segment into the file cache's LRU list of evictable files */
+    struct log_dir *dir;   /* the log directory whose open file cache holds `file` */
+    /* Links the segment into file_cache.pinned while a fetch response may be sending its file. */
+    struct list pin_node;
+    struct log *log; /* the segment's log; set only while its file is pinned for a fetch */
 };
 
 struct segment *segment_new(int64_t base_offset, int64_t created_ms);

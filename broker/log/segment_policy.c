@@ -33,7 +33,8 @@ bool policy_should_roll(const struct log_config *config, const struct segment *a
     return waited > policy_roll_after_ms(config, active);
 }
 
-/* Returns the next segment's base offset, because a compacted segment may end with a gap. */
+/* Returns the offset at which segment `i` ends. This is the next segment's base offset if there is
+ * one, because a compacted segment may end with an offset gap. */
 static int64_t end_of(const struct log_view *log, size_t i)
 {
     return i + 1 < log->segment_count ? log->segments[i + 1]->base_offset

@@ -6,7 +6,8 @@
 #include "broker/log/log.h"
 #include "broker/log/segment.h"
 
-/* The part of a log that the policies read. It is valid until the log next changes. */
+/* A read-only view of a log's segments and config, for retention and compaction decisions. It is
+ * valid until the log next changes. */
 struct log_view {
     const struct log_config *config;
     struct segment *const *segments;
@@ -28,8 +29,9 @@ int64_t policy_roll_after_ms(const struct log_config *config, const struct segme
 /* Returns true if `batch` must go into a new segment (Kafka's LogSegment.shouldRoll). */
 bool policy_should_roll(const struct log_config *config, const struct segment *active,
                         const struct batch *batch, int64_t now_ms);
-/* Returns the log start offset that retention.ms allows. Sets *unconfirmed if it stopped at an
- * expired segment whose age must be confirmed first. */
+/* Returns the new log start offset after applying retention.ms. If a segment looks expired but its
+ * largest timestamp has not been verified yet, stops there and stores that segment in
+ * *unconfirmed. */
 int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
                              const struct segment **unconfirmed);
 /* Returns the log start offset that retention.bytes allows. */

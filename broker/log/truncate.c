@@ -23,13 +23,13 @@ struct truncate_task {
     size_t base_count;
     size_t base_capacity;
     bool keep;       /* a segment starts below the truncation offset and remains */
-    int64_t written; /* that segment's valid bytes; a partial write may follow them */
+    int64_t written; /* valid bytes in the last remaining segment; a partial write may follow */
     bool rebuild_producers;
     int64_t start_offset;
     int64_t *kept_bases; /* base offsets of the remaining segments */
     size_t kept_count;
     size_t kept_capacity;
-    /* Results. */
+    /* The state of the log after the truncation, filled in by the worker thread. */
     struct segment_summary summary;
     bool exists;
     struct env_file *file;
@@ -62,10 +62,14 @@ static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, int64
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
         if (strcmp(segment_suffixes[i], ".snapshot") == 0) {
-            continue; /* remove_snapshots handles these, and keeps one at the truncation offset. */
+            /* remove_snapshots deletes the producer snapshots, except one at the truncation
+             * offset. */
+            continue;
         }
         if (strcmp(segment_suffixes[i], ".log") == 0 && base_offset == t->summary.base_offset) {
-            continue; /* This file is emptied instead, since its name records the log end offset. */
+            /* Keep this .log file and empty it later, because its name records the log end
+             * offset. */
+            continue;
         }
         e = segment_remove_file(fs, t->task.path, base_offset, segment_suffixes[i], &t->task.text);
     }
@@ -169,8 +173,8 @@ static void truncate_run(struct task *task, struct env_fs *fs)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     enum err e = ERR_NONE;
-    /* Remove snapshots first: one that outlived its batches would make retries look like
-     * duplicates. */
+    /* Remove the producer snapshots before the segments. If a crash left a snapshot that lists
+     * truncated batches, their retries would be dropped as duplicates. */
     e = remove_snapshots(t, fs);
     for (size_t i = t->base_count; e == ERR_NONE && i > 0; i--) {
         e = remove_segment(t, fs, t->bases[i - 1]);
@@ -220,7 +224,7 @@ static void truncate_finished(struct task *task)
     log->writer.busy = false;
     log->layout++;
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "truncate %s to %lld", log->name, (long long)t->offset);
+        err_wrap(&task->text, "cannot truncate %s to offset %lld", log->name, (long long)t->offset);
         if (task->error == ERR_NO_SPACE && log->state == LOG_CLOSING) {
             log_fail_alone(log, task->error, &task->text);
             return;
@@ -366,7 +370,8 @@ static int64_t min_end_after_truncation(const struct log *log, int64_t offset)
     while (i > 0 && log->segments[i - 1]->base_offset >= offset) {
         i--;
     }
-    /* If no segment remains, there is no file until the truncation creates one. */
+    /* If the truncation removes every segment, a crash could leave no segment file, so the bound is
+     * 0. */
     return i > 0 ? log->segments[i - 1]->base_offset : 0;
 }
 
@@ -398,7 +403,8 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
     cleaner_cancel(log);
     if (log->entry->first_dirty_offset > offset || (fully && log->entry->first_dirty_offset >= 0)) {
-        /* 0 rather than -1, because compaction gaps remain until the files are removed. */
+        /* A full truncation resets the first dirty offset to 0, not to -1 (never compacted),
+         * because recovery must accept offset gaps until the old segments are removed. */
         log->entry->first_dirty_offset = fully ? 0 : offset;
         dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
@@ -414,7 +420,8 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
         log->truncation.state = fully ? TRUNCATION_FULL : TRUNCATION_TO_OFFSET;
     }
     const struct dir_entry *entry = log->entry;
-    /* The latest checkpoint may still be in flight, so check both its values and those on disk. */
+    /* A checkpointed recovery point or high watermark above the new log end must be lowered before
+     * the files are truncated. Check both the values on disk and those still being written. */
     if (fully || entry->submitted_recovery_point > log->truncation.file_end_offset ||
         entry->submitted_high_watermark > log->truncation.file_end_offset ||
         entry->checkpointed_recovery_point > log->truncation.file_end_offset ||

@@ -14,7 +14,7 @@
 
 /* The part of a write job that goes to one segment. */
 struct write_run {
-    struct segment *segment; /* event loop only */
+    struct segment *segment; /* must not be accessed from the worker thread */
     char *path;              /* set if the job must open the file */
     struct env_file *file;
     bool create;
@@ -72,8 +72,9 @@ void write_queue_roll(struct log *log, int64_t base_offset)
         ASSERT(base_offset >= active->end_offset);
         segment_finish_time_index(active);
         active->sealed = true;
-        /* Take a snapshot only if the producer state ends exactly here. If it included later
-         * batches and a crash lost them, their retries would be dropped as duplicates. */
+        /* Take a producer snapshot only if the producer state ends exactly at the end of this
+         * segment. If the snapshot included later batches and a crash lost them, their retries
+         * would be dropped as duplicates. */
         if (log->producers_loaded && list_empty(&log->truncation.deferred)) {
             producers_snapshot(&log->producers, &active->snapshot);
         }
@@ -103,7 +104,8 @@ static void roll_over_wide_gap(struct log *log, const struct batch *batch)
     }
     if (active->exists) {
         active->sealed = true;
-        /* Segments are searched by end offset, so an empty one must span its gap. */
+        /* Segments are looked up by their end offset, so extend the empty segment to the next
+         * segment's base offset. */
         active->end_offset = batch->base_offset;
     } else {
         segment_free(active);
@@ -159,7 +161,8 @@ void write_queue_add_deferred(struct log *log)
 {
     ASSERT(!log_is_truncating(log));
     while (!list_empty(&log->truncation.deferred)) {
-        /* The marker keeps the list non-empty, so that a roll takes no producer snapshot. */
+        /* A placeholder node keeps the deferred list non-empty. This stops a segment roll from
+         * taking a producer snapshot, which would already include this unwritten batch. */
         struct pending_batch *pending =
             CONTAINER_OF(log->truncation.deferred.next, struct pending_batch, node);
         struct list marker;
@@ -255,7 +258,7 @@ static void write_finished(struct task *task)
         return; /* The log is already offline and its queue is empty. */
     }
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "append to %s", log->name);
+        err_wrap(&task->text, "cannot append to %s", log->name);
         if (task->error == ERR_NO_SPACE && log->state != LOG_CLOSING) {
             requeue_for_space(log, t);
             return;
@@ -356,7 +359,7 @@ void write_queue_run(struct env_post *post)
     bool has_work = !list_empty(&log->writer.batches) || log_is_truncating(log);
     if (has_work && log->dir->space.full && log->state == LOG_CLOSING) {
         struct err_text text;
-        err_set(&text, "close log %s: log directory %s is full", log->name, log->dir->path);
+        err_set(&text, "cannot close log %s: log directory %s is full", log->name, log->dir->path);
         log_fail_alone(log, ERR_NO_SPACE, &text);
         env_post(log->env, &log->closing.post);
         return;

@@ -132,7 +132,7 @@ static void on_failed(void *ctx, struct log *log, enum err error, const struct e
     ASSERT(log_failed(log) && error != ERR_NONE && text->text[0] != '\0');
 }
 
-/* Returns false if the node crashed. */
+/* Opens the log directory and the log. Returns false if the simulated node crashed meanwhile. */
 static bool open_log(struct fixture *fx)
 {
     static const struct log_events events = {
@@ -285,7 +285,8 @@ static uint32_t checksum_segments(const struct fixture *fx)
     return sum;
 }
 
-/* Reads the whole log. If recovery skipped some data (`trusted`), a read may report corruption. */
+/* Reads and verifies the whole log. `trusted` means that recovery may have skipped the CRC check of
+ * some segments, so a read is allowed to report corruption. */
 static void read_all(struct fixture *fx, bool trusted)
 {
     int64_t at = log_start(fx->log);

@@ -1,4 +1,4 @@
-"""A setting is marked IMPLEMENTED if and only if some code reads it."""
+"""Checks that a broker setting is marked IMPLEMENTED in the settings tables if and only if some code reads it."""
 
 import re
 
@@ -10,7 +10,8 @@ NOT_READERS = (MODULE + "settings_", MODULE + "validate.c")
 ROW = re.compile(r"^    (?:TEXT|CHOICE|NUMBER|REAL)\(\"([a-zA-Z0-9._]+)\"")
 STRING_LITERAL = re.compile(r'"(?:[^"\\]|\\.)*"')
 KEY = re.compile(r'"([a-zA-Z0-9._]+)"')
-ASSIGNMENT = re.compile(r'\{"[a-zA-Z0-9._]+", "')  # A {"key", "value"} pair sets a setting and does not read it.
+# Matches a {"key", "value"} pair, which assigns a setting and so does not count as reading it.
+ASSIGNMENT = re.compile(r'\{"[a-zA-Z0-9._]+", "')
 PAIR = re.compile(r'\{"([a-zA-Z0-9._]+)",\s*\{((?:\s*\{"[^"]+",[^}]*\},?)+)\}')
 
 

@@ -46,9 +46,9 @@ def check_lines(tree):
                 yield Finding("marker", path, number, f"'{MARKER.search(line).group(1)}'",
                               "finish the work, or open an issue")
             if is_c and "\t" in line:
-                yield Finding("tab", path, number, "a tab", "indent with 4 spaces")
+                yield Finding("tab", path, number, "the line contains a tab", "indent with 4 spaces")
             if is_c and len(line) > COLUMNS:
-                yield Finding("columns", path, number, f"{len(line)} columns",
+                yield Finding("columns", path, number, f"the line has {len(line)} columns",
                               f"break the line at {COLUMNS}")
 
 
@@ -57,7 +57,7 @@ def check_file_length(tree):
         if path.endswith((".c", ".h", ".py", ".sh")):
             count = tree.text(path).count("\n")
             if count > FILE_LINES:
-                yield Finding("file-length", path, count, f"{count} lines",
+                yield Finding("file-length", path, count, f"the file has {count} lines",
                               "consider a split if it has more than one responsibility")
 
 
@@ -91,7 +91,7 @@ def check_function_length(tree):
         for name, first, count in functions(tree, path):
             if count > FUNCTION_LINES:
                 yield Finding("function-length", path, first, f"{name} has {count} lines",
-                              f"split it ({FUNCTION_LINES} at most)", name)
+                              f"split it into functions of at most {FUNCTION_LINES} lines", name)
 
 
 def check_extern(tree):

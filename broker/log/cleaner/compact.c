@@ -59,16 +59,17 @@ static bool is_compactable(const struct batch *batch)
     return (batch->attributes & (BATCH_CONTROL | BATCH_TRANSACTIONAL)) == 0;
 }
 
-/* max.decompressed.message.bytes does not apply: values are streamed, and a batch that was skipped
- * under one limit would be missing from the key map when a higher limit made it readable. */
+/* Starts iterating over a batch's records and keys. max.decompressed.message.bytes is not enforced
+ * here: values are streamed, and a batch that was skipped for its size would be missing from the
+ * offset map if the limit were raised later. */
 static void begin_records(struct record_iterator *walk, const struct scanned_batch *found)
 {
     record_iterator_stream(walk, found->bytes, &found->batch,
                            (struct record_stream_options){.keys = true});
 }
 
-/* Batches that were stored before produce validated records may be malformed. Their keys must not
- * replace records that consumers can read. */
+/* Returns true if every record of the batch can be parsed. Older broker versions stored batches
+ * without validating them, and the keys of a malformed batch must not supersede valid records. */
 static bool is_readable(const struct scanned_batch *found)
 {
     struct record_iterator walk;
@@ -80,8 +81,8 @@ static bool is_readable(const struct scanned_batch *found)
     return walk.in.error == ERR_NONE;
 }
 
-/* Calls `each` for the batches of the current source segment until the budget is spent or `each`
- * returns an error. Sets *ended at the end of the segment. */
+/* Calls `each` for the batches of the segment being compacted, until this step has read and written
+ * `budget_bytes` or `each` returns an error. Sets *ended at the end of the segment. */
 static enum err read_batches(struct compaction *c, struct env_fs *fs, int64_t budget_bytes,
                              enum err (*each)(struct compaction *c, struct env_fs *fs,
                                               const struct scanned_batch *found,
@@ -135,8 +136,9 @@ static enum err map_batch(struct compaction *c, struct env_fs *fs,
     bool first = found->batch.base_offset <= c->dirty_offset;
     while (e == ERR_NONE && record_iterator_next(&walk, &record)) {
         if (first && c->map.used == c->map.max_entries) {
-            c->map.max_entries *=
-                2; /* The first batch must fit, or compaction would never progress. */
+            /* Grow the offset map past its limit. It must hold all keys of the first dirty
+             * batch, or compaction would never make progress. */
+            c->map.max_entries *= 2;
         }
         if (record.key.size >= 0 &&
             !offset_map_put(&c->map, record.key.data, (size_t)record.key.size, record.offset)) {
@@ -325,8 +327,8 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
     return c->pending.size >= WRITE_BYTES ? write_pending(c, fs, text) : ERR_NONE;
 }
 
-/* Selects the next run of segments that fits into one. Returns false if none starts below
- * map_end. */
+/* Selects the next group of consecutive segments that can be merged into one segment. Returns false
+ * if no segment is left in the offset range that the offset map covers. */
 static bool begin_group(struct compaction *c)
 {
     int64_t max_bytes = c->segment_bytes < GROUP_BYTES_MAX ? c->segment_bytes : GROUP_BYTES_MAX;
@@ -396,8 +398,8 @@ static enum err write_index(struct compaction *c, struct env_fs *fs, const struc
     return e;
 }
 
-/* Writes the transaction index of the whole group under its final name. Until the swap, some
- * transactions are listed in two files, which is harmless. */
+/* Writes the .txnindex of the merged segment directly under its final name. Until the old segments
+ * are removed, some aborted transactions are listed in two files, which is harmless. */
 static enum err write_txns(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     struct txns all = {0};
@@ -461,7 +463,8 @@ static enum err rename_one(struct compaction *c, struct env_fs *fs, int64_t base
     return e;
 }
 
-/* Changes the extra suffix of the index files, and lastly of the .log file. */
+/* Renames a segment's files by replacing the suffix `from_end` with `to_end`, for example .cleaned
+ * with .swap. The .log file is renamed last. */
 static enum err rename_all(struct compaction *c, struct env_fs *fs, int64_t base_offset,
                            const char *from_end, const char *to_end, struct err_text *text)
 {
@@ -469,7 +472,9 @@ static enum err rename_all(struct compaction *c, struct env_fs *fs, int64_t base
     for (size_t i = 0; e == ERR_NONE && i < sizeof swap_suffixes / sizeof swap_suffixes[0]; i++) {
         e = rename_one(c, fs, base_offset, swap_suffixes[i], from_end, to_end, text);
         if (e == ERR_NOT_FOUND && (i < 2 || c->swap_retried)) {
-            e = ERR_NONE; /* Missing indexes are rebuilt, and a retry finds some files renamed. */
+            /* A missing file is not an error here: a missing index is rebuilt later, and a retried
+             * swap has already renamed some of the files. */
+            e = ERR_NONE;
         }
     }
     return e;
@@ -512,8 +517,8 @@ static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_te
         e = drop_source(c, fs, c->sources[i].base_offset, has_later_snapshot, text);
     }
     if (e == ERR_NONE && c->group_end - c->group > 1) {
-        /* Sync the removals first. Without a journal, the rename could reach the disk before them
-         * and leave overlapping segments. */
+        /* Make the removal of the old segments durable before renaming the .swap file. On a file
+         * system without a journal, a crash could otherwise leave overlapping segments. */
         e = env_fs_sync_dir(fs, c->path, text);
     }
     if (e == ERR_NONE) {

@@ -28,10 +28,10 @@ enum compaction_phase {
 
 /* One compaction pass over a log. A worker owns it during a step, and the event loop in between. */
 struct compaction {
-    /* Inputs. */
+    /* Inputs, copied from the log and its config when the compaction starts. */
     char *path;
     int64_t dirty_offset;
-    int64_t now_ms; /* Unix time */
+    int64_t now_ms; /* Unix time at which the compaction started */
     int64_t delete_retention_ms;
     int64_t segment_bytes;
     int32_t segment_index_bytes;
@@ -42,34 +42,39 @@ struct compaction {
     struct compaction_producer *producers; /* sorted by producer ID */
     size_t producer_count;
     struct bytes txns; /* the log's aborted transactions, in .txnindex format */
-    /* Progress. */
+    /* The progress of the compaction, carried from one step to the next. */
     enum compaction_phase phase;
     struct offset_map map;
-    int64_t map_end; /* the map covers the dirty offsets below this one */
+    int64_t map_end; /* the offset map covers the dirty records below this offset */
     size_t at;       /* index of the source segment being read */
-    size_t group;    /* sources [group, group_end) are being merged */
+    /* The segments sources[group] to sources[group_end - 1] are being merged into one. */
+    size_t group;
     size_t group_end;
-    int64_t position;        /* file position in the current source segment */
-    bool passed_transaction; /* a transactional batch was seen, so tombstones are kept */
+    int64_t position; /* file position in the current source segment */
+    /* True once a transactional batch has been copied. Later tombstones are then kept, because
+     * compaction never removes the transactional records that they delete. */
+    bool passed_transaction;
     struct env_file *from;
     struct env_file *to;
-    struct bytes pending; /* output that is not written yet */
+    struct bytes pending; /* retained batches not yet written to the .cleaned file */
     int64_t to_size;
     struct segment_summary summary; /* describes the output segment */
     bool swap_committed;            /* the .swap file exists, so the swap must be completed */
     bool swap_retried;              /* the swap ran out of disk space and is being retried */
-    /* Statistics. */
+    /* Counters for I/O throttling and for the log message at the end of the compaction. */
     int64_t step_bytes; /* bytes read and written by the last step */
     int64_t read_bytes;
     int64_t written_bytes;
     int64_t kept_records;
     int64_t dropped_records;
-    int64_t skipped_batches; /* copied unchanged because they cannot be parsed or rewritten */
+    /* batches copied unchanged because they cannot be parsed or rewritten */
+    int64_t skipped_batches;
 };
 
 void compaction_free(struct compaction *c);
-/* Runs until about `budget_bytes` are read and written, or the phase ends. Before the
- * COMPACTION_SWAP step, the caller must check that the group's segments can still be replaced. */
+/* Runs one step of the compaction, which ends after about `budget_bytes` of I/O or at the end of
+ * the current phase. Before the COMPACTION_SWAP step, the caller must check that the segments being
+ * replaced have not changed. */
 enum err compaction_step(struct compaction *c, struct env_fs *fs, int64_t budget_bytes,
                          struct err_text *text);
 /* Removes the .cleaned files of a cancelled compaction. Worker threads only. */

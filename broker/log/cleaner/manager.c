@@ -86,7 +86,8 @@ static void resume_reads(struct env_post *post)
 
 struct compaction_task {
     struct task task;
-    struct compaction *clean; /* owned by the log during a step, and by the task during cleanup */
+    /* The log owns the compaction state, except in the task that removes its temporary files. */
+    struct compaction *clean;
 };
 
 static void submit_step(struct log *log);
@@ -111,7 +112,8 @@ static void remove_run(struct task *task, struct env_fs *fs)
 
 static void remove_finished(struct task *task)
 {
-    (void)task; /* The next open removes any files that remain. */
+    /* Errors are ignored: leftover .cleaned files are removed when the log is next opened. */
+    (void)task;
 }
 
 static void remove_release(struct task *task)
@@ -131,7 +133,8 @@ static void end_compaction(struct log *log)
         return;
     }
     struct compaction_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
-    offset_map_free(&c->map); /* Free the map now, so that two never exist at once. */
+    /* Free the large offset map now, before the next compaction allocates its own. */
+    offset_map_free(&c->map);
     task->clean = c;
     task_submit(&task->task, dir->cleaner.queue);
 }
@@ -220,7 +223,8 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
     submit_step(log);
 }
 
-/* Returns true if the group's segments are unchanged and not in use by another job. */
+/* Returns true if the segments that the compaction is about to replace are unchanged and not in use
+ * by another job. Sets *first to the index of the first of them. */
 static bool group_is_unchanged(const struct log *log, const struct compaction *c, size_t *first)
 {
     *first = log_segment_index(log, c->sources[c->group].base_offset);
@@ -238,12 +242,13 @@ static bool group_is_unchanged(const struct log *log, const struct compaction *c
     return true;
 }
 
-/* Reserves the group's segments for the swap, and invalidates cached positions and running
- * reads. */
+/* Prepares to swap in a compacted segment: marks the old segments as busy, and invalidates their
+ * cached batch positions and any reads in flight. */
 static void begin_swap(struct log *log, size_t first)
 {
     const struct compaction *c = log->cleaning.compaction;
-    /* Record that the log may have offset gaps, in case this pass does not finish. */
+    /* An entry in cleaner-offset-checkpoint tells recovery that the log may have offset gaps. Add
+     * the entry now, in case this compaction does not finish. */
     if (log->entry->first_dirty_offset < 0) {
         log->entry->first_dirty_offset = c->dirty_offset;
         dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
@@ -257,7 +262,7 @@ static void begin_swap(struct log *log, size_t first)
     log->cleaning.state = CLEANING_SWAP_PAUSED;
 }
 
-/* Releases the group's segments after a failed swap. */
+/* Clears the busy flag of the old segments after the swap to a compacted segment has failed. */
 static void abort_swap(struct log *log)
 {
     const struct compaction *c = log->cleaning.compaction;
@@ -319,7 +324,8 @@ static void finish_compaction(struct log *log)
     }
     log->entry->first_dirty_offset = c->map_end;
     dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
-    /* Other logs may be due, so skip the backoff, unless this pass would only be repeated. */
+    /* Look for the next log to compact without waiting for log.cleaner.backoff.ms, unless this
+     * compaction made no progress and would just be repeated. */
     if (c->map_end > c->dirty_offset && env_timer_armed(&log->dir->cleaner.timer)) {
         env_timer_after(log->env, &log->dir->cleaner.timer, MIN_BACKOFF_MS);
     }
@@ -343,7 +349,7 @@ static void schedule_step(struct log *log)
 static void step_failed(struct log *log, struct task *task)
 {
     struct log_dir *dir = log->dir;
-    err_wrap(&task->text, "compact %s", log->name);
+    err_wrap(&task->text, "cannot compact %s", log->name);
     if (task->error == ERR_NO_SPACE && log_is_swapping(log) &&
         log->cleaning.compaction->swap_committed) {
         env_timer_after(dir->env, &dir->cleaner.step_timer, SWAP_RETRY_MS);
@@ -418,15 +424,17 @@ static void step_due(struct env_timer *timer)
     submit_step(dir->cleaner.log);
 }
 
-/* The backoff has a lower limit, because each check iterates over all logs. */
+/* Returns log.cleaner.backoff.ms, but at least MIN_BACKOFF_MS, because each search for a log to
+ * compact iterates over all logs. */
 static int64_t pause_ms(const struct log_dir *dir)
 {
     return dir->cleaner.config.backoff_ms > MIN_BACKOFF_MS ? dir->cleaner.config.backoff_ms
                                                            : MIN_BACKOFF_MS;
 }
 
-/* Returns the dirtiest log that is due, or NULL. Segments count up to the recovery point on disk if
- * `checkpointed`, otherwise up to the one that a checkpoint would record now. */
+/* Returns the dirtiest log that is due for compaction, or NULL. Only segments below the recovery
+ * point are considered: the value in the checkpoint file if `checkpointed` is true, and otherwise
+ * the current in-memory value. */
 static struct log *select_log(struct log_dir *dir, bool checkpointed,
                               struct cleanable_range *best_range)
 {
@@ -477,7 +485,8 @@ void cleaner_on_checkpoint(struct log_dir *dir)
         return;
     }
     dir->cleaner.checkpoint = 0;
-    /* Segments rolled meanwhile are left for the next pass, or a busy log would never start. */
+    /* Compact only up to the recovery point that was just checkpointed. Waiting for a checkpoint
+     * that covers newer segments too could postpone a busy log's compaction forever. */
     struct cleanable_range d = {0};
     struct log *log = env_timer_armed(&dir->cleaner.timer) ? select_log(dir, true, &d) : NULL;
     if (log != NULL) {

@@ -18,7 +18,7 @@ struct offset_map {
     struct offset_map_slot *slots;
     size_t slot_count; /* a power of two */
     size_t used;
-    size_t max_entries; /* the limit on `used` */
+    size_t max_entries; /* the number of keys at which the map is full */
     uint64_t secret[2];
 };
 

@@ -26,7 +26,8 @@ static int64_t recovery_point_of(const struct log *log)
     if (unflushed + 1 < log->segment_count && log->segments[unflushed]->base_offset < point) {
         point = log->segments[unflushed]->base_offset;
     }
-    /* Recovery does not rebuild leader epochs below this point, so they must be on disk. */
+    /* Do not advance the recovery point past a leader epoch that is not in leader-epoch-checkpoint
+     * yet, because recovery rebuilds only the epochs above the recovery point. */
     if ((log_has_unsaved_epoch(log, point) || log->epoch_file.sync.state == SYNC_RUNNING) &&
         point > log->entry->submitted_recovery_point) {
         point = log->entry->submitted_recovery_point;
@@ -121,7 +122,7 @@ static void checkpoint_finished(struct task *task)
     struct log_dir *dir = task->dir;
     dir->checkpoints.running = false;
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "write checkpoints");
+        err_wrap(&task->text, "cannot write the offset checkpoint files");
         if (task->error == ERR_NO_SPACE) {
             dir->checkpoints.pending_mask |= t->mask;
             disk_space_mark_full(dir, &task->text);

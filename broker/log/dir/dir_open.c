@@ -67,8 +67,9 @@ static enum err sync_parent(struct env_fs *fs, char *path, struct err_text *text
     return e;
 }
 
-/* The path of a formatted directory is known to be durable. An unformatted one may have been
- * created by a process that was killed before it synced the parent directories. */
+/* Returns true if the directory has a meta.properties file, which implies that its parent
+ * directories were synced. Without the file, an earlier process may have been killed before that
+ * sync. */
 static bool is_formatted(struct env_fs *fs, const char *path)
 {
     struct env_file *file = NULL;
@@ -157,7 +158,8 @@ static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
     return ERR_NONE;
 }
 
-/* The write failure marker stays until a clean shutdown, when all data is known to be on disk. */
+/* Checks for .barnabas-write-failed, which records an I/O error in an earlier run. The file is kept
+ * until a clean shutdown, when all data is known to be on disk. */
 static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->task.path, DIR_WRITE_FAILED_FILE);
@@ -165,7 +167,8 @@ static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-/* The durability marker is not removed, as it applies only to the broker epoch that it names. */
+/* Reads .barnabas-synced, which names a broker epoch in which every record was synced before it was
+ * acknowledged. The file can stay, because it does not apply to later epochs. */
 static enum err read_durability_marker(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->task.path, DIR_SYNCED_FILE);
@@ -190,7 +193,8 @@ static enum err read_clean_marker(struct open_task *t, struct env_fs *fs)
     return ERR_NONE;
 }
 
-/* Removes the clean shutdown marker first, which invalidates the segment manifest. */
+/* Removes .kafka_cleanshutdown and then the segment manifest. A crash in between is safe, because
+ * the manifest is ignored without the clean shutdown marker. */
 static enum err remove_clean_marker(struct open_task *t, struct env_fs *fs)
 {
     static const char *const names[] = {DIR_CLEAN_FILE, DIR_MANIFEST_FILE};
@@ -201,7 +205,7 @@ static enum err remove_clean_marker(struct open_task *t, struct env_fs *fs)
     return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
 }
 
-/* Compares in the order that env_fs_list uses. */
+/* Compares partition directories by name, the order in which env_fs_list returns them. */
 static int by_name(const void *a, const void *b)
 {
     return strcmp(((const struct open_entry *)a)->name, ((const struct open_entry *)b)->name);

@@ -12,17 +12,20 @@ enum {
     POLL_INTERVAL_MS = 1000,
     LOG_INTERVAL_MS = 60000,
     RESERVED_BYTES = 16 << 20,
-    LOW_SPACE_FACTOR =
-        4 /* below this multiple of the reserve, every write measures the free space */
+    /* Every write measures the free space once it is below this multiple of the reserved
+     * space. */
+    LOW_SPACE_FACTOR = 4
 };
 
-/* The reserve lets a broker with a full disk still learn of topic deletions and leader changes. */
+/* Space is reserved for the metadata log, so that a broker with a full disk can still receive topic
+ * deletions and leader changes. */
 int64_t log_reserved_bytes(int64_t total_bytes)
 {
     return total_bytes / 16 < RESERVED_BYTES ? total_bytes / 16 : RESERVED_BYTES;
 }
 
-/* The metadata log may use the reserve. So may a closing log, to allow a clean shutdown. */
+/* Two kinds of log may use the reserved disk space and skip the free space check: the metadata log,
+ * and a closing log, which needs it for a clean shutdown. */
 bool disk_space_charge(struct log *log, int64_t bytes)
 {
     struct log_dir *dir = log->dir;
@@ -34,7 +37,8 @@ bool disk_space_charge(struct log *log, int64_t bytes)
          dir->space.free_bytes >= LOW_SPACE_FACTOR * log_reserved_bytes(dir->space.total_bytes))) {
         return false;
     }
-    dir->space.sampled_ms = now; /* Other writes need not repeat this measurement. */
+    /* This write will measure the free space, so concurrent writes need not. */
+    dir->space.sampled_ms = now;
     return true;
 }
 
@@ -50,8 +54,8 @@ static void poll_run(struct task *task, struct env_fs *fs)
     task->error = env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text);
 }
 
-/* The message is rate-limited, because a disk that is out of inodes or quota shows free space and
- * becomes full again every second. */
+/* Logs that the directory is full, at most once a minute. A disk that is out of inodes or quota
+ * still shows free space, so writes resume and fail again every second. */
 static void report_full(struct log_dir *dir, const char *reason)
 {
     int64_t now = env_now_ms(dir->env);
@@ -142,7 +146,9 @@ static void poll_finished(struct task *task)
     if (!dir->space.full || dir->failed || dir->close.state != DIR_CLOSE_NONE) {
         return;
     }
-    if (task->error != ERR_NONE) { /* No writes are running that would detect the failure. */
+    /* The free space query failed. Take the directory offline now, because writes are paused and
+     * would not detect the disk failure. */
+    if (task->error != ERR_NONE) {
         dir_fail(dir, task->error, &task->text);
         return;
     }

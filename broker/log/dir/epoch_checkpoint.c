@@ -1,9 +1,9 @@
-/* Writes leader-epoch-checkpoint files in batches, because a broker can become the leader of
- * thousands of partitions at once.
+/* Writes the leader-epoch-checkpoint files of many logs together, because a broker can become the
+ * leader of thousands of partitions at once.
  *
- * Happy path: a log joins the sync group when its file lacks an epoch that has records. A round
- * writes temporary files, syncs them, renames them and syncs again. Until then, the log's recovery
- * point does not advance. A truncation waits for a running round.
+ * Happy path: a log is queued when its file lacks an epoch that has records. One job writes
+ * temporary files for the queued logs, syncs them, renames them and syncs again. Until then, the
+ * logs' recovery points do not advance. A truncation waits for a running job.
  *
  * Failure modes: a full disk delays the write; any other error takes the directory offline. */
 #include "broker/log/log_internal.h"
@@ -64,12 +64,13 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
 
 static void finish_item(struct log *log, const struct sync_item *item, enum err error)
 {
-    /* After a concurrent truncation the file may be stale. Write it again, or the recovery point
-     * would not advance until the next epoch. */
+    /* If the log was truncated during the write, leader-epoch-checkpoint may be stale. It must then
+     * be written again, or the recovery point could not advance until the next leader epoch. */
     bool up_to_date = error == ERR_NONE && item->generation == log->generation;
     if (up_to_date && !log->epoch_file.dirty) {
         log->epoch_file.end_offset = item->end_offset;
-        /* An epoch that is still empty is written again with its first record. */
+        /* If the latest epoch has no records yet, the file is written again when it gets its first
+         * record. */
         up_to_date = log->epochs.count == 0 ||
                      log->epochs.entries[log->epochs.count - 1].start_offset < item->end_offset;
     }
@@ -102,7 +103,8 @@ void epoch_checkpoint_truncate(struct log *log, int64_t offset)
         log->epoch_file.dirty = true;
         log->epoch_file.end_offset = in_file ? 0 : log->epoch_file.end_offset;
     }
-    if (log->epoch_file.end_offset > offset) { /* Later epochs are not in the file. */
+    /* Epochs that start after the truncation offset will have to be written to the file. */
+    if (log->epoch_file.end_offset > offset) {
         log->epoch_file.end_offset = offset;
     }
 }
@@ -127,7 +129,7 @@ static bool prepare_item(struct log *log, struct sync_item *item)
 }
 
 const struct sync_group_ops epoch_checkpoint_ops = {.error_prefix =
-                                                        "write leader epoch checkpoints",
+                                                        "cannot write leader epoch checkpoints",
                                                     .max_items = SYNC_ROUND_MAX_LOGS,
                                                     .retries_when_full = true,
                                                     .is_blocked = log_dir_failed,

@@ -33,7 +33,8 @@ static int used_slots(const struct log_dir *dir)
     return dir->files.open_count + dir->files.reserved_count + (int)dir->files.lingering_count;
 }
 
-/* Resumes as many waiting logs as there are free or idle slots. */
+/* Resumes the logs that are waiting to open a file, one for each cache slot that is free or holds
+ * an evictable file. */
 static void wake_waiting_logs(struct log_dir *dir)
 {
     int slots = dir->files.limit - used_slots(dir);
@@ -139,7 +140,8 @@ static bool needs_open(const struct log *log)
     return false;
 }
 
-/* Syncs logs with flush.messages above 1 as well, so that their files become idle. */
+/* Schedules a sync of every log regardless of flush.messages, because only synced files can be
+ * evicted from the cache. */
 static void sync_all_logs(struct log_dir *dir)
 {
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
@@ -171,8 +173,9 @@ bool file_cache_reserve(struct log *log)
     bool granted = log->writer.file_granted;
     log->writer.file_granted = false;
     bool opens = needs_open(log);
-    /* For fairness, a log queues behind waiting logs even if its file is open. A closing log is
-     * exempt, because it is not synced before its last write. */
+    /* If other logs are waiting for a cache slot, this log waits behind them even if its own file
+     * is open, so that busy logs cannot starve them. A closing log is exempt, because it is not
+     * synced before its last write. */
     if (!granted && log->state == LOG_OPEN && !list_empty(&dir->files.waiting_logs)) {
         return wait_for_slot(log);
     }

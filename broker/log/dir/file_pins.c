@@ -49,7 +49,7 @@ bool file_pins_available(struct log_dir *dir)
         return true;
     }
     if (dir->files.pins_swept_ms == env_now_ms(dir->env)) {
-        return false; /* Sweep at most once per millisecond. */
+        return false; /* Scan for released files at most once per millisecond. */
     }
     file_pins_sweep(dir);
     return pinned_total(dir) < dir->files.limit / 2;

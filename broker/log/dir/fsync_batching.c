@@ -1,4 +1,5 @@
-/* Runs the rounds of a sync group. A failed round marks the directory as full or offline. */
+/* Runs the disk work of many logs as one job (a "round"), so that they can share one syncfs call.
+ * If the job fails, the log directory is marked as full or offline. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 

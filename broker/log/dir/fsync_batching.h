@@ -1,7 +1,8 @@
-/* Batches the disk work of many logs into rounds that can share one syncfs call. Group commit,
- * partition creation and leader epoch checkpoints each use a sync group.
+/* A sync group collects the disk work of many logs and runs it as one job (a "round"), so that the
+ * logs can share one syncfs call. Group commit, partition creation and leader epoch checkpoints
+ * each use a sync group.
  *
- * A group runs one round at a time. Logs that join during a round form the next one. */
+ * A group runs one job at a time. Logs that join while it runs are handled by the next job. */
 #ifndef BROKER_LOG_DIR_FSYNC_BATCHING_H
 #define BROKER_LOG_DIR_FSYNC_BATCHING_H
 
@@ -10,29 +11,29 @@
 
 enum {
     SYNCFS_MIN_FILES = 4,      /* one syncfs call replaces this many fsync calls or more */
-    SYNC_ROUND_MAX_LOGS = 1024 /* limit on the logs in a round that creates files */
+    SYNC_ROUND_MAX_LOGS = 1024 /* maximum number of logs for which one job creates files */
 };
 
 enum sync_state { SYNC_IDLE, SYNC_QUEUED, SYNC_RUNNING };
 
-/* The membership of one log in one sync group. */
+/* Tracks whether a log is waiting for, or is part of, a batched sync job. */
 struct sync_member {
     enum sync_state state;
-    struct list node; /* in sync_group.waiting while SYNC_QUEUED */
+    struct list node; /* links the log into sync_group.waiting while it is queued */
     struct log *log;
 };
 
-/* The work for one log in a round. The round owns the path, the content and the files. */
+/* One log's share of a batched sync job. The job owns `path`, `content` and `files`. */
 struct sync_item {
-    struct sync_member *member; /* event loop only */
-    uint32_t generation;        /* log->generation when the round began */
-    int64_t end_offset;         /* the round covers the offsets below this one */
+    struct sync_member *member; /* must not be accessed from the worker thread */
+    uint32_t generation;        /* the log's truncation counter when the job started */
+    int64_t end_offset;         /* the job makes the log's data below this offset durable */
     char *path;                 /* the file or directory to create or sync; may be NULL */
     struct bytes content;       /* the content of the file to create */
     struct env_file **files;    /* open files to sync */
     size_t file_count;
     size_t file_capacity;
-    bool has_segments; /* result: the directory to create already holds segments */
+    bool has_segments; /* set by the job if the new partition's directory already has segments */
 };
 
 struct sync_round {
@@ -47,15 +48,18 @@ struct sync_round {
 struct sync_group_ops {
     const char *error_prefix;
     size_t max_items;
-    /* ERR_NO_SPACE marks the directory as full instead of taking it offline. */
+    /* If true, ERR_NO_SPACE marks the log directory as full instead of taking it offline. */
     bool retries_when_full;
-    /* Optional. Returns true if no round may start now. */
+    /* Returns true if the next sync job must wait, for example because the disk is full. May be
+     * NULL. */
     bool (*is_blocked)(const struct log_dir *dir);
-    /* Describes the log's work in `item`. Returns false to leave the log out of the round. */
+    /* Fills `item` with the files to write or sync for `log`. Returns false if the log has nothing
+     * to do. */
     bool (*prepare)(struct log *log, struct sync_item *item);
-    /* Does the work of all items on a worker thread. */
+    /* Writes and syncs the files of all logs in the job. Runs on a worker thread. */
     enum err (*run)(struct sync_round *round, struct env_fs *fs, struct err_text *text);
-    /* Applies the result on the event loop. The member is idle again and may rejoin. */
+    /* Called on the event loop for each log when the job has finished. It may queue the log
+     * again. */
     void (*finish)(struct log *log, const struct sync_item *item, enum err error);
 };
 
@@ -63,7 +67,7 @@ struct sync_group {
     struct log_dir *dir;
     const struct sync_group_ops *ops;
     enum env_worker worker;
-    struct env_queue *queue; /* opened by the first round */
+    struct env_queue *queue; /* runs the sync jobs; created on first use */
     struct list waiting;
     bool running;
     struct env_post post;
@@ -73,9 +77,10 @@ void sync_group_init(struct sync_group *group, struct log_dir *dir,
                      const struct sync_group_ops *ops, enum env_worker worker);
 void sync_group_fini(struct sync_group *group);
 void sync_member_init(struct sync_member *member, struct log *log);
-/* Queues the member for the next round. It must not be in the running round. */
+/* Queues a log for the group's next sync job. The log must not be part of the running job. */
 void sync_group_join(struct sync_group *group, struct sync_member *member);
-/* Dequeues the member. A round that is already running still finishes it. */
+/* Removes a log from the queue for the next sync job. A job that is already running is not
+ * affected. */
 void sync_group_leave(struct sync_member *member);
 /* Returns true if one syncfs call should replace `sync_count` syncs of single files. */
 bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count);

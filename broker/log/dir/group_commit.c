@@ -1,12 +1,13 @@
-/* Group commit: one round syncs all logs that have unsynced writes. There is one group per
- * directory and worker, so the metadata log never waits for data partitions.
+/* Group commit: one job syncs all logs that have unsynced writes. Each log directory has one group
+ * per kind of worker thread, so the metadata log never waits for data partitions.
  *
- * Happy path: a round records each log's end offset before its job starts. The job syncs the dirty
+ * Happy path: each log's end offset is recorded before the job starts. The job syncs the dirty
  * files and any directories with new files, or calls syncfs once if that replaces at least
  * SYNCFS_MIN_FILES syncs. The recorded offsets then become the durable end offsets.
  *
  * Failure modes: a failed sync cannot be retried safely, so the directory goes offline. If a log is
- * truncated during a round, its result is discarded and its files are marked dirty again. */
+ * truncated during the job, its recorded offset is discarded and its files are marked dirty
+ * again. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -34,7 +35,8 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
     return e;
 }
 
-/* Collects the log's dirty files, and its directory if one of them is new. */
+/* Adds the log's unsynced segment files to `item`. If one of them is newly created, the partition
+ * directory is synced too. */
 static bool prepare_item(struct log *log, struct sync_item *item)
 {
     item->end_offset = log->written;
@@ -71,7 +73,7 @@ static void mark_dirty_again(struct log *log)
 
 static void finish_item(struct log *log, const struct sync_item *item, enum err error)
 {
-    (void)error; /* An error has already failed the log. */
+    (void)error; /* A failed sync has already taken the log offline (log->failed). */
     if (log->state != LOG_OPEN) {
         env_post(log->env, &log->closing.post);
     }
@@ -128,8 +130,8 @@ static void arm_flush_timer(struct log *log)
     env_timer_set(log->env, &log->commit.flush_timer, env_deadline_ms(since, log->config.flush_ms));
 }
 
-/* Truncation and closing sync the log themselves. Such a log joins a group commit only while it has
- * queued batches, which may be waiting for a sync to free a file cache slot. */
+/* Returns true if the log may join a group commit. A truncating or closing log syncs itself, so it
+ * joins only while it has queued batches, which may need a sync to free a file cache slot. */
 static bool may_be_synced(const struct log *log)
 {
     bool steady = log->state == LOG_OPEN && !log_is_truncating(log);

@@ -1,4 +1,5 @@
-/* A log directory's table of partitions, its accessors, and formatting. */
+/* Maintains a log directory's table of partitions, and writes meta.properties when the directory is
+ * formatted. */
 #include <stdio.h>
 #include <string.h>
 

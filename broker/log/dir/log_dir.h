@@ -27,14 +27,16 @@ struct dir_entry {
     int64_t recovery_point;
     int64_t high_watermark;
     int64_t start;
-    int64_t first_dirty_offset;          /* the first dirty offset; -1 if never compacted */
-    int64_t checkpointed_recovery_point; /* The values that the last completed checkpoint wrote. */
+    int64_t first_dirty_offset; /* the first dirty offset; -1 if never compacted */
+    /* The recovery point and high watermark that are in the checkpoint files on disk. */
+    int64_t checkpointed_recovery_point;
     int64_t checkpointed_high_watermark;
-    /* The values that were passed to the latest checkpoint job, which may still be running. */
+    /* The offsets that were given to the latest checkpoint write, which may still be running. */
     int64_t submitted_recovery_point;
     int64_t submitted_high_watermark;
     int64_t submitted_start;
-    struct manifest_entry *manifest; /* sorted by base offset; see segment_manifest.h */
+    /* The partition's segments as of its last clean close, sorted by base offset. */
+    struct manifest_entry *manifest;
     size_t manifest_count;
     size_t manifest_capacity;
     struct log *log;
@@ -67,35 +69,40 @@ struct file_cache {
     int idle_count;
     struct list pinned; /* segments that a fetch response may be sending */
     int pinned_count;
-    struct env_file **lingering; /* evicted files that are still referenced */
+    /* Files that were evicted from the cache but stay open until a fetch response or a disk job
+     * releases them. */
+    struct env_file **lingering;
     size_t lingering_count;
     size_t lingering_capacity;
     int64_t pins_swept_ms;
-    int reads_opening;         /* reads in flight that open their own file */
-    struct list waiting_reads; /* reads that wait for reads_opening to drop */
+    int reads_opening;         /* number of running reads that have to open a segment file */
+    struct list waiting_reads; /* reads delayed because too many others are opening files */
     struct list waiting_logs;  /* logs whose next write waits for a cache slot */
     struct env_timer idle_timer;
-    struct env_timer retry_timer; /* armed while logs wait for a slot */
+    /* Periodically checks for a free cache slot while a log is waiting to open a file. */
+    struct env_timer retry_timer;
 };
 
 struct disk_space {
-    int64_t free_bytes; /* the last sample minus the appends since */
+    int64_t free_bytes; /* last measured free space, minus the bytes appended since */
     int64_t total_bytes;
     int64_t sampled_ms;
     bool full;
-    bool full_logged; /* the latest log message reported a full disk */
+    bool full_logged; /* the full disk has been logged, but the recovery from it has not */
     int64_t full_logged_ms;
     struct env_timer poll_timer;
 };
 
-/* Checkpoint requests are numbered, so that callers can wait for theirs to reach the disk. */
+/* Schedules the writes of a log directory's offset checkpoint files. Each request for a write gets
+ * a sequence number, so that the requester can wait until its write is on disk. */
 struct dir_checkpoints {
     int pending_mask; /* the CHECKPOINT_* files to write next */
     bool running;
     bool urgent;        /* try the next write even if the disk is full */
-    uint64_t requested; /* number of the latest request */
-    uint64_t completed; /* number of the latest request that is on disk */
-    uint64_t purge;     /* the request that drops deleted partitions */
+    uint64_t requested; /* sequence number of the latest request to write the checkpoints */
+    uint64_t completed; /* sequence number of the latest checkpoint request that is on disk */
+    /* Sequence number of the latest checkpoint request that removes deleted partitions' entries. */
+    uint64_t purge;
     struct env_post post;
     struct env_timer high_watermark_timer;
     struct env_timer recovery_timer;
@@ -108,9 +115,10 @@ struct dir_cleaner {
     struct log *log;        /* the log being compacted, or NULL */
     struct env_timer timer; /* armed while the cleaner is enabled and running */
     struct env_timer step_timer;
-    uint64_t checkpoint;       /* the checkpoint request it waits for, or 0 */
-    struct env_queue *queue;   /* opened by the first compaction */
-    struct list delayed_reads; /* reads of segments that are being swapped */
+    /* Sequence number of the recovery point checkpoint that the cleaner is waiting for, or 0. */
+    uint64_t checkpoint;
+    struct env_queue *queue;   /* job queue for compaction; created on first use */
+    struct list delayed_reads; /* reads that wait for a compacted segment to be swapped in */
     struct env_post resume_post;
 };
 
@@ -125,7 +133,7 @@ struct dir_close {
     void (*done)(void *ctx, enum err error, const struct err_text *text);
     void *ctx;
     int64_t broker_epoch;
-    bool needs_sync; /* closed logs rely on one final syncfs */
+    bool needs_sync; /* logs were closed without fsync, so a final syncfs is required */
     bool unclean;    /* a log failed; write no clean shutdown marker */
     struct env_post post;
 };
@@ -141,7 +149,8 @@ struct log_dir {
     bool failed;
     enum err error;
     struct err_text text;
-    /* The time indexes may omit batches whose maximum timestamp is unset. */
+    /* True if an older broker version wrote this directory. Its time indexes may omit batches whose
+     * header has no maximum timestamp. */
     bool old_time_indexes;
     bool had_write_failure;     /* .barnabas-write-failed was found at startup */
     _Atomic bool shutting_down; /* recovery reads this on a worker thread */
@@ -149,7 +158,7 @@ struct log_dir {
     struct list tasks;
     struct list deletions; /* files waiting for file.delete.delay.ms */
     struct env_queue *checkpoint_queue;
-    struct env_queue *bulk_queue; /* for opening, renaming and deleting */
+    struct env_queue *bulk_queue; /* job queue for opening, renaming and deleting directories */
 
     struct sync_group committers[ENV_WORKERS];
     struct sync_group partition_creator;
@@ -178,12 +187,14 @@ void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text);
 /* Requests a write of the checkpoint files in `mask`. The write is durable once
  * checkpoints.completed reaches the returned number. */
 uint64_t dir_request_checkpoint(struct log_dir *dir, int mask);
-/* Copies the offsets that are safe to checkpoint from the entry's log, if it is open. */
+/* Updates the recovery point, high watermark and log start offset that will be checkpointed for a
+ * partition from its log. Does nothing if the log is not open. */
 void dir_entry_refresh(struct dir_entry *entry);
 void dir_init_checkpoints(struct log_dir *dir);
 void dir_start_checkpoints(struct log_dir *dir);
 void dir_stop_checkpoints(struct log_dir *dir);
-/* Formats all checkpoint files, and records the values of those in `mask` as submitted. */
+/* Builds the content of every checkpoint file in `texts`. For the files selected by `mask`, also
+ * saves each partition's offsets in its submitted_* fields. */
 void dir_format_checkpoints(struct log_dir *dir, int mask, struct bytes texts[CHECKPOINTS]);
 /* Replaces the checkpoint files in `mask`. Worker threads only. */
 enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
@@ -212,8 +223,8 @@ void cleaner_on_checkpoint(struct log_dir *dir);
 void cleaner_cancel(struct log *log);
 /* Frees the log's compaction immediately, without removing its temporary files. */
 void cleaner_discard(struct log *log);
-/* Returns true, and takes over the read task, if `segment` is being swapped. The task completes
- * with ERR_CANCELLED after the swap, so that the reader retries. */
+/* Delays a read if compaction is replacing `segment`, and returns true in that case. After the
+ * replacement, the read task completes with ERR_CANCELLED so that the reader retries. */
 bool cleaner_delay_read(struct task *task, const struct segment *segment);
 
 /* Caches `file` as the segment's open file and takes over the reference. */
@@ -222,8 +233,8 @@ void file_cache_put(struct log *log, struct segment *segment, struct env_file *f
 void segment_free(struct segment *segment);
 /* Evicts the segment's file from the cache, if it is open. */
 void file_cache_evict(struct segment *segment);
-/* Returns true if the queued batches may be written now, and reserves a slot if they need one.
- * Otherwise the write queue is resumed when a slot is free. */
+/* Reserves a file cache slot if the log's next write has to open a file. Returns true if the write
+ * may start now. Otherwise the log's write queue is resumed when a slot becomes free. */
 bool file_cache_reserve(struct log *log);
 void file_cache_unreserve(
     struct log *log); /* Releases the slot that file_cache_reserve reserved. */
@@ -231,7 +242,8 @@ void file_cache_mark_busy(struct segment *segment);
 /* Returns true if another file fits in the cache, closing an idle file if necessary. */
 bool file_cache_make_space(struct log_dir *dir);
 void file_cache_mark_if_idle(struct log *log, struct segment *segment);
-/* Marks the log's fully synced files as idle and resumes writes that wait for a slot. */
+/* Called after a log is synced. Makes its files evictable from the file cache, and resumes the
+ * writes that are waiting to open a file. */
 void file_cache_on_sync(struct log *log);
 /* Starts the timer that closes idle files. */
 void file_cache_start(struct log_dir *dir);
@@ -239,11 +251,13 @@ void file_cache_stop(struct log_dir *dir);
 
 /* Pins the segment's open file for a fetch response. Returns false if too many are pinned. */
 bool file_pins_add(struct log *log, struct segment *segment);
-/* Returns true if another file may be pinned. */
+/* Returns true if one more segment file may be pinned (kept open) for a zero-copy fetch
+ * response. */
 bool file_pins_available(struct log_dir *dir);
-/* Unpins the files that no response references any more. */
+/* Unpins the segment files that no fetch response is sending any more. */
 void file_pins_sweep(struct log_dir *dir);
-/* Called before a file is evicted. A file that is still referenced keeps counting as open. */
+/* Called before a segment file is evicted from the file cache. If a fetch response or a job still
+ * uses the file, it keeps counting toward the open file limit. */
 void file_pins_on_evict(struct log_dir *dir, struct segment *segment);
 void file_pins_fini(struct log_dir *dir);
 

@@ -18,7 +18,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     *segments = *segments || (!is_dir && segment_name_parse(name, ".log", &offset));
 }
 
-/* An existing directory without segments is reused; an earlier attempt may have left it. */
+/* Creates a partition directory and its partition.metadata. An existing directory without segments
+ * is reused, because an interrupted attempt may have left it. */
 static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool sync,
                                  struct err_text *text)
 {
@@ -116,7 +117,8 @@ bool partition_ensure_created(struct log *log)
     return log->creation.done;
 }
 
-const struct sync_group_ops partition_create_ops = {.error_prefix = "create partition directories",
+const struct sync_group_ops partition_create_ops = {.error_prefix =
+                                                        "cannot create partition directories",
                                                     .max_items = SYNC_ROUND_MAX_LOGS,
                                                     .retries_when_full = true,
                                                     .is_blocked = is_blocked,

@@ -40,8 +40,9 @@ static void rename_run(struct task *task, struct env_fs *fs)
     if (task->error == ERR_NONE || task->error == ERR_NOT_FOUND) {
         task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
         if (task->error == ERR_NO_SPACE) {
-            /* The rename has happened. A new partition with this name first waits for
-             * dir_purge_checkpoints, which syncs the same directory. */
+            /* Only the fsync ran out of space, so report the rename as successful. A new partition
+             * with this name first waits for a checkpoint write, which syncs the same log
+             * directory. */
             task->error = ERR_NONE;
         }
     }
@@ -72,7 +73,7 @@ static void rename_finished(struct task *task)
                     t->entry->name, t->reason, t->to);
         discard_entry(dir, t->entry);
     } else {
-        err_wrap(&task->text, "rename stray replica %s", t->from);
+        err_wrap(&task->text, "cannot rename stray replica %s", t->from);
         if (task->error != ERR_NO_SPACE) {
             dir_fail(dir, task->error, &task->text);
         }

@@ -1,4 +1,5 @@
-/* Formats and parses the segment manifest, which segment_manifest.h describes. */
+/* Formats and parses the segment manifest: a summary of every segment that is written at a clean
+ * shutdown to speed up the next start. */
 #include "broker/log/dir/segment_manifest.h"
 
 #include <inttypes.h>
@@ -9,7 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
-/* The tail is the checksum line: "crc ", 8 hex digits and a newline. */
+/* TAIL_BYTES is the length of the manifest's last line: "crc ", 8 hex digits and a newline. */
 enum { HEAD_BYTES = 64, TAIL_BYTES = 13, NUMBERS = 8 };
 
 void manifest_record_log(struct dir_entry *entry, const struct log *log)

@@ -11,7 +11,7 @@ struct rewriter {
     struct compressor *compressor;
     struct wire_out scratch;
     const struct bytes *out;
-    size_t out_limit; /* the largest allowed out->size */
+    size_t out_limit; /* the rewrite fails if the output buffer grows past this size */
 };
 
 static void update_header(struct rewriter *r, const struct record *record)
@@ -28,8 +28,9 @@ static void update_header(struct rewriter *r, const struct record *record)
     }
 }
 
-/* Encodes the fields that record_iterator_next_head consumed, and copies the rest unchanged.
- * Returns false as soon as the output is too large. */
+/* Writes one record to the new batch. Its leading fields are re-encoded with new offset and
+ * timestamp deltas, and the remaining `tail_bytes` are copied. Returns false if the batch exceeds
+ * its size limit. */
 static bool write_record(struct rewriter *r, const struct record *record, int32_t tail_bytes)
 {
     struct wire_out *head = &r->scratch;
@@ -70,7 +71,8 @@ bool batch_rewrite(const uint8_t *data, const struct batch *batch, const struct 
     size_t start = out->size;
     struct rewriter r = {
         .how = how, .header = *batch, .out = out, .out_limit = start + (size_t)how->max_bytes};
-    /* Until a record is kept, this is Kafka's empty batch: no codec and no delete horizon. */
+    /* Start with the header that Kafka writes for an empty batch, without a codec or delete
+     * horizon. The first retained record sets them. */
     r.header.attributes &= (uint16_t) ~(BATCH_CODEC_MASK | BATCH_DELETE_HORIZON);
     r.header.base_timestamp = -1;
     r.header.records_count = 0;

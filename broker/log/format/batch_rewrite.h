@@ -11,7 +11,8 @@ struct batch_rewrite {
     int64_t delete_horizon_ms; /* Unix time to store in the header (KIP-534), or -1 */
     bool renumber;             /* give the records consecutive offsets */
     int32_t max_bytes;         /* limit on the size of the new batch */
-    /* Selects the records to keep; NULL keeps all. The record has no value bytes or headers. */
+    /* Returns true to keep `record`, whose value bytes and headers are not loaded. If this callback
+     * is NULL, all records are kept. */
     bool (*keep)(void *ctx, const struct record *record);
     void *ctx;
 };

@@ -109,14 +109,14 @@ enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
         int64_t offset = 0;
         if (!read_line(&in, line, sizeof line)) {
             checkpoint_free(out);
-            return bad_line(&in, "another \"topic partition offset\"", text);
+            return bad_line(&in, "another entry of the form \"topic partition offset\"", text);
         }
         const char *topic = strtok_r(line, " ", &rest);
         if (topic == NULL || !parse_number(strtok_r(NULL, " ", &rest), INT32_MAX, &partition) ||
             !parse_number(strtok_r(NULL, " ", &rest), INT64_MAX, &offset)) {
             in.line--;
             checkpoint_free(out);
-            return bad_line(&in, "\"topic partition offset\"", text);
+            return bad_line(&in, "an entry of the form \"topic partition offset\"", text);
         }
         checkpoint_add(out, topic, (int32_t)partition, offset);
     }
@@ -159,7 +159,10 @@ enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct 
                                 out->entries[out->count - 1].start_offset >= start))) {
             in.line -= good;
             epochs_free(out);
-            return bad_line(&in, "\"epoch start_offset\", both ascending", text);
+            return bad_line(&in,
+                            "an \"epoch start_offset\" entry with both values above those of the "
+                            "previous entry",
+                            text);
         }
         *MEM_PUSH(out->entries, out->count, out->capacity) =
             (struct epoch_entry){.epoch = (int32_t)epoch, .start_offset = start};

@@ -61,7 +61,8 @@ bool segment_name_parse(const char *name, const char *suffix, int64_t *base_offs
 char *segment_path(const char *dir_path, int64_t base_offset, const char *suffix);
 char *path_join(const char *dir_path, const char *name);
 
-/* One segment's entry in the segment manifest. */
+/* One segment's entry in the segment manifest, the summary file that a clean shutdown writes to
+ * speed up the next start. */
 struct manifest_entry {
     int64_t base_offset;
     int64_t end_offset;
@@ -180,14 +181,16 @@ struct producer {
     int16_t epoch;
     int16_t count;
     bool
-        has_older_batches; /* the log may hold older batches of this producer than `batches` does */
-    int32_t coordinator_epoch; /* from the last transaction marker, or -1 */
-    int64_t marker_offset;     /* of the last marker; -1 if none, INT64_MAX if unknown */
-    int64_t txn_first_offset;  /* -1 if no transaction is open */
+        /* True if the log may hold batches of this producer that are older than the cached ones. */
+        has_older_batches;
+    int32_t coordinator_epoch; /* epoch in the producer's last transaction marker, or -1 */
+    /* The offset of the producer's last transaction marker; -1 if none, INT64_MAX if unknown. */
+    int64_t marker_offset;
+    int64_t txn_first_offset; /* -1 if no transaction is open */
     int64_t last_timestamp;
     int64_t last_active_ms;
-    bool active;                                     /* appended since the last expiry check */
-    struct producer_batch batches[PRODUCER_BATCHES]; /* oldest first */
+    bool active; /* the producer has appended since the last expiry check */
+    struct producer_batch batches[PRODUCER_BATCHES]; /* the latest batches, oldest first */
     UT_hash_handle hh;
 };
 
@@ -210,7 +213,7 @@ struct producer_append {
     bool transactional;
     bool control;
     bool aborts;               /* the batch is an abort marker */
-    int32_t coordinator_epoch; /* from a transaction marker, otherwise -1 */
+    int32_t coordinator_epoch; /* set only for a transaction marker; otherwise -1 */
 };
 
 void producers_free(struct producers *p);
@@ -218,13 +221,15 @@ void producers_free(struct producers *p);
  * OUT_OF_ORDER_SEQUENCE_NUMBER. Sets *duplicate if it repeats one of the retained batches. */
 int16_t producers_check(const struct producers *p, const struct producer_append *append,
                         const struct producer_batch **duplicate);
-/* Applies a batch without checking it. Replaying a batch that is already applied has no effect. */
+/* Updates the producer state with a batch, without checking its sequence. Applying the same batch
+ * again has no effect. */
 void producers_update(struct producers *p, const struct producer_append *append);
-/* Removes the batches at and above `end_offset`. Returns false if the retained history is too short
- * to undo them; the caller must then rebuild the state from the log. */
+/* Rolls the producer state back for a log truncation to `end_offset`. Returns false if the cached
+ * batches do not reach back far enough; the caller must then rebuild the state from the log. */
 bool producers_truncate(struct producers *p, int64_t end_offset);
-/* Removes producers that have not appended for `keep_ms`, counted at the earliest from when the log
- * was opened. Kafka uses record timestamps, which can expire a producer that copies old records. */
+/* Removes the producers that have not appended for `keep_ms` by the broker's clock. The timer
+ * restarts when the log is opened. Kafka uses record timestamps instead, which can expire an active
+ * producer that sends old records. */
 void producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms);
 /* Forgets the completed transactions whose markers are below the high watermark. */
 void producers_on_high_watermark(struct producers *p, int64_t high_watermark);
@@ -237,20 +242,21 @@ void producers_swap(struct producers *a, struct producers *b);
 void producers_snapshot(struct producers *p, struct bytes *out);
 enum err producers_restore(struct producers *p, const void *data, size_t size,
                            struct err_text *text);
-/* Extracts the producer fields. `data` is the whole batch, and is only needed for control
- * batches. */
+/* Returns the fields of `batch` that affect producer state. `data` holds the encoded batch, and may
+ * be NULL unless it is a control batch. */
 struct producer_append producer_append_of(const struct batch *batch, const uint8_t *data);
-/* Loads the snapshot at `offset`. Errors include ERR_NOT_FOUND, ERR_CORRUPT and ERR_UNSUPPORTED. */
+/* Loads the producer snapshot file for `offset` into `p`. Errors include ERR_NOT_FOUND, ERR_CORRUPT
+ * and ERR_UNSUPPORTED. */
 enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const char *path,
                                  int64_t offset, struct err_text *text);
-/* Replays the log up to `end_offset` into `p`, which holds the snapshot taken at the offset
- * `snapshot`, or is empty if that is -1. `bases` lists the segments' base offsets, and `txns` is
- * true if any segment may have a .txnindex. */
+/* Rebuilds the producer state `p` by replaying the log up to `end_offset`. On entry, `p` holds the
+ * producer snapshot taken at the offset `snapshot`, or is empty if `snapshot` is -1. `bases` lists
+ * the segments' base offsets, and `txns` is true if any segment may have a .txnindex. */
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
                            int64_t snapshot, const int64_t *bases, size_t base_count, bool txns,
                            int64_t start_offset, int64_t end_offset, struct err_text *text);
 
-/* Limit on decompression on the event loop, for one batch. */
+/* The maximum number of bytes of one batch that may be decompressed on the event-loop thread. */
 enum { INLINE_DECOMPRESS_MAX_BYTES = 256 << 10 };
 
 #endif

@@ -162,7 +162,7 @@ enum err partition_metadata_parse(const void *data, size_t size, struct uuid *to
         }
     }
     if (version != 0 || !found) {
-        err_set(text, "\"version: 0\" and \"topic_id: UUID\" are expected");
+        err_set(text, "the file must contain the lines \"version: 0\" and \"topic_id: UUID\"");
         return ERR_CORRUPT;
     }
     return ERR_NONE;

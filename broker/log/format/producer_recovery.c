@@ -82,7 +82,9 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
     for (size_t i = 0; txns && e == ERR_NONE && i < base_count && replay.from > start_offset; i++) {
         e = txns_read(fs, path, bases[i], replay.from, &p->aborted, text);
         if (e == ERR_CORRUPT || e == ERR_TOO_LARGE) {
-            producers_free(p); /* Rebuild from the transaction markers in the log instead. */
+            /* The .txnindex is unusable, so replay the whole log to find the aborted
+             * transactions. */
+            producers_free(p);
             replay.from = start_offset;
             e = ERR_NONE;
         }

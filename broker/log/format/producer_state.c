@@ -173,7 +173,9 @@ static void end_txn(struct producers *p, struct producer *producer,
     set_txn(p, producer, -1);
     producer->marker_offset = marker->last_offset;
     producer->coordinator_epoch = marker->coordinator_epoch;
-    producer->has_older_batches = true; /* Markers are not stored in `batches`. */
+    /* Transaction markers are not cached, so the cached batches are no longer the producer's full
+     * history. */
+    producer->has_older_batches = true;
     if (was_open) {
         txn.stable_offset = first_open(p, marker->last_offset + 1);
         txns_add(&p->ended, &txn);
@@ -237,7 +239,8 @@ bool producers_truncate(struct producers *p, int64_t end_offset)
         if (producer->txn_first_offset >= end_offset) {
             set_txn(p, producer, -1);
         }
-        /* Removing a marker reopens its transaction, which requires a rebuild. */
+        /* Truncating a transaction marker reopens its transaction, so the producer state must then
+         * be rebuilt from the log. */
         complete = complete && producer->marker_offset < end_offset;
         if (producer->count == before && (before > 0 || !producer->has_older_batches)) {
             continue;

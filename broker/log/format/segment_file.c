@@ -37,8 +37,9 @@ void segment_summary_append(struct segment_summary *f, const struct batch *batch
     f->end_offset = last_offset + 1;
 }
 
-/* Returns false if the next batch is valid and starts at or below `last_offset`. The CRC does not
- * cover offsets, so this distinguishes a corrupt base offset from a compaction gap. */
+/* Peeks at the next batch, and returns false if it starts at or below `last_offset`, the last
+ * offset of the current batch. The CRC does not cover the base offset, so this check is what
+ * distinguishes a corrupt base offset from a compaction gap. */
 static bool next_batch_follows(struct batch_scanner *scan, int64_t last_offset)
 {
     struct scanned_batch next;
@@ -100,7 +101,9 @@ enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t 
     if (e == ERR_NONE && size > 0) {
         e = env_fs_write(fs, file, &iov, 1, 0, text);
     }
-    if (e == ERR_NO_SPACE && file != NULL) { /* Leave the last free blocks to the metadata log. */
+    /* The disk is full. Empty the partly written file, so that the metadata log can use its
+     * blocks. */
+    if (e == ERR_NO_SPACE && file != NULL) {
         (void)env_fs_truncate(fs, file, 0, NULL);
     }
     if (e == ERR_NONE && sync) {
@@ -154,7 +157,8 @@ enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t 
     return e;
 }
 
-/* An unusable index yields position 0, which is slower but still correct. */
+/* If the .index file is missing or unusable, this returns position 0, so the caller scans the
+ * segment from its start. */
 int64_t index_file_floor(struct env_fs *fs, const char *log_path, int64_t base_offset,
                          int64_t offset, int64_t file_size)
 {

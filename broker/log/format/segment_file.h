@@ -12,7 +12,7 @@ struct batch_scanner {
     struct env_file *file;
     int64_t at;            /* file position of the next batch */
     int64_t size;          /* file size in bytes */
-    bool exact_timestamps; /* derive an unset maximum timestamp from the records */
+    bool exact_timestamps; /* if a header has no maximum timestamp, compute it from the records */
     uint8_t *chunk;
     size_t chunk_capacity;
     int64_t chunk_at;
@@ -22,7 +22,9 @@ struct batch_scanner {
 struct scanned_batch {
     struct batch batch; /* the parsed header */
     int64_t position;
-    const uint8_t *bytes; /* the header, or the whole batch; valid until the next call */
+    /* The encoded header, or the whole batch if requested. Valid until the next batch is
+     * scanned. */
+    const uint8_t *bytes;
 };
 
 void batch_scanner_init(struct batch_scanner *s, struct env_fs *fs, struct env_file *file,
@@ -59,7 +61,8 @@ enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size, in
                       bool check_crc, int32_t index_interval_bytes, struct segment_summary *summary,
                       void (*each)(void *ctx, const struct batch *batch), void *ctx,
                       struct err_text *text);
-/* Like index_floor, but searches the .index file. */
+/* Searches a segment's .index file, and returns the position of a batch at or before the one that
+ * contains `offset`. */
 int64_t index_file_floor(struct env_fs *fs, const char *log_path, int64_t base_offset,
                          int64_t offset, int64_t file_size);
 /* Writes .index and .timeindex, and syncs them if `sync` is set. The caller syncs the directory. */

@@ -1,9 +1,8 @@
-/* Aborted transactions and Kafka's .txnindex files (TransactionIndex, AbortedTxn). Barnabas does
- * not start transactions, but it serves logs that Kafka wrote.
+/* Aborted transactions and Kafka's .txnindex files (TransactionIndex, AbortedTxn).
  *
- * Memory holds the list for the whole log. On disk, each transaction is listed with the segment
- * that contains its marker. The files are synced before a later producer snapshot is written, so
- * recovery only has to replay the markers after the snapshot. */
+ * The aborted transactions of the whole log are kept in memory. On disk, each one is listed with
+ * the segment that contains its abort marker. The files are synced before a later producer snapshot
+ * is written, so recovery only has to replay the markers after the snapshot. */
 #include <endian.h>
 #include <string.h>
 

@@ -71,7 +71,9 @@ class Producer:
                 self.errors.append(line)
 
     def first_after(self, dead, partitions, seconds=60):
-        """Returns the time by which each partition had acknowledged a record sent after the time `dead`."""
+        """Waits until every partition has acknowledged a record that was sent after `dead`, the time at which the
+        leader was killed. Returns the time of the last such acknowledgement.
+        """
         end = time.monotonic() + seconds
         at = len(self.acked)
         missing = dict.fromkeys(partitions)

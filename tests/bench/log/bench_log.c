@@ -211,7 +211,8 @@ static void bench_append(struct bench *b, int64_t bytes)
     struct buf *batch = make_batch(&rng, 62, 1024, 1000);
     open_log(b, 0, "append", &config);
     struct part *part = &b->parts[0];
-    /* Warm up, so that neither measurement pays for the first use of the memory pages. */
+    /* Run the baseline once as a warm-up, so that first-use page faults distort neither the log's
+     * result nor the baseline's. */
     (void)baseline_crc_and_write(b->dir_path, bytes, 65536);
     struct cost before = cost_now();
     for (int64_t done = 0; done < bytes; done += (int64_t)batch->size) {

@@ -304,8 +304,8 @@ static void compare(const char *dir, int files, int64_t bytes, double seconds)
             for (int k = 0; k < ROUNDS_PER_SLICE; k++) {
                 run_round(&trials[w], files, data, bytes);
             }
-            /* Sync the journal method's data files now, or the next method's syncfs would pay for
-             * them. */
+            /* The "journal" method leaves its data files unsynced. Sync them now, or their cost
+             * would be counted against the next method that calls syncfs. */
             struct cost before = cost_now();
             if (trials[w].journal >= 0) {
                 check(syncfs(trials[w].journal) == 0, "syncfs");

@@ -56,7 +56,8 @@ struct comparison {
     char differs[256];
 };
 
-/* Opening a log directory always removes the clean shutdown files and creates the lock file. */
+/* Returns true for files that the comparison ignores: those without `suffix`, and those that
+ * opening a log directory always creates or removes. */
 static bool may_change(const char *path, const char *suffix)
 {
     size_t length = strlen(path);

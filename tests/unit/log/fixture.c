@@ -534,7 +534,8 @@ bool fixture_check(struct log_fixture *fx)
         if (seen.items[i].last < fx->durable) {
             const struct fixture_batch *was = model_at(fx, seen.items[i].base);
             assert_non_null(was);
-            /* The compiler does not know that a failed assertion never returns. */
+            /* The NULL check silences a warning: the compiler does not know that a failed assertion
+             * never returns. */
             assert_ptr_equal(was != NULL ? was->bytes : NULL, seen.items[i].bytes);
         }
     }

@@ -49,9 +49,10 @@ struct log_fixture {
     bool deleting; /* log_delete() has been called. */
     bool deleted;  /* log_delete() has completed. */
     bool crashed;
-    bool ready;     /* The log is open. */
-    bool unchecked; /* The model has not been updated since the last crash. */
-    bool completed; /* The awaited callback has run. */
+    bool ready; /* The log is open. */
+    /* The reference model has not been compared with the log since the last crash. */
+    bool unchecked;
+    bool completed; /* The callback that fixture_wait() is waiting for has run. */
     enum err error;
     struct err_text text;
     struct log_dir_open_result found;
@@ -72,8 +73,9 @@ bool fixture_open_dir(struct log_fixture *fx); /* Formats the directory if neede
 bool fixture_open_log(struct log_fixture *fx);
 bool fixture_open(struct log_fixture *fx);
 bool fixture_close(struct log_fixture *fx);     /* Closes the log and its directory. */
-bool fixture_close_log(struct log_fixture *fx); /* The caller must free the log. */
-bool fixture_close_dir(struct log_fixture *fx); /* Frees the log without closing it. */
+bool fixture_close_log(struct log_fixture *fx); /* Closes only the log; the caller frees it. */
+/* Closes the log directory. The log, if any, is freed without being closed. */
+bool fixture_close_dir(struct log_fixture *fx);
 bool fixture_wait_durable(struct log_fixture *fx);
 bool fixture_wait_written(struct log_fixture *fx);
 bool fixture_wait(struct log_fixture *fx); /* Waits until fx->completed is set. */

@@ -19,10 +19,12 @@ struct partition {
     struct log_config config;
     int32_t epoch;
     struct reference_model model;
-    bool model_stale;       /* The model may not match the log; see model_reconcile(). */
-    bool has_old_producers; /* Producer state may predate a full truncation. */
-    bool deleting;          /* After a crash, the log may or may not exist. */
-    int64_t durable;        /* The durable end offset of the previous run. */
+    bool model_stale; /* The reference model may differ from the log, as after a crash. */
+    /* A crash may have undone a full truncation, so the log may know producers that the reference
+     * model does not. */
+    bool has_old_producers;
+    bool deleting;   /* A deletion has started, so the log may or may not exist after a crash. */
+    int64_t durable; /* The end offset of the synced records at the last close or crash. */
     int64_t start;
     int64_t epochs_from;    /* A crash may lose the leader epochs below this offset. */
     int64_t high_watermark; /* The compacted log is never truncated below this offset. */
@@ -47,9 +49,10 @@ struct scenario {
     struct log_fixture *fx;
     struct partition logs[LOGS];
     struct list readers;
-    bool low_traffic; /* Append less and idle more, so that gaps stay at the log end. */
-    bool full;        /* The disk is full, or was a few seconds ago. */
-    bool broken;      /* An I/O error has been injected or scheduled. */
+    /* Append less and idle more, so that the log more often ends in an offset gap. */
+    bool low_traffic;
+    bool full;   /* The disk is full, or was a few seconds ago. */
+    bool broken; /* An I/O error has been injected or scheduled. */
     bool broken_permanently;
 };
 
@@ -64,8 +67,8 @@ void check_latest(struct partition *p, const uint8_t *data, size_t size);
 void start_reader(struct partition *p);
 /* Asserts that a closed or deleted log has no pending reads. */
 void check_no_pending_reads(const struct partition *p);
-/* Releases the completed reads whose hold time has passed, or all reads. Asserts that none is
- * stuck. */
+/* Frees the completed reads that have kept their file open for long enough, or every read if `all`
+ * is set. Asserts that no pending read has timed out. */
 void release_readers(struct scenario *s, bool all);
 /* Returns true if no log has a pending operation. `ctx` is a struct scenario. */
 bool all_idle(void *ctx);

@@ -45,7 +45,9 @@ void check_idle_state(struct scenario *s)
             assert_true(log->segments[k]->flushed && !log->segments[k]->busy);
         }
         bool due = log->segment_count > 1 && log->segments[1]->base_offset <= log->start;
-        assert_false(due && log->cleaning.compaction == NULL); /* No deletion is overdue. */
+        /* Every segment below the log start offset must be deleted by now, unless a compaction is
+         * running. */
+        assert_false(due && log->cleaning.compaction == NULL);
         assert_true(!log->creation.done ||
                     log->entry->checkpointed_recovery_point == log_recoverable_end(log));
     }

@@ -113,7 +113,9 @@ void model_reconcile(struct reference_model *m, int64_t start, int64_t durable, 
     m->current = (struct model_batches){0};
     for (; i < previous.count && previous.items[i].last < start; i++) {
         if (durable >= start) {
-            push(&m->current, &previous.items[i]); /* Producer state outlives deleted batches. */
+            /* Keep batches below the log start offset in the model, because the log still has their
+             * producer state. */
+            push(&m->current, &previous.items[i]);
         }
     }
     for (size_t at = 0; at < size; at += b.size) {

@@ -9,7 +9,8 @@
 #include "broker/log/log_internal.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
-/* The default log.cleaner.backoff.ms and time for the work. Periodic checkpoints take 60 s. */
+/* The time within which a due compaction must finish: the default log.cleaner.backoff.ms (15 s)
+ * plus 1 s. This is too short to rely on the periodic checkpoint, which runs every 60 s. */
 enum { ONE_BACKOFF_MS = 16000 };
 
 /* Appends one batch, `age_ms` old, and rolls the segment. */
@@ -45,7 +46,8 @@ static void test_compacts_within_one_backoff_of_the_max_lag(void **state)
     fixture_free(fx);
 }
 
-/* LogCleanerManager.maxCompactionDelay considers every dirty segment but the active one. */
+/* A segment older than max.compaction.lag.ms triggers compaction even if it is not cleanable
+ * itself, as in Kafka's LogCleanerManager.maxCompactionDelay. */
 static void test_uncleanable_segment_makes_the_log_overdue(void **state)
 {
     (void)state;
@@ -58,7 +60,8 @@ static void test_uncleanable_segment_makes_the_log_overdue(void **state)
     fixture_free(fx);
 }
 
-/* LogCleaner.CleanerThread.doWork pauses only if it found nothing to compact. */
+/* Two dirty logs must both be compacted within one backoff period. As in Kafka's
+ * LogCleaner.CleanerThread.doWork, the cleaner pauses only if it found nothing to compact. */
 static void test_no_backoff_between_logs(void **state)
 {
     (void)state;
@@ -86,7 +89,7 @@ static void test_power_loss_at_every_operation(void **state)
     for (uint64_t op = 1; !finished; op++) {
         struct log_fixture *fx = open_keyed_log(true);
         log_dir_configure_checkpoints(fx->dir, HOUR_MS, HOUR_MS);
-        fx->config.segment_bytes = 100; /* segments are not merged */
+        fx->config.segment_bytes = 100; /* Too small for the cleaner to merge two segments. */
         log_configure(fx->log, &fx->config);
         add_segment(fx, "a", 0);
         add_segment(fx, "ab", 0);

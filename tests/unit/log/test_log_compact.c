@@ -151,7 +151,8 @@ static void test_bounds(void **state)
     struct log_fixture *fx = open_compacted_log(3);
     fill(fx, 300);
     int64_t before = log_bytes(fx->log);
-    log_set_high_watermark(fx->log, 5); /* No whole segment is below offset 5. */
+    /* No whole segment is below this high watermark, so nothing may be compacted. */
+    log_set_high_watermark(fx->log, 5);
     assert_true(fixture_run(fx, 80000));
     assert_int_equal(log_bytes(fx->log), before);
     log_set_high_watermark(fx->log, log_durable_end(fx->log));
@@ -178,7 +179,9 @@ static void test_tombstones(void **state)
     (void)state;
     struct log_fixture *fx = open_compacted_log(4);
     fill(fx, 300);
-    int64_t end = log_end(fx->log); /* Later appends make these records cleanable. */
+    /* The test follows the tombstones below this offset. The appends below roll their segment, so
+     * that it can be compacted. */
+    int64_t end = log_end(fx->log);
     fx->keys = 3;
     fill(fx, 100);
     assert_true(fixture_run(fx, 80000));
@@ -273,7 +276,8 @@ static void test_throttled_and_cancelled(void **state)
     fill(fx, 300);
     int64_t before = log_bytes(fx->log);
     assert_true(fixture_run(fx, 80000));
-    assert_int_equal(log_bytes(fx->log), before); /* The offset map is still being built. */
+    /* The throttled cleaner is still building its offset map, so the log has not shrunk. */
+    assert_int_equal(log_bytes(fx->log), before);
     fixture_truncate(fx, fx->model.items[fx->model.count - 20].base);
     log_set_high_watermark(fx->log, 0);
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000) && fixture_check_exact(fx));
@@ -430,7 +434,7 @@ static void test_swap_needs_no_free_space(void **state)
     (void)state;
     struct log_fixture *fx = open_compacted_log(6);
     fill(fx, 200);
-    fx->config.segment_bytes *= 100; /* Makes the cleaner merge segments. */
+    fx->config.segment_bytes *= 100; /* A larger segment.bytes makes the cleaner merge segments. */
     log_configure(fx->log, &fx->config);
     char second[32];
     snprintf(second, sizeof second, "%020lld.", (long long)fx->log->segments[1]->base_offset);
@@ -448,7 +452,8 @@ static void test_swap_needs_no_free_space(void **state)
 static void test_truncate_while_swap_waits(void **state)
 {
     (void)state;
-    for (int segments = 0; segments < 2; segments++) { /* Without and with segment merging. */
+    /* The first iteration compacts each segment separately, and the second merges them. */
+    for (int segments = 0; segments < 2; segments++) {
         struct log_fixture *fx = open_compacted_log(6);
         sim_disk_fail(fx->node, 1U << SIM_RENAME, ".swap", 1, ERR_NO_SPACE, true);
         fill(fx, 200);

@@ -111,8 +111,8 @@ static void test_delete_horizon(void **state)
     fixture_free(fx);
 }
 
-/* Timestamps are ignored unless min.compaction.lag.ms is set
- * (LogCleanerManager.cleanableOffsets). */
+/* Records with future timestamps are compacted, because the cleaner ignores timestamps unless
+ * min.compaction.lag.ms is set (Kafka's LogCleanerManager.cleanableOffsets). */
 static void test_future_records_are_compacted(void **state)
 {
     (void)state;
@@ -195,7 +195,8 @@ static void test_unreadable_batch_keeps_tombstones(void **state)
     fixture_free(fx);
 }
 
-/* The cleaner must decompress an oversized batch, or its keys would never enter the offset map. */
+/* The cleaner must read a batch that exceeds max.decompressed.message.bytes, or its keys would
+ * never enter the offset map. */
 static void test_compaction_ignores_decompressed_limit(void **state)
 {
     (void)state;
@@ -441,7 +442,8 @@ static void test_uncommitted_records_supersede_nothing(void **state)
     append_as_follower(
         fx, &(struct batch_spec){
                 .key = "a", .flags = BATCH_TRANSACTIONAL, .producer = 1, .timestamp = now_ms});
-    /* "x" ends the transaction without committing it. */
+    /* Append a control batch that is not a commit marker, to end the transaction without committing
+     * it. */
     append_as_follower(fx, &(struct batch_spec){.key = "x",
                                                 .flags = BATCH_TRANSACTIONAL | BATCH_CONTROL,
                                                 .producer = 1,

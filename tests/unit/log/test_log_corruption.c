@@ -16,7 +16,8 @@
 #include "tests/unit/log/fixture.h"
 
 #define PARTITION "/data/logs/topic-3/"
-enum { FLIPS = 80 }; /* The environment variable LOG_FLIPS overrides this. */
+/* The number of random bit flips per test. The environment variable LOG_FLIPS overrides it. */
+enum { FLIPS = 80 };
 
 /* A stopped log with several segments, and a copy of its files. Recovery must not truncate below
  * the `checkpointed` offset. */
@@ -64,7 +65,9 @@ static struct scenario scenario_new(uint64_t seed, bool clean)
     fill(fx, 20);
     if (clean) {
         s.checkpointed = log_end(fx->log);
-        assert_true(fixture_close(fx) && fixture_open_dir(fx)); /* Reopen for the crash below. */
+        /* Reopen the log directory, so that both variants end in the crash below. Opening removes
+         * the clean shutdown marker, so the test writes it back. */
+        assert_true(fixture_close(fx) && fixture_open_dir(fx));
         assert_true(fx->found.clean_shutdown);
         sim_disk_put(fx->node, "/data/logs/.kafka_cleanshutdown",
                      "{\"version\":0,\"brokerEpoch\":9}", 29);
@@ -114,7 +117,7 @@ static void test_last_segment_torn_at_every_byte(void **state)
     struct log_fixture *fx = s.fx;
     struct bytes whole = dir_image_find(&s.image, s.last_path)->content;
     size_t first = batch_index(fx, s.last_base);
-    size_t from = fx->model.count - 3; /* the last three batches */
+    size_t from = fx->model.count - 3; /* Tear the segment within its last three batches. */
     size_t good = 0;
     for (size_t i = first; i < from; i++) {
         good += fx->model.items[i].bytes->size;
@@ -160,7 +163,9 @@ static enum expectation expected(const char *path, size_t length, size_t size)
     const char *dot = strchr(name, '.');
     bool ids = strcmp(name, "meta.properties") == 0 || strcmp(name, "partition.metadata") == 0;
     if (ids && length + 1 == size) {
-        return AS_IF_INTACT; /* Only the newline after a fixed-length ID is missing. */
+        /* The file has lost only its final newline, so the ID on its last line is still
+         * complete. */
+        return AS_IF_INTACT;
     }
     if (strcmp(name, "meta.properties") == 0) {
         return DIRECTORY_REJECTED;
@@ -292,8 +297,8 @@ struct outcome {
     int rejected;  /* The log failed to open. */
     int truncated; /* Recovery truncated the batch as a torn write. */
     int found;     /* A read reported the corruption. */
-    /* Undetected. The batch CRC excludes the leader epoch and base offset, and a base offset can be
-     * checked only against adjacent batches. */
+    /* The bit flip was not detected. This is possible because the batch CRC does not cover the
+     * leader epoch or the base offset. */
     int undetected;
 };
 
@@ -435,8 +440,8 @@ static void test_flips_after_clean_shutdown(void **state)
     flip_bits(3, true);
 }
 
-/* The last batch's base offset is not covered by the CRC and has no next batch to be checked
- * against. */
+/* Flips each bit of the last batch's base offset. This corruption is the hardest to detect: the CRC
+ * does not cover the field, and there is no next batch to compare it with. */
 static void test_flips_of_the_last_offset(void **state)
 {
     (void)state;

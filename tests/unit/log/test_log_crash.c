@@ -12,8 +12,8 @@
 #include "common/wire/kafka_error.h"
 #include "tests/unit/log/fixture.h"
 
-/* With equal batch sizes, stale data from an unsynced truncation lines up with new batch
- * boundaries. */
+/* If true, all appended batches have the same size. Truncated batches that reappear after a crash
+ * then line up with the new batch boundaries and look valid. */
 static bool same_size;
 
 static bool append_some(struct log_fixture *fx, int batches)

@@ -60,7 +60,8 @@ static bool append_and_truncate(struct log_fixture *fx)
     if (!append_some(fx, 4) || !fixture_wait_durable(fx)) {
         return false;
     }
-    fixture_truncate(fx, fx->model.items[fx->model.count / 2].base); /* Below the checkpoints. */
+    /* Truncate below the checkpointed recovery point and high watermark. */
+    fixture_truncate(fx, fx->model.items[fx->model.count / 2].base);
     return fixture_wait_written(fx) && append_some(fx, 20) && fixture_wait_durable(fx);
 }
 
@@ -86,7 +87,8 @@ static bool apply_retention(struct log_fixture *fx)
     int64_t before = log_start(fx->log);
     log_apply_retention(fx->log, log_durable_end(fx->log));
     bool done = wait_for_checkpoints(fx);
-    assert_true(!done || log_start(fx->log) > before); /* All segments expired. */
+    /* With retention.ms=1, retention must have advanced the log start offset. */
+    assert_true(!done || log_start(fx->log) > before);
     fx->config.retention_ms = -1;
     return done && append_some(fx, 3) && fixture_wait_durable(fx) && fixture_check_exact(fx);
 }
@@ -153,7 +155,8 @@ static void must(struct log_fixture *fx, bool good, const char *what)
     assert_true(good);
 }
 
-/* An interrupted deletion may or may not have taken effect. A completed deletion must have. */
+/* Clears the reference model if the partition was deleted before the crash. An interrupted deletion
+ * may or may not have taken effect, but a completed one must have. */
 static void resolve_deletion(struct log_fixture *fx)
 {
     bool gone = !sim_disk_exists(fx->node, "/data/logs/topic-3");
@@ -290,7 +293,8 @@ static void test_power_compaction_everywhere(void **state)
     crash_compaction_everywhere(SIM_POWER, 5, true);
 }
 
-/* With `twice`, only every third crash point is used; the single-crash tests cover them all. */
+/* Runs the scenario repeatedly, crashing at a later file operation each time. With `twice`, the
+ * recovery is crashed too, and only every third operation is tried. */
 static void crash_everywhere(enum sim_crash how, uint64_t seed, bool twice)
 {
     const char *other = getenv("LOG_POINTS_SEED");

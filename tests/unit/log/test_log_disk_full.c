@@ -36,8 +36,8 @@ static void fill_up(struct log_fixture *fx)
 static void test_full_and_freed(void **state)
 {
     (void)state;
-    struct log_fixture *fx =
-        fixture_new(6); /* With this seed, a segment write runs out of space first. */
+    /* With this seed, the first operation to run out of disk space is a segment write. */
+    struct log_fixture *fx = fixture_new(6);
     assert_true(fixture_open(fx));
     log_begin_epoch(fx->log, 0);
     sim_disk_limit(fx->node, 40000);
@@ -51,7 +51,8 @@ static void test_full_and_freed(void **state)
     int64_t end = log_end(fx->log);
     assert_true(end > 20 && end < log_assigned_end(fx->log));
     assert_int_equal(log_durable_end(fx->log), end);
-    /* Reads still succeed, but follower appends are rejected too. */
+    /* While the disk is full, reads still succeed, but follower appends are rejected like leader
+     * appends. */
     int64_t next = 0;
     struct buf *bytes = fixture_read(fx, 0, 1000000, &next);
     assert_int_equal(fx->error, ERR_NONE);
@@ -81,7 +82,8 @@ static void test_other_logs_are_notified(void **state)
     log_begin_epoch(fx->log, 0);
     assert_int_equal(fixture_append(fx, 2, 300, -1), 0);
     assert_true(fixture_wait_durable(fx));
-    sim_disk_limit(fx->node, sim_disk_used(fx->node) + 100); /* One more batch fits. */
+    /* Leave enough disk space for only the first of the two small batches below. */
+    sim_disk_limit(fx->node, sim_disk_used(fx->node) + 100);
     sim_disk_latency(fx->node, SIM_WRITE, (struct sim_latency){.min_us = 50000, .max_us = 50000});
     assert_int_equal(fixture_append(fx, 1, 10, -1), 0);
     assert_true(fixture_run(fx, 1));
@@ -150,7 +152,7 @@ static void test_retention_frees_active_segment(void **state)
     int64_t end = log_end(fx->log);
     log_set_high_watermark(fx->log, end);
     assert_true(fixture_run(fx, 6000) && log_dir_full(fx->dir));
-    /* The roll fails once. */
+    /* Make the first attempt to roll the active segment fail with ENOSPC. */
     sim_disk_fail(fx->node, 1U << SIM_OPEN, ".log", 1, ERR_NO_SPACE, false);
     log_apply_retention(fx->log, end);
     assert_true(fixture_run(fx, 2500));
@@ -429,7 +431,8 @@ static void test_sync_enospc(void **state)
     fixture_free(fx);
 }
 
-/* Nothing is written to a full disk, so the free space poll must detect a disk failure. */
+/* A disk that fails while it is full must go offline. Writes are paused, so the periodic free space
+ * check has to detect the failure. */
 static void test_breaks_while_full(void **state)
 {
     (void)state;
@@ -452,8 +455,9 @@ static void test_enospc_after_directory_failure(void **state)
     struct log_fixture *fx = fixture_new(6);
     assert_true(fixture_open(fx));
     assert_int_equal(fixture_append(fx, 2, 300, 0), 0);
-    assert_true(fixture_wait_durable(fx) &&
-                fixture_run(fx, 500)); /* Before the next space check. */
+    /* Wait less than the 1 s between free space checks, so that the next write itself
+     * hits ENOSPC. */
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 500));
     sim_disk_latency(fx->node, SIM_WRITE, (struct sim_latency){10000, 10000, 0, 0});
     sim_disk_limit(fx->node, sim_disk_used(fx->node));
     assert_int_equal(fixture_append(fx, 2, 300, 0), 0);
@@ -516,7 +520,8 @@ static void test_stale_snapshot_is_ignored(void **state)
         fixture_restart(fx);
         assert_true(fixture_open(fx));
         assert_int_equal(log_start(fx->log), 11);
-        fixture_truncate(fx, 12); /* Discards the snapshot that recovery wrote. */
+        /* The truncation deletes the producer snapshot that recovery has just written. */
+        fixture_truncate(fx, 12);
         assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
     }
     assert_int_equal(fixture_append(fx, 1, 300, 0), 0);

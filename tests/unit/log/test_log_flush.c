@@ -27,7 +27,8 @@ static void durable_after(struct log_fixture *fx, int64_t for_ms, int64_t durabl
     assert_int_equal(log_durable_end(fx->log), durable);
 }
 
-/* Each batch holds two records. */
+/* The log is synced once flush.messages records are unsynced. Each batch in this test holds two
+ * records. */
 static void test_flush_messages(void **state)
 {
     (void)state;
@@ -38,18 +39,19 @@ static void test_flush_messages(void **state)
     durable_after(fx, 100000, 0);
     configure(fx, 8, INT64_MAX);
     durable_after(fx, 100000, 0);
-    fill(fx, 1); /* This reaches flush.messages=8. */
+    fill(fx, 1); /* The fourth two-record batch reaches flush.messages=8 and triggers a sync. */
     durable_after(fx, 50, 8);
     fill(fx, 3);
     durable_after(fx, 100000, 8);
-    configure(fx, 1, INT64_MAX); /* This also flushes the pending records. */
+    configure(fx, 1, INT64_MAX); /* Setting flush.messages=1 also syncs the earlier records. */
     durable_after(fx, 50, 14);
     fill(fx, 1);
     durable_after(fx, 50, 16);
     sim_disk_latency(fx->node, SIM_SYNC, (struct sim_latency){200000, 200000, 0, 0});
     fill(fx, 1);
     durable_after(fx, 100, 16);
-    configure(fx, INT64_MAX, INT64_MAX); /* The running fsync completes; no new one starts. */
+    /* Disable flushing during an fsync. That fsync completes, but no new one starts. */
+    configure(fx, INT64_MAX, INT64_MAX);
     fill(fx, 1);
     durable_after(fx, 1000, 18);
     assert_true(fixture_check_exact(fx) && fixture_close(fx));
@@ -84,7 +86,8 @@ static void test_flush_ms(void **state)
     durable_after(fx, 100, 8);
     configure(fx, INT64_MAX, INT64_MAX);
     durable_after(fx, 100000, 8);
-    configure(fx, INT64_MAX, 500); /* The pending records are already overdue. */
+    /* The unsynced records are already older than flush.ms=500, so they are synced immediately. */
+    configure(fx, INT64_MAX, 500);
     durable_after(fx, 50, 10);
     /* Records written during an fsync get their own flush.ms deadline. */
     sim_disk_latency(fx->node, SIM_SYNC, (struct sim_latency){400000, 400000, 0, 0});
@@ -109,7 +112,8 @@ static void test_flush_ms_after_a_roll(void **state)
     assert_true(fixture_open(fx));
     fill(fx, 1);
     assert_true(fixture_run(fx, 200));
-    log_apply_retention(fx->log, log_end(fx->log)); /* Rolls, because segment.ms has passed. */
+    /* The retention check rolls the active segment, because segment.ms has passed. */
+    log_apply_retention(fx->log, log_end(fx->log));
     durable_after(fx, 100, 2);
     durable_after(fx, 150, 2);
     fill(fx, 1);
@@ -141,7 +145,8 @@ static void closed_among_many(uint64_t seed)
     }
     for (int i = 0; i < 20; i++) {
         assert_int_equal(fixture_append(fx, 2, 300, 0), 0);
-        assert_true(i > 0 || fixture_run(fx, 1000)); /* Wait for the epoch checkpoint. */
+        /* After the first append, wait for leader-epoch-checkpoint to be written. */
+        assert_true(i > 0 || fixture_run(fx, 1000));
     }
     assert_true(fixture_close_log(fx));
     log_free(fx->log);

@@ -21,7 +21,9 @@ static void test_index_floor(void **state)
     assert_int_equal(index_floor(&index, 100, 118), 500);
     assert_int_equal(index_floor(&index, 100, 5000), 900);
     index_add_time(&index, 100, 1000, 104);
-    index_add_time(&index, 100, 1000, 109); /* Ignored: the timestamp did not increase. */
+    /* The time index ignores this entry, because its timestamp is not larger than the previous
+     * one. */
+    index_add_time(&index, 100, 1000, 109);
     index_add_time(&index, 100, 2000, 115);
     assert_int_equal(index.time_count, 2);
     assert_int_equal(index_time_floor(&index, 100, 1000), 100);
@@ -54,7 +56,7 @@ static void test_index_bytes(void **state)
     assert_int_equal(back.offsets[1].position, 900);
     index_free(&back);
     assert_int_equal(index_decode(&back, &offsets, &times, 100, 900, NULL), ERR_CORRUPT);
-    offsets.data[11] = 9; /* The offsets no longer increase. */
+    offsets.data[11] = 9; /* Corrupt the index: give the second entry the first one's offset. */
     assert_int_equal(index_decode(&back, &offsets, &times, 100, 2000, NULL), ERR_CORRUPT);
     offsets.size--;
     assert_int_equal(index_decode(&back, &offsets, &times, 100, 2000, NULL), ERR_CORRUPT);
@@ -103,7 +105,8 @@ static void test_epochs(void **state)
     assert_int_equal(back.count, 1);
     epochs_free(&back);
     assert_int_equal(epochs_parse("0\n2\n2 20\n2 30\n", 14, &back, NULL), ERR_CORRUPT);
-    assert_int_equal(epochs_parse("", 0, &back, NULL), ERR_NONE); /* Kafka creates it empty. */
+    /* An empty checkpoint file must be accepted, because Kafka creates the file empty. */
+    assert_int_equal(epochs_parse("", 0, &back, NULL), ERR_NONE);
     assert_int_equal(back.count, 0);
     bytes_free(&text);
     epochs_free(&e);
@@ -126,7 +129,8 @@ static void test_checkpoint(void **state)
     assert_int_equal(back.count, 2);
     assert_string_equal(back.lines[0].topic, "a.topic");
     checkpoint_free(&back);
-    assert_int_equal(checkpoint_parse("", 0, &back, &why), ERR_NONE); /* Kafka creates it empty. */
+    /* An empty checkpoint file must be accepted, because Kafka creates the file empty. */
+    assert_int_equal(checkpoint_parse("", 0, &back, &why), ERR_NONE);
     assert_int_equal(back.count, 0);
     for (size_t length = 1; length + 1 < text.size; length++) {
         enum err e = checkpoint_parse(text.data, length, &back, &why);
@@ -221,8 +225,9 @@ static void test_producer_rules(void **state)
     assert_true(duplicate);
     assert_int_equal(check(&p, batch_of(1, 3, 4, 2, 14), &duplicate), KAFKA_NONE);
     assert_true(duplicate);
+    /* Only the last five batches are cached, so a retry of an older one is out of order. */
     assert_int_equal(check(&p, batch_of(1, 3, 2, 2, 14), &duplicate),
-                     KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER); /* Only five batches are cached. */
+                     KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
     assert_int_equal(check(&p, batch_of(1, 3, 15, 1, 14), &duplicate),
                      KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
     assert_int_equal(check(&p, batch_of(1, 2, 14, 1, 14), &duplicate),
@@ -304,7 +309,8 @@ static struct producer_append marker_of(int64_t id, int64_t offset, bool aborts)
     return marker;
 }
 
-/* Source: UnifiedLog.lastStableOffset, ProducerStateManager.completeTxn and TransactionIndex. */
+/* Checks the last stable offset and the .txnindex entries for two interleaved transactions. Source:
+ * Kafka's UnifiedLog.lastStableOffset, ProducerStateManager.completeTxn and TransactionIndex. */
 static void test_transactions(void **state)
 {
     (void)state;
@@ -317,9 +323,11 @@ static void test_transactions(void **state)
     update(&p, in_txn(batch_of(2, 0, 0, 2, 5)));
     assert_int_equal(producers_stable_offset(&p, 7), 0);
     update(&p, marker_of(2, 7, true));
-    assert_int_equal(producers_stable_offset(&p, 8), 0); /* Producer 1's transaction is open. */
+    /* The last stable offset stays at 0, because producer 1's transaction is still open. */
+    assert_int_equal(producers_stable_offset(&p, 8), 0);
     update(&p, marker_of(1, 8, false));
-    assert_int_equal(producers_stable_offset(&p, 8), 0); /* The marker is not replicated yet. */
+    /* The last stable offset does not advance until the high watermark passes the commit marker. */
+    assert_int_equal(producers_stable_offset(&p, 8), 0);
     assert_int_equal(producers_stable_offset(&p, 9), 9);
     producers_on_high_watermark(&p, 9);
     assert_int_equal(producers_stable_offset(&p, 9), 9);
@@ -331,7 +339,9 @@ static void test_transactions(void **state)
     assert_int_equal(txns_decode(out.data, out.size, 8, &back, NULL), ERR_NONE);
     assert_int_equal(back.count, 1);
     assert_int_equal(txns_decode(out.data, out.size - 1, 8, &back, NULL), ERR_CORRUPT);
-    assert_false(producers_truncate(&p, 8)); /* Removing a marker requires a log replay. */
+    /* Truncating a transaction marker returns false: the producer state must be rebuilt from the
+     * log. */
+    assert_false(producers_truncate(&p, 8));
     txns_free(&back);
     bytes_free(&out);
     producers_free(&p);
@@ -351,7 +361,9 @@ static void test_producer_truncate(void **state)
     for (int i = 2; i < 12; i++) {
         update(&p, batch_of(1, 0, i, 1, i));
     }
-    assert_false(producers_truncate(&p, 5)); /* Only offsets 7 to 11 are cached. */
+    /* Only the batches at offsets 7 to 11 are cached, so the producer state cannot be rolled back
+     * to offset 5. */
+    assert_false(producers_truncate(&p, 5));
     assert_int_equal(producers_count(&p), 0);
     update(&p, batch_of(9, 0, 0, 1, 20));
     assert_true(producers_truncate(&p, 20));
@@ -367,9 +379,9 @@ static void test_producer_truncate(void **state)
 static void test_snapshot_bytes(void **state)
 {
     (void)state;
-    /* The bytes after the version and CRC. One entry: producer ID 1000, epoch 2, last sequence 9,
-     * last offset 99, offset delta 4, timestamp 5000, no coordinator epoch and no open
-     * transaction. */
+    /* The expected producer snapshot, without its version and CRC. It has one entry: producer ID
+     * 1000, epoch 2, last sequence 9, last offset 99, offset delta 4, timestamp 5000, no
+     * coordinator epoch and no open transaction. */
     static const uint8_t body[] = {
         0, 0, 0,    1,    0,    0,    0,    0,    0,    0,    3,    0xe8, 0,    2,    0,    0,   0,
         9, 0, 0,    0,    0,    0,    0,    0,    99,   0,    0,    0,    4,    0,    0,    0,   0,
@@ -472,7 +484,8 @@ static void test_truncate_after_restart(void **state)
     update(&p, in_txn(batch_of(2, 0, 0, 5, 0)));
     update(&p, marker_of(2, 5, true));
     snapshot_and_restore(&p);
-    assert_false(producers_truncate(&p, 5)); /* This reopens the transaction. */
+    /* Truncating the abort marker reopens the transaction, which requires a log replay. */
+    assert_false(producers_truncate(&p, 5));
     producers_free(&p);
 }
 

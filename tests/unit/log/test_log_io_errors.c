@@ -19,8 +19,9 @@ static bool append_some(struct log_fixture *fx, int batches)
         int producer = (int)rng_below(&fx->rng, FIXTURE_PRODUCERS + 1) - 1;
         int16_t error = fixture_append(fx, 1 + (int)rng_below(&fx->rng, 3), 200, producer);
         if (error == KAFKA_KAFKA_STORAGE_ERROR && !log_failed(fx->log)) {
-            assert_true(
-                fixture_run(fx, 200)); /* The disk is full or producer state is reloading. */
+            /* The append was rejected because the disk is full or the producer state is being
+             * rebuilt. Wait and retry. */
+            assert_true(fixture_run(fx, 200));
             i--;
             continue;
         }
@@ -127,7 +128,7 @@ static int fail_each_operation(unsigned op_mask, enum err error, bool persistent
     while (run_with_fault_at(k, op_mask, error, persistent)) {
         k += step;
     }
-    print_message("%d file operations covered\n", (int)k - 1);
+    print_message("injected errors across %d file operations\n", (int)k - 1);
     return (int)k;
 }
 
@@ -181,9 +182,11 @@ static bool end_with_fault_at(uint64_t k, enum err error, bool deleted)
         fx->completed = false;
         log_delete(fx->log, on_deleted, fx);
         fx->log = NULL;
-        (void)fixture_wait(fx); /* Asserts that the callback runs. */
+        /* The operation may fail, but it must complete; the fixture asserts that. */
+        (void)fixture_wait(fx);
     } else {
-        (void)fixture_close_log(fx); /* Asserts that the callback runs. */
+        /* The operation may fail, but it must complete; the fixture asserts that. */
+        (void)fixture_close_log(fx);
     }
     bool hit = sim_disk_failed(fx->node) > 0;
     assert_true(hit || fx->error == ERR_NONE);

@@ -73,7 +73,7 @@ static void test_rejected_appends(void **state)
     bad->size -= 1;
     assert_int_equal(append_buf(fx, bad, &result), KAFKA_CORRUPT_MESSAGE);
     bad = copy_of(fx, 0);
-    bad->data[16] = 1; /* The magic byte. */
+    bad->data[16] = 1; /* Set the magic byte to the unsupported message format v1. */
     assert_int_equal(append_buf(fx, bad, &result), KAFKA_INVALID_RECORD);
     assert_int_equal(fixture_append(fx, 4, 1100, -1), KAFKA_RECORD_LIST_TOO_LARGE);
     fx->config.max_message_bytes = 1000;
@@ -151,7 +151,8 @@ static void test_retention(void **state)
     fill(fx, 40);
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 20000));
     log_apply_retention(fx->log, 10);
-    assert_int_equal(log_start(fx->log), 0); /* No whole segment is committed yet. */
+    /* Retention deletes nothing, because no whole segment is below the high watermark of 10. */
+    assert_int_equal(log_start(fx->log), 0);
     log_apply_retention(fx->log, log_end(fx->log));
     assert_int_equal(log_start(fx->log), log_end(fx->log));
     assert_true(fixture_run(fx, 300));
@@ -227,8 +228,9 @@ static void test_damage_is_found_by_reading(void **state)
         bool other_open = false;
         static const struct log_events none = {0};
         fill(fx, 30);
-        assert_true(fixture_wait_durable(fx) && fixture_close(fx) &&
-                    fixture_open(fx)); /* Drops caches. */
+        /* Reopen the log to empty its batch position cache, so that reads check the
+         * batches on disk. */
+        assert_true(fixture_wait_durable(fx) && fixture_close(fx) && fixture_open(fx));
         struct log *other =
             log_open(fx->dir, "other", 0, &fx->topic_id, &fx->config, ENV_WORKER_APPEND,
                      ENV_WORKER_COMMIT, &none, on_other, &other_open);
@@ -309,7 +311,8 @@ static void test_failed_disk(unsigned ops, enum err error)
     assert_int_equal(log_assigned_end(fx->log), log_end(fx->log));
     assert_int_equal(fixture_append(fx, 1, 10, -1), KAFKA_KAFKA_STORAGE_ERROR);
     fx->durable = durable;
-    assert_false(fixture_close(fx)); /* No clean shutdown marker is written. */
+    /* Closing a failed log returns an error and writes no clean shutdown marker. */
+    assert_false(fixture_close(fx));
     fixture_crash(fx, SIM_POWER);
     fx->durable = durable;
     fixture_restart(fx);

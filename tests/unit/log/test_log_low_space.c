@@ -78,7 +78,8 @@ static void test_gaps_outlast_a_stop(void **state)
     }
     log_truncate_fully(fx->log, log_end(fx->log) + 10);
     assert_true(fixture_run(fx, 1000));
-    assert_int_equal(fx->log->entry->first_dirty_offset, -1); /* No longer marked compacted. */
+    /* A completed full truncation resets the first dirty offset to -1, meaning never compacted. */
+    assert_int_equal(fx->log->entry->first_dirty_offset, -1);
     fixture_free(fx);
 }
 

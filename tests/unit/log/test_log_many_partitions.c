@@ -117,7 +117,8 @@ static void test_kill_during_creation_then_power_loss(void **state)
             fixture_crash(fx, SIM_POWER);
             fixture_restart(fx);
             if (!fixture_open(fx)) {
-                fail_msg("seed %d, killed at %d: %s", (int)seed, (int)k, fx->text.text);
+                fail_msg("seed %d: cannot reopen the log after a kill at file operation %d: %s",
+                         (int)seed, (int)k, fx->text.text);
             }
             assert_true(fixture_check(fx) && fixture_close(fx));
             fixture_free(fx);
@@ -453,8 +454,8 @@ static void test_few_files(void **state)
     write_with_few_files(INT64_MAX);
 }
 
-/* Logs that are idle but unsynced, or always busy, use up the open file limit. One more log must
- * still be able to write. */
+/* A log must be able to write even if other logs have used up the open file limit, whether they are
+ * idle with unsynced data or continuously busy. */
 static void test_one_file_too_many(void **state)
 {
     (void)state;

@@ -50,8 +50,9 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
         p->durable = 0;
     }
     p->deleting = false;
-    /* After a truncation in a gap, the log start offset can lie past the last record. A crash may
-     * revert that start offset. */
+    /* The reopened log must contain all durable records, and end exactly where expected after a
+     * clean close. The expected end is the log start offset if a truncation inside an offset gap
+     * left that beyond the last record. */
     if (log_end(log) < p->durable ||
         (!p->model_stale && log_end(log) != higher(p->durable, p->start))) {
         fail_msg("log %d has end offset %lld, expected %lld", p->number, (long long)log_end(log),
@@ -87,7 +88,9 @@ static void note_end(struct partition *p, bool is_exact)
 {
     int64_t durable = log_recoverable_end(p->log);
     if (p->log->truncation.state == TRUNCATION_FULL) {
-        durable = 0; /* The old records may reappear. */
+        /* The full truncation is unfinished, so the old records may or may not be there on
+         * reopening. */
+        durable = 0;
         p->has_old_producers = true;
     }
     p->durable = p->model_stale && p->number != COMPACTED ? lower(p->durable, durable) : durable;
@@ -166,8 +169,8 @@ static void configure(struct partition *p)
     }
 }
 
-/* A compacted log can remember a higher sequence number than it contains, if the producer's last
- * batch was compacted away and the superseding batch was then truncated. */
+/* Returns a producer's next sequence number. For a compacted log, the log's own producer state is
+ * consulted too, because it may remember a batch that compaction has removed. */
 static int32_t next_sequence(const struct partition *p, const struct model_batch *last)
 {
     struct log_producer known[FIXTURE_PRODUCERS];
@@ -242,7 +245,7 @@ static void retry_last_batch(struct partition *p)
     struct batch b;
     if (entry == NULL || entry->base < log_start(p->log) ||
         batch_parse(entry->bytes->data, entry->bytes->size, &b, NULL) != ERR_NONE ||
-        (b.attributes & BATCH_LOG_APPEND_TIME) != 0) { /* The broker rewrote this batch. */
+        (b.attributes & BATCH_LOG_APPEND_TIME) != 0) { /* LogAppendTime changed the batch. */
         return;
     }
     struct buf *buf = buf_copy(entry->bytes->data, entry->bytes->size);
@@ -453,7 +456,9 @@ static void crash(struct scenario *s, enum sim_crash how)
 static void end_run(struct scenario *s)
 {
     struct log_fixture *fx = s->fx;
-    if (!s->broken && random_below(s, 3) == 0) { /* Otherwise stop with work in progress. */
+    /* In a third of the runs, let background work finish and verify it. The other runs stop with
+     * work in progress. */
+    if (!s->broken && random_below(s, 3) == 0) {
         free_disk_space(s);
         assert_true(fixture_run(fx, 3000));
         check_idle_state(s);

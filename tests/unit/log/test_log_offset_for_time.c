@@ -80,7 +80,8 @@ static void test_largest_of_many_segments(void **state)
     fixture_free(fx);
 }
 
-/* fixture_build() gives the records of a batch timestamps that increase by 1 ms. */
+/* Returns the timestamp of the record at `offset`. The fixture gives the records of a batch
+ * timestamps that increase by 1 ms. */
 static int64_t timestamp_of(const struct fixture_batch *batch, int64_t offset)
 {
     return batch->max_timestamp - (batch->last - offset);
@@ -196,8 +197,8 @@ static void test_nothing_between_start_and_end(void **state)
     for (int i = 0; i < 10; i++) {
         assert_int_equal(fixture_append_at(fx, 2, 50, -1, 1000 + 10 * i), 0);
     }
-    assert_true(fixture_wait_durable(fx) && fixture_close(fx) &&
-                fixture_open(fx)); /* Closes files. */
+    /* Reopen the log, so that no segment file is left open in the file cache. */
+    assert_true(fixture_wait_durable(fx) && fixture_close(fx) && fixture_open(fx));
     sim_disk_fail(fx->node, 1U << SIM_OPEN, "15.log", 1, ERR_NO_SPACE, true);
     log_truncate_fully(fx->log, 15);
     assert_true(fixture_run(fx, 500));

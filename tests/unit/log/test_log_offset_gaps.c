@@ -136,7 +136,9 @@ static void test_truncation_ends_below_target(void **state)
         }
         assert_true(fixture_wait_durable(fx));
         log_set_high_watermark(fx->log, log_end(fx->log));
-        log_advance_start(fx->log, variant % 3 == 0 ? 5 : 0); /* Past the surviving records. */
+        /* Some variants move the log start offset past all records that will survive the
+         * truncation. */
+        log_advance_start(fx->log, variant % 3 == 0 ? 5 : 0);
         assert_true(fixture_run(fx, 70000) && fixture_close(fx) && fixture_open(fx));
         log_truncate(fx->log, variant % 3 == 1 ? 41 : 10);
         if (variant < 6) {
@@ -157,8 +159,8 @@ static void test_truncation_ends_below_target(void **state)
     }
 }
 
-/* A second truncation must not raise the recoverable end offset before the new batches are
- * durable. */
+/* log_recoverable_end() is the offset up to which the log survives a crash. A second truncation
+ * must not raise it before the batches appended since the first one are synced. */
 static void test_two_truncations_end_below_target(void **state)
 {
     (void)state;
@@ -177,7 +179,8 @@ static void test_two_truncations_end_below_target(void **state)
     assert_int_equal(log_recoverable_end(fx->log), 2);
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
     assert_int_equal(log_recoverable_end(fx->log), 5);
-    /* The recoverable end offset advances again once later batches are durable. */
+    /* log_recoverable_end() advances again once batches appended after the truncation are
+     * synced. */
     replicate_at(fx, 60);
     assert_true(fixture_wait_durable(fx));
     log_truncate(fx->log, 50);
@@ -289,7 +292,8 @@ static void test_gap_wider_than_a_segment(void **state)
             assert_true(fixture_run(fx, 100));
         } else if (variant % 3 == 2) {
             assert_true(fixture_wait_durable(fx) && fixture_run(fx, 2 * HOUR_MS));
-            log_apply_retention(fx->log, 0); /* Rolls the segment. */
+            /* The retention check rolls the active segment, because segment.ms has passed. */
+            log_apply_retention(fx->log, 0);
         }
         replicate_at(fx, 5000000000);
         replicate_at(fx, 5000000002);
@@ -319,8 +323,8 @@ static void test_gap_wider_than_a_segment(void **state)
     }
 }
 
-/* A batch after a huge gap goes to a new segment while the empty active one is still being
- * created. */
+/* After all records are deleted, a batch arrives with an offset gap above 2^31. It must get a new
+ * segment even if the file of the empty active segment is still being created. */
 static void test_deleted_all_then_gap(void **state)
 {
     (void)state;
@@ -329,7 +333,8 @@ static void test_deleted_all_then_gap(void **state)
         replicate_at(fx, 0);
         assert_true(fixture_wait_durable(fx) && fixture_run(fx, 2 * HOUR_MS));
         log_set_high_watermark(fx->log, log_end(fx->log));
-        log_apply_retention(fx->log, 0); /* Rolls the segment. */
+        /* The retention check rolls the active segment, because segment.ms has passed. */
+        log_apply_retention(fx->log, 0);
         sim_disk_latency(fx->node, SIM_OPEN,
                          (struct sim_latency){.min_us = 20000, .max_us = 20000});
         log_advance_start(fx->log, 2);
@@ -406,7 +411,8 @@ static void test_rolled_in_a_gap(void **state)
         log_truncate(fx->log, 35);
         assert_true(fixture_wait_durable(fx) && fixture_run(fx, 2 * HOUR_MS));
         assert_int_equal(log_end(fx->log), 30);
-        log_apply_retention(fx->log, 0); /* Rolls the segment. */
+        /* The retention check rolls the active segment, because segment.ms has passed. */
+        log_apply_retention(fx->log, 0);
         replicate_at(fx, 30);
         assert_true(fixture_wait_durable(fx) && fixture_run(fx, variant * 70000));
         fixture_crash(fx, SIM_POWER);
@@ -458,7 +464,8 @@ static void test_truncation_removes_epochs(void **state)
     fixture_free(fx);
 }
 
-/* A truncation that removes no epoch arrives while leader-epoch-checkpoint is being written. */
+/* The recovery point must still advance if the log is truncated, without losing an epoch, while
+ * leader-epoch-checkpoint is being written. */
 static void test_truncate_during_epoch_checkpoint(void **state)
 {
     (void)state;
@@ -506,7 +513,8 @@ static void test_corrupt_offset_is_not_a_gap(void **state)
     assert_int_equal(put(fx, "ef"), 0);
     assert_true(fixture_wait_durable(fx));
     fixture_crash(fx, SIM_KILL);
-    assert_true(sim_disk_flip(fx->node, path, second + 7, 0x10)); /* Offset 2 becomes 18. */
+    /* Flip a bit so that the second batch's base offset changes from 2 to 18. */
+    assert_true(sim_disk_flip(fx->node, path, second + 7, 0x10));
     fixture_restart(fx);
     assert_true(fixture_open(fx));
     assert_string_equal(describe_log(fx), "a0 b1");

@@ -111,7 +111,8 @@ static void append_to_all(struct log_set *s)
     wait_for(s, all_durable);
 }
 
-/* Reads the logs in reverse order, so that log 0 is too late to pin its file. */
+/* Reads from every log and keeps the results. Log 0 is read last, when the limit on files pinned by
+ * reads has already been reached. */
 static void read_from_all(struct log_set *s, uint32_t copy_max_bytes, bool whole_first)
 {
     for (int i = LOG_COUNT - 1; i >= 0; i--) {
@@ -245,7 +246,8 @@ static void test_pin_limit_hot(void **state)
     check_pin_limit(2, false);
 }
 
-/* Every read returns data if copying is allowed. */
+/* Once no more files can be pinned for zero-copy sending, reads must fall back to copying the
+ * data. */
 static void test_copy_fallback(void **state)
 {
     (void)state;
@@ -315,12 +317,15 @@ static void test_pin_outlives_segment(void **state)
         pinned += s.reads[i].file != NULL;
         none += s.reads[i].size == 0;
     }
-    assert_int_equal(pinned, 0); /* The earlier reads still hold all the pins. */
+    /* No new read gets a file, because the unreleased reads of the deleted segments still use up
+     * the limit on pinned files. */
+    assert_int_equal(pinned, 0);
     assert_int_equal(none, LOG_COUNT);
     for (int i = 0; i < LOG_COUNT; i++) {
         env_file_unref(first[i].file);
     }
-    check_closed(&s); /* An open file would keep its disk space allocated. */
+    /* The deleted segments' files must now be closed, or their disk space would stay allocated. */
+    check_closed(&s);
     log_set_free(&s);
 }
 
@@ -463,7 +468,9 @@ static void test_no_batch_is_skipped(void **state)
         assert_true(fixture_close(fx) && fixture_open(fx));
         sim_disk_latency(fx->node, SIM_WRITE, slow);
         sim_disk_latency(fx->node, SIM_READ, slow);
-        log_truncate(fx->log, 10); /* Offset 10 is in a gap; offset 2 stays readable. */
+        /* Offset 10 lies in the gap between the batches, so the read from offset 2 stays in
+         * range. */
+        log_truncate(fx->log, 10);
         replicate_at(fx, 12);
         replicate_at(fx, 30);
         assert_true(fixture_run(fx, ms));

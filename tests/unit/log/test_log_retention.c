@@ -41,8 +41,8 @@ static void test_roll_by_time(void **state)
     bool early = false;
     bool late = false;
     for (int i = 4; i < 30; i++) {
-        /* A segment never rolls at segment.ms minus the maximum jitter, but sometimes rolls after
-         * that. */
+        /* With segment.ms of one hour and up to 30 minutes of jitter, a segment must never roll
+         * after 30 minutes, and must sometimes roll after 45. */
         assert_int_equal(put_at(fx, "g", past + (int64_t)i * 10 * HOUR_MS), 0);
         assert_true(fixture_wait_durable(fx));
         size_t before = segment_count(fx);
@@ -93,7 +93,8 @@ static void test_retention_of_compacted(void **state)
     int64_t old = env_wall_ms(fx->env);
     int64_t late = old + 20 * (int64_t)HOUR_MS;
     fx->config.cleanup_delete = true;
-    fx->config.segment_bytes = 300; /* One batch per segment, too large to be merged. */
+    /* With this size each segment holds one batch, and the cleaner cannot merge segments. */
+    fx->config.segment_bytes = 300;
     fx->config.segment_ms = INT64_C(1000) * HOUR_MS;
     log_configure(fx->log, &fx->config);
     assert_int_equal(put_at(fx, "abcdefghijklmnop", old), 0);
@@ -105,7 +106,9 @@ static void test_retention_of_compacted(void **state)
                         "z16 a32 b33 c34 d35 e36 f37 g38 h39 i40 j41 k42 l43 m44 n45 o46 "
                         "p47 a48 b49 c50 d51 e52 f53 g54 h55 i56 j57 k58 l59 m60 n61 o62 "
                         "p63");
-    assert_int_equal(segment_count(fx), 4); /* The first is empty; the second ends in a gap. */
+    /* All four segments remain, although compaction has emptied the first and shortened the
+     * second. */
+    assert_int_equal(segment_count(fx), 4);
     assert_true(fixture_close(fx) && fixture_open(fx) && fixture_run(fx, 8 * (int64_t)HOUR_MS));
     log_apply_retention(fx->log, log_durable_end(fx->log));
     assert_int_equal(log_start(fx->log), 0);

@@ -70,14 +70,16 @@ static void test_reads_nothing(void **state)
         struct layout before;
         struct layout after;
         struct log_fixture *fx = create_closed_log(seed, &before);
-        for (int start = 0; start < 3; start++) { /* Only the first run appends. */
+        /* Restart three times. Records are appended only after the first restart. */
+        for (int start = 0; start < 3; start++) {
             assert_int_equal(reads_of_opening(fx), 0);
             capture_layout(fx, &after);
             assert_memory_equal(&before, &after, sizeof before);
             assert_int_equal(fx->opened.recovered_bytes, 0);
             if (start == 0) {
                 assert_true(fixture_check_exact(fx));
-                assert_int_equal(fixture_append(fx, 3, 100, 1), 0); /* Continues the sequence. */
+                /* Producer 1 must be able to continue its sequence after the restart. */
+                assert_int_equal(fixture_append(fx, 3, 100, 1), 0);
                 assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
                 capture_layout(fx, &before);
             }

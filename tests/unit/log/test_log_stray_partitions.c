@@ -84,7 +84,8 @@ static void test_open_during_rename(void **state)
     assert_false(log_dir_has_partition(fx->dir, "topic", 3, &fx->topic_id));
     fixture_clear_model(fx);
     assert_true(fixture_open_log(fx));
-    /* An inherited recovery point could skip leader epochs that are not yet checkpointed. */
+    /* The new log must not inherit the old log's recovery point, or recovery could miss its leader
+     * epochs. */
     assert_int_equal(fx->log->entry->submitted_recovery_point, 0);
     assert_true(fx->opened.created);
     assert_int_equal(log_end(fx->log), 0);
@@ -95,7 +96,8 @@ static void test_open_during_rename(void **state)
     fill(fx, 2);
     fixture_crash(fx, SIM_POWER);
     fixture_restart(fx);
-    assert_true(fixture_open(fx)); /* A stale checkpoint entry would make this fail. */
+    /* The open would fail if the checkpoint files still held the renamed partition's offsets. */
+    assert_true(fixture_open(fx));
     assert_true(fixture_check(fx));
     assert_true(fixture_close(fx));
     assert_int_equal(strays_of(fx).files, s.files);
@@ -117,7 +119,8 @@ static void test_crashes(void **state)
         }
         fixture_restart(fx);
         bool renamed = strays_of(fx).files > 0;
-        assert_true(renamed || !result.completed); /* A completed rename is durable. */
+        /* If the rename was reported as complete, it must have survived the power loss. */
+        assert_true(renamed || !result.completed);
         if (renamed) {
             fixture_clear_model(fx);
         }
@@ -136,7 +139,7 @@ static void test_rename_enospc(void **state)
     assert_true(fixture_open_dir(fx));
     sim_disk_fail(fx->node, 1U << SIM_RENAME, "topic-3", 1, ERR_NO_SPACE, false);
     log_dir_rename_stray(fx->dir, "topic", 3, "injected by the test", on_renamed, &result);
-    assert_true(fixture_open_log(fx)); /* The original log is intact. */
+    assert_true(fixture_open_log(fx)); /* The rename fails, so this opens the original log. */
     assert_true(result.completed);
     assert_int_equal(result.error, ERR_NO_SPACE);
     assert_false(log_dir_failed(fx->dir));
@@ -163,7 +166,8 @@ static void test_directory_sync_enospc(void **state)
     fill(fx, 2);
     fixture_crash(fx, SIM_POWER);
     fixture_restart(fx);
-    assert_true(fixture_open(fx)); /* A stale checkpoint entry would make this fail. */
+    /* The open would fail if the checkpoint files still held the renamed partition's offsets. */
+    assert_true(fixture_open(fx));
     assert_true(fixture_check(fx));
     fixture_free(fx);
 }
@@ -269,8 +273,8 @@ static void test_crash_during_deletion(void **state)
     }
 }
 
-/* An empty or missing partition directory indicates data loss, so the broker must not report its
- * logs as intact. */
+/* If a checkpointed partition's directory is empty or missing, records were lost, so
+ * intact_broker_epoch must be -1. */
 static void test_empty_directory_means_data_loss(void **state)
 {
     (void)state;

@@ -22,8 +22,11 @@ struct txn_scan {
     int64_t producer[ABORTED_MAX];
     int64_t first[ABORTED_MAX];
     size_t count;
-    int64_t empty_marker[PRODUCERS]; /* Offset of the last marker with no data batches. */
-    size_t empty_count;              /* Reported aborts that have no data batches. */
+    /* For each producer, the offset of the last marker whose transaction has no data batches in the
+     * log. */
+    int64_t empty_marker[PRODUCERS];
+    /* The number of aborted transactions that the log reports but whose data batches are gone. */
+    size_t empty_count;
 };
 
 static void scan_batch(struct txn_scan *f, const uint8_t *data, const struct batch *batch)
@@ -59,7 +62,9 @@ static void match_aborted_txn(void *ctx, int64_t producer_id, int64_t first_offs
         }
     }
     if (first_offset < f->empty_marker[producer_id - 1000]) {
-        f->empty_count++; /* Harmless: it comes from a snapshot taken before compaction. */
+        /* The log reports an aborted transaction whose data is gone. This is harmless: it comes
+         * from a producer snapshot taken before compaction. */
+        f->empty_count++;
         return;
     }
     fail_msg("unexpected aborted transaction: producer %d, first offset %d", (int)producer_id,
@@ -69,7 +74,8 @@ static void match_aborted_txn(void *ctx, int64_t producer_id, int64_t first_offs
 static void check(struct log_fixture *fx)
 {
     struct txn_scan f = {.open = {-1, -1, -1}};
-    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 200)); /* Let producer state reload. */
+    /* Give the log time to rebuild its producer state after a truncation. */
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 200));
     int64_t end = log_end(fx->log);
     for (int64_t at = log_start(fx->log); at < end;) {
         struct buf *bytes = fixture_read(fx, at, 2000, &at);
@@ -120,7 +126,8 @@ static bool compact(struct log_fixture *fx)
     assert_true(fixture_wait_durable(fx));
     log_set_high_watermark(fx->log, log_end(fx->log));
     int32_t segment_bytes = fx->config.segment_bytes;
-    fx->config.segment_bytes = 10 * segment_bytes; /* Makes the cleaner merge segments. */
+    /* A larger segment.bytes makes the cleaner merge segments. */
+    fx->config.segment_bytes = 10 * segment_bytes;
     log_configure(fx->log, &fx->config);
     if (rng_below(&fx->rng, 2) == 0) {
         fixture_crash_at(fx, 1 + rng_below(&fx->rng, 200), SIM_KILL);

@@ -1,5 +1,6 @@
-/* Records whose write-back failed never count as durable, whichever job consumes the error.
- * Source: Linux reports the error once per open file; fsync(2), syncfs(2). */
+/* Tests that records are never reported as durable after the kernel failed to write them back.
+ * Linux reports such an error only once per open file (fsync(2), syncfs(2)), so a concurrent sync
+ * by another job could hide it from the group commit. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -70,7 +71,8 @@ static void cut_power(struct log_set *f)
     }
 }
 
-/* Gives `count` logs one durable and one unsynced record, and loses the latter in log 0. */
+/* Appends one synced and one unsynced record to each of `count` logs, and then makes the kernel's
+ * writeback of log 0's unsynced record fail. */
 static struct log_set lose_a_write(int count, enum env_worker commit_worker)
 {
     struct log_set f = {.fx = fixture_new(1)};
@@ -84,7 +86,8 @@ static struct log_set lose_a_write(int count, enum env_worker commit_worker)
     return f;
 }
 
-/* Starts a commit round while another job's `op` is in progress. */
+/* Starts a group commit while another job's sync call (`op`) is in progress. Asserts that log 0
+ * goes offline and that its lost record is not reported as durable. */
 static void check_commit_fails(struct log_set *f, enum sim_op op)
 {
     uint64_t before = sim_disk_ops_of(f->fx->node, op);
@@ -118,7 +121,8 @@ static void test_segment_roll_consumes_fdatasync_error(void **state)
     }
 }
 
-/* Covers partition creation, commits, epoch checkpoints and shutdown before Linux 5.8. */
+/* Before Linux 5.8, syncfs does not report write errors and must not be used. Partition creation,
+ * appends, epoch checkpoints and shutdown must be durable without it. */
 static void test_durable_without_syncfs(void **state)
 {
     (void)state;

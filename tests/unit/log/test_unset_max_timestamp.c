@@ -1,5 +1,6 @@
-/* Logs that already hold batches without a maximum timestamp, as Sarama up to 1.45.0 sends them.
- * Apache Kafka 4.4.0 retains and finds such records by their own timestamps. */
+/* Tests logs that hold batches whose header has no maximum timestamp, as Sarama up to 1.45.0 sends
+ * them. As in Apache Kafka 4.4.0, retention and ListOffsets must use the records' own
+ * timestamps. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,7 +22,8 @@ static struct buf *unset_batch(struct log_fixture *fx, int64_t timestamp)
     return buf;
 }
 
-/* Skips validation, and so indexes the batch as earlier versions did. */
+/* Appends a batch without a maximum timestamp. This bypasses produce validation, so the batch is
+ * left out of the time index, as in older broker versions. */
 static void append_unset(struct log_fixture *fx, int64_t timestamp)
 {
     struct buf *buf = unset_batch(fx, timestamp);
@@ -56,7 +58,9 @@ static int64_t offset_for_time(struct log_fixture *fx, int64_t timestamp)
     return lookup.offset;
 }
 
-/* The new record precedes the last index entry, so loading the segment does not notice it. */
+/* A recent record in a batch without a maximum timestamp is followed by expired records, so the
+ * time index makes the segment look expired. Retention must keep the segment until the recent
+ * record expires too. */
 static void test_stored_batch_does_not_expire_early(void **state)
 {
     (void)state;

@@ -21,7 +21,8 @@ struct fixture {
     struct validation_result result;
 };
 
-/* Record i has the timestamp NOW_MS + i % 3, and a key unless i is 1. */
+/* Builds a batch of `count` records. Record i has the timestamp NOW_MS + i % 3. All records have a
+ * key, except record 1. */
 static struct fixture fixture_new(enum batch_codec codec, int count, int32_t value_bytes)
 {
     struct fixture f = {.config = log_config_default()};
@@ -48,7 +49,8 @@ static void fixture_free(struct fixture *f)
     bytes_free(&f->bytes);
 }
 
-/* Validates the batch under f->header. On success the fixture holds the batch to be stored. */
+/* Writes f->header into the batch, validates the batch and returns the Kafka error code. On success
+ * the fixture holds the batch as it would be stored. */
 static int16_t validate(struct fixture *f)
 {
     validation_result_free(&f->result);
@@ -79,7 +81,8 @@ static void assert_same_batch(const struct fixture *a, const struct fixture *b)
     assert_memory_equal(a->bytes.data, b->bytes.data, a->bytes.size);
 }
 
-/* Sarama up to 1.45.0 sends -1. */
+/* Validation must correct a wrong maximum timestamp in the batch header. For example, Sarama up to
+ * 1.45.0 sends -1. */
 static void test_header_timestamp_is_corrected(void **state)
 {
     (void)state;
@@ -139,7 +142,8 @@ static void test_wrong_record_count(void **state)
     }
 }
 
-/* Kafka rejects these too, some with UNKNOWN_SERVER_ERROR. */
+/* A batch that is truncated or names the wrong codec gets INVALID_RECORD. Kafka also rejects such
+ * batches, some with UNKNOWN_SERVER_ERROR. */
 static void test_undecodable_batches(void **state)
 {
     (void)state;
@@ -157,7 +161,8 @@ static void test_undecodable_batches(void **state)
     }
 }
 
-/* Linked blocks are liblz4's default, but Kafka's Lz4BlockInputStream does not read them. */
+/* An lz4 batch with linked blocks, liblz4's default, is rejected because Java consumers
+ * (Lz4BlockInputStream) cannot read it. */
 static void test_linked_lz4_blocks(void **state)
 {
     (void)state;
@@ -168,20 +173,23 @@ static void test_linked_lz4_blocks(void **state)
     fixture_free(&f);
 }
 
-/* Kafka renumbers only when it recompresses; Barnabas always does. */
+/* Records with wrong offset deltas get consecutive offsets. Kafka does this only when it
+ * recompresses a batch; Barnabas always does. */
 static void test_offsets_are_renumbered(void **state)
 {
     (void)state;
     struct fixture expected = fixture_new(BATCH_NONE, 3, 10);
     struct fixture f = fixture_new(BATCH_NONE, 3, 10);
-    f.bytes.data[BATCH_HEADER_BYTES + 3] = 2 * 9; /* the first record's offset delta */
+    /* Change the first record's offset delta from 0 to 9 (a zigzag varint). */
+    f.bytes.data[BATCH_HEADER_BYTES + 3] = 2 * 9;
     assert_int_equal(validate(&f), KAFKA_NONE);
     assert_same_batch(&f, &expected);
     fixture_free(&f);
     fixture_free(&expected);
 }
 
-/* With many small records, every kind of field straddles a decompression chunk somewhere. */
+/* Converting between any two codecs must preserve the records. The batch has many small records, so
+ * that every kind of field is split across two decompression chunks somewhere. */
 static void test_recompression_preserves_records(void **state)
 {
     (void)state;
@@ -201,7 +209,8 @@ static void test_recompression_preserves_records(void **state)
     }
 }
 
-/* KIP-390. Kafka's lz4 level 9 is the fast compressor. */
+/* A higher compression level (KIP-390) must produce a smaller batch. For lz4, level 9 is the weak
+ * one, because Kafka maps it to the fast compressor. */
 static void test_compression_levels(void **state)
 {
     (void)state;
@@ -224,7 +233,8 @@ static void test_compression_levels(void **state)
 static void test_size_limits(void **state)
 {
     (void)state;
-    enum { RECORD_OVERHEAD = 20 }; /* everything but the value and the record's own length */
+    /* The encoded size of the test record, excluding its value and its length prefix. */
+    enum { RECORD_OVERHEAD = 20 };
     struct fixture f = fixture_new(BATCH_ZSTD, 1, VALUE_BYTES_MAX);
     f.config.compacted = true;
     assert_int_equal(validate(&f), KAFKA_NONE);
@@ -235,7 +245,8 @@ static void test_size_limits(void **state)
     assert_int_equal(convert(&f, BATCH_NONE, 0), KAFKA_MESSAGE_TOO_LARGE);
     fixture_free(&f);
     f = fixture_new(BATCH_NONE, 1, 100);
-    f.config.max_decompressed_message_bytes = 10; /* applies to compressed batches only */
+    /* The decompressed size limit must not apply to an uncompressed batch. */
+    f.config.max_decompressed_message_bytes = 10;
     assert_int_equal(validate(&f), KAFKA_NONE);
     fixture_free(&f);
 }
@@ -258,7 +269,7 @@ static void test_large_record_is_streamed(void **state)
     }
 }
 
-/* The limits below are Barnabas's own. */
+/* A batch that decompresses to more than 2 GiB is rejected. This limit is specific to Barnabas. */
 static void test_batch_above_2_gib(void **state)
 {
     (void)state;
@@ -281,7 +292,8 @@ static void test_stored_maximum_never_looks_unset(void **state)
     (void)state;
     struct fixture f = fixture_new(BATCH_NONE, 1, 10);
     f.header.base_timestamp = 0;
-    f.bytes.data[BATCH_HEADER_BYTES + 2] = 1; /* a timestamp delta of -1 */
+    /* Set the record's timestamp delta to -1 (a zigzag varint), so that it has no timestamp. */
+    f.bytes.data[BATCH_HEADER_BYTES + 2] = 1;
     assert_int_equal(validate(&f), KAFKA_NONE);
     assert_false(batch_max_timestamp_is_unset(&f.header));
     fixture_free(&f);
