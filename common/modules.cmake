@@ -46,14 +46,17 @@ function(module name)
   set_property(GLOBAL APPEND PROPERTY BARNABAS_MODULES "${name}|${folder}|${uses}|$<TARGET_FILE:${name}>")
 endfunction()
 
-# program(NAME SOURCES ... USES ... LINKS ...): an executable that sees the same flags.
+# program(NAME SOURCES ... USES ... LINKS ...)
+#
+# Declares an executable that is built with the project's compiler flags.
 function(program name)
   cmake_parse_arguments(P "" "" "SOURCES;USES;LINKS" ${ARGN})
   add_executable(${name} ${P_SOURCES})
   target_link_libraries(${name} PRIVATE barnabas_flags ${P_USES} ${P_LINKS})
 endfunction()
 
-# modules.txt: name|folder|uses|archive, read by tests/lint.
+# Writes modules.txt, from which tests/lint checks the dependencies between modules. Each line has the form
+# name|folder|dependencies|library file.
 function(write_module_table)
   get_property(modules GLOBAL PROPERTY BARNABAS_MODULES)
   string(REPLACE ";" "\n" text "${modules}")

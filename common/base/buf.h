@@ -12,7 +12,7 @@
 
 struct buf {
     _Atomic uint32_t refs;
-    size_t capacity; /* bytes in data[] */
+    size_t capacity; /* number of bytes allocated for data[] */
     size_t size;     /* bytes in use, <= capacity */
     uint8_t data[];
 };

@@ -7,10 +7,10 @@
 #include "common/base/ini.h"
 #include "common/base/mem.h"
 
-enum { SCOPED_MAX = 1024 }; /* scoped names are searched linearly */
+enum { SCOPED_MAX = 1024 }; /* limit on listener-prefixed settings, which are searched linearly */
 
 struct layer {
-    char *text; /* NULL if this layer has no override */
+    char *text; /* the dynamic config value as text, or NULL if none is set at this level */
     struct setting_value value;
 };
 
@@ -20,7 +20,7 @@ struct slot {
     char *text;        /* the configured value, or NULL if the default applies */
     char *origin;      /* where the value was set; NULL for the default */
     enum setting_source source;
-    uint32_t load; /* number of the settings_load call that set the value, or 0 */
+    uint32_t load; /* Which settings_load call set the value (0 if none). Detects duplicate keys. */
     bool has_value;
     struct setting_value value;
     struct layer layers[SETTING_LAYERS];
@@ -28,7 +28,7 @@ struct slot {
 
 struct settings {
     const struct settings_table *table;
-    struct slot *slots; /* the table's rows, then scoped names */
+    struct slot *slots; /* one per defined setting, then one per listener-prefixed setting in use */
     size_t count;
     size_t capacity;
     uint32_t loads;
@@ -89,8 +89,9 @@ static bool find_slot(const struct settings *s, const char *name, size_t *index)
     return false;
 }
 
-/* Finds the slot of `name`, adding one for a new scoped name, and parses `value` unless it is NULL.
- * Changes nothing on error. */
+/* Sets *index to the position of the setting `name` in s->slots, adding an entry for a
+ * listener-prefixed name that is new. Parses `value` into *parsed unless it is NULL. Changes
+ * nothing on error. */
 static enum err prepare_slot(struct settings *s, const char *name, const char *value, size_t *index,
                              struct setting_value *parsed, struct err_text *text)
 {
@@ -141,7 +142,8 @@ enum err settings_set(struct settings *s, const char *name, const char *value,
     return ERR_NONE;
 }
 
-/* The layer in effect; NULL if the static value or the default applies. */
+/* Returns the dynamic config value with the highest precedence (per-broker, then cluster-wide), or
+ * NULL if the setting has no dynamic value. */
 static const struct layer *top_layer(const struct slot *slot)
 {
     for (int i = SETTING_LAYERS - 1; i >= 0; i--) {

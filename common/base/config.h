@@ -28,8 +28,8 @@ enum setting_type {
 
 enum setting_effect {
     EFFECT_IMPLEMENTED,
-    EFFECT_IGNORED,     /* every valid value is accepted and has no effect */
-    EFFECT_UNSUPPORTED, /* the table's owner rejects values other than the default */
+    EFFECT_IGNORED,     /* Barnabas accepts any valid value for the setting but ignores it */
+    EFFECT_UNSUPPORTED, /* the feature is not implemented, so only the default value is accepted */
 };
 
 enum setting_flags {
@@ -37,9 +37,9 @@ enum setting_flags {
     SETTING_DYNAMIC_CLUSTER = 1 << 1, /* can be updated dynamically cluster-wide */
     SETTING_INTERNAL = 1 << 2,        /* for tests; DescribeConfigs lists it only if set */
     SETTING_ANY_CASE = 1 << 3,        /* `choices` are case-insensitive */
-    SETTING_BARNABAS_ONLY = 1 << 4,   /* specific to Barnabas */
-    SETTING_SCOPED = 1 << 5,          /* accepts a prefix: see settings_table_scope */
-    SETTING_UNLISTED = 1 << 6,        /* DescribeConfigs lists it only if set */
+    SETTING_BARNABAS_ONLY = 1 << 4,   /* the setting does not exist in Apache Kafka */
+    SETTING_SCOPED = 1 << 5,          /* may be set per listener (listener.name.NAME. prefix) */
+    SETTING_UNLISTED = 1 << 6,        /* DescribeConfigs omits the setting unless it is set */
 };
 
 struct setting_def {
@@ -52,8 +52,9 @@ struct setting_def {
     const char *choices; /* valid values or list items, as "a|b"; NULL allows any */
     const char *unit;    /* "ms", "bytes", ...; "" for none */
     enum setting_effect effect;
-    const char *unsupported_reason; /* for EFFECT_UNSUPPORTED: a clause naming what is missing */
-    unsigned flags;                 /* enum setting_flags */
+    /* names the missing feature, for the EFFECT_UNSUPPORTED error */
+    const char *unsupported_reason;
+    unsigned flags; /* bitwise OR of enum setting_flags values */
     const char *doc;
 };
 
@@ -69,7 +70,8 @@ void settings_table_free(struct settings_table *table);
  * "listener.name.internal.ssl.key.password". A store keeps such a value under its full name.
  * `prefix` ends with a dot and must outlive the table. */
 void settings_table_scope(struct settings_table *table, const char *prefix);
-/* The row for a plain or scoped name; NULL if there is none. */
+/* Returns the definition of the setting `name`, which may have a listener prefix. Returns NULL if
+ * the setting is unknown. */
 const struct setting_def *settings_table_resolve(const struct settings_table *table,
                                                  const char *name);
 size_t settings_table_count(const struct settings_table *table);
@@ -115,7 +117,8 @@ enum setting_source {
     SETTING_FROM_ARGUMENT, /* the --set command-line option */
 };
 
-/* Creates a store in which every setting has its default. The table must outlive the store. */
+/* Creates a configuration in which every setting of `table` has its default value. The table must
+ * outlive the configuration. */
 struct settings *settings_new(const struct settings_table *table);
 void settings_free(struct settings *s);
 const struct settings_table *settings_table_of(const struct settings *s);
@@ -140,13 +143,13 @@ enum err settings_override(struct settings *s, const char *name, enum setting_la
 /* The getters return the effective value. They assert that the name is known, that the type matches
  * and, for booleans and numbers, that a value exists. */
 bool settings_bool(const struct settings *s, const char *name);
-int32_t settings_int(const struct settings *s, const char *name);  /* also accepts short */
-int64_t settings_long(const struct settings *s, const char *name); /* any integer type */
+int32_t settings_int(const struct settings *s, const char *name);  /* for int and short settings */
+int64_t settings_long(const struct settings *s, const char *name); /* for short, int and long */
 double settings_double(const struct settings *s, const char *name);
-/* For string, class and password settings. Returns NULL if there is no value. */
+/* Returns the value of a string, class or password setting, or NULL if it has no value. */
 const char *settings_string(const struct settings *s, const char *name);
 struct setting_list settings_list(const struct settings *s, const char *name);
-/* False when neither a value nor a default exists. */
+/* Returns true if the setting `name` has a configured value or a default. */
 bool settings_has_value(const struct settings *s, const char *name);
 /* True if the setting was given in a file or on the command line. Ignores dynamic overrides. */
 bool settings_is_set(const struct settings *s, const char *name);
@@ -154,20 +157,21 @@ bool settings_is_set(const struct settings *s, const char *name);
 const char *settings_origin(const struct settings *s, const char *name);
 
 struct setting_info {
-    const char *name; /* def->name, or the full scoped name */
+    const char *name; /* the setting's name, including any listener prefix */
     const struct setting_def *def;
     const char *text; /* the static value or default, or NULL; passwords are not masked */
     const char *layers[SETTING_LAYERS]; /* dynamic overrides; NULL where unset */
-    const char *effective_text;         /* the effective value */
+    const char *effective_text;         /* the dynamic override if there is one, else `text` */
     enum setting_source source;
     const char *origin;
 };
 
-/* The number of entries: the table's rows, followed by the scoped names that have a value. */
+/* Returns the number of defined settings plus the number of listener-prefixed settings in use. */
 size_t settings_count(const struct settings *s);
-/* `index` is below settings_count. Removing a scoped value moves the last entry to its index. */
+/* Describes the setting at `index`, which must be below settings_count. Indexes can change when a
+ * listener-prefixed setting is removed. */
 struct setting_info settings_info(const struct settings *s, size_t index);
-/* False when there is no such setting. */
+/* Describes the setting `name` in *out. Returns false if there is no such setting. */
 bool settings_info_of(const struct settings *s, const char *name, struct setting_info *out);
 
 #endif

@@ -7,9 +7,9 @@
 #include "common/base/mem.h"
 
 struct settings_table {
-    const struct setting_def **rows; /* sorted by name */
+    const struct setting_def **rows; /* the setting definitions, sorted by name */
     size_t count;
-    const char *scope; /* the prefix of scoped names, or NULL */
+    const char *scope; /* the prefix of per-listener settings ("listener.name."), or NULL */
 };
 
 static int compare_names(const void *a, const void *b)

@@ -1,9 +1,10 @@
-/* Happy path: inih reads each line through next_line and calls on_pair. An entry stays pending
- * until the next key, because indented continuation lines may follow it.
+/* Parses INI files with the inih library.
  *
- * Failure modes: next_line rejects lines that inih 55 would silently misread, and stops inih by
- * reporting the end of input. inih itself continues after a line without '=' and returns its
- * number. The error on the earliest line is reported. */
+ * Happy path: inih reads each line through next_line and passes each key and value to on_pair. An
+ * entry is held back until the next key, because indented continuation lines may follow it.
+ *
+ * Failure modes: next_line rejects lines that inih (release 55) would silently misread, and stops
+ * the parser by reporting the end of input. If several lines are invalid, the first is reported. */
 #include "common/base/ini.h"
 
 #include <ini.h>

@@ -22,7 +22,7 @@ struct ini_entry {
 };
 
 struct ini_visitor {
-    /* Whether indented lines may follow `key`. */
+    /* Returns true if the value of `key` is a list, which may continue on indented lines. */
     bool (*is_list)(void *ctx, const char *key);
     /* Receives each entry. An error stops parsing; its message must include the file and line. */
     enum err (*entry)(void *ctx, const struct ini_entry *entry, struct err_text *text);

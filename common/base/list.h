@@ -32,7 +32,7 @@ static inline void list_push(struct list *l, struct list *node)
     l->prev = node;
 }
 
-/* Unlinks and re-initialises, so a second call is harmless. */
+/* Removes `node` from its list. Removing a node that is already unlinked is harmless. */
 static inline void list_remove(struct list *node)
 {
     node->prev->next = node->next;

@@ -10,7 +10,7 @@
 enum logger_level { LOGGER_ERROR, LOGGER_WARN, LOGGER_INFO, LOGGER_DEBUG };
 
 struct logger {
-    enum logger_level level; /* more verbose messages are discarded */
+    enum logger_level level; /* messages more verbose than this level are discarded */
     void (*sink)(void *ctx, enum logger_level level, const char *line);
     void *ctx;
 };

@@ -10,7 +10,7 @@
 struct heap_node {
     int64_t key;
     uint64_t order; /* insertion sequence number, which breaks ties */
-    size_t slot;    /* position + 1; 0 when not in a heap */
+    size_t slot;    /* the node's index in heap.nodes plus 1, or 0 if it is not in a heap */
 };
 
 struct heap {

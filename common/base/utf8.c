@@ -34,7 +34,8 @@ size_t utf8_next(enum utf8_form form, const char *data, size_t size, uint32_t *c
         }
         value = value << 6 | (s[i] & 0x3FU);
     }
-    /* Java counts an encoded surrogate as one malformed sequence; Unicode recommends three. */
+    /* Surrogate code points are invalid in UTF-8. As in Java, their three bytes count as a single
+     * malformed sequence, and so become a single replacement character. */
     *code = value >= 0xD800 && value <= 0xDFFF ? UTF8_MALFORMED : value;
     return length;
 }

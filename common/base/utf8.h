@@ -16,7 +16,7 @@
 #define UTF8_INTERNAL_NUL "\xc0\x80"
 
 enum utf8_form { UTF8_STANDARD, UTF8_INTERNAL };
-enum { UTF8_MALFORMED = 0x110000 }; /* not a code point */
+enum { UTF8_MALFORMED = 0x110000 }; /* marks invalid input; above the last Unicode code point */
 
 /* Reads the first character of `data` (size > 0) and returns its size, 1 to 4. *code receives the
  * code point or UTF8_MALFORMED. Malformed input is divided into sequences as by Java's String
@@ -26,8 +26,9 @@ size_t utf8_next(enum utf8_form form, const char *data, size_t size, uint32_t *c
 /* True if `data` is well-formed and has no U+0000, so that no conversion would change it. */
 bool utf8_is_plain(const char *data, size_t size);
 
-/* Converts between forms, replacing each malformed sequence with U+FFFD. Returns the size of the
- * result, at most 3 * size. With a NULL `out` it only measures. */
+/* Converts `data` between standard UTF-8 and the internal encoding (U+0000 as C0 80), replacing
+ * each malformed sequence with U+FFFD. Returns the size of the result, at most 3 * size. The result
+ * is written to `out` unless that is NULL. */
 size_t utf8_convert(enum utf8_form from, const char *data, size_t size, enum utf8_form to,
                     char *out);
 

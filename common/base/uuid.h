@@ -22,7 +22,7 @@ bool uuid_equal(const struct uuid *a, const struct uuid *b);
 struct uuid uuid_from_random(uint64_t high, uint64_t low);
 /* Returns the UUID whose high 64 bits are zero, as in Kafka's reserved directory IDs (KIP-858). */
 struct uuid uuid_from_number(uint64_t low);
-/* Writes 22 characters and a NUL. Returns `text`. */
+/* Formats the UUID into `text` as 22 base64 characters and a NUL. Returns `text`. */
 const char *uuid_format(const struct uuid *u, char text[UUID_TEXT_BYTES]);
 /* Returns false unless `text` is exactly 22 characters of URL-safe base64. */
 bool uuid_parse(const char *text, struct uuid *out);

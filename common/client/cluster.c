@@ -132,7 +132,8 @@ void pending_fail(struct pending_request *pending, enum err error, int16_t kafka
     list_push(&pending->cluster->failed, &pending->node);
 }
 
-/* Only waiting requests reach `failed` (pending_unqueue asserts it), so none of them was sent. */
+/* Runs the callback of each request that failed while it was waiting for a connection. None of
+ * these requests reached a broker, so their results have not_sent set. */
 static void complete_failed(struct cluster *c)
 {
     struct list *node;
@@ -223,7 +224,7 @@ static void process_waiting(struct cluster *c, int64_t now_ms)
     c->needs_any_broker = false;
     c->needs_metadata = false;
     bool again = true;
-    while (again) { /* a pass may queue lookup requests, which need another pass */
+    while (again) { /* repeat if this pass queued Metadata or FindCoordinator requests */
         c->dirty = false;
         LIST_FOREACH(node, &c->waiting) {
             pending_step(CONTAINER_OF(node, struct pending_request, node), now_ms);

@@ -48,14 +48,15 @@ struct client_address {
 enum err client_address_parse(const char *s, struct client_address *out, struct err_text *text);
 
 struct cluster_options {
-    const char *client_id; /* may be NULL */
+    const char *client_id; /* optional; NULL if not set */
     int64_t connect_ms;    /* timeout for connecting, including the handshake */
     int64_t backoff_ms;    /* initial reconnect backoff, doubled after each failure */
     int64_t backoff_limit_ms;
     /* Creates the SASL session for each new connection. NULL disables authentication. */
     struct client_sasl *(*create_sasl)(void *ctx);
     void *sasl_ctx;
-    /* Static advice appended to the error for an unreachable advertised address, or NULL. */
+    /* Advice for the user that is appended to the error message when a broker's advertised address
+     * is unreachable. A static string, or NULL. */
     const char *unreachable_hint;
 };
 /* Returns the defaults: a 10 s connect timeout, backoff from 100 ms to 2 s, no client ID and no
@@ -118,7 +119,7 @@ struct cluster_node {
     int32_t id;
     const char *host;
     uint16_t port;
-    const char *rack; /* may be NULL */
+    const char *rack; /* optional; NULL if not set */
 };
 
 /* Returns the known brokers, sorted by ID. The array is valid until the cluster is next
@@ -126,7 +127,7 @@ struct cluster_node {
 const struct cluster_node *cluster_brokers(const struct cluster *c, size_t *count);
 /* Returns the cluster ID, or NULL before the first Metadata or DescribeCluster response. */
 const char *cluster_id(const struct cluster *c);
-int32_t cluster_controller_id(const struct cluster *c); /* -1 if unknown */
+int32_t cluster_controller_id(const struct cluster *c); /* -1 if the controller is unknown */
 /* True if the client is connected to KRaft controllers instead of brokers (KIP-919). In that case
  * cluster_brokers lists the controllers, cluster_controller_id is the active controller, and
  * broker-only APIs fail with ERR_UNSUPPORTED. */

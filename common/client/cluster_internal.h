@@ -14,7 +14,8 @@
 #include "common/client/conn.h"
 #include "common/wire/messages.h"
 
-/* Sets the message to "PEER: WHY", omitting the prefix if `why` already contains the peer. */
+/* Writes the error message "PEER: WHY" to `text`. The broker address `peer` is omitted if `why`
+ * already contains it. */
 void client_err_of_peer(struct err_text *text, const char *peer, const char *why);
 
 /* While bootstrapping, the next address is tried in parallel after this delay. */
@@ -30,16 +31,16 @@ struct cluster_link {
     struct cluster *cluster;
     char *host;
     uint16_t port;
-    char *name;         /* "host:port" */
+    char *name;         /* the address as "host:port", for error messages */
     bool bootstrap;     /* listed in the bootstrap servers */
-    bool known;         /* belongs to a broker in the broker table */
+    bool known;         /* the latest cluster metadata lists a broker at this address */
     bool was_ready;     /* has completed a handshake at least once */
-    bool tried;         /* has failed since the last successful connection to any broker */
+    bool tried;         /* connecting here has failed since the client last reached any broker */
     bool auth_failed;   /* SASL or TLS authentication failed */
     bool address_stale; /* metadata must be refreshed before reconnecting */
     enum link_state state;
-    void *handle;             /* the transport's handle; NULL while idle */
-    struct client_conn *conn; /* NULL while idle */
+    void *handle;             /* the transport's socket handle; NULL while disconnected */
+    struct client_conn *conn; /* the connection's protocol state; NULL while disconnected */
     int64_t deadline_ms;      /* deadline for connecting and the handshake */
     int64_t backoff_ms;
     int64_t retry_ms;    /* earliest time of the next connection attempt */
@@ -57,7 +58,7 @@ struct pending_request {
     int32_t broker_id;
     struct coordinator *coordinator;
     int64_t deadline_ms;
-    uint64_t lookups_seen;     /* value of cluster.lookups when the request was queued */
+    uint64_t lookups_seen;     /* count of completed metadata refreshes when this was queued */
     bool needs_metadata;       /* waiting for a metadata refresh */
     struct cluster_link *link; /* the connection that the request is waiting for */
     enum err error;
@@ -70,7 +71,7 @@ struct coordinator {
     UT_hash_handle hh;
     struct cluster *cluster;
     char *group;
-    int32_t broker_id; /* -1 if unknown */
+    int32_t broker_id; /* the coordinator's broker ID, or -1 if unknown */
     bool lookup_in_flight;
     struct wire_str key;
     struct find_coordinator_request request;
@@ -81,7 +82,7 @@ struct cluster {
     void *transport_ctx;
     struct cluster_options options;
     char *client_id;
-    int64_t now_ms; /* time of the latest tick */
+    int64_t now_ms; /* the time passed to the latest cluster_tick call */
 
     struct list links;
     bool needs_any_broker;
@@ -117,29 +118,29 @@ enum err bootstrap_parse(struct cluster *c, const char *bootstrap, struct err_te
 /* Copies `request` and adds it to the waiting list. */
 void pending_new(struct cluster *c, struct cluster_target target,
                  const struct client_request *request, int64_t now_ms);
-/* Moves a waiting request to the failed list. Its callback runs at the end of the tick. */
+/* Fails a request that has not been sent yet. Its callback runs at the end of cluster_tick. */
 void pending_fail(struct pending_request *pending, enum err error, int16_t kafka_error,
                   const char *why);
 
 /* Returns the pool entry for an address, creating it if necessary. */
 struct cluster_link *link_get(struct cluster *c, const char *host, uint16_t port);
 void link_free(struct cluster_link *link);
-/* Starts connecting if the link is idle and its backoff has expired. */
+/* Starts connecting to the broker if it is disconnected and its reconnect backoff has expired. */
 void link_ensure_connecting(struct cluster_link *link, int64_t now_ms);
 struct cluster_link *links_least_loaded(struct cluster *c);
 /* Connects to the next untried address, for requests that any broker can handle. */
 void links_connect_any(struct cluster *c, int64_t now_ms);
 void links_tick(struct cluster *c, int64_t now_ms);
 int64_t links_next_deadline(const struct cluster *c);
-/* Lists every address with its last error. */
+/* Writes each bootstrap and broker address, with its last connection error, to `text`. */
 void links_describe_errors(const struct cluster *c, struct err_text *text);
 
 /* Returns the index of a broker in the broker table, or -1. */
 int discovery_find_broker(const struct cluster *c, int32_t id);
 struct coordinator *discovery_get_coordinator(struct cluster *c, const char *group);
 void discovery_free(struct cluster *c);
-/* Returns the link to the request's target broker. Returns NULL if a lookup is pending or the
- * request has failed. */
+/* Returns the connection pool entry of the request's target broker. Returns NULL if the broker is
+ * still being discovered or the request has failed. */
 struct cluster_link *discovery_resolve(struct pending_request *pending, int64_t now_ms);
 /* Queues a metadata request if one is needed and none is in flight. Returns true if it did. */
 bool discovery_start(struct cluster *c, int64_t now_ms);

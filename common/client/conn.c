@@ -1,11 +1,11 @@
 /* Request and response handling for one broker connection. handshake.c sets up the connection.
  *
- * Happy path: each request is appended to `calls`. Each received frame is the response to the
- * oldest call, and is decoded and passed to its `done` callback.
+ * Happy path: each request is appended to the in-flight list (`calls`). Each received frame is the
+ * response to the oldest request, and is decoded and passed to its `done` callback.
  *
- * Failure modes: the connection becomes CLIENT_BROKEN, and all calls fail, on an out-of-order or
- * malformed response, or if the broker stays silent after the oldest call has timed out. A call
- * that times out on a healthy connection stays in `calls`, so that its late response can be
+ * Failure modes: the connection and all of its requests fail on an out-of-order or malformed
+ * response, or if the broker stays silent after the oldest request has timed out. A request that
+ * times out on a healthy connection stays in the list, so that its late response can be
  * discarded. */
 #include "common/client/conn.h"
 
@@ -114,7 +114,7 @@ uint32_t client_conn_outstanding(const struct client_conn *c)
     return c->outstanding;
 }
 
-/* Runs the callback of a call, which must no longer be in the deadline heap. */
+/* Runs the completion callback of a request. Its timeout must already have been cancelled. */
 static void complete_call(struct call *call, const struct client_result *result)
 {
     ASSERT(!heap_node_linked(&call->due));
@@ -172,7 +172,7 @@ enum err client_conn_fail(struct client_conn *c, enum err error, const char *why
 {
     struct err_text message;
     client_err_of_peer(&message, c->peer, why);
-    for (char *p = message.text; *p != '\0'; p++) { /* the message may quote the broker */
+    for (char *p = message.text; *p != '\0'; p++) { /* sanitise text supplied by the broker */
         *p = (unsigned char)*p < ' ' || *p == 127 ? '?' : *p;
     }
     err_set(text, "%s", message.text);
@@ -193,7 +193,7 @@ static enum err encode(struct client_conn *c, const struct call *call, const voi
     if (e != ERR_NONE) {
         return e;
     }
-    ASSERT(out->splice_count == 0); /* the client cannot send file ranges */
+    ASSERT(out->splice_count == 0); /* requests never use zero-copy file data */
     if (out->bytes.size > INT32_MAX) {
         return ERR_TOO_LARGE;
     }
@@ -312,7 +312,8 @@ static enum err handle_response(struct client_conn *c, struct call *call, struct
     return client_conn_fail(c, ERR_CORRUPT, why.text, text);
 }
 
-/* Matches a frame to the oldest call. A mismatch fails the connection. */
+/* Handles a received frame as the response to the oldest in-flight request. A wrong correlation ID
+ * fails the connection. */
 static enum err handle_frame(struct client_conn *c, struct buf *frame, int64_t now_ms,
                              struct err_text *text)
 {

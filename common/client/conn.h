@@ -35,7 +35,7 @@ struct client_result {
     /* True if the request failed before any byte was passed to the transport. Otherwise the broker
      * may have executed it, whatever `error` is. */
     bool not_sent;
-    int16_t kafka_error; /* the Kafka error code of a failed lookup, otherwise 0 */
+    int16_t kafka_error; /* error code of a failed Metadata or FindCoordinator lookup, else 0 */
     int16_t version;     /* API version of the response */
     /* The decoded response struct, valid only during the callback. NULL on error and for Produce
      * with acks=0. */
@@ -46,15 +46,15 @@ struct client_result {
 };
 
 struct client_request {
-    int16_t api_key;     /* must have a schema */
+    int16_t api_key;     /* a Kafka API that is defined in common/wire/schema */
     int16_t min_version; /* inclusive range of API versions that the caller accepts */
     int16_t max_version;
     const void *body; /* the API's request struct */
     /* An optional replacement for `body` that builds the request for the negotiated version. The
      * result is encoded immediately and is not retained. */
     const void *(*build_body)(void *ctx, int16_t version);
-    int64_t timeout_ms; /* must be positive */
-    /* Called exactly once, unless the connection or cluster is freed first. */
+    int64_t timeout_ms; /* the request timeout, which must be positive */
+    /* Receives the response or the error. Called exactly once, unless the client is freed first. */
     void (*done)(void *ctx, const struct client_result *result);
     void *ctx;
 };
@@ -95,7 +95,8 @@ enum err client_conn_send(struct client_conn *c, const struct client_request *re
  * and free the connection. */
 enum err client_conn_frame(struct client_conn *c, struct buf *frame, int64_t now_ms,
                            struct err_text *text);
-/* Processes timeouts. An error has the same meaning as for client_conn_frame. */
+/* Fails the requests that have timed out. If this returns an error, the whole connection has
+ * failed, and the caller must close and free it. */
 enum err client_conn_tick(struct client_conn *c, int64_t now_ms, struct err_text *text);
 /* Returns the time of the next client_conn_tick, or INT64_MAX if none is needed. */
 int64_t client_conn_next_deadline(const struct client_conn *c);

@@ -12,7 +12,7 @@ enum client_state { CLIENT_NEW, CLIENT_HANDSHAKING, CLIENT_READY, CLIENT_BROKEN 
 
 struct call {
     struct list node;
-    struct heap_node due; /* in the deadline heap until `done` is called */
+    struct heap_node due; /* the request's timeout; in client_conn.due until it completes */
     struct client_request request;
     const struct wire_api *api;
     int16_t version;
@@ -30,21 +30,22 @@ struct client_conn {
     struct list acks_zero_calls; /* Produce requests with acks=0, which get no response */
     struct heap due;
     uint32_t outstanding;
-    int32_t correlation_id; /* ID of the next request */
+    int32_t correlation_id; /* correlation ID of the next request */
     int64_t last_receive_ms;
     int64_t handshake_deadline_ms;
     struct client_sasl *sasl;   /* NULL without SASL, and after authentication */
-    bool auth_satisfied;        /* SASL is configured, or a regular request got a response */
+    bool auth_satisfied;        /* if false, a disconnect may mean the listener needs SASL */
     int64_t session_end_ms;     /* when to renew the SASL session; INT64_MAX for never */
-    struct buf *versions_frame; /* the buffer that `versions` points into */
+    struct buf *versions_frame; /* the raw ApiVersions response, which `versions` points into */
     struct arena versions_arena;
     struct api_versions_response versions;
 };
 
-/* Encodes and sends `body`. On success the connection takes ownership of `call`. */
+/* Encodes and sends the request `body`. On success the connection takes ownership of `call`, which
+ * tracks the request until its response arrives. */
 enum err client_call_send(struct client_conn *c, struct call *call, const void *body,
                           int64_t deadline_ms, int64_t now_ms);
-/* Fails the connection and all of its calls with the message "PEER: WHY". Returns `error`. */
+/* Fails the connection and all in-flight requests with the message "PEER: WHY". Returns `error`. */
 enum err client_conn_fail(struct client_conn *c, enum err error, const char *why,
                           struct err_text *text);
 

@@ -221,7 +221,8 @@ static void link_record_failure(struct cluster_link *link, enum link_state previ
     }
 }
 
-/* Detaches the connection, so that the callbacks of failing requests see an idle link. */
+/* Removes the connection from its pool entry and returns it. This is done before its requests are
+ * failed, so that their callbacks see the broker as disconnected. */
 static struct client_conn *link_detach(struct cluster_link *link)
 {
     struct client_conn *conn = link->conn;
@@ -273,7 +274,7 @@ void cluster_link_frame(struct cluster_link *link, struct buf *frame, int64_t no
     cluster_tick(c, now_ms);
 }
 
-/* Returns the ready link with the fewest in-flight requests, which avoids a hung broker. */
+/* Returns the ready connection with the fewest in-flight requests, which avoids a hung broker. */
 struct cluster_link *links_least_loaded(struct cluster *c)
 {
     struct cluster_link *best = NULL;
@@ -306,7 +307,8 @@ void links_connect_any(struct cluster *c, int64_t now_ms)
     }
 }
 
-/* True if the link is unused and is neither a bootstrap server nor in the broker table. */
+/* Returns true if the pool entry can be freed: no request uses it, and its address is neither a
+ * bootstrap server nor a current broker. */
 static bool is_retired(const struct cluster_link *link)
 {
     if (is_candidate(link) || (link->conn != NULL && client_conn_outstanding(link->conn) > 0)) {
@@ -363,8 +365,8 @@ int64_t links_next_deadline(const struct cluster *c)
         if (link->state == LINK_CONNECTING) {
             due = earlier(due, link->deadline_ms);
         } else if (link->state == LINK_IDLE) {
-            bool may_dial = !list_empty(&c->waiting) && link->retry_ms > c->now_ms;
-            due = may_dial ? earlier(due, link->retry_ms) : due;
+            bool may_connect = !list_empty(&c->waiting) && link->retry_ms > c->now_ms;
+            due = may_connect ? earlier(due, link->retry_ms) : due;
         } else {
             due = earlier(due, client_conn_next_deadline(link->conn));
         }

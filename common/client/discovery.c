@@ -55,7 +55,7 @@ static void put_broker(struct cluster *c, int32_t id, struct wire_str host, int3
                        struct wire_str rack)
 {
     if (host.size <= 0 || port <= 0 || port > UINT16_MAX || id < 0) {
-        return; /* the address is not usable */
+        return; /* ignore a broker with an invalid ID, host or port */
     }
     char *name = dup_str(host);
     struct cluster_link *link = link_get(c, name, (uint16_t)port);
@@ -80,7 +80,8 @@ static void put_broker(struct cluster *c, int32_t id, struct wire_str host, int3
     c->nodes[at] = (struct cluster_node){
         .id = id, .host = link->host, .port = link->port, .rack = dup_str(rack)};
     for (size_t i = 0; i < c->node_count; i++) {
-        c->node_links[i]->known = true; /* two ids may share an address for a moment */
+        /* mark all again: two brokers may briefly share an address */
+        c->node_links[i]->known = true;
     }
 }
 

@@ -21,7 +21,7 @@ struct client_credentials_options {
     const char *mechanism;
     const char *user;
     const char *password;
-    void (*random)(uint8_t *to, size_t size); /* must be cryptographically secure */
+    void (*random)(uint8_t *to, size_t size); /* secure random source for SCRAM nonces */
 };
 
 /* Copies the credentials. Returns ERR_INVALID for an unsupported mechanism or an empty user name or

@@ -15,7 +15,7 @@ struct client_credentials {
     void (*random)(uint8_t *to, size_t size);
     /* The cached SCRAM SaltedPassword, which is slow to compute and the same for every broker. */
     uint8_t salt[SCRAM_SALT_BYTES];
-    size_t salt_size; /* 0 while the cache is empty */
+    size_t salt_size; /* size of `salt`; 0 until a salted password has been cached */
     int iterations;
     uint8_t salted_password[SCRAM_KEY_BYTES];
 };

@@ -87,7 +87,8 @@ static void fail_errno(struct net_conn *c, int errnum)
     net_conn_fail(c, reason, why);
 }
 
-/* Handles a timeout while connecting, opening layers, flushing or lingering. */
+/* Handles a connection's timeout during the TCP connect, the TLS or SOCKS handshake, or a graceful
+ * close (sending the remaining output, then waiting for the peer to close). */
 static void on_deadline(struct net_deadline *deadline)
 {
     struct net_conn *c = CONTAINER_OF(deadline, struct net_conn, deadline);
@@ -152,7 +153,8 @@ static size_t parse_frames(struct net_conn *c, const uint8_t *data, size_t size,
     return at;
 }
 
-/* Processes buffered input. Returns true if none remains. */
+/* Delivers up to *frames frames from input that was read earlier but not yet parsed. Returns true
+ * if all of that input was consumed. */
 static bool parse_leftover(struct net_conn *c, int *frames)
 {
     if (c->leftover.size == 0) {
@@ -255,8 +257,8 @@ static void read_input(struct net_conn *c)
         size_t got = (size_t)n;
         process_read(c, got < body ? got : body, got > body ? got - body : 0, &frames);
         budget -= got < budget ? got : budget;
-        /* A short read means that the socket is empty. A TLS layer is instead read until it returns
-         * EAGAIN. */
+        /* On plain TCP, a short read means that the socket has no more data. With TLS it does not,
+         * so reading continues until EAGAIN. */
         may_read = c->stream != NULL || got == body + (more ? NET_SCRATCH_BYTES : 0);
     }
     if (c->state == NET_DEAD) {
@@ -293,7 +295,7 @@ static void on_socket(uv_poll_t *poll, int status, int events)
         return;
     }
     if (c->state == NET_HANDSHAKING) {
-        s->events = status < 0 ? 0 : s->events; /* the layer will report the socket error */
+        s->events = status < 0 ? 0 : s->events; /* libuv stops polling after a socket error */
         net_layers_open(c);
         return;
     }

@@ -24,8 +24,8 @@ struct net_connector {
     struct addrinfo *next;
     struct lookup *lookup;
     uint16_t port;
-    enum err reason; /* the highest-ranked failure so far */
-    int reason_rank; /* see record_failure() */
+    enum err reason; /* the error to report if every address of the host fails */
+    int reason_rank; /* priority of `reason`: 2 no response, 1 refused, 0 local error */
     char why[96];
     char host[];
 };
@@ -52,7 +52,7 @@ void net_connector_free(struct net_conn *c)
     }
     if (d->lookup != NULL) {
         d->lookup->conn = NULL;
-        uv_cancel((uv_req_t *)&d->lookup->req); /* a running lookup finishes by itself */
+        uv_cancel((uv_req_t *)&d->lookup->req); /* has no effect if the DNS lookup has started */
     }
     if (d->list != NULL) {
         uv_freeaddrinfo(d->list);
@@ -70,9 +70,10 @@ static void fail_connect(struct net_conn *c, enum err reason, const char *why)
     net_conn_fail(c, reason, text);
 }
 
-/* Records the failure of one address of a host name. A host that did not respond outranks a
- * refusal at another address, because the process may be alive behind the silent one. A refusal
- * outranks local errors, such as a missing IPv6 route. */
+/* Records why connecting to one of a host's addresses failed, keeping the most significant error
+ * for the caller. A timeout or unreachable host takes priority over a refused connection, because a
+ * refusal would suggest that the process is dead when it may be alive. A refusal takes priority
+ * over local errors, such as a missing IPv6 route. */
 static void record_failure(struct net_connector *d, int errnum)
 {
     int rank = errnum == ETIMEDOUT || errnum == EHOSTUNREACH ? 2 : errnum == ECONNREFUSED ? 1 : 0;

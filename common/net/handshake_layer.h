@@ -18,18 +18,18 @@ struct net_layer;
 enum net_step { NET_STEP_OPEN, NET_STEP_READ, NET_STEP_WRITE, NET_STEP_FAILED };
 
 struct net_layer_ops {
-    const char *name; /* identifies the layer in timeout messages */
+    const char *name; /* "TLS handshake" or "SOCKS proxy", for timeout messages */
     /* Advances the handshake until it completes, fails (setting `reason` and `why`), or must wait
      * for the socket to become readable or writable. */
     enum net_step (*open)(struct net_layer *l, int fd, enum err *reason, struct err_text *why);
-    /* These behave like read(2) and write(2). A protocol error sets errno to EPROTO and fills in
-     * `why`. After EAGAIN, the next write must pass the same data. `read`, `write` and `pending`
-     * are NULL for a layer that only performs a handshake. */
+    /* Read and write application data through TLS, like read(2) and write(2). A protocol error sets
+     * errno to EPROTO and fills in `why`. After EAGAIN, the next write must pass the same data.
+     * `read`, `write` and `pending` are NULL for SOCKS, which only performs a handshake. */
     ssize_t (*read)(struct net_layer *l, void *to, size_t size, struct err_text *why);
     ssize_t (*write)(struct net_layer *l, const void *from, size_t size, struct err_text *why);
-    /* Returns true if the layer has buffered input that polling the socket would not report. */
+    /* Returns true if decrypted input is buffered, which polling the socket would not report. */
     bool (*pending)(const struct net_layer *l);
-    /* Shuts the layer down without blocking and frees it. The socket is still open. */
+    /* Ends the TLS or SOCKS session without blocking and frees it. The socket is still open. */
     void (*free)(struct net_layer *l);
 };
 
@@ -37,8 +37,8 @@ struct net_layer {
     const struct net_layer_ops *ops;
 };
 
-/* Adds a layer and takes ownership of it. Call immediately after net_connect. At most one layer may
- * implement read and write, and file ranges cannot be sent through such a layer. */
+/* Adds TLS or SOCKS to a connection, which takes ownership of `layer`. Call immediately after
+ * net_connect, and add TLS last. A TLS connection cannot send file ranges. */
 void net_conn_layer(struct net_conn *conn, struct net_layer *layer);
 
 #endif

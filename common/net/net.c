@@ -34,8 +34,8 @@ static void free_dead(struct net *net)
     }
 }
 
-/* Services the connections that are ready now. Those that become ready meanwhile wait until after
- * the next poll. */
+/* Runs just before the event loop polls, and performs the pending I/O of each scheduled connection.
+ * Connections that are scheduled during this pass wait for the next loop iteration. */
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct net *net = prepare->data;

@@ -33,7 +33,8 @@ struct net_conn_events {
     void (*connected)(void *ctx, struct net_conn *conn);
     /* Delivers one frame without its length prefix. The receiver owns the reference. */
     void (*frame)(void *ctx, struct net_conn *conn, struct buf *frame);
-    /* Queued output fell to zero after it had been above NET_QUEUE_HIGH. May be NULL. */
+    /* Called when the send queue becomes empty after having exceeded NET_QUEUE_HIGH bytes, so that
+     * the owner can stop applying backpressure. May be NULL. */
     void (*drained)(void *ctx, struct net_conn *conn);
     /* The connection was ended by the peer, an error or an invalid frame. This is the last event,
      * and `conn` must not be used again, even in this callback. `why` is a complete message. A
@@ -43,17 +44,17 @@ struct net_conn_events {
 
 enum { NET_QUEUE_HIGH = 1 << 20 };
 
-/* A handle for output that is waiting for a file prefetch. net_prefetch_done completes and frees
- * it. */
+/* Identifies a connection that is waiting for file data to be loaded into the page cache before
+ * sendfile. net_prefetch_done resumes the connection and frees this handle. */
 struct net_wait;
 
 /* A unit of output: either bytes in memory, or `size` bytes of file `fd` from offset `at`. */
 struct net_piece {
-    struct slice bytes; /* used when release is NULL */
+    struct slice bytes; /* the in-memory data; ignored for a file range (`release` is set) */
     int fd;
     uint32_t size;
     int64_t at;
-    void (*release)(void *owner); /* called once, when the range is sent or dropped */
+    void (*release)(void *owner); /* called when the file range has been sent or discarded */
     void *owner;
     /* An optional callback that runs before a file range is sent, because sendfile would block the
      * event loop on data that is not in the page cache. It returns true if it has started a
@@ -70,14 +71,16 @@ struct net *net_new(struct uv_loop_s *loop, const struct logger *logger);
 void net_drain(struct net *net, int64_t limit_ms);
 /* Returns true once all connections have finished closing. */
 bool net_drained(const struct net *net);
-/* Closes everything immediately, without callbacks. Must not be called from a callback. Memory is
- * released asynchronously, so run the loop until it has no handles before uv_loop_close. */
+/* Closes all listeners and connections immediately, without callbacks. Must not be called from a
+ * callback. Memory is released asynchronously, so run the loop until it has no handles before
+ * uv_loop_close. */
 void net_free(struct net *net);
 
 struct net_service {
     const struct net_conn_events *events;
     uint32_t max_frame_bytes;
-    /* Returns the ctx for the connection's events. May net_close the connection. */
+    /* Called for each accepted connection. Returns the context pointer to pass to that connection's
+     * event callbacks. It may reject the connection with net_close. */
     void *(*accepted)(void *ctx, struct net_conn *conn, const struct net_peer *peer);
     /* Returns false to leave new connections waiting in the backlog. NULL accepts all
      * connections. */
@@ -105,15 +108,16 @@ struct net_conn *net_connect(struct net *net, const char *host, uint16_t port,
                              uint32_t max_frame_bytes, const struct net_conn_events *events,
                              void *ctx);
 
-/* Queues output in order and takes ownership of one reference to each piece. If a file is shorter
- * than its range, the connection fails with ERR_TRUNCATED. */
+/* Appends `count` buffers or file ranges to the connection's send queue, and takes ownership of one
+ * reference to each. If a file is shorter than its range, the connection fails with
+ * ERR_TRUNCATED. */
 void net_send(struct net_conn *conn, const struct net_piece *pieces, int count);
 /* Reports that a prefetch has finished, and resumes output if the connection is still open. Call
  * once for each `wait`, but not from within the prefetch callback. */
 void net_prefetch_done(struct net_wait *wait);
 /* Returns the number of queued bytes that have not been written to the socket. */
 size_t net_conn_queued(const struct net_conn *conn);
-/* While paused no frame is delivered and nothing is read. */
+/* Pauses or resumes reading from the connection. No frames are delivered while it is paused. */
 void net_conn_pause(struct net_conn *conn, bool paused);
 /* Closes the connection. No further events are delivered and `conn` must not be used again. With
  * `flush_first`, queued output is sent before a graceful shutdown, provided that the peer accepts

@@ -17,19 +17,20 @@ enum {
     NET_ROUND_IN_BYTES = 256 * 1024,
     NET_ROUND_FRAMES = 64,
     NET_ROUND_OUT_BYTES = 1024 * 1024,
-    NET_PREFETCH_BYTES = 1024 * 1024, /* file bytes covered by one prefetch */
+    NET_PREFETCH_BYTES = 1024 * 1024, /* bytes loaded into the page cache ahead of sendfile */
     NET_ROUND_ACCEPTS = 64,
     NET_BACKLOG = 4096,
     NET_SCRATCH_BYTES = 16 * 1024,
-    /* The kernel sends SYN at 0, 1 and 3 s. Later retransmissions are too slow to wait for. */
+    /* The TCP connect timeout. It covers the kernel's SYN attempts at 0, 1 and 3 s; after that,
+     * starting a new connection is faster than waiting for the next retransmission. */
     NET_CONNECT_MS = 4 * 1000,
     NET_LAYERS_MS = 8 * 1000,  /* timeout for the SOCKS and TLS handshakes together */
     NET_UNACKED_MS = 4 * 1000, /* timeout for unacknowledged data (TCP_USER_TIMEOUT) */
-    NET_FLUSH_MS = 5 * 1000,   /* how long a closing connection may make no progress */
+    NET_FLUSH_MS = 5 * 1000,   /* a graceful close is aborted if sending stalls this long */
     NET_LINGER_MS = 2 * 1000,  /* how long to wait for the peer after a half-close */
     NET_ACCEPT_RETRY_MS = 100,
     NET_WARNING_INTERVAL_MS = 60 * 1000,
-    NET_MAX_LAYERS = 2 /* a proxy and TLS */
+    NET_MAX_LAYERS = 2 /* a connection can use both SOCKS and TLS */
 };
 
 struct net_deadline {
@@ -40,8 +41,8 @@ struct net_deadline {
 struct net {
     uv_loop_t *loop;
     const struct logger *logger;
-    uv_prepare_t prepare; /* services the ready list before the loop blocks */
-    uv_idle_t idle;       /* keeps the loop from blocking while connections are ready */
+    uv_prepare_t prepare; /* performs the connections' pending I/O before the loop blocks */
+    uv_idle_t idle;       /* keeps the loop from blocking while a connection has pending I/O */
     uv_timer_t timer;     /* fires at the earliest deadline */
     struct heap deadlines;
     struct list ready;
@@ -66,9 +67,9 @@ struct net_socket {
 };
 
 enum net_state {
-    NET_CONNECT_QUEUED, /* the connection attempt is queued on the ready list */
-    NET_RESOLVING,      /* waiting for the resolver */
-    NET_CONNECTING,     /* waiting for connect */
+    NET_CONNECT_QUEUED, /* connecting will start in the next event-loop iteration */
+    NET_RESOLVING,      /* waiting for the DNS lookup */
+    NET_CONNECTING,     /* waiting for the TCP connection to be established */
     NET_HANDSHAKING,    /* TCP is connected; the SOCKS or TLS handshake is running */
     NET_OPEN,
     NET_LINGER, /* half-closed; waiting for the peer to close */
@@ -79,14 +80,14 @@ struct net_connector;
 
 struct net_conn {
     struct list node;  /* entry in net.conns, or in net.dead once closed */
-    struct list ready; /* entry in net.ready */
+    struct list ready; /* entry in net.ready, the list of connections with pending I/O */
     struct net *net;
     const struct net_conn_events *events;
     void *ctx;
     struct net_socket *socket;                /* NULL until a socket is opened */
-    struct net_connector *connector;          /* set only while connecting */
-    struct net_layer *layers[NET_MAX_LAYERS]; /* in handshake order */
-    struct net_layer *stream; /* the layer that handles reads and writes, or NULL for plain TCP */
+    struct net_connector *connector;          /* DNS and connect state; NULL once connected */
+    struct net_layer *layers[NET_MAX_LAYERS]; /* SOCKS and TLS sessions, in handshake order */
+    struct net_layer *stream; /* the TLS session for reads and writes, or NULL for plain TCP */
     int layer_count;
     int layers_open;
     int layer_events; /* poll events that the current handshake is waiting for */
@@ -101,10 +102,10 @@ struct net_conn {
     struct net_piece *out; /* ring buffer of queued output */
     uint32_t out_first;
     uint32_t out_count;
-    uint32_t out_capacity; /* 0 or a power of two */
+    uint32_t out_capacity; /* number of slots in `out`: 0 or a power of two */
     size_t queued;
-    struct net_wait *wait;    /* set while the first output piece is being prefetched */
-    int64_t prefetched_until; /* file offset up to which the first piece is prefetched */
+    struct net_wait *wait;    /* set while sending waits for file data to reach the page cache */
+    int64_t prefetched_until; /* the file being sent is in the page cache up to this position */
     struct net_deadline deadline;
 };
 
@@ -116,7 +117,7 @@ struct net_wait {
 void net_schedule(struct net_conn *c);
 void net_deadline_set(struct net *net, struct net_deadline *deadline, int64_t after_ms);
 void net_deadline_clear(struct net *net, struct net_deadline *deadline);
-void net_release(struct net *net); /* releases one reference */
+void net_release(struct net *net); /* drops one reference; the last one frees `net` */
 /* Takes ownership of `fd` and registers it with libuv. On failure, closes `fd` and returns NULL
  * with errno set. */
 struct net_socket *net_socket_new(struct net *net, int fd, void *owner);
@@ -128,7 +129,7 @@ struct net_addr {
     struct sockaddr_storage storage;
     socklen_t size;
 };
-/* False when `host` is not a numeric address. */
+/* Converts an IPv4 or IPv6 literal and a port into *out. Returns false for a host name. */
 bool net_addr_parse(const char *host, uint16_t port, struct net_addr *out);
 void net_addr_peer(const struct sockaddr *from, struct net_peer *out);
 /* Formats "HOST:PORT", or "[HOST]:PORT" for IPv6, into `out` and returns it. */
@@ -136,22 +137,22 @@ const char *net_addr_name(const char *host, uint16_t port, char *out, size_t siz
 
 struct net_conn *net_conn_new(struct net *net, uint32_t max_frame_bytes,
                               const struct net_conn_events *events, void *ctx);
-/* Services a connection from the ready list. */
+/* Performs the pending work of a scheduled connection: connecting, sending or reading. */
 void net_conn_run(struct net_conn *c);
-void net_conn_watch(struct net_conn *c);  /* updates the poll events for the current state */
-void net_conn_opened(struct net_conn *c); /* called when all handshakes have completed */
+void net_conn_watch(struct net_conn *c);  /* updates which socket events are polled for */
+void net_conn_opened(struct net_conn *c); /* called once TCP, SOCKS and TLS are established */
 /* Closes the connection and notifies the owner, unless the owner has already closed it. Call only
  * from an event-loop callback. */
 void net_conn_fail(struct net_conn *c, enum err reason, const char *why);
 void net_conn_destroy(struct net_conn *c);
 void net_socket_options(int fd);
 
-void net_layers_open(struct net_conn *c); /* starts or resumes the handshakes */
+void net_layers_open(struct net_conn *c); /* starts or resumes the SOCKS or TLS handshake */
 void net_layers_on_timeout(struct net_conn *c);
 void net_layers_free(struct net_conn *c);
 /* Returns true if there is buffered input that polling would not report. */
 bool net_has_buffered_input(const struct net_conn *c);
-/* Behaves like readv. With a TLS layer, only iov[0] is filled. */
+/* Reads from the connection like readv. On a TLS connection, only iov[0] is filled. */
 ssize_t net_receive(struct net_conn *c, const struct iovec *iov, int count, struct err_text *why);
 
 /* System call wrappers, from syscalls_linux.c or, in a console-only build, syscalls_posix.c. New
@@ -160,7 +161,8 @@ int net_sys_socket(int family);
 int net_sys_accept(int fd, struct sockaddr *from, socklen_t *size);
 /* Makes the connection fail if sent data stays unacknowledged for `unacked_ms`. */
 void net_sys_set_user_timeout(int fd, unsigned unacked_ms);
-ssize_t net_sys_send(int fd, const struct msghdr *msg, bool more); /* `more`: MSG_MORE */
+/* Calls sendmsg. `more` tells the kernel that further data follows immediately (MSG_MORE). */
+ssize_t net_sys_send(int fd, const struct msghdr *msg, bool more);
 ssize_t net_sys_send_range(int fd, int file, int64_t at, size_t size);
 
 void net_output_flush(struct net_conn *c);

@@ -1,6 +1,6 @@
-/* The output path of a connection: a ring buffer of pieces that are sent in order. Consecutive
- * memory pieces share one sendmsg. File ranges use sendfile, one prefetched window at a time, so
- * that disk reads do not block the event loop.
+/* The send queue of a connection: a ring of memory buffers and file ranges that are sent in order.
+ * Consecutive buffers share one sendmsg. File ranges use sendfile, and are loaded into the page
+ * cache first so that disk reads do not block the event loop.
  *
  * The socket is polled for writability only after an incomplete write, so a typical response costs
  * one system call. */
@@ -105,8 +105,8 @@ void net_output_drop(struct net_conn *c)
     c->out_capacity = 0;
 }
 
-/* Writes through the TLS layer. The data depends only on the first piece, so a retry after EAGAIN
- * passes the same bytes, as OpenSSL requires. */
+/* Sends the start of the first queued buffer over TLS. Buffers are never combined, so a retry after
+ * EAGAIN passes the same bytes, as OpenSSL requires. */
 static ssize_t send_stream(struct net_conn *c, struct err_text *why)
 {
     const struct net_piece *p = piece_at(c, 0);
@@ -114,7 +114,7 @@ static ssize_t send_stream(struct net_conn *c, struct err_text *why)
     return c->stream->ops->write(c->stream, p->bytes.data, size, why);
 }
 
-/* Sends the consecutive memory pieces at the head of the queue. */
+/* Sends the in-memory buffers at the head of the send queue, stopping at the first file range. */
 static ssize_t send_bytes(struct net_conn *c, size_t budget, struct err_text *text)
 {
     if (c->stream != NULL) {
@@ -135,7 +135,8 @@ static ssize_t send_bytes(struct net_conn *c, size_t budget, struct err_text *te
     return net_sys_send(c->socket->fd, &msg, i < c->out_count && total < budget);
 }
 
-/* Returns true if the file range at the head of the queue must wait for a prefetch. */
+/* Starts loading the next part of the first queued file range into the page cache, if necessary.
+ * Returns true if sending must wait for that to finish. */
 static bool start_prefetch(struct net_conn *c)
 {
     const struct net_piece *p = piece_at(c, 0);

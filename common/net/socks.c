@@ -18,7 +18,7 @@ enum {
     TYPE_IPV4 = 1,
     TYPE_NAME = 3,
     TYPE_IPV6 = 4,
-    HEAD_BYTES = 5, /* the reply up to and including the first address byte */
+    HEAD_BYTES = 5, /* enough of the CONNECT reply to determine its total length */
     MAX_BYTES = 4 + 1 + 255 + 2
 };
 

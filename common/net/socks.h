@@ -7,7 +7,8 @@
 
 #include "common/net/handshake_layer.h"
 
-/* Creates a layer that tunnels to `host`, an IP address or a name of up to 255 bytes. */
+/* Creates the SOCKS handshake that asks the proxy to connect to `host` (an IP address or a name of
+ * up to 255 bytes) and `port`. Pass the result to net_conn_layer. */
 struct net_layer *net_socks_layer(const char *host, uint16_t port);
 
 #endif

@@ -16,7 +16,7 @@ struct net_tls;
 
 /* The contents of a keystore or truststore, in PEM or PKCS 12 format. */
 struct net_tls_store {
-    const char *name; /* used in error messages; NULL if no store is configured */
+    const char *name; /* the store's name for error messages; NULL if none is configured */
     const void *data;
     size_t size;
     const char *password; /* password of the PKCS 12 store or PEM key, or NULL */
@@ -33,7 +33,7 @@ struct net_tls_options {
  * ERR_INVALID if a store cannot be loaded, with a message that names the store. */
 enum err net_tls_new(const struct net_tls_options *options, struct net_tls **out,
                      struct err_text *text);
-/* Frees the context, after all of its layers have been freed. `tls` may be NULL. */
+/* Frees the TLS context. All connections that use it must be closed first. `tls` may be NULL. */
 void net_tls_free(struct net_tls *tls);
 
 /* Creates the TLS layer for one connection to `host`, a host name or IP address. */

@@ -12,8 +12,9 @@ struct arena;
 struct buf;
 struct request;
 
-/* The caller owns the call, zeroes the fields that it does not set, and keeps the call at the same
- * address until `done` runs or the call is cancelled. The caller performs any authorization. */
+/* A request and its response, passed between modules of the same process. The caller owns this
+ * struct, zeroes the fields that it does not set, and keeps it at the same address until `done`
+ * runs or the request is cancelled. The caller performs any authorization. */
 struct api_call {
     int16_t api_key;
     int16_t version;
@@ -24,8 +25,8 @@ struct api_call {
     /* The client request to forward in an Envelope, or NULL if the broker created the request. */
     struct request *client;
     bool local_only; /* Submit to this node's controller even if it is inactive; never forward. */
-    /* Runs once, from a later event-loop callback. It may submit further calls, but must not free
-     * the module that handled this one. */
+    /* The completion callback. It runs once, asynchronously, and may submit further requests, but
+     * must not free the module that handled this request. */
     void (*done)(struct api_call *call);
     void *ctx;
 
@@ -35,8 +36,8 @@ struct api_call {
      * The caller must release this reference. */
     struct buf *records;
 
-    void *forward; /* Private to the server's controller client. */
-    void *waiting; /* Private to the quorum. */
+    void *forward; /* Used internally while the request is forwarded to the active controller. */
+    void *waiting; /* Used internally by the KRaft quorum while it delays the response. */
     /* The remaining fields are private to the controller. */
     struct list node;
     int64_t wait_offset;

@@ -86,14 +86,12 @@ bool batch_derive_max_timestamp(const void *data, struct batch *batch, size_t bu
 
 /* Writes the header `b`, with a new checksum, in front of the records that `data` already holds. */
 void batch_write_header(void *data, const struct batch *b);
-/* These two update the header in place. The CRC does not cover their fields. */
+/* These two functions overwrite the base offset or partition leader epoch of the batch at `data`.
+ * The CRC does not cover those fields, so it stays valid. */
 void batch_set_base_offset(void *data, int64_t base_offset);
 void batch_set_leader_epoch(void *data, int32_t leader_epoch);
 /* Sets the timestamp type to LogAppendTime, sets maxTimestamp and recomputes the CRC. */
 void batch_set_append_time(void *data, const struct batch *b, int64_t append_time_ms);
-
-/* ---- records ----------------------------------------------------------------------------------
- */
 
 struct record_header {
     struct wire_str key;
@@ -106,28 +104,28 @@ struct record {
     struct wire_bytes key;
     struct wire_bytes value;
     int32_t header_count;
-    struct wire_in headers; /* read with record_next_header */
+    struct wire_in headers; /* the encoded record headers; iterate with record_next_header */
 };
 
 enum { RECORD_KEY_BYTES_MAX = 64 << 20 };
 
 struct record_stream_options {
-    int32_t max_record_bytes; /* limit on one record of a compressed batch; 0: none */
-    size_t budget_bytes;      /* limit on all decompressed bytes; 0: none */
-    bool keys;                /* provide key bytes, up to RECORD_KEY_BYTES_MAX */
+    int32_t max_record_bytes; /* maximum decompressed size of one record; 0 for no limit */
+    size_t budget_bytes;      /* maximum decompressed size of the batch; 0 for no limit */
+    bool keys;                /* also return each record's key (up to RECORD_KEY_BYTES_MAX) */
     bool any_offsets;         /* accept offsets outside the range that the header declares */
 };
 
 /* An iterator over the records of one batch. The batch's bytes must outlive it. */
 struct record_iterator {
     struct batch batch;
-    struct wire_in in;           /* in.error tells why the iteration ended */
+    struct wire_in in;           /* the unparsed record bytes; in.error holds any parse error */
     uint64_t decompressed_bytes; /* bytes decompressed so far */
     /* The remaining fields are private. */
     struct record_stream_options options;
     int32_t left;
     uint64_t record_end;
-    struct decompressor *stream; /* NULL if all records are in memory */
+    struct decompressor *stream; /* streaming decompressor; NULL if all records are in memory */
     struct bytes window;
     struct bytes key;
 };
@@ -142,14 +140,17 @@ enum err record_iterator_init(struct record_iterator *w, const void *data, size_
  * requested, are valid until the next record. */
 void record_iterator_stream(struct record_iterator *w, const void *data, const struct batch *batch,
                             struct record_stream_options options);
-/* Returns false at the end of the batch or on an error in w->in.error: ERR_CORRUPT (a malformed
- * record, or a count that differs from the header), ERR_UNSUPPORTED (codec), ERR_TOO_LARGE (record
- * or key size), ERR_BUSY (budget_bytes). */
+/* Reads the next record into *out. Returns false at the end of the batch or on an error, which is
+ * stored in w->in.error: ERR_CORRUPT (a malformed record or a wrong record count), ERR_UNSUPPORTED
+ * (an unknown codec), ERR_TOO_LARGE (an oversized record or key) or ERR_BUSY (more than
+ * options.budget_bytes were decompressed). */
 bool record_iterator_next(struct record_iterator *w, struct record *out);
-/* For copying records: reads only the timestamp and offset or, if keys were requested, everything
- * up to the value's bytes. *tail_bytes of the record remain, which are not checked. */
+/* Parses only the start of the next record, so that the caller can copy the rest unchanged. *out
+ * receives the timestamp and offset and, with options.keys, the key and the value's size.
+ * *tail_bytes receives the number of bytes left in the record, which are not validated. */
 bool record_iterator_next_head(struct record_iterator *w, struct record *out, int32_t *tail_bytes);
-/* Returns the next piece of that remainder, valid until the next call; size 0 at its end. */
+/* After record_iterator_next_head, returns the next chunk of the record's unparsed bytes, or an
+ * empty chunk at the end of the record. The chunk is valid until the next call. */
 struct wire_bytes record_iterator_read_tail(struct record_iterator *w);
 bool record_next_header(struct record *r, struct record_header *out);
 void record_iterator_free(struct record_iterator *w);
@@ -167,14 +168,11 @@ enum control_type {
 /* Returns the type in a control record's key, or -1 if the key is too short. */
 int16_t record_control_type(struct wire_bytes key);
 
-/* ---- building ---------------------------------------------------------------------------------
- */
-
 struct batch_builder {
     /* The caller sets these fields before batch_build. */
     int64_t base_offset;
     int32_t leader_epoch;
-    uint16_t flags; /* BATCH_TRANSACTIONAL, BATCH_CONTROL */
+    uint16_t flags; /* batch attributes to set: BATCH_TRANSACTIONAL, BATCH_CONTROL or both */
     enum batch_codec codec;
     int64_t producer_id;
     int16_t producer_epoch;
@@ -195,8 +193,8 @@ void batch_builder_add(struct batch_builder *b, int64_t timestamp_ms, struct wir
                        int32_t header_count);
 /* Returns the current uncompressed size of the batch in bytes, including its header. */
 size_t batch_builder_size(const struct batch_builder *b);
-/* Appends the batch to `out` and empties the builder. At least one record must have been added.
- * ERR_TOO_LARGE when it would not fit 31 bits; the builder then keeps its records. */
+/* Appends the encoded batch to `out` and empties the builder, which must hold at least one record.
+ * Returns ERR_TOO_LARGE, and keeps the records, if the batch would exceed 2 GiB. */
 enum err batch_build(struct batch_builder *b, struct bytes *out, struct err_text *text);
 
 #endif

@@ -34,9 +34,9 @@ struct wire_field {
     uint8_t kind;
     uint8_t flags;
     int16_t min, max;           /* versions that have the field */
-    int16_t null_min, null_max; /* versions in which it may be null */
-    int16_t tag;                /* -1: not tagged */
-    int16_t tag_min, tag_max;   /* versions in which it is tagged */
+    int16_t null_min, null_max; /* versions in which the field is nullable */
+    int16_t tag;                /* the tag number of a tagged field (KIP-482), otherwise -1 */
+    int16_t tag_min, tag_max;   /* versions in which the field is a tagged field */
     uint16_t
         min_element_bytes; /* for arrays: the smallest encoded size of an element in any version */
     uint32_t offset;       /* byte offset in the C struct */
@@ -71,7 +71,7 @@ extern const size_t wire_api_count;
 extern const struct wire_api *const wire_apis_by_key[];
 extern const size_t wire_key_count;
 
-/* Size of one element in memory. */
+/* Returns the in-memory size of the field's value, or of one element if the field is an array. */
 size_t wire_element_size(const struct wire_field *field);
 
 static inline bool wire_field_exists(const struct wire_field *f, int16_t version)

@@ -83,8 +83,8 @@ static void lz4_block(struct compressor *c, bool last)
 static void zstd_begin(struct compressor *c, int level, size_t size_hint)
 {
     enum { WINDOW_LOG_MIN = 10, WINDOW_LOG_MAX = 21 };
-    /* zstd sizes its tables by the level when it does not know the input size: about 700 MB at
-     * level 22. Tables larger than the input gain nothing. */
+    /* Limit zstd's window and tables to the expected input size. Otherwise zstd would size them by
+     * the compression level alone, and allocate about 700 MB at level 22. */
     int window_log = size_hint > 0 ? WINDOW_LOG_MIN : WINDOW_LOG_MAX;
     while (window_log < WINDOW_LOG_MAX && ((size_t)1 << window_log) < size_hint) {
         window_log++;

@@ -35,16 +35,18 @@ struct decompressor;
  * whole (at most 22 times its size) and that a zstd frame may use a window of up to 128 MiB. */
 struct decompressor *decompressor_new(enum batch_codec codec, const void *data, size_t size,
                                       size_t limit_bytes);
-/* Appends the next chunk, usually up to 64 KiB, to `out`; appends nothing only at the end of the
- * stream. Errors are final: ERR_CORRUPT, ERR_TOO_LARGE (the limit), ERR_UNSUPPORTED (the codec). */
+/* Appends the next decompressed chunk, usually up to 64 KiB, to `out`. Appending nothing means that
+ * the stream has ended. Returns ERR_CORRUPT for malformed data, ERR_TOO_LARGE if the output exceeds
+ * limit_bytes, or ERR_UNSUPPORTED for an unknown codec. Do not read again after an error. */
 enum err decompressor_read(struct decompressor *d, struct bytes *out, struct err_text *text);
-/* NULL is allowed. */
+/* Frees the decompressor. `d` may be NULL. */
 void decompressor_free(struct decompressor *d);
 
 /* Appends `data`, compressed at the default level, to `out`. ERR_UNSUPPORTED: unknown codec. */
 enum err batch_compress(enum batch_codec codec, const void *data, size_t size, struct bytes *out,
                         struct err_text *text);
-/* Appends the whole stream to `out`. Fails as decompressor_read does, and then appends nothing. */
+/* Decompresses all of `data` and appends the result to `out`. On failure it appends nothing and
+ * returns one of the errors of decompressor_read. */
 enum err batch_decompress(enum batch_codec codec, const void *data, size_t size, size_t limit_bytes,
                           struct bytes *out, struct err_text *text);
 

@@ -14,7 +14,7 @@ struct decoder {
     struct arena *arena;
     int16_t version;
     bool flexible;
-    size_t budget_bytes; /* remaining allocation budget */
+    size_t budget_bytes; /* bytes that decoding this message may still allocate */
 };
 
 static void get_struct(struct decoder *d, const struct wire_struct *type, void *to);
@@ -90,7 +90,8 @@ static struct wire_str get_string(struct decoder *d, const struct wire_field *f)
     }
     utf8_convert(UTF8_STANDARD, raw.data, (size_t)raw.size, UTF8_INTERNAL, data);
     struct wire_str s = {data, (int32_t)size};
-    /* Replacement characters can make a string too long to be echoed or stored. */
+    /* Replacing invalid UTF-8 with U+FFFD makes a string longer. Reject it if it now exceeds the
+     * protocol's length limit, because it could not be encoded in a response or record. */
     if (wire_str_encoded_size(s) > INT16_MAX) {
         fail(d, ERR_TOO_LARGE);
     }

@@ -27,7 +27,8 @@ struct decompressor {
     ZSTD_DCtx *zstd;
 };
 
-/* Each step consumes some input or appends some output, and sets `ended` at a valid end. */
+/* Each codec has a *_step function that decompresses one chunk into `out` and sets d->ended at the
+ * end of the stream. This one copies uncompressed data. */
 
 static enum err plain_step(struct decompressor *d, struct bytes *out)
 {
@@ -60,7 +61,8 @@ static bool has_xerial_header(const uint8_t *data, size_t size)
 
 static enum err snappy_step(struct decompressor *d, struct bytes *out)
 {
-    /* The densest element, a copy of 64 bytes, takes 3 bytes. */
+    /* Snappy expands 3 input bytes to at most 64, so a block that declares a compression ratio of
+     * 22 or more is corrupt. */
     enum { RATIO_LIMIT = 22 };
     if (!d->xerial_framed && has_xerial_header(d->in.at, wire_in_left(&d->in))) {
         d->xerial_framed = true;

@@ -54,8 +54,8 @@ static void put_bytes_of(struct encoder *e, const struct wire_field *f, const vo
     }
 }
 
-/* The output is always well-formed, even for an error message that was truncated in the middle of a
- * character. */
+/* Encodes a string field as valid UTF-8. Malformed sequences, as in an error message that was
+ * truncated in the middle of a character, are replaced with U+FFFD. */
 static void put_string(struct encoder *e, const struct wire_field *f, struct wire_str s)
 {
     if (s.size <= 0 || utf8_is_plain(s.data, (size_t)s.size)) {
@@ -229,7 +229,7 @@ static void put_tags(struct encoder *e, const struct wire_struct *type, const ui
             struct wire_out inner = {0};
             struct encoder sub = {&inner, e->version, e->flexible, ERR_NONE};
             put_field(&sub, f, from + f->offset);
-            ASSERT(inner.splice_count == 0); /* no records field is tagged */
+            ASSERT(inner.splice_count == 0); /* tagged fields never hold zero-copy record data */
             wire_put_uvarint(e->out, (uint64_t)tag);
             wire_put_uvarint(e->out, inner.bytes.size);
             wire_put_raw(e->out, inner.bytes.data, inner.bytes.size);

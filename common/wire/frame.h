@@ -31,8 +31,9 @@ void framer_space(struct framer *f, uint8_t **at, size_t *size);
  * (negative length) and ERR_UNSUPPORTED (the peer is using TLS). */
 enum err framer_advance(struct framer *f, size_t size, struct buf **out, struct err_text *text);
 
-/* Copies up to `size` bytes from `data`, stopping after one complete frame. Sets *used to the bytes
- * consumed. The results are those of framer_advance. */
+/* Feeds up to `size` bytes of `data` to the framer, stopping after one complete frame. Sets *used
+ * to the bytes consumed and *out to the completed frame or NULL. Returns the same errors as
+ * framer_advance. */
 enum err framer_push(struct framer *f, const uint8_t *data, size_t size, size_t *used,
                      struct buf **out, struct err_text *text);
 

@@ -1,4 +1,5 @@
-/* Reading and writing of the protocol's primitive types. Read errors are sticky. */
+/* Reads and writes the Kafka protocol's primitive types. After one read fails, all later reads from
+ * the same input fail too, so callers need to check for an error only once. */
 #include <string.h>
 
 #include "common/base/assert.h"

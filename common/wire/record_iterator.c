@@ -5,7 +5,8 @@
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 
-/* The Java client rejects longer encodings, so accepting them would block its consumers. */
+/* The maximum encoded sizes of a varint and a varlong. The Java client rejects longer encodings, so
+ * storing a record that has one would block Java consumers. */
 enum { VARINT_BYTES_MAX = 5, VARLONG_BYTES_MAX = 10 };
 
 static void fail(struct record_iterator *w, enum err error)
@@ -27,7 +28,8 @@ static inline int64_t record_bytes_left(const struct record_iterator *w)
     return (int64_t)(w->record_end - position(w));
 }
 
-/* Replaces an exhausted window. Returns false at the end of the records and after an error. */
+/* Decompresses the next chunk of the batch into w->in, once the previous chunk has been parsed.
+ * Returns false at the end of the batch or after an error. */
 static bool refill(struct record_iterator *w)
 {
     ASSERT(w->in.at == w->in.end);
@@ -68,7 +70,8 @@ static uint64_t read_long_uvarint(struct record_iterator *w, int max_bytes)
     return 0;
 }
 
-/* Produce validation spends its time here, and nearly all values take one or two bytes. */
+/* Reads a zigzag varint. This is the hot spot of produce validation, so the common one-byte and
+ * two-byte encodings have fast paths. */
 static inline int64_t read_varint(struct record_iterator *w, int max_bytes)
 {
     const uint8_t *at = w->in.at;
@@ -85,7 +88,7 @@ static inline int64_t read_varint(struct record_iterator *w, int max_bytes)
     return (int64_t)(value >> 1) ^ -(int64_t)(value & 1);
 }
 
-/* Consumes up to `size` bytes of the current window. The result is empty after an error. */
+/* Consumes and returns up to `size` bytes of decompressed data. Returns no bytes after an error. */
 static inline struct wire_bytes read_chunk(struct record_iterator *w, int64_t size)
 {
     if (size <= 0 || !require_input(w)) {
@@ -108,7 +111,7 @@ static inline void skip(struct record_iterator *w, int64_t size)
     }
 }
 
-/* Reads the length of a key or value and stops in front of its bytes. */
+/* Reads the length prefix of a record's key or value, without consuming the bytes that follow. */
 static inline struct wire_bytes read_field_start(struct record_iterator *w)
 {
     int64_t size = read_varint(w, VARINT_BYTES_MAX);
@@ -176,12 +179,12 @@ enum err record_iterator_init(struct record_iterator *w, const void *data, size_
     return ERR_NONE;
 }
 
-/* Reads a record up to its key. */
+/* Reads the fields that precede a record's key: length, attributes, timestamp and offset delta. */
 static inline bool read_prefix(struct record_iterator *w, struct record *out)
 {
     if (w->left == 0) {
         if (w->in.at != w->in.end || refill(w)) {
-            fail(w, ERR_CORRUPT); /* the batch holds more than its header declares */
+            fail(w, ERR_CORRUPT); /* data remains after the declared number of records */
         }
         return false;
     }
@@ -191,7 +194,7 @@ static inline bool read_prefix(struct record_iterator *w, struct record *out)
         fail(w, ERR_TOO_LARGE);
     }
     w->record_end = position(w) + (uint64_t)size;
-    skip(w, 1); /* attributes, which are unused */
+    skip(w, 1); /* skip the record's attributes byte, which is unused */
     int64_t timestamp_delta = read_varint(w, VARLONG_BYTES_MAX);
     int64_t offset_delta = read_varint(w, VARINT_BYTES_MAX);
     if (record_bytes_left(w) < 0 ||

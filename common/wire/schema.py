@@ -84,7 +84,7 @@ class Message:
         self.name = tokens.take('the name')
         self.key, self.unstable, self.flexible, self.range = -1, False, NONE, None
         self.kafka = pascal(self.name)
-        self.structs = {}  # name -> fields
+        self.structs = {}  # maps the name of each nested struct to its list of fields
         self.fields = []
         while tokens.left:
             word = tokens.take('')

@@ -7,8 +7,9 @@
 
 #include "common/wire/wire.h"
 
-/* Returns the internal form of bytes from the wire (raw.size <= INT32_MAX / 3). The result is `raw`
- * itself if nothing changes, and otherwise belongs to `arena`. Null stays null. */
+/* Converts a received string to the internal encoding (see common/base/utf8.h), in which invalid
+ * UTF-8 is replaced and no byte is zero. Returns `raw` itself if it is null or needs no change, and
+ * otherwise a copy in `arena`. raw.size must not exceed INT32_MAX / 3. */
 struct wire_str wire_str_import(struct arena *arena, struct wire_str raw);
 
 /* The number of bytes that an internal string takes on the wire, without its length prefix. A

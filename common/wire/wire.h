@@ -19,7 +19,8 @@
 #include "common/base/err.h"
 #include "common/base/uuid.h"
 
-/* Borrowed text in the internal form of common/base/utf8.h. No terminator; size -1 is null. */
+/* A protocol string: UTF-8 with U+0000 stored as C0 80 (see common/base/utf8.h). The struct does
+ * not own `data`, which has no NUL terminator. A size of -1 means a null string. */
 struct wire_str {
     const char *data;
     int32_t size;
@@ -27,7 +28,7 @@ struct wire_str {
 
 struct wire_bytes {
     const uint8_t *data;
-    int32_t size; /* -1 is null */
+    int32_t size; /* length in bytes, or -1 if the field is null */
 };
 
 /* A field of type records. After decoding, `data` points into the input. If `splice` is set when
@@ -35,7 +36,7 @@ struct wire_bytes {
  * insert a file range without copying it. */
 struct wire_records {
     const uint8_t *data;
-    int32_t size; /* -1 is null */
+    int32_t size; /* length in bytes, or -1 if the field is null */
     void *splice;
 };
 
@@ -45,9 +46,6 @@ bool wire_str_is(struct wire_str s, const char *text);
 bool wire_str_equal(struct wire_str a, struct wire_str b);
 /* Returns a NUL-terminated copy in the arena, or NULL for a null string. */
 char *wire_str_dup(struct arena *a, struct wire_str s);
-
-/* ---- cursors: sticky errors, check once at the end --------------------------------------------
- */
 
 /* A read cursor. After the first error every read returns zero, so callers can check `error` once
  * at the end. */
@@ -65,9 +63,10 @@ uint16_t wire_get_u16(struct wire_in *in);
 int32_t wire_get_i32(struct wire_in *in);
 uint32_t wire_get_u32(struct wire_in *in);
 int64_t wire_get_i64(struct wire_in *in);
-uint64_t wire_get_uvarint(struct wire_in *in); /* at most 64 bits, at most 10 bytes */
-int64_t wire_get_varint(struct wire_in *in);   /* zigzag encoding */
-const uint8_t *wire_get_raw(struct wire_in *in, size_t size); /* NULL on error */
+uint64_t wire_get_uvarint(struct wire_in *in); /* reads an unsigned varint of up to 64 bits */
+int64_t wire_get_varint(struct wire_in *in);   /* reads a signed, zigzag-encoded varint */
+/* Consumes `size` bytes and returns a pointer to them in the input, or NULL on an error. */
+const uint8_t *wire_get_raw(struct wire_in *in, size_t size);
 struct uuid wire_get_uuid(struct wire_in *in);
 
 struct wire_splice {
@@ -82,7 +81,7 @@ struct wire_out {
     struct wire_splice *splices;
     size_t splice_count;
     size_t splice_capacity;
-    int64_t spliced_bytes; /* sum of splice sizes: frame length = bytes.size + spliced_bytes */
+    int64_t spliced_bytes; /* total size of the file ranges to insert; not counted in `bytes` */
 };
 
 void wire_out_free(struct wire_out *out);
@@ -94,7 +93,7 @@ void wire_put_uvarint(struct wire_out *out, uint64_t v);
 void wire_put_varint(struct wire_out *out, int64_t v);
 void wire_put_raw(struct wire_out *out, const void *data, size_t size);
 void wire_put_uuid(struct wire_out *out, struct uuid u);
-/* Overwrites four bytes at `at`. */
+/* Overwrites the int32 at byte position `at` of the output, for example to fill in a length. */
 void wire_patch_i32(struct wire_out *out, size_t at, int32_t v);
 
 /* Stores the low `size` bytes of `v` at `at`, in big-endian order. */
@@ -104,9 +103,6 @@ static inline void wire_store_be(uint8_t *at, uint64_t v, size_t size)
         at[i] = (uint8_t)(v >> (8 * (size - 1 - i)));
     }
 }
-
-/* ---- messages ---------------------------------------------------------------------------------
- */
 
 struct wire_message; /* the schema of a message, such as wire_fetch_request */
 struct wire_struct;  /* the schema of a nested struct */
@@ -143,9 +139,6 @@ enum err wire_decode(const struct wire_message *m, int16_t version, struct wire_
 enum err wire_decode_within(const struct wire_message *m, int16_t version, struct wire_in *in,
                             void *msg, struct arena *arena, size_t max_bytes);
 
-/* ---- APIs -------------------------------------------------------------------------------------
- */
-
 struct wire_api {
     int16_t key;
     const char *name; /* Kafka's name for the API, such as "Metadata" */
@@ -164,13 +157,13 @@ const struct wire_api *wire_api_of(int16_t key);
 /* Returns all known APIs in key order, and their number in *count. */
 const struct wire_api *wire_api_all(size_t *count);
 
-/* Request header v1 or v2, response header v0 or v1 (v0 always for ApiVersions): KIP-482, KIP-511.
- */
+/* A Kafka request header. Flexible API versions use header v2, which adds tagged fields (KIP-482);
+ * other versions use v1. */
 struct wire_request_header {
     int16_t api_key;
     int16_t api_version;
     int32_t correlation_id;
-    struct wire_str client_id; /* read as raw bytes: see wire_str_import */
+    struct wire_str client_id; /* not validated as UTF-8; convert it with wire_str_import */
 };
 
 /* Reads a request header. For an unknown API key or an unsupported version, returns ERR_UNSUPPORTED

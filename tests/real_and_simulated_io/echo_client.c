@@ -8,7 +8,7 @@ enum { WINDOW = 16, RECONNECT_MS = 20 };
 
 size_t echo_frame(uint32_t n, uint8_t to[ECHO_FRAME_MAX])
 {
-    size_t size = 4 + (size_t)(n * 2654435761U >> 19); /* The frame number plus up to 8 KiB. */
+    size_t size = 4 + (size_t)(n * 2654435761U >> 19); /* A pseudo-random size up to 8 KiB. */
     ASSERT(size <= ECHO_FRAME_MAX);
     for (size_t i = 0; i < size; i++) {
         to[i] = (uint8_t)(n + i * 7);

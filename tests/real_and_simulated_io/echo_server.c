@@ -1,6 +1,9 @@
-/* Happy path: frames are queued, a job writes and syncs them, and its completion echoes them and
- * starts the next job.
- * Failure modes: after a failed write or sync, the server drops queued frames and closes any
+/* A test server that writes each received frame to disk before echoing it.
+ *
+ * Happy path: frames are queued, a background job writes and fsyncs them, and its completion echoes
+ * them and starts the next job.
+ *
+ * Failure modes: after a failed write or fsync, the server drops the queued frames and closes any
  * connection that sends another. */
 #include "tests/real_and_simulated_io/echo_server.h"
 
@@ -32,12 +35,12 @@ struct echo {
     bool job_busy;
     struct env_file *file;
     int64_t size;
-    struct list pending; /* Frames waiting for the next job. */
-    struct list writing; /* Frames that the current job is writing. */
-    struct bytes out;    /* The encoded records of the current job. */
+    struct list pending; /* Received frames that wait for the next disk write. */
+    struct list writing; /* Frames that are being written to disk. */
+    struct bytes out;    /* The bytes of the disk write in progress. */
     enum err error;
     struct err_text text;
-    enum err job_error; /* Only the job may access this until it completes. */
+    enum err job_error; /* The result of the disk write, set on the worker thread. */
 };
 
 static void put_u32(uint8_t *to, uint32_t v)

@@ -1,4 +1,5 @@
-/* Runs the echo server and several clients in a single env. */
+/* Runs the echo server and several clients on one event loop, and checks that every echoed frame
+ * was stored on disk. */
 #include "tests/real_and_simulated_io/echo_server.h"
 #include "tests/real_and_simulated_io/shared_tests_internal.h"
 
@@ -53,7 +54,7 @@ static void echoed_frames_are_stored(struct env_fixture *w)
     struct run *run = mem_zalloc(sizeof *run);
     char path[256];
     snprintf(path, sizeof path, "%s/echo.log", w->dir);
-    for (int round = 1; round <= 2; round++) { /* Round 2 recovers the file from round 1. */
+    for (int round = 1; round <= 2; round++) { /* The second pass restarts on the same file. */
         SUITE_CALL(run->echo = echo_new(w->env, path, w->host, 0, on_ready, run));
         run->ready = false;
         suite_wait(w, &run->ready);
@@ -77,6 +78,6 @@ static void echoed_frames_are_stored(struct env_fixture *w)
 }
 
 const struct suite_test suite_echo_tests[] = {
-    {"echo_answers_what_it_keeps", echoed_frames_are_stored},
+    {"echoed_frames_are_stored", echoed_frames_are_stored},
     {NULL, NULL},
 };

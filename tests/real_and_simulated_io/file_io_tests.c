@@ -1,4 +1,5 @@
-/* Contract tests for the blocking file API, env_fs. Each test body runs inside a job. */
+/* Tests of the blocking file API (env_fs) that both the real and the simulated implementation must
+ * pass. Each test body runs as a background job. */
 #include "tests/real_and_simulated_io/shared_tests_internal.h"
 
 enum { WRITE_NEW = ENV_OPEN_WRITE | ENV_OPEN_CREATE, MEGABYTE = 1 << 20 };
@@ -61,7 +62,7 @@ static void opening(struct suite_job *j, struct env_fs *fs)
     struct env_iov iov = {(const uint8_t *)"x", 1};
     JOB_CHECK(j, env_fs_write(fs, file, &iov, 1, 0, &text) != ERR_NONE);
     JOB_CHECK(j, error_names_path(&text, path));
-    JOB_CHECK(j, env_fs_lock(fs, file, &text) != ERR_NONE); /* The file is open read-only. */
+    JOB_CHECK(j, env_fs_lock(fs, file, &text) != ERR_NONE); /* Locking requires write access. */
     JOB_CHECK(j, holds(fs, file, "one", 3));
     env_file_unref(file);
     JOB_CHECK(j,
@@ -102,7 +103,7 @@ static void reading_and_writing(struct suite_job *j, struct env_fs *fs)
     JOB_CHECK(j, env_fs_read(fs, file, to, 10, 6, &got, &text) == ERR_NONE && got == 0);
     JOB_CHECK(j, env_fs_read(fs, file, to, 10, 6000, &got, &text) == ERR_NONE && got == 0);
     JOB_CHECK(j, put(fs, file, "XY", 2) == ERR_NONE && holds(fs, file, "abXYef", 6));
-    JOB_CHECK(j, put(fs, file, "Z", 8) == ERR_NONE); /* The gap reads as zeros. */
+    JOB_CHECK(j, put(fs, file, "Z", 8) == ERR_NONE); /* Writing past the end leaves a zeroed gap. */
     JOB_CHECK(j, holds(fs, file, "abXYef\0\0Z", 9));
     JOB_CHECK(j, env_fs_truncate(fs, file, 3, &text) == ERR_NONE && holds(fs, file, "abX", 3));
     JOB_CHECK(j, env_fs_truncate(fs, file, 5, &text) == ERR_NONE);

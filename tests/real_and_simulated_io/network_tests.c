@@ -1,4 +1,5 @@
-/* Contract tests for listening, connecting and framing. The client and server share one env. */
+/* Tests of listening, connecting and framing that both the real and the simulated network must
+ * pass. The client and the server run on the same event loop. */
 #include "tests/real_and_simulated_io/shared_tests_internal.h"
 
 enum { MAX_FRAME = 8 << 20, FRAMES_KEPT = 512 };
@@ -326,7 +327,7 @@ static void make_range_file(struct suite_job *j, struct env_fs *fs)
     enum err e = env_fs_write(fs, *out, &iov, 1, 0, &text);
     mem_free(data);
     JOB_CHECK(j, e == ERR_NONE);
-    /* The open handle keeps the file readable. */
+    /* Delete the file, to check that data can still be sent from its open handle. */
     JOB_CHECK(j, env_fs_unlink(fs, path, &text) == ERR_NONE);
 }
 
@@ -542,7 +543,7 @@ static void a_handle_is_not_used_again(struct env_fixture *w)
     start_connect(&pair->client, pair->listener.bound_port);
     suite_wait_for(w, pair_open, pair);
     assert_false(env_conn_equal(first, pair->client.conn));
-    SUITE_CALL(env_close(w->env, first, false)); /* Must not close the new connection. */
+    SUITE_CALL(env_close(w->env, first, false)); /* A stale handle must have no effect. */
     SUITE_CALL(send_frame(w, pair->client.conn, "alive", 5));
     await_frames(&pair->server, 1);
     pair_free(pair);

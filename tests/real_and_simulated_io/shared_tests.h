@@ -9,7 +9,7 @@
 
 struct env_fixture {
     struct env *env;
-    const char *host; /* The IP address at which this env can reach itself. */
+    const char *host; /* The local IP address that tests listen on and connect to. */
     char dir[200];    /* An empty directory private to this fixture. */
     /* Runs the event loop until `reached` returns true. Returns false after for_ms on the env's
      * clock. */

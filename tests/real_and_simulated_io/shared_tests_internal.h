@@ -1,4 +1,4 @@
-/* Helpers shared by the env contract tests. */
+/* Helpers for the tests that run against both the real and the simulated I/O layer. */
 #ifndef TESTS_REAL_AND_SIMULATED_IO_SHARED_TESTS_INTERNAL_H
 #define TESTS_REAL_AND_SIMULATED_IO_SHARED_TESTS_INTERNAL_H
 
@@ -29,7 +29,8 @@ extern const struct suite_test suite_echo_tests[];
 extern int suite_depth;
 #define SUITE_ENTER() assert_int_equal(suite_depth++, 0)
 #define SUITE_LEAVE() (suite_depth--)
-/* Wraps an env call so that a reentrant callback is detected. */
+/* Wraps a call into the I/O layer, and fails the test if that call runs a callback
+ * synchronously. */
 #define SUITE_CALL(call)                                                                           \
     do {                                                                                           \
         suite_depth++;                                                                             \

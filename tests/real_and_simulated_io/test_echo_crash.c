@@ -198,7 +198,8 @@ static void runs_are_deterministic(void **state)
         uint64_t events[2];
         int crashes[2];
         one_run(seed, &hash[0], &events[0], &crashes[0]);
-        /* Shift heap addresses, which must not affect the run. */
+        /* Allocate some memory so that the second run gets different heap addresses. Its events
+         * must still be identical. */
         void *shift = mem_alloc(100000 + seed);
         one_run(seed, &hash[1], &events[1], &crashes[1]);
         mem_free(shift);

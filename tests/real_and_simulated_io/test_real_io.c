@@ -1,4 +1,5 @@
-/* The contract suite on broker/os: real clock, threads, files and sockets. */
+/* Runs the shared I/O tests against broker/os, which uses real clocks, threads, files and
+ * sockets. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -9,11 +10,12 @@
 #include "tests/real_and_simulated_io/shared_tests.h"
 
 struct real {
-    struct env_fixture fixture; /* Must be the first member. */
+    struct env_fixture fixture; /* Must come first: pointers to it are cast to struct real. */
     struct os *os;
 };
 
-/* Polls without blocking, since the condition may become true in any phase of a loop iteration. */
+/* Runs the event loop until `reached` returns true, or returns false after for_ms. The loop never
+ * blocks, because it could otherwise sleep after the condition has become true. */
 static bool run_until(struct env_fixture *fixture, bool (*reached)(void *ctx), void *ctx,
                       int64_t for_ms)
 {
@@ -51,7 +53,7 @@ static struct env_fixture *real_make(void)
     ASSERT(real->os != NULL);
     real->fixture = (struct env_fixture){.env = os_env(real->os),
                                          .host = "127.0.0.1",
-                                         .dir = "/tmp/barnabas-world-XXXXXX",
+                                         .dir = "/tmp/barnabas-io-XXXXXX",
                                          .run_until = run_until,
                                          .free = real_free};
     char *dir = mkdtemp(real->fixture.dir);

@@ -161,7 +161,7 @@ static void synced_bytes_survive_and_others_may_not(void **state)
         whole += kept == BIG;
         none += kept == 0;
         part += kept > 0 && kept < BIG;
-        holes += BIG + kept < b.size; /* Lost blocks inside the file read as zeros. */
+        holes += BIG + kept < b.size; /* Count the runs that left a zeroed hole in the file. */
         bytes_free(&b);
         sim_free(s.sim);
     }
@@ -302,7 +302,7 @@ static void an_unsynced_rename_may_revert(void **state)
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct fixture s = after_power_failure(seed, replace);
         struct bytes b = {0};
-        /* Either the old or the new file exists. */
+        /* The rename is atomic, so /data/f has either its old 3 bytes or its new 4 bytes. */
         assert_true(sim_disk_get(s.node, "/data/f", &b));
         reverted += b.size == 3;
         kept += b.size == 4;
@@ -425,7 +425,7 @@ static void failed_sync(struct work *work, struct env_fs *fs)
     sync_dir(work, fs, "/data");
     put(work, fs, file, 'x', 100, 0);
     ASSERT(env_fs_sync_data(fs, file, NULL) == ERR_IO);
-    /* The error persists although the kernel reports it only once. */
+    /* A second fsync must fail too, although Linux reports a write-back error only once. */
     ASSERT(env_fs_sync_data(fs, file, NULL) == ERR_IO);
     env_file_unref(file);
 }

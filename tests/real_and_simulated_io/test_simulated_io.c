@@ -1,4 +1,4 @@
-/* The contract suite on the simulated env, under several seeds. */
+/* Runs the shared I/O tests against the simulated clock, disk and network, with several seeds. */
 #include "tests/real_and_simulated_io/shared_tests.h"
 #include "tests/sim/env/sim.h"
 
@@ -8,7 +8,7 @@
 #include "common/base/mem.h"
 
 struct sim_fixture {
-    struct env_fixture fixture; /* Must be the first member. */
+    struct env_fixture fixture; /* Must come first: pointers to it are cast to this struct. */
     struct sim *sim;
 };
 
@@ -44,7 +44,7 @@ int main(void)
     int failed = 0;
     for (seed = 1; seed <= 5; seed++) {
         char name[32];
-        snprintf(name, sizeof name, "env simulated, seed %d", (int)seed);
+        snprintf(name, sizeof name, "simulated I/O, seed %d", (int)seed);
         failed += suite_run(&(struct env_factory){.name = name, .make = make});
     }
     return failed;

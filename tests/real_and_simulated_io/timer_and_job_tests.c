@@ -33,7 +33,7 @@ static void clocks_are_constant_within_a_callback(struct env_fixture *w)
     SUITE_CALL(env_post(w->env, &clock_probe.post));
     suite_wait(w, &clock_probe.ran);
     assert_int_equal(clock_probe.differing, 0);
-    assert_true(clock_probe.wall_ms > INT64_C(1577836800000)); /* 2020-01-01. */
+    assert_true(clock_probe.wall_ms > INT64_C(1577836800000)); /* Later than 2020-01-01. */
 }
 
 static void time_never_goes_back(struct env_fixture *w)
@@ -164,7 +164,7 @@ static void overdue_timer_fires_asynchronously(struct env_fixture *w)
 struct note {
     struct env_post post;
     struct env *env;
-    struct env_post *again; /* If set, the callback posts this one. */
+    struct env_post *again; /* A deferred callback to schedule when this one runs, or NULL. */
     int times;
     bool ran;
 };
@@ -257,7 +257,7 @@ static void chain_done(struct env_job *env_job)
     SUITE_ENTER();
     chain->wrong_thread += !pthread_equal(pthread_self(), chain->loop_thread);
     chain->done_order[chain->done_count++] = (int)(job - chain->jobs);
-    chain->some_done = chain->done_count >= 3; /* The slow fourth job is probably still running. */
+    chain->some_done = chain->done_count >= 3; /* Tells the test to submit more jobs. */
     chain->all_done = chain->done_count == CHAIN;
     SUITE_LEAVE();
 }
@@ -329,7 +329,8 @@ static void meet_second(struct suite_job *job, struct env_fs *fs)
     meet(job, fs, job->ctx, 1);
 }
 
-/* Each of two jobs waits for the other to be running. */
+/* Checks that jobs on thread pools `a` and `b` can run at the same time, by submitting two jobs
+ * that each wait until the other has started. */
 static void assert_concurrent(struct env_fixture *w, enum env_worker a, enum env_worker b)
 {
     struct meeting meeting = {{false, false}};
@@ -352,7 +353,8 @@ static void workers_do_not_wait_for_each_other(struct env_fixture *w)
     assert_concurrent(w, ENV_WORKER_COMMIT, ENV_WORKER_BULK);
 }
 
-/* Parallel log recovery depends on this concurrency. */
+/* Jobs on two separate queues of the bulk I/O thread pool must run concurrently, because the broker
+ * recovers logs in parallel that way. */
 static void bulk_queues_run_concurrently(struct env_fixture *w)
 {
     assert_concurrent(w, ENV_WORKER_BULK, ENV_WORKER_BULK);
@@ -376,7 +378,7 @@ static void relay_done(struct env_job *job)
     struct relay *relay = CONTAINER_OF(job, struct relay, job);
     SUITE_ENTER();
     if (--relay->left > 0) {
-        env_job_submit(job->env, relay->queue, job); /* A job may be reused from its `done`. */
+        env_job_submit(job->env, relay->queue, job); /* Resubmit the job that just completed. */
     } else {
         env_queue_close(job->env, relay->queue);
         relay->finished = true;

@@ -27,8 +27,8 @@ static void set_number(struct server *server, const char *key, int64_t value)
     set(server, key, text);
 }
 
-/* Puts a listener before `others` whose advertised address refuses connections from every server,
- * like a container port that is published on the operator's machine. */
+/* Configures an EXTERNAL listener ahead of the listeners in `others`. It advertises a localhost
+ * port that other servers cannot connect to, as with Docker port mapping. */
 static void add_mapped_listener(struct server *server, const char *others)
 {
     char text[200];
@@ -50,7 +50,7 @@ static void set_quorum(struct server *server, const char *voters)
         both ? "broker,controller" : (server->is_controller ? "controller" : "broker"));
     if (server->simulation->dynamic) {
         set(server, "controller.quorum.bootstrap.servers", voters);
-        set(server, "cluster.id", "quorum-of-changing-ones");
+        set(server, "cluster.id", "dynamic-quorum-cluster1");
     } else {
         set(server, "controller.quorum.voters", voters);
     }
@@ -133,11 +133,12 @@ void server_configure(struct server *server, const char *voters)
         set(server, "listeners", text);
         set_number(server, "offsets.topic.replication.factor", 1);
     }
-    if (server->id % 2 == 0) { /* recompression moves produce validation to a worker */
+    if (server->id % 2 == 0) { /* exercise recompression on worker threads on half of the brokers */
         set(server, "compression.type", "lz4");
     }
     set_snapshots(server);
-    /* Vary the interval per node, so that it changes with the active controller. */
+    /* Give some nodes a short leader imbalance check interval, so that the frequency of automatic
+     * preferred elections depends on which controller is active. */
     if (random_chance(run, 50)) {
         set_number(server, "leader.imbalance.check.interval.seconds", 1 + random_below(run, 5));
     }

@@ -166,7 +166,8 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     }
     if (a->twice) {
         struct simulation_result again;
-        /* Shift heap addresses, which must not affect the run. */
+        /* Allocate some memory so that the second run gets different heap addresses. Its events
+         * must still be identical. */
         void *shift = malloc(100000 + seed % 1000);
         simulation_run(&options, stats, &again);
         free(shift);

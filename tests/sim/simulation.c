@@ -5,7 +5,8 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* Rereading many tiny segments from a high-latency replica needs most of the recovery timeout. */
+/* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
+ * because consumers may have to reread many tiny segments from a slow replica. */
 enum { RECOVERY_TIMEOUT_MS = 180000, LAST_CRASH_PERCENT = 50, CONVERGENCE_CHECK_US = 20000 };
 
 int64_t random_below(struct simulation *run, int64_t bound)
@@ -305,7 +306,7 @@ static void wait_for_all(struct simulation *run)
     for (int i = 0; i < run->server_count; i++) {
         if (!run->servers[i].ready) {
             report_violation(&run->status,
-                             "progress: server %d is not ready %d s after the last fault",
+                             "liveness violation: server %d is not ready %d s after the last fault",
                              run->servers[i].id, RECOVERY_TIMEOUT_MS / 1000);
         }
     }
@@ -314,11 +315,12 @@ static void wait_for_all(struct simulation *run)
     if (actor != NULL) {
         actor->ops->describe(actor, what, sizeof what);
         report_violation(
-            &run->status, "progress: %d s after the last fault %s is not finished: %s%s%s",
+            &run->status,
+            "liveness violation: %d s after the last fault, workload %s has not finished: %s%s%s",
             RECOVERY_TIMEOUT_MS / 1000, actor->name, what, converged ? "" : "; ", reason);
     }
     if (!converged) {
-        report_violation(&run->status, "progress: %d s after the last fault %s",
+        report_violation(&run->status, "liveness violation: %d s after the last fault, %s",
                          RECOVERY_TIMEOUT_MS / 1000, reason);
     }
 }

@@ -53,9 +53,10 @@ struct server {
     bool ready;
     bool stopping;    /* A shutdown is in progress. */
     int64_t stop_us;  /* When the shutdown was requested. */
-    enum fault at_op; /* The fault to count when a scheduled crash point is reached. */
+    enum fault at_op; /* The fault kind to report when server_crash_at_op triggers. */
     struct disk_faults disk;
-    /* As active controller, after the previous event: the epoch of each unfenced broker, or -1. */
+    /* If this server is the active controller: each broker's epoch after the previous simulator
+     * event, or -1 if the broker was fenced. Used to detect newly fenced brokers. */
     int64_t unfenced_epochs[SERVERS_MAX];
 };
 
@@ -77,11 +78,12 @@ void server_free(struct server *server);
 struct actor;
 
 struct actor_ops {
-    /* Called when the actor's timer fires. The actor must rearm the timer. */
+    /* Performs the workload's next action when its timer fires. The workload must rearm the
+     * timer. */
     void (*step)(struct actor *actor);
     /* Returns true if the workload has nothing left to do in the recovery phase. */
     bool (*finished)(struct actor *actor);
-    bool writes; /* The actor produces records; the others cannot finish before it. */
+    bool writes; /* The workload is a producer; other workloads wait for it to finish. */
     /* Describes what the workload is waiting for, for the timeout message. */
     void (*describe)(struct actor *actor, char *out, size_t size);
     void (*free)(struct actor *actor);
@@ -101,7 +103,7 @@ struct actor {
 void actor_init(struct actor *actor, const struct actor_ops *ops, struct simulation *run,
                 const char *name);
 void actor_after(struct actor *actor, int64_t ms);
-/* Schedules the next step after a random delay of 1 to `ms` milliseconds. */
+/* Schedules the workload's next action after a random delay of 1 to `ms` milliseconds. */
 void actor_within(struct actor *actor, int64_t ms);
 void actor_fini(struct actor *actor);
 
@@ -151,14 +153,14 @@ struct snapshot_config {
 struct broken_path {
     int64_t blocked_us;
     int64_t slow_us;
-    struct sim_path original; /* The settings to restore. */
+    struct sim_path original; /* The latency and bandwidth to restore after the slowdown. */
 };
 
 /* One damaged byte of a record below its partition's high watermark. */
 struct flipped_bit {
     struct server *server; /* The corrupted server, or NULL. */
     struct server *due;    /* The server to corrupt as soon as it is down. */
-    int tracked;           /* The checker's index of the log. */
+    int tracked;           /* The corrupted partition, as an index from checker_find_log. */
     char path[256];
     int64_t at;
     uint8_t mask;
@@ -169,7 +171,7 @@ struct flipped_bit {
 struct simulation {
     struct sim *sim;
     uint64_t seed;
-    uint64_t max_events; /* 0 means no limit. */
+    uint64_t max_events; /* Stop after this many events; 0 for never. */
     struct rng *rng;
     struct run_status status;
     struct client_history *history;
@@ -204,15 +206,15 @@ struct simulation {
     struct server *storm_target;    /* The restart storm's target; NULL for random servers. */
     bool rolling;                   /* A rolling restart is in progress. */
     int rolled;                     /* Servers stopped so far in the rolling restart. */
-    bool flipping;                  /* Flip a bit on `wiped` instead of erasing its disks. */
+    bool flipping;                  /* Corrupt one bit on server `wiped` instead of wiping it. */
     struct flipped_bit flip;
     int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
-    int wipe_attempts_left;       /* Remaining attempts to find a safe moment for the wipe. */
+    int wipe_attempts_left;       /* Remaining retries of a disk wipe that is not yet safe. */
     struct broken_path broken[SERVERS_MAX][SERVERS_MAX];
     uint64_t starts;     /* Server starts so far. */
     bool recovering;     /* The recovery phase has begun; producers create no new batches. */
     bool producers_done; /* Every producer has finished. */
-    int64_t next_convergence_check_us; /* Time of the next convergence check. */
+    int64_t next_convergence_check_us; /* When to check next whether all replicas have caught up. */
     bool final_crash_done; /* All servers were crashed after recovery, to verify the data again. */
 };
 
@@ -225,7 +227,7 @@ struct simulation_result {
 };
 struct simulation_options {
     uint64_t seed;
-    uint64_t max_events;                       /* 0 means no limit. */
+    uint64_t max_events;                       /* Stop after this many events; 0 for never. */
     uint64_t servers;                          /* Cluster size; 0 picks one at random. */
     bool quorum;                               /* Run controllers only and fail their leaders. */
     bool blackouts;                            /* Inject only cluster-wide power failures. */
@@ -241,10 +243,12 @@ const struct topic_plan *simulation_topic_of(const struct simulation *run, int p
 int64_t random_below(struct simulation *run, int64_t bound);
 bool random_chance(struct simulation *run, int percent);
 
-/* Fails the run if the last event fenced a running broker early. Call after every event. */
+/* Fails the run if a controller has just fenced a running broker before its session expired. Call
+ * after every simulator event. */
 void fencing_checker_step(struct simulation *run);
 
-/* Counts an injected fault under each phase that the cluster is currently in. */
+/* Adds an injected fault to the coverage statistics, under each state that the cluster is currently
+ * in (electing a leader, reassigning, and so on). */
 void count_fault(struct simulation *run, enum fault fault);
 const char *fault_name(enum fault fault);
 /* Prints fault counts by phase. Returns false if a possible combination never occurred. */
@@ -262,7 +266,9 @@ void faults_end(struct simulation *run);
 /* Fills the server's disk for a while or schedules an I/O error. An offline log directory stays
  * offline until the simulated operator restarts the server. */
 void faults_disk(struct simulation *run, struct server *server, enum fault fault);
-void faults_disk_on_start(struct server *server); /* Call before restarting a server. */
+/* Call before restarting a server. Usually clears the I/O errors that were injected into its
+ * disk. */
+void faults_disk_on_start(struct server *server);
 /* Counts disk faults that took effect and schedules repairs. Call after every event. */
 void faults_disk_watch(struct simulation *run);
 /* Returns true if a disk fault explains an unexpected exit or a failed shutdown. */
@@ -279,7 +285,8 @@ void faults_reset_connections(
     struct simulation *run); /* Resets random connections between servers. */
 /* For a while, crashes or isolates new leaders of the metadata log or of one partition. */
 void faults_target_leaders(struct simulation *run);
-/* Call when a server becomes leader in a new epoch. */
+/* Call when a server becomes the leader of a log in a new epoch. While leader faults are active,
+ * this may schedule a crash or network isolation of that server. */
 void faults_on_new_leader(struct simulation *run, struct server *server, int tracked);
 void faults_blackout(struct simulation *run); /* Cuts power to every server. */
 /* Enables a dynamic voter set (KIP-853) in half of the controller-only runs. */
@@ -291,8 +298,7 @@ void voters_end(struct simulation *run);
 
 void faults_wipe(struct simulation *run); /* Erases a server's disks once that cannot lose data. */
 void faults_reconnect(struct simulation *run); /* Restores all blocked and slow paths. */
-/* Stops a broker and flips a bit in one of its logs, under the same preconditions as a disk
- * wipe. */
+/* Stops a broker and flips a bit in one of its logs, once other replicas hold all of its data. */
 void faults_flip(struct simulation *run);
 void faults_flip_prepare(struct simulation *run, struct server *server);
 /* Performs a pending bit flip once the server's process has exited. */

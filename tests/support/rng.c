@@ -4,7 +4,7 @@
 
 void rng_seed(struct rng *r, uint64_t seed)
 {
-    for (int i = 0; i < 4; i++) { /* splitmix64, as the generator's authors advise */
+    for (int i = 0; i < 4; i++) { /* expand the seed into the 256-bit state with splitmix64 */
         seed += 0x9E3779B97F4A7C15ULL;
         uint64_t z = seed;
         z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9ULL;

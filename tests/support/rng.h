@@ -10,7 +10,7 @@ struct rng {
 
 void rng_seed(struct rng *r, uint64_t seed);
 uint64_t rng_next(struct rng *r);
-/* Uniform in [0, bound); bound > 0. */
+/* Returns a uniformly distributed random number in [0, bound). `bound` must be positive. */
 uint64_t rng_below(struct rng *r, uint64_t bound);
 
 #endif

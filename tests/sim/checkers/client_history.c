@@ -85,7 +85,8 @@ static size_t filler_bytes(uint64_t hash)
     return (hash & 15) == 0 ? (hash >> 8) % 2048 : (hash >> 8) % 64;
 }
 
-/* The alphabet is repeated so that 26 letters can be copied from any starting letter. */
+/* The padding for record values. The alphabet appears twice, so that 26 consecutive letters can be
+ * copied starting from any letter. */
 static const char letters[] = "abcdefghijklmnopqrstuvwxyzabcdefghijklmnopqrstuvwxyz";
 
 void history_value(int writer, int part, int64_t number, struct bytes *out)

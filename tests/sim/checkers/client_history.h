@@ -28,14 +28,15 @@ int history_add_part(struct client_history *history, const char *topic, int32_t 
  * cluster), so only reads establish their offsets. */
 int history_add_producer(struct client_history *history, bool idempotent, bool losable);
 int history_partition_count(const struct client_history *history);
-const char *history_part_name(const struct client_history *history, int part); /* "topic-0" */
+const char *history_part_name(const struct client_history *history, int part); /* e.g. "topic-0" */
 
 /* Records an ID returned by InitProducerId and checks that it is unique. */
 void history_producer_id(struct client_history *history, int64_t id);
 
 /* Appends the deterministic value of the given record to `out`. */
 void history_value(int writer, int part, int64_t number, struct bytes *out);
-/* Registers records [first, first + count). Call before the first attempt to send them. */
+/* Registers `count` new records of a producer for a partition, numbered from `first`. Call before
+ * the first attempt to send them. */
 void history_sent(struct client_history *history, int writer, int part, int64_t first,
                   int32_t count);
 /* Records an acknowledgement. base_offset is -1 for a duplicate acknowledged without an offset. */

@@ -1,10 +1,12 @@
-/* Shared by client_history.c and offset_commits.c only. */
+/* Data structures that record what clients produced, consumed and committed. Private to
+ * client_history.c and offset_commits.c. */
 #ifndef TESTS_SIM_CHECKERS_CLIENT_HISTORY_INTERNAL_H
 #define TESTS_SIM_CHECKERS_CLIENT_HISTORY_INTERNAL_H
 
 #include "tests/sim/checkers/client_history.h"
 
-/* The record at an offset. `writer` is -1 until an acknowledgement or read identifies it. */
+/* Identifies the record at one log offset by its producer (`writer`) and record number. `writer` is
+ * -1 until a Produce or Fetch response reveals which record is there. */
 struct history_entry {
     int32_t writer;
     int64_t number;
@@ -35,7 +37,7 @@ struct history_commit {
 
 struct history_part {
     char name[80];
-    struct history_entry *entries; /* Indexed by offset. */
+    struct history_entry *entries; /* The record seen at each offset, indexed by offset. */
     size_t count;
     size_t capacity;
     int64_t high;

@@ -1,5 +1,6 @@
 /* Invariant: a controller fences a running broker only if the broker's session has expired or the
- * broker requested it in a heartbeat (KIP-631). Fencing earlier is reserved for dead processes. */
+ * broker requested it in a heartbeat (KIP-631). Otherwise, only a broker whose process has died may
+ * be fenced before its session expires. */
 #include "broker/controller/controller_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/simulation.h"

@@ -16,7 +16,8 @@ static bool peek(const struct server *server, const char *dir, const struct trac
     return sim_disk_peek(server->node, path, data, size);
 }
 
-/* Finds the segment file and byte position of the cursor's next batch. */
+/* Finds the segment file and byte position of the next batch to verify on this replica, and stores
+ * them in `cursor`. Returns false if the batch cannot be found. */
 static bool find_segment(const struct tracked_log *tracked, struct cursor *cursor,
                          const struct server *server, const char *dir)
 {

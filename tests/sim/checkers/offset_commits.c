@@ -1,6 +1,6 @@
-/* Checks each committed offset as a multi-writer register. OffsetFetch may return any commit except
- * a superseded one: a commit that ended before another began which was itself acknowledged before
- * the fetch was sent. */
+/* Checks that OffsetFetch never returns a stale committed offset. Commit A is stale if commit B was
+ * sent after A had completed, and B was acknowledged before the OffsetFetch was sent. Of commits
+ * that overlap in time, any may be returned. */
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/client_history_internal.h"

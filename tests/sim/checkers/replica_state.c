@@ -118,8 +118,8 @@ static void check_quorum(struct checker *checker, struct server *server)
     const struct quorum *quorum = server->broker->quorum;
     struct cursor *cursor = cursor_of(checker, server, 0);
     struct tracked_log *tracked = &checker->logs[0];
-    /* A single voter becomes leader before that state is durable, but other nodes cannot observe
-     * its leadership until then. */
+    /* Record a quorum leader only once its election is durable. The only voter of a quorum becomes
+     * leader sooner, and may reuse the epoch after a crash, but no other node can observe that. */
     if (quorum_role(quorum) == QUORUM_LEADER && quorum_leadership_is_durable(quorum) &&
         cursor->epoch != quorum_epoch(quorum)) {
         cursor->epoch = quorum_epoch(quorum);
@@ -391,14 +391,15 @@ bool checker_can_wipe(struct checker *checker, const struct server *server)
     if (best != NULL) {
         image_each_topic(best->broker->image, topic_converged, &converged);
     }
-    /* An uncommitted controller decision may be about to change the ISR. On a slow disk it may not
-     * even be written yet. */
+    /* Do not wipe a disk while any metadata record is uncommitted, including records that are still
+     * queued for writing, because such a record may be about to change an ISR. */
     for (int i = 0; i < checker->u->server_count && converged.ok; i++) {
         const struct broker *broker = checker->u->servers[i].broker;
         const struct log *log =
             broker == NULL || broker->quorum == NULL ? NULL : quorum_log(broker->quorum);
         converged.ok = log == NULL || log_assigned_end(log) <= checker_committed(checker);
-        /* A broker with a failed log directory may still be listed in the ISR. */
+        /* Do not wipe a disk while any log directory is offline: its replicas may still be listed
+         * in the ISR although their data is unavailable. */
         for (int k = 0; broker != NULL && k < broker->dir_count; k++) {
             converged.ok =
                 converged.ok && (broker->dirs[k] == NULL || !log_dir_failed(broker->dirs[k]));

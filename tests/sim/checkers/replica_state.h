@@ -53,7 +53,8 @@ int64_t checker_committed(const struct checker *checker);
 
 /* Returns the number of tracked logs. Index 0 is the metadata log. */
 int checker_log_count(const struct checker *checker);
-/* Returns a partition's log index, or -1 if it is not tracked (a temporary topic, for example). */
+/* Returns the partition's index among the logs that the checker tracks, or -1 if it is not tracked
+ * (a temporary topic, for example). */
 int checker_find_log(const struct checker *checker, const char *topic, int32_t partition);
 /* Returns the highest high watermark that any replica of the log has had. */
 int64_t checker_high_watermark(const struct checker *checker, int tracked);
@@ -62,7 +63,7 @@ struct server *checker_leader(const struct checker *checker, int tracked);
 uint64_t checker_elections(const struct checker *checker); /* Metadata quorum elections seen. */
 uint64_t checker_leader_changes(const struct checker *checker); /* Partition leader epochs seen. */
 uint64_t checker_snapshots(const struct checker *checker);      /* Metadata snapshots verified. */
-/* Times that a server skipped ahead by loading a fetched snapshot. */
+/* Returns how many times a server caught up by fetching and loading a metadata snapshot. */
 uint64_t checker_fetched_snapshots(const struct checker *checker);
 
 #endif

@@ -1,4 +1,4 @@
-/* Shared by replica_state.c, log_agreement.c, isr.c and metadata.c only. */
+/* Private declarations of the checkers for replication, ISR and metadata invariants. */
 #ifndef TESTS_SIM_CHECKERS_REPLICA_STATE_INTERNAL_H
 #define TESTS_SIM_CHECKERS_REPLICA_STATE_INTERNAL_H
 
@@ -16,18 +16,19 @@ struct committed_batch {
     int32_t seen_by;
 };
 
-/* The reference copy of one log's committed state. Log 0 is the metadata log. */
+/* The expected committed contents of one partition or of the metadata log, against which every
+ * replica is compared. */
 struct tracked_log {
     char name[80];     /* Name of the partition directory. */
-    const char *topic; /* Borrowed from the simulation. */
+    const char *topic; /* The topic name; the string is not owned by this struct. */
     int32_t partition;
     struct committed_batch *batches;
     size_t count;
     size_t capacity;
     int64_t high;                  /* Highest high watermark on any replica so far. */
     int32_t epoch;                 /* Latest leader epoch seen on any replica. */
-    struct image_history *history; /* Set for the metadata log only. */
-    int32_t *leaders; /* The leader's process key, indexed by epoch; -1 if none was seen. */
+    struct image_history *history; /* Committed metadata images; NULL for a topic partition. */
+    int32_t *leaders; /* For each epoch, the leader's process_key(), or -1 if none was seen. */
     size_t epoch_count;
     size_t epoch_capacity;
 };
@@ -36,7 +37,7 @@ struct tracked_log {
 struct cursor {
     int64_t next;    /* Next offset to verify. */
     int64_t segment; /* Base offset of the segment that holds `next`, or -1 if unknown. */
-    size_t at;       /* Byte position in that segment. */
+    size_t at;       /* Byte position of offset `next` in its segment file. */
     size_t batch_index;
     int32_t epoch;    /* Leader epoch at the last check. */
     int64_t high;     /* High watermark at the last check. */
@@ -48,11 +49,12 @@ struct cursor {
         recreations; /* Times the replica's log was recreated; a change restarts verification. */
 };
 
-/* Compares the server's batches in log directory `dir`, up to offset `below`, with the
- * reference. */
+/* Checks that the server's replica, in log directory `dir`, holds the same batches as the other
+ * replicas at all offsets lower than `below`. */
 void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
                         const struct server *server, const char *dir, int64_t below);
-/* Advances the cursor to a new log start offset. A snapshot covers the skipped batches. */
+/* Skips verification of a metadata log replica ahead to its new log start offset, `start`. A
+ * metadata snapshot has replaced the skipped batches. */
 void tracked_log_skip_to(struct tracked_log *tracked, struct cursor *cursor,
                          const struct server *server, int64_t start);
 /* Encodes a server's node ID and incarnation as one number. */
@@ -80,14 +82,15 @@ void isr_check_durability(struct isr_checker *s, struct simulation *run, const s
 
 /* Creates an empty history of committed metadata images. */
 struct image_history *image_history_new(void);
-void image_history_free(struct image_history *history); /* Accepts NULL. */
+void image_history_free(struct image_history *history); /* `history` may be NULL. */
 void image_history_add(struct image_history *history, struct run_status *status, const void *batch,
                        size_t size);
 /* Returns the latest committed image. */
 const struct image *image_history_latest(const struct image_history *history);
 /* Checks the server's metadata image against the committed image at the same offset. */
 void image_history_check_image(const struct image_history *history, const struct server *server);
-/* Verifies the server's newest snapshot unless it ends at offset `seen`. Returns its end offset. */
+/* Checks the server's newest metadata snapshot against the committed log and returns its end
+ * offset. `seen` is the previous return value, which avoids checking a snapshot twice. */
 int64_t image_history_check_snapshot(const struct image_history *history,
                                      const struct server *server, int64_t seen);
 

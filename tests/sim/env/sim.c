@@ -172,7 +172,8 @@ static void script_fire(struct sim_event *event)
 {
     struct sim_script *script = CONTAINER_OF(event, struct sim_script, event);
     list_remove(&script->all);
-    /* Scripted callbacks run outside any node and may crash nodes. */
+    /* A callback that a test scheduled with sim_at belongs to no node. Clear in_event so that it is
+     * allowed to crash and restart nodes. */
     script->sim->in_event = false;
     script->fire(script->ctx);
     mem_free(script);
@@ -235,7 +236,7 @@ static void wake_fire(struct sim_event *event)
 {
     struct sim_node *node = event->node;
     if (env_wait_ms(&node->env) == 0) {
-        sim_record(node->sim, node, "turn", NULL, node->env.now_ms, 0);
+        sim_record(node->sim, node, "wakeup", NULL, node->env.now_ms, 0);
         env_run_due(&node->env);
     }
 }
@@ -253,7 +254,8 @@ static void refresh_all_nodes(struct sim *sim)
     }
 }
 
-/* A node's event can change only that node's timers; a scripted callback can change any node's. */
+/* Updates clocks and timer wakeups after an event. Only the node that ran the event needs this,
+ * unless the event was a test's sim_at callback, which can affect every node. */
 static void refresh_after_event(struct sim *sim)
 {
     if (sim->current_node != NULL) {

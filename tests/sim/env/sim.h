@@ -60,7 +60,7 @@ void sim_run_for(struct sim *sim, int64_t for_ms);
 /* Calls `fire` at a virtual time, outside any node's callback. Use it to script crashes and network
  * partitions. */
 void sim_at(struct sim *sim, int64_t at_us, void (*fire)(void *ctx), void *ctx);
-/* Adds a line to the event trace without affecting the hash. */
+/* Prints a line in the simulator's event trace. It is not part of the determinism hash. */
 void sim_note(struct sim *sim, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 enum { SIM_NODES_MAX = 64 };
@@ -84,7 +84,8 @@ void sim_node_crash(struct sim_node *node, enum sim_crash how);
  * `crashed`, if not NULL, is called right after the crash. */
 void sim_node_crash_at_op(struct sim_node *node, uint64_t k, enum sim_crash how,
                           void (*crashed)(void *ctx, struct sim_node *node), void *ctx);
-/* Gives the node a new env on the same disk. The old application state must be freed first. */
+/* Restarts a crashed node with a fresh event loop and the same disk. The application state of the
+ * crashed process must be freed first. */
 void sim_node_restart(struct sim_node *node);
 /* Suspends the node for for_us, like a paused virtual machine. */
 void sim_node_stall(struct sim_node *node, int64_t for_us);
@@ -128,8 +129,9 @@ uint64_t sim_disk_segment_reads(const struct sim_node *node);
  * (borrowed; NULL matches all). A disk holds at most 8 such rules. */
 void sim_disk_fail(struct sim_node *node, unsigned op_mask, const char *path_part, uint64_t nth,
                    enum err error, bool forever);
-/* Background write-back of the file fails now: its unsynced writes (there must be some) stay
- * readable but never become durable. A sync that consumes the error takes twice its latency. */
+/* Simulates a failure of the kernel's background write-back for the file at `path`, which must have
+ * unsynced writes. They stay readable but never become durable. The fsync that reports the error
+ * takes about twice as long as usual. */
 void sim_disk_fail_writeback(struct sim_node *node, const char *path);
 void sim_disk_heal(struct sim_node *node); /* Removes all sim_disk_fail rules. */
 /* Returns the number of injected errors so far. */
@@ -142,7 +144,8 @@ int64_t sim_disk_used(const struct sim_node *node);
 uint64_t sim_disk_enospc_count(const struct sim_node *node);
 /* Delays new file operations until for_us from now. */
 void sim_disk_stall(struct sim_node *node, int64_t for_us);
-/* The latency range of one kind of operation. One in slow_one_in (0 for none) takes slow_us. */
+/* The simulated latency of one kind of file operation: normally between min_us and max_us, but
+ * slow_us with probability 1/slow_one_in (never if that is 0). */
 struct sim_latency {
     int64_t min_us;
     int64_t max_us;
@@ -162,7 +165,7 @@ bool sim_disk_peek(const struct sim_node *node, const char *path, const uint8_t 
                    size_t *size);
 /* Durably creates or replaces a file. Its directory must exist. */
 void sim_disk_put(struct sim_node *node, const char *path, const void *data, size_t size);
-/* The directory is durable at once. */
+/* Creates a directory that is immediately durable. Its parent must exist. */
 void sim_disk_mkdir(struct sim_node *node, const char *path);
 bool sim_disk_exists(const struct sim_node *node, const char *path);
 /* XORs `mask` into the byte at position `at`, in the cache and on disk. Returns false if the byte
@@ -175,8 +178,9 @@ void sim_disk_walk(const struct sim_node *node, const char *path,
                    void (*each)(void *ctx, const char *path, const uint8_t *data, size_t size),
                    void *ctx);
 
+/* The latency, bandwidth and state of the network in one direction between two nodes. */
 struct sim_path {
-    int64_t delay_min_us; /* Applies to one direction. */
+    int64_t delay_min_us;
     int64_t delay_max_us;
     int64_t bytes_per_ms; /* Bandwidth; 0 means unlimited. */
     bool blocked;
@@ -185,9 +189,9 @@ struct sim_path {
 /* These get and set the properties of the one-way network path between two nodes. */
 struct sim_path sim_path_of(const struct sim_node *from, const struct sim_node *to);
 void sim_path_set(struct sim_node *from, struct sim_node *to, struct sim_path path);
-/* Applies to one direction. */
+/* Blocks or unblocks packets from `from` to `to`. The opposite direction is not affected. */
 void sim_block(struct sim_node *from, struct sim_node *to, bool blocked);
-/* Blocks both directions. */
+/* Creates or heals a network partition between two nodes, in both directions. */
 void sim_partition(struct sim_node *a, struct sim_node *b, bool blocked);
 void sim_isolate(struct sim_node *node, bool blocked); /* Partitions the node from all others. */
 /* Resets all connections between two nodes. Both sides receive ERR_CLOSED. */

@@ -41,14 +41,14 @@ enum { GUARD_BYTES = 4096, STACK_BYTES = 512 * 1024 };
 struct fiber_context {
     ucontext_t context;
     jmp_buf jump;
-    bool left; /* `jump` has been set and is a valid target. */
+    bool left; /* True once _setjmp has saved this context in `jump`. */
 };
 
 struct sim_fiber {
     struct fiber_context own;
     struct fiber_context caller;
     uint8_t *map;
-    void (*run)(void *arg); /* NULL makes the fiber exit. */
+    void (*run)(void *arg); /* The function that the fiber runs next; NULL makes it exit. */
     void *arg;
     bool running; /* `run` has started and not returned. */
     bool returned;
@@ -145,8 +145,8 @@ struct sim_fiber *sim_fiber_new(void)
     uintptr_t p = (uintptr_t)f;
     makecontext(context, (void (*)(void))(void *)fiber_main, 2, (unsigned)(p & UINT32_MAX),
                 (unsigned)((uint64_t)p >> 32));
-    /* Otherwise AddressSanitizer clears the stack's shadow memory on every switch, which is very
-     * slow. */
+    /* Hide the stack's bounds from AddressSanitizer, which would otherwise clear the stack's shadow
+     * memory on every context switch. That is very slow. */
     context->uc_stack = (stack_t){0};
 #ifdef FIBER_TSAN
     f->tsan_own = __tsan_create_fiber(0);

@@ -186,7 +186,8 @@ void sim_disk_move(struct sim_disk *disk, struct sim_inode *from, const char *fr
     }
 }
 
-/* Makes the chosen directory changes durable, in order. With discard_rest, drops the others. */
+/* Makes durable, in order, the unsynced creations, renames and deletions whose `chosen` flag is
+ * set. The others stay pending, or are lost if discard_rest is true. */
 static void persist_changes(struct sim_disk *disk, bool discard_rest)
 {
     size_t left = 0;
@@ -209,7 +210,8 @@ static void persist_changes(struct sim_disk *disk, bool discard_rest)
     disk->rename_count = left;
 }
 
-/* Clears the mark on every directory that has a pending change. */
+/* Resets the scratch flag `marked` on every directory with an unsynced change, before a sync or
+ * crash decides which changes become durable. */
 static void clear_marks(struct sim_disk *disk)
 {
     for (size_t i = 0; i < disk->rename_count; i++) {
@@ -242,7 +244,7 @@ void sim_disk_sync_dir(struct sim_disk *disk, struct sim_inode *dir)
     persist_changes(disk, false);
 }
 
-/* Marks or unmarks an inode and all its descendants. */
+/* Sets or clears in_syncfs on a directory tree, to select the inodes that a syncfs covers. */
 static void mark_below(struct sim_inode *inode, bool marked)
 {
     inode->in_syncfs = marked;

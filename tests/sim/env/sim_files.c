@@ -127,7 +127,8 @@ static void file_close(struct env_file *base)
     if (file->generation == file->disk->generation) {
         file->disk->open_files--;
         if (--file->inode->open_count == 0) {
-            /* The inode is evicted with its errors. */
+            /* Once a file is closed, Linux may evict its inode and forget its write-back errors.
+             * Simulate that worst case. */
             file->inode->errors = (struct sim_errors){0};
         }
     }

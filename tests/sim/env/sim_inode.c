@@ -116,8 +116,8 @@ void sim_inode_drop(struct sim_inode *inode)
     forget_changes(inode, inode->change_count);
 }
 
-/* What a power failure does to unsynced changes. It is chosen per file so that the simple outcomes
- * are common too. */
+/* What a power failure does to a file's unsynced writes. One outcome is picked at random per file,
+ * because deciding block by block would rarely keep or lose everything. */
 enum outcome { KEEP_ALL, LOSE_ALL, KEEP_PREFIX, MIX, OUTCOMES };
 
 /* Keeps, loses or tears each block (sometimes each sector) of a write independently. */

@@ -14,15 +14,16 @@ struct sim_event {
     void (*fire)(struct sim_event *event);
 };
 
-/* Reschedules the event if it is already queued. */
+/* Schedules `event` to fire at virtual time at_us, replacing any previously scheduled time. */
 void sim_schedule(struct sim *sim, struct sim_event *event, int64_t at_us);
-/* Does nothing if the event is not queued. */
+/* Cancels a scheduled event. Does nothing if the event is not scheduled. */
 void sim_unschedule(struct sim *sim, struct sim_event *event);
 
-/* Adds an event to the trace and the hash. `text` may be NULL. */
+/* Adds an event to the printed trace and to the hash that verifies determinism. `text`, which may
+ * be NULL, and the numbers `a` and `b` are the event's details. */
 void sim_record(struct sim *sim, const struct sim_node *node, const char *kind, const char *text,
                 int64_t a, int64_t b);
-/* Mixes bytes into the hash. */
+/* Adds `data` to the hash of the run, which is compared between runs to verify determinism. */
 void sim_record_bytes(struct sim *sim, const void *data, size_t size);
 /* Returns a random number in [min, max]. */
 int64_t sim_between(struct sim *sim, int64_t min, int64_t max);
@@ -30,11 +31,11 @@ bool sim_chance(struct sim *sim, uint32_t one_in);
 
 struct sim_fiber;
 struct sim_fiber *sim_fiber_new(void);
-void sim_fiber_free(struct sim_fiber *fiber); /* The fiber must be idle. */
+void sim_fiber_free(struct sim_fiber *fiber); /* The fiber must not be running a job. */
 /* Runs run(arg) until it returns or suspends. Returns true if it returned. */
 bool sim_fiber_start(struct sim_fiber *fiber, void (*run)(void *arg), void *arg);
 bool sim_fiber_resume(struct sim_fiber *fiber);
-void sim_fiber_suspend(struct sim_fiber *fiber); /* Call from inside the fiber. */
+void sim_fiber_suspend(struct sim_fiber *fiber); /* Yields from the fiber to the simulator. */
 
 struct sim_blob {
     uint8_t *data;
@@ -78,14 +79,14 @@ struct sim_inode {
     bool is_dir;
     struct sim_dir now;             /* Directory entries visible to the process. */
     struct sim_dir durable_entries; /* Directory entries that survive a power failure. */
-    bool marked;                    /* Temporary mark on directories during a crash or sync. */
+    bool marked;                    /* Scratch flag for choosing which renames become durable. */
     struct sim_blob seen;
     struct sim_blob durable;
     struct sim_change *changes;
     size_t change_count;
     size_t change_capacity;
     int64_t modified_ms;
-    bool in_syncfs; /* Temporary mark during a file system sync. */
+    bool in_syncfs; /* The syncfs call in progress covers this inode. */
     bool dropped;   /* The cache holds changes that will never become durable. */
     const struct env_file *locked_by;
     uint64_t number; /* Inode number, never reused. */
@@ -96,9 +97,9 @@ struct sim_inode {
 
 /* An unsynced directory change that moves `inode` from from/from_name to to/to_name. */
 struct sim_rename {
-    struct sim_inode *from; /* NULL if the inode was created. */
+    struct sim_inode *from; /* The source directory, or NULL for a newly created inode. */
     char *from_name;
-    struct sim_inode *to; /* NULL if the inode was unlinked. */
+    struct sim_inode *to; /* The target directory, or NULL if the inode was deleted. */
     char *to_name;
     struct sim_inode *inode;
     bool chosen;
@@ -146,15 +147,17 @@ struct sim_file {
     uint64_t generation;
     bool writable;
     char *path;
-    /* Reference to the parent directory, which represents the file system. */
+    /* The file's parent directory, which a simulated syncfs treats as the mount point. */
     struct sim_inode *mount;
-    uint64_t error_cursor;    /* Position in inode->errors. */
-    uint64_t fs_error_cursor; /* Position in mount->fs_errors. */
+    uint64_t error_cursor;    /* Number of the file's write-back errors already reported. */
+    uint64_t fs_error_cursor; /* Number of file system write-back errors already reported. */
     uint64_t fs_errors_at_open;
 };
 
-/* The sim_op_begin functions wait for the operation's latency and return any injected fault. */
+/* Returns a random latency for a file operation, including any remaining disk stall. */
 int64_t sim_op_latency_us(struct sim_disk *disk, enum sim_op op);
+/* These two functions suspend the calling job for the simulated latency of a file or directory
+ * operation, and then return any injected error. */
 enum err sim_op_begin_on_file(struct env_fs *fs, enum sim_op op, const struct sim_file *file,
                               struct err_text *text);
 enum err sim_op_begin_on_dir(struct env_fs *fs, enum sim_op op, const char *path,
@@ -164,9 +167,11 @@ enum err sim_sync_data(struct env_fs *fs, struct env_file *base, struct err_text
 enum err sim_sync_dir(struct env_fs *fs, const char *path, struct err_text *text);
 enum err sim_sync_all(struct env_fs *fs, struct env_file *base, struct err_text *text);
 struct sync_target sim_sync_target(enum sync_kind kind, const struct sim_inode *inode);
-/* Returns the cursor of a newly opened file. */
+/* Returns the number of write-back errors that a newly opened file treats as already reported, like
+ * Linux's errseq_sample. */
 uint64_t sim_errors_sample(const struct sim_errors *errors);
-/* Loses the file's unsynced changes, if any, and records the error. */
+/* Simulates a failed write-back: the file's unsynced changes will never become durable, and `error`
+ * is saved for a later fsync. Does nothing if there are no unsynced changes. */
 void sim_inode_fail_writeback(struct sim_inode *inode, enum err error);
 extern const struct sync_monitor sim_sync_monitor;
 
@@ -215,7 +220,7 @@ struct env_queue {
     bool running;
     bool closed;
     int unfinished;       /* Started jobs whose `done` callback has not run yet. */
-    int64_t last_done_us; /* Keeps `done` callbacks in submission order. */
+    int64_t last_done_us; /* Time of the latest job completion; later jobs may not precede it. */
 };
 
 struct sim_worker {
@@ -234,7 +239,7 @@ struct sim_task {
     struct sim_fiber *fiber;
     struct sim_event event; /* Starts the job, completes a file operation, or calls `done`. */
     bool cancelled;
-    bool awaits_sync; /* The job is blocked in sim_sync_monitor. */
+    bool awaits_sync; /* The job is waiting for another job's fsync to finish. */
     uint64_t cancelled_ops;
     /* The write in progress, which a crash may tear. */
     struct sim_inode *writing;
@@ -278,7 +283,7 @@ void sim_net_free_links(struct sim *sim);
 void sim_net_free_unused(struct sim *sim);
 
 struct sim_node {
-    struct env env; /* Must be the first member. */
+    struct env env; /* Must come first: sim_node_of casts a pointer to it to the node. */
     struct sim *sim;
     int id;
     char name[32];
@@ -286,9 +291,9 @@ struct sim_node {
     bool up;      /* The process is running. */
     bool host_up; /* The machine is reachable on the network. */
     int64_t stalled_until_us;
-    int64_t clock_from_us; /* Virtual time of the last change of drift. */
+    int64_t clock_from_us; /* Virtual time at which the clock's drift rate was last set. */
     int64_t clock_base_us; /* The node's elapsed time at clock_from_us. */
-    int64_t clocks_set_us; /* Virtual time of the last env clock update; -1 forces one. */
+    int64_t clocks_set_us; /* Virtual time of the last clock update; -1 forces an update. */
     int64_t mono_start_us; /* Random origin of the monotonic clock. */
     int64_t drift_ppm;
     int64_t wall_offset_ms;
@@ -305,7 +310,7 @@ struct sim_node {
     uint32_t slot_count;
     size_t slot_capacity;
     uint16_t next_port;
-    uint64_t crash_at_op; /* The operation count at which to crash, or 0. */
+    uint64_t crash_at_op; /* Crash when the disk's operation count reaches this; 0 for never. */
     enum sim_crash crash_how;
     bool crash_now;
     void (*crashed)(void *ctx, struct sim_node *node);
@@ -320,13 +325,12 @@ struct sim {
     uint64_t hash;
     uint64_t events;
     bool in_event;
-    struct sim_node
-        *current_node; /* The node that ran the last event; NULL for a scripted event. */
+    struct sim_node *current_node; /* The node that ran the last event; NULL after a sim_at call. */
     void (*sink)(void *ctx, const char *line);
     void *sink_ctx;
     struct sim_node *nodes[SIM_NODES_MAX];
     int node_count;
-    struct sim_path *paths; /* Indexed by from * SIM_NODES_MAX + to. */
+    struct sim_path *paths; /* Network state per node pair, at [from * SIM_NODES_MAX + to]. */
     int64_t send_timeout_us;
     int64_t connect_timeout_us;
     struct list links;

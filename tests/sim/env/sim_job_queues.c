@@ -41,7 +41,7 @@ void sim_queue_close(struct env *env, struct env_queue *queue)
 {
     struct sim_node *node = sim_node_of(env);
     if (!node->up) {
-        return; /* The restart frees all queues. */
+        return; /* The node has crashed; sim_node_restart will free its queues. */
     }
     ASSERT(!queue->closed);
     queue->closed = true;
@@ -180,7 +180,7 @@ bool sim_task_wait(struct sim_task *task, int64_t delay_us)
 {
     if (task->cancelled) {
         task->cancelled_ops++;
-        /* A job must terminate when its operations keep failing. */
+        /* After a crash, every file operation fails. Detect a job that retries forever. */
         ASSERT(task->cancelled_ops < 1000000);
         return false;
     }

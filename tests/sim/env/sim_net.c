@@ -143,7 +143,7 @@ env_conn sim_connect(struct env *env, const char *host, uint16_t port, uint32_t 
         const struct sim_path *path = sim_path_at(node, link->target);
         delay_us = sim_between(sim, path->delay_min_us, path->delay_max_us);
     }
-    sim_record(sim, node, "dial", host, port, (int64_t)link->number);
+    sim_record(sim, node, "connect", host, port, (int64_t)link->number);
     sim_schedule(sim, &link->connect, sim->now_us + delay_us);
     return sim_handle(end);
 }
@@ -312,8 +312,9 @@ void sim_net_crash(struct sim_node *node, bool silent)
             if (end->node != node) {
                 continue;
             }
-            /* A power cut also drops in-flight packets of an earlier process, including its reset,
-             * so that peer needs a timeout too. */
+            /* After a power cut, the peer learns of the failure only by timing out. That applies to
+             * open connections, and also to closed ones whose final packets (such as a TCP reset)
+             * are still in flight, because those packets are dropped. */
             bool awaited = end->owned || !list_empty(&end->wire);
             sim_end_abandon(end, silent);
             struct sim_end *other = sim_other(end);

@@ -355,7 +355,7 @@ static void give_up(struct sim_end *end)
     if (other->owned && !other->ended) {
         sim_schedule(sim, &other->expire, sim->now_us + sim->send_timeout_us);
     }
-    sim_end_close(end, ERR_TIMEOUT, "the peer does not answer: timed out");
+    sim_end_close(end, ERR_TIMEOUT, "timed out waiting for the peer to respond");
 }
 
 static void arrive_fire(struct sim_event *event)
@@ -397,7 +397,8 @@ void sim_end_deliver(struct sim_end *end)
     }
 }
 
-/* Delivers at most one frame per event. */
+/* Passes the next complete frame, or the end of the stream, to the receiving application. Each
+ * further frame is delivered by a separate simulator event. */
 static void deliver_fire(struct sim_event *event)
 {
     struct sim_end *end = CONTAINER_OF(event, struct sim_end, deliver);

@@ -45,15 +45,15 @@ struct sim_end {
     int64_t blocked_since_us; /* When the first in-flight packet was blocked, or -1. */
     struct bytes in;
     size_t in_used;
-    struct sim_event send;    /* Moves bytes from `out` to `wire`. */
+    struct sim_event send;    /* Turns queued output into an in-flight packet. */
     struct sim_event arrive;  /* Hands the first in-flight packet to the peer. */
     struct sim_event deliver; /* Passes a frame or end of stream to the owner. */
     struct sim_event expire;  /* Times out a silent peer. */
 };
 
 struct sim_link {
-    struct list all;          /* Entry in sim->links. */
-    struct list unused_entry; /* Entry in sim->maybe_unused. */
+    struct list all;          /* Entry in the simulator's list of all connections. */
+    struct list unused_entry; /* Entry in the list of connections that may be ready to free. */
     struct sim *sim;
     struct sim_end ends[2]; /* ends[0] is the client and ends[1] the server. */
     uint64_t number;

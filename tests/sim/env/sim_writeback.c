@@ -1,9 +1,9 @@
-/* Simulated syncs, with Linux's rule for write-back errors (errseq_t; fsync(2), syncfs(2)).
+/* Simulates how Linux reports write-back errors through fsync(2) and syncfs(2) (errseq_t).
  *
- * An error is recorded on the inode and on its file system. An open file has a cursor for each, and
- * a sync fails only if its cursor is behind. A file opened later starts behind only if no sync has
- * reported the error yet. An inode that is not open may be evicted, and its error with it: the
- * simulator always evicts, which is the worst case. */
+ * Each error is counted on the inode and on its file system. An open file remembers how many errors
+ * it has reported, and a sync fails only if there are newer ones. A file that is opened after an
+ * error sees it only if no sync has reported it yet. Linux may forget the errors of a file that is
+ * not open; the simulator always does, which is the worst case. */
 #include "common/base/assert.h"
 #include "tests/sim/env/sim_internal.h"
 
@@ -32,8 +32,8 @@ static enum err consume_error(struct sim_errors *errors, uint64_t *cursor)
     return errors->last;
 }
 
-/* Any directory can stand for a file system, so the error is recorded on every ancestor. Returns
- * true if `inode` is at or below `at`. */
+/* Records a write-back error of `inode` on each directory above it, because a simulated syncfs may
+ * treat any directory as a mount point. Returns true if `inode` is in the tree rooted at `at`. */
 static bool record_on_ancestors(struct sim_inode *at, const struct sim_inode *inode, enum err error)
 {
     for (size_t i = 0; i < at->now.count; i++) {
@@ -71,8 +71,9 @@ struct sync_target sim_sync_target(enum sync_kind kind, const struct sim_inode *
                                     : (struct sync_target){.kind = kind, .inode = inode->number};
 }
 
-/* A failed call returns late, like a thread that is preempted after it consumed the error.
- * `must_fail` is the invariant of env.h: no sync succeeds after an error that concerns it. */
+/* Completes a simulated sync and returns its result. A failing sync is delayed, so that a
+ * concurrent sync has a chance to miss the error. If `must_fail` is set, a write-back error has
+ * affected the data, and this asserts that the sync does not report success. */
 static enum err end_sync(struct env_fs *fs, enum sim_op op, struct sync_call *call, enum err result,
                          bool must_fail, const char *path, struct err_text *text)
 {
@@ -87,7 +88,8 @@ static enum err end_sync(struct env_fs *fs, enum sim_op op, struct sync_call *ca
     return result;
 }
 
-/* Returns the kernel's result: the fault injected into this call, or an error behind `cursor`. */
+/* Returns what Linux would return from a sync: the `injected` error, or else a write-back error
+ * that this open file has not reported yet. *cursor counts the errors that it has reported. */
 static enum err check_errors(struct sim_errors *errors, uint64_t *cursor, enum err injected,
                              const char *path, struct err_text *text)
 {
@@ -138,13 +140,14 @@ enum err sim_sync_all(struct env_fs *fs, struct env_file *base, struct err_text 
     return end_sync(fs, SIM_SYNC_ALL, &call, e, must_fail, file->path, text);
 }
 
-/* Each call opens the directory again, so only the failing call sees the kernel's error. */
+/* Simulates fsync on a directory. The directory is opened for each call, so the kernel would report
+ * an error only to the call during which it occurs. */
 enum err sim_sync_dir(struct env_fs *fs, const char *path, struct err_text *text)
 {
     struct sim_disk *disk = &task_of(fs)->node->disk;
     struct sim_inode *dir = NULL;
     enum err e = sim_op_begin_on_dir(fs, SIM_SYNC_DIR, path, &dir, text);
-    dir = sim_disk_find(disk, path); /* `dir` is not set after an injected fault. */
+    dir = sim_disk_find(disk, path); /* An injected fault skips the lookup above. */
     if (e == ERR_CANCELLED || dir == NULL || !dir->is_dir) {
         return e;
     }
@@ -158,7 +161,8 @@ enum err sim_sync_dir(struct env_fs *fs, const char *path, struct err_text *text
     return end_sync(fs, SIM_SYNC_DIR, &call, e, dir->errors.count > 0, path, text);
 }
 
-/* Jobs are fibers that switch only when they wait, so the monitor needs no mutex. */
+/* The lock function for the fsync tracker does nothing, because simulated jobs are coroutines on a
+ * single thread. */
 static void monitor_no_op(struct env_fs *fs)
 {
     (void)fs;

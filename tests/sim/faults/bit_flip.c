@@ -126,8 +126,8 @@ void faults_flip_on_server_exit(struct simulation *run, struct server *server)
     ASSERT(flipped);
     flip->value = (uint8_t)byte_at(flip);
     count_fault(run, FAULT_FLIP);
-    sim_note(run->sim, "server %d: bit %x of byte %lld of %s is flipped", server->id, flip->mask,
-             (long long)flip->at, flip->path);
+    sim_note(run->sim, "server %d: flipped the bit with mask 0x%x in byte %lld of %s", server->id,
+             flip->mask, (long long)flip->at, flip->path);
 }
 
 static void revert_flip(struct simulation *run)

@@ -7,7 +7,7 @@
 #include "tests/sim/simulation.h"
 
 enum { FULL_MAX_MS = 8000, LEFT_MAX_BYTES = 20000, FULL_EVERYWHERE_PERCENT = 20 };
-/* The long duration is enough for the broker to be fenced. */
+/* A quarter of the disk-full faults last up to 40 s, long enough for the broker to be fenced. */
 enum { FULL_LONG_MS = 40000, FULL_LONG_PERCENT = 25 };
 enum { NEXT_OPS = 20, FOREVER_PERCENT = 30, STILL_BROKEN_PERCENT = 20 };
 enum { REPAIR_CHECK_US = 100000, REPAIR_MAX_MS = 8000 };
@@ -65,10 +65,9 @@ static void schedule_error(struct simulation *run, struct server *server, enum f
     disk->error_due = true;
     if (fault == FAULT_SYNC_ERROR) {
         disk->lost_syncs = true;
-        server_crash_at_op(server, 0, SIM_KILL,
-                           /* Cancel any pending crash: a plain kill would keep the stale page
-                            * cache. */
-                           FAULT_AT_OP);
+        /* Cancel any scheduled process kill. After a failed fsync the machine must reboot instead,
+         * because its page cache may hold data that is not on disk. */
+        server_crash_at_op(server, 0, SIM_KILL, FAULT_AT_OP);
     }
     sim_disk_fail(server->node, ops_of(fault), second ? "/data/b" : NULL,
                   (uint64_t)random_below(run, NEXT_OPS) + 1, ERR_IO,
@@ -138,8 +137,9 @@ static void schedule_repair(struct simulation *run, struct server *server)
     if (disk->repair_us == 0) {
         disk->repair_us = now_us + random_below(run, REPAIR_MAX_MS * INT64_C(1000));
     }
-    /* Once faults have ended, repair even a protected server: the wiped broker may need this
-     * directory to catch up. */
+    /* A repair restarts the server, so it is normally postponed while a wiped broker depends on
+     * this server's data. Once fault injection has ended, repair regardless: the wiped broker may
+     * need the offline directory to catch up. */
     if (run->recovering || (now_us >= disk->repair_us && !faults_is_protected(run, server))) {
         sim_at(run->sim, now_us, repair, server);
     }

@@ -76,8 +76,9 @@ static const char *phase_name(int phase)
     return names[phase];
 }
 
-/* Excludes impossible combinations. A bit is flipped only while its broker is down and the rest of
- * the cluster is healthy (see cluster.c). */
+/* Returns false if `fault` can never be injected in this cluster phase, so that the coverage report
+ * does not expect it. A bit is flipped only while its broker is down and the rest of the cluster is
+ * healthy (see cluster.c). */
 static bool possible(enum fault fault, enum phase phase)
 {
     static const unsigned never = 1U << PHASE_QUIET | 1U << PHASE_STARTING | 1U << PHASE_STOPPING |

@@ -221,7 +221,8 @@ void faults_on_request(struct simulation *run)
 static void inject_random_fault(void *ctx)
 {
     struct simulation *run = ctx;
-    /* server.c injects FAULT_AT_START, and faults_on_request injects FAULT_AFTER_REQUEST. */
+    /* Exclude the two fault kinds that are triggered elsewhere: crashes during startup
+     * (broker_node.c) and crashes just after a client request (faults_on_request). */
     unsigned enabled = run->fault_kinds & ~(1U << FAULT_AT_START | 1U << FAULT_AFTER_REQUEST);
     enum fault fault = FAULTS;
     if (run->recovering) {

@@ -18,14 +18,15 @@ struct managed_topic {
     char name[24];
     int32_t partitions;
     int16_t replicas;
-    const struct topic_plan *plan; /* NULL for a temporary topic. */
+    const struct topic_plan *plan; /* The config of a producers' topic; NULL if temporary. */
     enum topic_phase phase;
-    int64_t since_us; /* When the current phase began. */
-    /* Server start count when a CreateTopics last timed out or failed, or 0. */
+    int64_t since_us; /* When the topic entered its current `phase`. */
+    /* The total number of server starts when a CreateTopics for this topic last went unanswered, or
+     * 0 if none did. Such a request may still take effect until the server restarts. */
     uint64_t unanswered_create_starts;
-    uint64_t delete_starts; /* Server start count when DeleteTopics was sent. */
+    uint64_t delete_starts; /* Total number of server starts when DeleteTopics was sent. */
     bool delete_repeated;
-    struct uuid id; /* Zero until first seen in Metadata. */
+    struct uuid id; /* The topic ID; zero until a Metadata response reports it. */
 };
 
 struct admin {
@@ -68,7 +69,8 @@ static void on_created(struct call *call, const struct client_result *result)
         return;
     }
     int16_t error = response->topics.items[0].error_code;
-    /* A broker that forwards the request may have had to send it twice. */
+    /* TOPIC_ALREADY_EXISTS counts as success if the request may have been sent twice, either by
+     * this client or by the broker that forwards it to the controller. */
     bool known = error == KAFKA_TOPIC_ALREADY_EXISTS &&
                  (topic->unanswered_create_starts > 0 || run->server_count > 1);
     if (error == KAFKA_NONE || known) {
@@ -266,7 +268,7 @@ static void check_metadata(struct admin *a)
 static struct managed_topic *new_temporary_topic(struct admin *a)
 {
     struct managed_topic *managed = &a->topics[a->count++];
-    snprintf(managed->name, sizeof managed->name, "passing%d", a->count);
+    snprintf(managed->name, sizeof managed->name, "scratch%d", a->count);
     managed->partitions = 1 + (int32_t)random_below(a->actor.simulation, 3);
     managed->replicas = 1;
     if (a->actor.simulation->broker_count > 1) {
@@ -342,8 +344,8 @@ static void describe(struct actor *actor, char *out, size_t size)
         }
     }
     if (a->wrong != NULL) {
-        snprintf(out, size, "Metadata %s topic %s",
-                 a->wrong->phase == TOPIC_DELETED ? "still has the deleted" : "does not have",
+        snprintf(out, size, "the Metadata response %s topic %s",
+                 a->wrong->phase == TOPIC_DELETED ? "still lists the deleted" : "does not list",
                  a->wrong->name);
         return;
     }

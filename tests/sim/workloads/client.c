@@ -166,7 +166,7 @@ void call_send(struct call *call, struct cluster_target target, int64_t timeout_
     rearm(c);
 }
 
-/* Returns the cached route for a topic ID, or NULL. */
+/* Returns the cached partition leaders of the topic with this ID, or NULL. */
 static const struct route *route_by_id(const struct route *routes, int count, struct uuid id)
 {
     for (int i = 0; i < count; i++) {
@@ -220,7 +220,8 @@ static void on_metadata(struct call *call, const struct client_result *result)
     }
     for (int i = 0; i < before_count && c->route_count < ROUTES_MAX; i++) {
         if (route_by_id(c->routes, c->route_count, before[i].id) == NULL) {
-            /* Keep the route: the responding broker's metadata may lag. */
+            /* Keep the cached leaders of a topic that is missing from the response, because the
+             * responding broker's metadata may be out of date. */
             c->routes[c->route_count++] = before[i];
         }
     }

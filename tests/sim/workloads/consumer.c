@@ -12,12 +12,15 @@
 #include "common/wire/batch.h"
 #include "tests/sim/simulation.h"
 
-enum { NO_REPLICA = -1, RACK_SINCE = 11 /* Fetch API version. */ };
-enum { EPOCHS_SINCE = 9 /* Fetch API version. */, LIST_OFFSETS_PERCENT = 8 };
+/* RACK_SINCE is the first Fetch version that carries the consumer's rack (KIP-392). */
+enum { NO_REPLICA = -1, RACK_SINCE = 11 };
+/* EPOCHS_SINCE is the first Fetch version that carries the current leader epoch (KIP-320). */
+enum { EPOCHS_SINCE = 9, LIST_OFFSETS_PERCENT = 8 };
 enum { LATEST = -1, LARGEST_TIME = -3, LOOK_BACK_MS = 5000 };
 enum { WAIT_MS = 300, TIMEOUT_MS = 2000, DECOMPRESS_MAX_BYTES = 1 << 22 };
 
-/* The offsets reported by a partition's leaders in fetches that specified a leader epoch. */
+/* The high watermark and last stable offset that Fetch responses reported for a partition. They are
+ * kept to check that neither decreases within a leader epoch. */
 struct watermarks {
     int32_t epoch;
     int64_t high; /* High watermark in `epoch`. */
@@ -27,7 +30,7 @@ struct watermarks {
 
 struct seen {
     int64_t offset;
-    int64_t time_ms; /* 0 until a record has been read. */
+    int64_t time_ms; /* Timestamp of the last consumed record; 0 if there is none yet. */
 };
 
 struct consumer {
@@ -37,7 +40,7 @@ struct consumer {
     int32_t part_max_bytes;
     bool in_flight;
     int64_t position[PARTS_MAX];
-    int64_t goal[PARTS_MAX]; /* The end offsets that the current audit must reach. */
+    int64_t goal[PARTS_MAX]; /* The end offsets that a full reread from offset 0 must reach. */
     int64_t high[PARTS_MAX]; /* Known committed end offsets when the current fetch was sent. */
     struct watermarks watermarks[PARTS_MAX];
     int32_t epochs[PARTS_MAX];       /* Leader epochs sent in the current fetch. */
@@ -47,9 +50,9 @@ struct consumer {
     char rack[8];                    /* Empty if the consumer has no rack. */
     int32_t read_replica[PARTS_MAX]; /* Preferred read replicas; NO_REPLICA selects the leader. */
     int32_t broker_id;               /* The broker that the current fetch was sent to. */
-    uint64_t audited_starts;         /* Server start count when the current audit began. */
-    bool audit_written;              /* The audit began after the producers had finished. */
-    bool audit_last;                 /* The audit began after the final crash. */
+    uint64_t audited_starts;         /* Number of server starts when the full reread began. */
+    bool audit_written;              /* The full reread began after the producers had finished. */
+    bool audit_last;                 /* The full reread began after the final cluster-wide crash. */
     bool audit_done;
 };
 
@@ -78,7 +81,8 @@ static void process_batch(struct consumer *consumer, int part, const uint8_t *da
         return;
     }
     if (record_iterator_init(&walk, data, batch->size, DECOMPRESS_MAX_BYTES, &text) != ERR_NONE) {
-        report_violation(status_of(consumer), "read: the batch at offset %lld of %s: %s",
+        report_violation(status_of(consumer),
+                         "the consumer cannot decode the batch at offset %lld of %s: %s",
                          (long long)batch->base_offset, name, text.text);
         return;
     }
@@ -116,7 +120,8 @@ static void process_records(struct consumer *consumer, int part, const struct wi
             break;
         }
         if (error != ERR_NONE) {
-            report_violation(status_of(consumer), "read: at offset %lld of %s: %s",
+            report_violation(status_of(consumer),
+                             "the consumer received a malformed batch at offset %lld of %s: %s",
                              (long long)consumer->position[part],
                              history_part_name(consumer->actor.simulation->history, part),
                              text.text);
@@ -167,7 +172,8 @@ static void process_part(struct consumer *consumer, int part,
     if (result->error_code != KAFKA_NONE) {
         sim_client_refresh_metadata(consumer->actor.client);
         consumer->read_replica[part] = NO_REPLICA;
-        /* A follower may lag behind the replica that the consumer read from before. */
+        /* OFFSET_OUT_OF_RANGE from a follower is not a violation, because the follower may lag
+         * behind the replica that the consumer read from before. */
         bool behind = from_follower && result->error_code == KAFKA_OFFSET_OUT_OF_RANGE;
         if (!kafka_error_retriable(result->error_code) && !behind) {
             report_violation(&run->status, "Fetch for %s at offset %lld failed with %s",
@@ -553,7 +559,7 @@ struct actor *consumer_new(struct simulation *run, int index, bool audit)
     }
     consumer->part_max_bytes =
         random_chance(run, 50) ? 1 + (int32_t)random_below(run, 4000) : 1 << 20;
-    snprintf(name, sizeof name, "%s%d", audit ? "auditor" : "reader", index);
+    snprintf(name, sizeof name, "%s%d", audit ? "auditor" : "consumer", index);
     actor_init(&consumer->actor, &ops, run, name);
     return &consumer->actor;
 }

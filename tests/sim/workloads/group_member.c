@@ -12,7 +12,8 @@
 #include "tests/sim/simulation.h"
 
 enum { SESSION_MS = 6000, REBALANCE_MS = 4000, TIMEOUT_MS = 2500, MEMBER_ID_MAX = 128 };
-/* A lost JoinGroup response leaves an orphaned member in the group until its session expires. */
+/* The maximum group size. It exceeds the number of consumers because a lost JoinGroup response
+ * leaves an orphaned member in the group until its session expires. */
 enum { JOINED_MAX = 16 };
 static const char *const group_id = "counters";
 
@@ -33,10 +34,10 @@ struct member {
     int64_t position[PARTS_MAX];  /* The consumer's position in each partition. */
     int64_t committed[PARTS_MAX]; /* The offsets last committed or fetched. */
     int64_t heartbeat_us;         /* Time of the last successful heartbeat. */
-    int fetched_stage;            /* The value of stage() at the last OffsetFetch. */
+    int fetched_stage;            /* The simulation stage (see stage()) of the last OffsetFetch. */
 };
 
-/* The state of the run when an OffsetFetch was sent. */
+/* The state of the simulation when an OffsetFetch was sent, used to validate its response. */
 struct fetch_state {
     int stage;
     bool agreed; /* All brokers agreed on the group coordinator. */
@@ -44,7 +45,7 @@ struct fetch_state {
 
 /* The per-partition contents of an in-flight OffsetCommit. */
 struct commits {
-    uint64_t attempts[PARTS_MAX]; /* Attempt IDs; 0 for partitions not in the request. */
+    uint64_t attempts[PARTS_MAX]; /* IDs from history_commit_sent; 0 for omitted partitions. */
     int64_t offsets[PARTS_MAX];
 };
 
@@ -192,7 +193,7 @@ static void join(struct member *m)
     body->protocol_type = wire_str("consumer");
     body->protocols.items = arena_array(&call->arena, 1, sizeof *body->protocols.items);
     body->protocols.count = 1;
-    body->protocols.items[0].name = wire_str("in-turn");
+    body->protocols.items[0].name = wire_str("roundrobin");
     body->protocols.items[0].metadata.data =
         arena_dup(&call->arena, metadata.bytes.data, metadata.bytes.size);
     body->protocols.items[0].metadata.size = (int32_t)metadata.bytes.size;
@@ -238,7 +239,7 @@ static void sync_group(struct member *m)
     body->generation_id = m->generation;
     body->member_id = wire_str(arena_strdup(&call->arena, m->id));
     body->protocol_type = wire_str("consumer");
-    body->protocol_name = wire_str("in-turn");
+    body->protocol_name = wire_str("roundrobin");
     body->assignments.items =
         arena_array(&call->arena, JOINED_MAX, sizeof *body->assignments.items);
     body->assignments.count = m->member_count;
@@ -302,7 +303,8 @@ static void on_offsets(struct call *call, const struct client_result *result)
     m->phase = MEMBER_STABLE;
 }
 
-/* Requests all partitions, so that the position in the response equals the partition index. */
+/* Sends OffsetFetch for every partition of every topic, so that the results can be matched to
+ * partitions by their position in the response. */
 static void fetch_offsets(struct member *m)
 {
     struct simulation *run = m->actor.simulation;

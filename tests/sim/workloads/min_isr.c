@@ -88,6 +88,6 @@ static const struct actor_ops ops = {
 struct actor *min_isr_workload_new(struct simulation *run)
 {
     struct min_isr_workload *t = mem_zalloc(sizeof *t);
-    actor_init(&t->actor, &ops, run, "tuner");
+    actor_init(&t->actor, &ops, run, "min-isr");
     return &t->actor;
 }

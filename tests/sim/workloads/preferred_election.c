@@ -99,7 +99,7 @@ static void on_unclean_elected(struct call *call, const struct client_result *re
 
 struct lost {
     const struct checker *checker;
-    const char *topic; /* NULL if no partition was found. */
+    const char *topic; /* The topic of an empty, leaderless partition, or NULL if none exists. */
     int32_t partition;
 };
 
@@ -163,7 +163,9 @@ static bool finished(struct actor *actor)
 static void describe(struct actor *actor, char *out, size_t size)
 {
     const struct election_workload *e = CONTAINER_OF(actor, struct election_workload, actor);
-    snprintf(out, size, "preferred replicas do not lead: %s", kafka_error_name(e->error));
+    snprintf(out, size,
+             "some partitions are not led by their preferred replica; ElectLeaders returned %s",
+             kafka_error_name(e->error));
 }
 
 static void preferred_election_free(struct actor *actor)
@@ -179,6 +181,6 @@ struct actor *preferred_election_new(struct simulation *run)
 {
     struct election_workload *e = mem_zalloc(sizeof *e);
     e->version = (int16_t)random_below(run, 3);
-    actor_init(&e->actor, &ops, run, "elector");
+    actor_init(&e->actor, &ops, run, "preferred-elect");
     return &e->actor;
 }

@@ -168,6 +168,6 @@ struct actor *reassignment_workload_new(struct simulation *run)
     struct reassignment_workload *m = mem_zalloc(sizeof *m);
     m->version = (int16_t)random_below(run, 2);
     m->left = -1;
-    actor_init(&m->actor, &ops, run, "mover");
+    actor_init(&m->actor, &ops, run, "reassignment");
     return &m->actor;
 }

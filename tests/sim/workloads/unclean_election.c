@@ -14,7 +14,7 @@
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 200, UNCLEAN = 1, PARTITIONS_MAX = ROUTE_PARTITIONS_MAX };
 
-static const char topic_name[] = "gambled";
+static const char topic_name[] = "unclean";
 
 struct unclean_workload {
     struct actor actor;
@@ -49,7 +49,7 @@ static void on_created(struct call *call, const struct client_result *result)
     if (result->error == ERR_NONE && response->topics.count == 1) {
         int16_t error = response->topics.items[0].error_code;
         workload->created = error == KAFKA_NONE || error == KAFKA_TOPIC_ALREADY_EXISTS;
-        expect(workload, "create topics", workload->created ? KAFKA_NONE : error,
+        expect(workload, "CreateTopics", workload->created ? KAFKA_NONE : error,
                KAFKA_INVALID_REPLICATION_FACTOR);
     }
 }
@@ -83,10 +83,11 @@ static void on_partition_added(struct call *call, const struct client_result *re
     workload->in_flight = false;
     if (result->error == ERR_NONE && response->results.count == 1) {
         int16_t error = response->results.items[0].error_code;
-        /* An earlier request may have succeeded although its response was lost. */
+        /* INVALID_PARTITIONS means that the partition exists already: a previous CreatePartitions
+         * succeeded, but its response was lost. */
         bool exists = error == KAFKA_NONE || error == KAFKA_INVALID_PARTITIONS;
         workload->partitions = exists ? body->topics.items[0].count : workload->partitions;
-        expect(workload, "create partitions", exists ? KAFKA_NONE : error,
+        expect(workload, "CreatePartitions", exists ? KAFKA_NONE : error,
                KAFKA_INVALID_REPLICATION_FACTOR);
     }
 }
@@ -114,7 +115,8 @@ static void on_reassigned(struct call *call, const struct client_result *result)
         for (int32_t k = 0; k < response->responses.items[i].partitions.count; k++) {
             int16_t error = response->responses.items[i].partitions.items[k].error_code;
             if (error != KAFKA_NO_REASSIGNMENT_IN_PROGRESS) {
-                expect(workload, "reassign", error, KAFKA_INVALID_REPLICA_ASSIGNMENT);
+                expect(workload, "AlterPartitionReassignments", error,
+                       KAFKA_INVALID_REPLICA_ASSIGNMENT);
             }
         }
     }
@@ -170,7 +172,7 @@ static void on_elected(struct call *call, const struct client_result *result)
             int16_t error = topic->partition_result.items[k].error_code;
             all_have_leader = all_have_leader && error == KAFKA_ELECTION_NOT_NEEDED;
             if (error != KAFKA_ELECTION_NOT_NEEDED) {
-                expect(workload, "unclean election", error, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+                expect(workload, "ElectLeaders", error, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
             }
         }
     }
@@ -307,7 +309,7 @@ static bool finished(struct actor *actor)
         return false;
     }
     if (!workload->created || !checker_converged(run->checker, NULL, 0)) {
-        return true; /* The simulation waits for convergence separately. */
+        return true; /* Replicas are compared only once all of them have caught up. */
     }
     const struct image_topic *topic =
         image_topic_by_name(run->servers[0].broker->image, topic_name);
@@ -362,6 +364,6 @@ struct actor *unclean_election_new(struct simulation *run)
 {
     struct unclean_workload *workload = mem_zalloc(sizeof *workload);
     workload->partitions = 1 + (int32_t)random_below(run, 3);
-    actor_init(&workload->actor, &ops, run, "gambler");
+    actor_init(&workload->actor, &ops, run, "unclean-elect");
     return &workload->actor;
 }

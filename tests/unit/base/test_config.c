@@ -184,7 +184,7 @@ static void dynamic_overrides_take_precedence(void **state)
     assert_int_equal(settings_override(f->s, "size.bytes", SETTING_LAYER_BROKER, "20", &text), 0);
     assert_int_equal(settings_override(f->s, "size.bytes", SETTING_LAYER_CLUSTER, "30", &text), 0);
     assert_int_equal(settings_int(f->s, "size.bytes"), 20);
-    assert_int_equal(set(f, "size.bytes", "8", &text), ERR_NONE); /* hidden by the overrides */
+    assert_int_equal(set(f, "size.bytes", "8", &text), ERR_NONE); /* the dynamic value still wins */
     assert_int_equal(settings_int(f->s, "size.bytes"), 20);
     assert_true(settings_info_of(f->s, "size.bytes", &info));
     assert_string_equal(info.text, "8");

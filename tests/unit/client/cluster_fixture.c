@@ -92,7 +92,7 @@ void fixture_run_until(struct cluster_fixture *fx, int64_t to_ms)
     int spins = 0;
     while ((due = cluster_next_deadline(fx->cluster)) <= to_ms) {
         spins = due > fx->now_ms ? 0 : spins + 1;
-        assert_true(spins < 100); /* detects a deadline that ticking never clears */
+        assert_true(spins < 100); /* fails if the client would busy-loop on a past deadline */
         fx->now_ms = due > fx->now_ms ? due : fx->now_ms;
         cluster_tick(fx->cluster, fx->now_ms);
     }

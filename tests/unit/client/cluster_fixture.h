@@ -15,10 +15,10 @@ enum { MAX_CONNS = 64, FRAMES_WAITING = 32 };
 struct fake_conn {
     struct cluster_fixture *fixture;
     struct cluster_link *link;
-    char name[128]; /* "host:port" */
+    char name[128]; /* the broker address, as "host:port" */
     int64_t opened_ms;
     bool connected;
-    bool open; /* neither side closed it */
+    bool open; /* false once the client or the fake broker has closed it */
     struct buf *sent[FRAMES_WAITING];
     int sent_count;
 };
@@ -26,7 +26,7 @@ struct fake_conn {
 struct cluster_fixture {
     struct cluster *cluster;
     int64_t now_ms;
-    struct fake_conn conns[MAX_CONNS]; /* in the order in which they were opened */
+    struct fake_conn conns[MAX_CONNS]; /* every connection opened so far, oldest first */
     int conn_count;
     struct fake_versions versions; /* the ApiVersions response of every broker */
     /* The Metadata response of every broker. */
@@ -41,7 +41,7 @@ struct cluster_fixture *fixture_new_sasl(const char *bootstrap,
                                          void *sasl_ctx);
 void fixture_free(struct cluster_fixture *fx);
 void fixture_run_until(struct cluster_fixture *fx, int64_t to_ms);
-/* Runs the ticks that are due, without advancing the clock. */
+/* Lets the client process all work that is due now, without advancing the clock. */
 void fixture_settle(struct cluster_fixture *fx);
 /* Fills the Metadata response with brokers 1 to `count`, at b1:9092, b2:9092 and so on. */
 void fixture_set_brokers(struct cluster_fixture *fx, int count);
@@ -66,7 +66,7 @@ void fixture_respond(struct cluster_fixture *fx, const char *name, int16_t api_k
 void fixture_respond_metadata(struct cluster_fixture *fx, const char *name);
 void fixture_respond_describe(struct cluster_fixture *fx, const char *name, const char *cluster);
 
-/* Sends DescribeCluster. */
+/* Sends a DescribeCluster request to `target`. Its result will be recorded in `t`. */
 void fixture_send(struct cluster_fixture *fx, struct cluster_target target, struct completion *t,
                   int64_t timeout_ms);
 

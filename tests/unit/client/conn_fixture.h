@@ -30,7 +30,7 @@ void conn_start(struct conn_fixture *r);
 /* Starts the connection and responds to its ApiVersions request. */
 void conn_handshake(struct conn_fixture *r);
 enum err conn_send(struct conn_fixture *r, const struct client_request *request);
-/* Sends DescribeCluster. */
+/* Sends a DescribeCluster request on the connection. Its result will be recorded in `t`. */
 void conn_send_describe(struct conn_fixture *r, struct completion *t, int64_t timeout_ms);
 enum err conn_respond_describe(struct conn_fixture *r, const char *cluster);
 

@@ -74,7 +74,7 @@ static struct api_versions_response_api_key *find_key(struct fake_versions *v, i
             return &v->keys[i];
         }
     }
-    fail_msg("no API %d", api_key);
+    fail_msg("the fake broker does not advertise API key %d", api_key);
     abort(); /* not reached: fail_msg leaves the test */
 }
 

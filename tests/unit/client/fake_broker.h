@@ -15,7 +15,7 @@
 
 /* A request as the broker sees it. */
 struct fake_request {
-    struct buf *frame; /* NULL after fake_drop */
+    struct buf *frame; /* the raw request bytes; NULL once fake_drop has freed them */
     struct wire_request_header header;
     struct wire_in body;
 };
@@ -44,7 +44,7 @@ void fake_versions_remove(struct fake_versions *v, int16_t api_key);
 /* Records how often a request's `done` callback ran, and its latest result. */
 struct completion {
     int count;
-    int order; /* position among all completions in the test */
+    int order; /* sequence number of the callback, for checking completion order */
     enum err error;
     int16_t kafka_error;
     int16_t version;
@@ -57,7 +57,7 @@ struct completion {
     void *ctx;
 };
 extern int completion_count;
-extern bool callbacks_forbidden; /* set during calls that must not run callbacks */
+extern bool callbacks_forbidden; /* while true, any client callback fails the test */
 void record_completion(void *ctx, const struct client_result *result);
 void assert_completed(const struct completion *t, enum err error, const char *why_part);
 

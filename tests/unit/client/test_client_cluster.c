@@ -138,7 +138,9 @@ static void request_times_out_while_connecting(void **state)
                      "DescribeCluster: no broker is reachable: a:1: no response yet");
 }
 
-/* tcp(7): an established connection can also fail with EHOSTUNREACH, after retransmissions. */
+/* A request may be reported as not_sent only if the connection was never established. The error
+ * code cannot decide this, because an established connection can also fail with EHOSTUNREACH (see
+ * tcp(7)). */
 static void not_sent_does_not_depend_on_the_error(void **state)
 {
     (void)state;
@@ -331,7 +333,7 @@ static void free_closes_connections_without_callbacks(void **state)
     fixture_accept(fx, "a:1");
     fixture_send(fx, cluster_broker(1), &u, 5000);
     fixture_send(fx, cluster_coordinator("g"), &v, 5000);
-    fixture_free(fx); /* fails when a connection is left open */
+    fixture_free(fx); /* also asserts that the client closed every connection */
     assert_int_equal(t.count + u.count + v.count, 0);
 }
 
@@ -340,7 +342,7 @@ static void bootstrap_lists_are_validated(void **state)
     (void)state;
     static const struct {
         const char *list;
-        const char *address; /* NULL if the list is rejected with the message `why` */
+        const char *address; /* the expected address, or NULL if parsing must fail with `why` */
         const char *why;
     } rows[] = {
         {"h", "h:9092", NULL},

@@ -170,7 +170,7 @@ static void a_broker_may_be_silent_while_its_oldest_request_has_time(void **stat
     struct conn_fixture *r = *state;
     struct completion a = {0}, b = {0};
     conn_handshake(r);
-    conn_send_describe(r, &a, 60000); /* like a long-polling Fetch */
+    conn_send_describe(r, &a, 60000); /* a long timeout, as for a long-polling Fetch */
     conn_send_describe(r, &b, 500);
     assert_int_equal(conn_tick(r, 60999), ERR_NONE);
     assert_completed(&b, ERR_TIMEOUT, "within 500 ms");
@@ -218,7 +218,7 @@ static void a_caller_may_send_from_its_callback(void **state)
     assert_int_equal(t.count, 2);
     t.then = resend;
     conn_send_describe(r, &t, TIMEOUT_MS);
-    /* the message already names the peer */
+    /* This error already contains the broker's address, so the client must not prepend it again. */
     client_conn_closed(r->conn, ERR_IO, "b:9092 disconnected");
     assert_int_equal(t.count, 3);
     assert_string_equal(t.why, "b:9092 disconnected");

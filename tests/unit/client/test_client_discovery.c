@@ -38,7 +38,7 @@ static void a_broker_is_found_by_metadata(void **state)
     assert_int_equal(nodes[1].port, 9092);
     assert_null(nodes[1].rack);
 
-    struct completion u = {0}; /* the cached metadata makes a second lookup unnecessary */
+    struct completion u = {0}; /* a request to another broker must use the cached metadata */
     fixture_send(fx, cluster_broker(3), &u, 5000);
     fixture_accept(fx, "b3:9092");
     fixture_respond_describe(fx, "b3:9092", "c");
@@ -90,7 +90,7 @@ static void an_unknown_broker_is_not_found(void **state)
     fixture_accept(fx, "a:1");
     fixture_respond_metadata(fx, "a:1");
     assert_completed(&t, ERR_NOT_FOUND, "broker 7 is not in the cluster");
-    fixture_send(fx, cluster_broker(7), &u, 5000); /* triggers a new lookup */
+    fixture_send(fx, cluster_broker(7), &u, 5000); /* must refresh the metadata again */
     assert_int_equal(u.count, 0);
     fixture_set_brokers(fx, 1);
     fx->brokers[0].node_id = 7;
@@ -146,7 +146,8 @@ static void controller_endpoints_are_not_added_as_brokers(void **state)
     assert_int_equal(count, 0);
 }
 
-/* Brokers 1 and 2 are known, a:1 and b2:9092 are connected. */
+/* Sets up a client that has discovered brokers 1 and 2, and is connected to the bootstrap server
+ * a:1 and to broker 2. */
 static void discover_two_brokers(struct cluster_fixture *fx)
 {
     struct completion t = {0};
@@ -217,7 +218,7 @@ static void a_connection_to_a_broker_that_left_is_closed(void **state)
     fixture_send(fx, cluster_broker(9), &u, 5000);
     fixture_respond_metadata(fx, "a:1");
     assert_completed(&u, ERR_NOT_FOUND, "broker 9");
-    assert_true(fixture_is_open(fx, "b2:9092")); /* a request is still in flight */
+    assert_true(fixture_is_open(fx, "b2:9092")); /* kept open for its in-flight request */
     fixture_respond_describe(fx, "b2:9092", "c");
     assert_completed(&t, ERR_NONE, "");
     assert_false(fixture_is_open(fx, "b2:9092"));
@@ -249,7 +250,8 @@ static void known_brokers_replace_bootstrap_servers(void **state)
     assert_completed(&t, ERR_NONE, "");
     fixture_disconnect(fx, "b2:9092", ERR_CLOSED, "peer closed the connection");
     fixture_send(fx, cluster_any(), &u, 5000);
-    /* a:1 and b2:9092 are skipped because they are in backoff. */
+    /* The client tries b:2 and b1:9092 first, because the two addresses that just disconnected are
+     * still in their reconnect backoff. */
     fixture_disconnect(fx, "b:2", ERR_REFUSED, "connection refused");
     fixture_disconnect(fx, "b1:9092", ERR_REFUSED, "connection refused");
     fixture_run_until(fx, fx->now_ms + 100);
@@ -335,7 +337,7 @@ static void check_coordinator_lookup(struct cluster_fixture *fx, int16_t max_ver
     fixture_send(fx, cluster_coordinator("g"), &u, 5000);
     fixture_accept(fx, "a:1");
     respond_find_coordinator(fx, "a:1", "g", 2, KAFKA_NONE);
-    assert_true(fixture_is_idle(fx, "a:1")); /* both requests share one lookup */
+    assert_true(fixture_is_idle(fx, "a:1")); /* only one FindCoordinator was sent */
     fixture_accept(fx, "b2:9092");
     fixture_respond_describe(fx, "b2:9092", "c");
     fixture_respond_describe(fx, "b2:9092", "c");
@@ -432,7 +434,7 @@ static void timed_out_lookup_is_retried(void **state)
     fixture_send(fx, cluster_coordinator("g"), &t, 60000);
     fixture_send(fx, cluster_broker(1), &u, 60000);
     fixture_accept(fx, "a:1");
-    fixture_run_until(fx, fx->now_ms + 10000); /* a:1 never responds */
+    fixture_run_until(fx, fx->now_ms + 10000); /* the bootstrap server never responds */
     assert_false(fixture_is_open(fx, "a:1"));
     assert_int_equal(t.count + u.count, 0);
     fixture_accept(fx, "b:2");

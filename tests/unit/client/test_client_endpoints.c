@@ -41,7 +41,7 @@ static void controllers_are_discovered(void **state)
     fixture_accept(fx, "c8:9093");
     fixture_respond_describe(fx, "c8:9093", "c");
     assert_completed(&t, ERR_NONE, "");
-    fixture_send(fx, cluster_broker(9), &u, 5000); /* uses DescribeCluster right away */
+    fixture_send(fx, cluster_broker(9), &u, 5000); /* an unknown ID triggers rediscovery */
     respond_with_controllers(fx, "a:1");
     assert_completed(&u, ERR_NOT_FOUND, "broker 9 is not in the cluster");
 }
@@ -69,7 +69,8 @@ static void early_disconnect_suggests_sasl(void **state)
     fixture_accept(fx, "b:2");
     fixture_respond_describe(fx, "b:2", "c");
     fixture_send(fx, cluster_any(), &u, 5000);
-    /* This broker has already served a request, so SASL is not the cause. */
+    /* This broker has already served a request, so its disconnect is an ordinary connection error
+     * and not a sign that the listener requires SASL. */
     fixture_disconnect(fx, "b:2", ERR_CLOSED, "peer closed the connection");
     assert_completed(&u, ERR_CLOSED, "b:2: peer closed the connection");
 }

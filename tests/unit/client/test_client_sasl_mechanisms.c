@@ -105,7 +105,8 @@ static void assert_rejected(const char *challenge, const char *signature, const 
         got = step(s, signature, reply, &why);
     }
     if (got != CLIENT_SASL_FAILED || strstr(why.text, message) == NULL) {
-        fail_msg("%s: '%s' instead of '%s'", challenge, why.text, message);
+        fail_msg("server challenge %s produced the error '%s', expected '%s'", challenge, why.text,
+                 message);
     }
     s->free(s);
     client_credentials_free(l);

@@ -149,15 +149,15 @@ static void a_request_goes_at_the_highest_common_version(void **state)
     fake_versions_set(&r->versions, WIRE_METADATA, 0, 9);
     fake_versions_set(&r->versions, WIRE_DESCRIBE_CLUSTER, 0, 100);
     conn_handshake(r);
-    assert_int_equal(sent_version(r, &q, WIRE_METADATA), 9); /* the broker's maximum */
+    assert_int_equal(sent_version(r, &q, WIRE_METADATA), 9); /* capped by the broker's range */
     q.max_version = 5;
-    assert_int_equal(sent_version(r, &q, WIRE_METADATA), 5); /* the caller's maximum */
+    assert_int_equal(sent_version(r, &q, WIRE_METADATA), 5); /* capped by q.max_version */
     q.min_version = q.max_version = 7;
-    assert_int_equal(sent_version(r, &q, WIRE_METADATA), 7); /* an exact version */
+    assert_int_equal(sent_version(r, &q, WIRE_METADATA), 7); /* the only version allowed */
     struct client_request d = client_request_of(WIRE_DESCRIBE_CLUSTER, any_describe_cluster(),
                                                 TIMEOUT_MS, record_completion, &t);
     assert_int_equal(sent_version(r, &d, WIRE_DESCRIBE_CLUSTER),
-                     wire_message_max(&wire_describe_cluster_request)); /* the schema's maximum */
+                     wire_message_max(&wire_describe_cluster_request)); /* newest known version */
     assert_int_equal(t.count, 0);
 }
 
@@ -188,7 +188,8 @@ static void request_without_common_version_is_not_sent(void **state)
     assert_string_equal(
         r->text.text,
         "b:9092: FindCoordinator: this broker supports versions 7 to 9, but 0 to 6 is required");
-    /* The negotiated version lacks a field that the request sets. */
+    /* A request must also be rejected if it sets a field that the negotiated version lacks:
+     * include_fenced_brokers needs DescribeCluster v2, and this broker supports only up to v1. */
     struct describe_cluster_request body = *any_describe_cluster();
     body.include_fenced_brokers = true;
     q = client_request_of(WIRE_DESCRIBE_CLUSTER, &body, TIMEOUT_MS, record_completion, &t);

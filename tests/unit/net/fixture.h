@@ -41,9 +41,10 @@ struct fixture {
     struct side server; /* the first accepted connection */
     struct side client;
     int accepted;
-    /* Returns the context of an accepted connection. If NULL, `server` is used. */
+    /* An optional hook for each accepted connection, which returns the context for its event
+     * callbacks. Without it, the connection's events are recorded in `server`. */
     void *(*on_accept)(struct fixture *f, struct net_conn *conn);
-    int lines; /* number of log lines */
+    int lines; /* number of lines that the net module has logged */
     char line[1024];
 };
 
@@ -55,11 +56,12 @@ void fixture_free(struct fixture *f);
 void side_connect(struct side *side, const char *host, uint16_t port);
 /* Connects `client` to the listener and waits until it has been accepted. */
 void fixture_connect(struct fixture *f);
-/* A blocking socket connected to the listener, and accepted as `server`. */
+/* Connects a plain blocking socket to the listener, waits until it is accepted, and returns its
+ * file descriptor. */
 int fixture_raw(struct fixture *f);
 /* Returns a blocking socket that is still in the listener's backlog. */
 int fixture_raw_waiting(struct fixture *f);
-/* Sends a frame that contains pattern(size, seed). */
+/* Sends a frame of `size` bytes of test data that is generated from `seed`. */
 void side_send(struct side *side, size_t size, uint8_t seed);
 struct buf *pattern(size_t size, uint8_t seed);
 void assert_pattern(const uint8_t *data, size_t size, size_t from, uint8_t seed);

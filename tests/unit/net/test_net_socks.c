@@ -16,7 +16,7 @@ struct proxy {
     int fd;
     uint16_t port;
     uint16_t target_port;
-    const char *method_reply; /* two-byte method selection reply; NULL for the valid one */
+    const char *method_reply; /* overrides the two-byte reply to the SOCKS greeting, or NULL */
     uint8_t reply_code;       /* reply code for CONNECT; 0 is success */
     bool disconnects;         /* disconnect instead of replying to CONNECT */
     uint8_t request[300];     /* the CONNECT request that the proxy received */

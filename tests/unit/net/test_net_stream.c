@@ -60,8 +60,8 @@ static void one_round_gives_a_bounded_number_of_frames(void **state)
         int got = f->server.frames - before;
         max_frames = got > max_frames ? got : max_frames;
     }
-    /* One loop iteration may deliver two budgets of 64 frames: buffered input, then polled
-     * input. */
+    /* For fairness, each read pass delivers at most 64 frames. One event-loop iteration can make
+     * two passes (buffered input, then new input), so it must never deliver more than 128. */
     assert_in_range(max_frames, 1, 128);
     close(fd);
     fixture_free(f);
@@ -171,8 +171,8 @@ static void prefetch_finish(struct prefetch *w)
     net_prefetch_done(wait);
 }
 
-/* A file range is prefetched one window at a time, and output stops until each window is ready.
- * Closing the connection during a prefetch is safe. */
+/* Checks that a file is loaded into the page cache 1 MiB at a time before it is sent, that sending
+ * waits for each load, and that closing the connection during a load is safe. */
 static void a_range_waits_until_it_is_in_memory(void **state)
 {
     (void)state;
@@ -376,7 +376,7 @@ static void nothing_is_sent_from_inside_the_call(void **state)
     assert_int_equal(net_conn_queued(f->client.conn), 14);
     UNTIL(f, f->server.frames == 1);
     assert_int_equal(net_conn_queued(f->client.conn), 0);
-    assert_int_equal(f->client.drained, 0); /* the queue never exceeded NET_QUEUE_HIGH */
+    assert_int_equal(f->client.drained, 0); /* `drained` fires only after a large backlog */
     fixture_free(f);
 }
 

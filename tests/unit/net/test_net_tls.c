@@ -11,7 +11,7 @@ enum { HOUR = 3600 };
 struct tls_fixture {
     struct fixture *f;
     struct cert ca;
-    struct cert good; /* valid for localhost and 127.0.0.1 */
+    struct cert good; /* a server certificate that is valid for localhost and 127.0.0.1 */
     char *ca_pem;
 };
 
@@ -230,7 +230,8 @@ static void test_client_certificate(void **state)
     cert_free(&foreign);
 }
 
-/* A plaintext listener reads the ClientHello as a 369 MB frame and disconnects. */
+/* Connecting with TLS to a plaintext listener must produce a hint about security.protocol. The
+ * listener misreads the ClientHello as an oversized frame and disconnects. */
 static void test_a_listener_without_tls(void **state)
 {
     struct tls_fixture *s = *state;

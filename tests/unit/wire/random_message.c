@@ -26,7 +26,7 @@ static int32_t draw_bytes(struct filler *f, bool may_be_null, const void **data)
     if (may_be_null && rng_below(f->rng, 4) == 0) {
         return -1;
     }
-    /* Some sizes are large enough to need a two-byte compact length. */
+    /* Occasionally allow up to 200 bytes, so that some varint length prefixes take two bytes. */
     size_t size = (size_t)rng_below(f->rng, rng_below(f->rng, 8) == 0 ? 200 : 12);
     uint8_t *bytes = arena_alloc(f->arena, size + 1);
     for (size_t i = 0; i < size; i++) {
@@ -105,7 +105,8 @@ static void fill_struct(struct filler *f, const struct wire_struct *type, void *
     wire_struct_defaults(type, at);
     for (int i = 0; i < type->count; i++) {
         const struct wire_field *field = &type->fields[i];
-        /* Some fields keep their default, which omits them from the encoding if they are tagged. */
+        /* Leave one field in eight at its default value, so that tagged fields are sometimes
+         * omitted. */
         if (wire_field_exists(field, f->version) && rng_below(f->rng, 8) != 0) {
             fill_field(f, field, (uint8_t *)at + field->offset);
         } else if (field->flags & WIRE_POINTER && field->tag < 0 &&

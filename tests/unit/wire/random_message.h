@@ -10,7 +10,7 @@
 void message_fill_random(const struct wire_message *m, int16_t version, void *msg, struct rng *rng,
                          struct arena *arena);
 
-/* NULL when the two are equal, else the name of the first field that differs. */
+/* Compares messages `a` and `b`. Returns the name of the first field that differs, or NULL. */
 const char *message_first_difference(const struct wire_message *m, const void *a, const void *b);
 
 /* Returns the highest ratio of decoded size to encoded size among the message's arrays. Sets *where

@@ -111,7 +111,8 @@ static void test_every_prefix_is_truncated(void **state)
     bytes_free(&whole);
 }
 
-/* Truncates the records and adjusts the batch length to match. */
+/* A batch whose records are truncated must be rejected, with every codec, even if its length field
+ * is adjusted to match. */
 static void test_every_shorter_body_is_corrupt(void **state)
 {
     (void)state;
@@ -120,8 +121,8 @@ static void test_every_shorter_body_is_corrupt(void **state)
         enum err error;
         assert_int_equal(read_all_records(whole.data, whole.size, LIMIT_BYTES, &error), 20);
         assert_int_equal(error, ERR_NONE);
-        /* Xerial framing has no end marker, so a snappy header without blocks is an empty
-         * stream. */
+        /* Try every truncation point. Truncated snappy data can still decompress, because its
+         * framing has no end marker, but the missing records must then be detected. */
         for (size_t size = BATCH_HEADER_BYTES; size < whole.size; size++) {
             struct bytes part = {0};
             bytes_append(&part, whole.data, size);
@@ -191,7 +192,9 @@ static void test_invalid_headers(void **state)
     }
 }
 
-/* Varints are zigzag-encoded: 01 is -1 and 02 is 1. */
+/* Checks that the record parser rejects malformed records. Each hex string holds a record's length,
+ * attributes, timestamp delta, offset delta, key length, value length and header count. Varints are
+ * zigzag-encoded: 01 is -1 and 02 is 1. */
 static void test_malformed_records(void **state)
 {
     (void)state;
@@ -235,7 +238,8 @@ static void test_malformed_records(void **state)
         int records_read = read_all_records(data, bytes.size, LIMIT_BYTES, &error);
         assert_true(error == ERR_NONE || error == ERR_TRUNCATED || error == ERR_CORRUPT);
         if (records_read != rows[i].records_read || (error == ERR_NONE) != rows[i].valid) {
-            fail_msg("%s: %d records, %s", rows[i].name, records_read, err_name(error));
+            fail_msg("case '%s': unexpectedly read %d records with the result: %s", rows[i].name,
+                     records_read, err_name(error));
         }
         mem_free(data);
         bytes_free(&bytes);
@@ -260,7 +264,7 @@ static void test_produce_header_validation(void **state)
         {AT_COUNT, 4, 2, KAFKA_INVALID_RECORD},
         {AT_LAST_DELTA, 4, 1, KAFKA_INVALID_RECORD},
         {AT_LAST_DELTA, 4, INT32_MAX, KAFKA_INVALID_RECORD},
-        {AT_PRODUCER_ID, 8, 0, KAFKA_INVALID_RECORD}, /* neither epoch nor sequence */
+        {AT_PRODUCER_ID, 8, 0, KAFKA_INVALID_RECORD}, /* producer ID without epoch or sequence */
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct bytes bytes = batch_around("0c 00 00 00 01 01 00", 1);

@@ -31,7 +31,7 @@ static void sample_make(struct sample *s, const struct wire_message *m, int16_t 
     s->msg = arena_alloc(&s->arena, wire_message_size(m));
     message_fill_random(m, version, s->msg, &rng, &s->arena);
     if (wire_encode(m, version, s->msg, &s->out) != ERR_NONE) {
-        fail_msg("%s %d does not encode", wire_message_name(m), version);
+        fail_msg("%s v%d: encoding a random message failed", wire_message_name(m), version);
     }
 }
 
@@ -157,7 +157,7 @@ static void mutate_bytes(const struct wire_message *m, int16_t version)
         uint8_t kept = *at;
         *at = rng_below(&rng, 2) == 0 ? (uint8_t)rng_next(&rng) : edge_values[rng_below(&rng, 6)];
         decode_exactly(m, version, s.out.bytes.data, s.out.bytes.size);
-        *at = rng_below(&rng, 3) == 0 ? *at : kept; /* some mutations accumulate */
+        *at = rng_below(&rng, 3) == 0 ? *at : kept; /* keep a third of the corrupted bytes */
     }
     sample_free(&s);
 }
@@ -168,7 +168,8 @@ static void test_mutated_input(void **state)
     each_version(mutate_bytes);
 }
 
-/* Decodes long runs of one byte value, which declare large arrays at every nesting level. */
+/* Decodes buffers filled with one repeated byte, which the decoder may read as large nested array
+ * counts. It must not crash or exceed its allocation limit. */
 static void decode_byte_runs(const struct wire_message *m, int16_t version)
 {
     static uint8_t run[4096];
@@ -176,7 +177,8 @@ static void decode_byte_runs(const struct wire_message *m, int16_t version)
     for (size_t i = 0; i < sizeof values; i++) {
         memset(run, values[i], sizeof run);
         decode_exactly(m, version, run, sizeof run);
-        /* A large count first (int32 and uvarint), then the run. */
+        /* Repeat with a large array count at the start, encoded first as an int32 and then as a
+         * varint. */
         memcpy(run, "\x00\x00\x0F\x00", 4);
         decode_exactly(m, version, run, sizeof run);
         memcpy(run, "\xFF\x1E", 2);

@@ -119,15 +119,15 @@ static void test_reads_foreign_streams(void **state)
          "hellohello"},
         /* a stored (uncompressed) deflate block */
         {BATCH_GZIP, "1f8b0800000000000003 01 0500 faff 68656c6c6f 86a61036 05000000", "hello"},
-        /* a bare snappy block: length 5, literal of 5 */
+        /* snappy without xerial framing, as librdkafka writes it: one 5-byte literal */
         {BATCH_SNAPPY, "05 10 68656c6c6f", "hello"},
-        /* the literal "ab", then a 6-byte copy at distance 2 */
+        /* a snappy back-reference: the literal "ab", then 6 bytes copied from 2 bytes back */
         {BATCH_SNAPPY, "08 04 6162 09 02", "abababab"},
-        /* xerial: two blocks, one of them empty */
+        /* snappy with the Java client's xerial framing: two blocks, the second one empty */
         {BATCH_SNAPPY, "82534e4150505900 00000001 00000001 00000007 05 10 68656c6c6f 00000001 00",
          "hello"},
         {BATCH_SNAPPY, "82534e4150505900 00000001 00000001", ""},
-        /* lz4: version 1, independent blocks, 64 KiB; a stored block; the end mark */
+        /* an lz4 frame with independent 64 KiB blocks that holds one uncompressed block */
         {BATCH_LZ4, "04224d18 60 40 82 05000080 68656c6c6f 00000000", "hello"},
         /* lz4 with linked blocks */
         {BATCH_LZ4, "04224d18 40 40 c0 05000080 68656c6c6f 00000000", "hello"},
@@ -236,12 +236,13 @@ static void test_bombs(void **state)
     bytes_free(&plain);
 }
 
-/* A literal "a" followed by 64-byte copies gives snappy's highest compression ratio. */
+/* The check against snappy decompression bombs must accept the highest valid compression ratio,
+ * which is a one-byte literal followed only by 64-byte back-references. */
 static void test_the_densest_snappy_block(void **state)
 {
     (void)state;
     enum { COPIES = 1000, PLAIN = 1 + 64 * COPIES };
-    struct bytes compressed = hex_bytes("81f403 00 61"); /* declares 64001 bytes */
+    struct bytes compressed = hex_bytes("81f403 00 61"); /* length 64001, then the literal "a" */
     for (int i = 0; i < COPIES; i++) {
         bytes_append(&compressed, "\xfe\x01\x00", 3);
     }
@@ -251,7 +252,8 @@ static void test_the_densest_snappy_block(void **state)
         ERR_NONE);
     assert_int_equal(out.size, PLAIN);
     bytes_free(&out);
-    /* If the block declares 128001 bytes, it is rejected before any allocation. */
+    /* Change the declared length to 128001 bytes, more than this input could expand to. The block
+     * must be rejected before any output is allocated. */
     memcpy(compressed.data, "\x81\xe8\x07", 3);
     assert_int_equal(
         batch_decompress(BATCH_SNAPPY, compressed.data, compressed.size, 1 << 20, &out, NULL),
@@ -295,7 +297,7 @@ static void test_declared_lengths(void **state)
         enum err error;
     } rows[] = {
         {BATCH_SNAPPY, "ffffffff0f 10 68656c6c6f", ERR_TOO_LARGE},
-        {BATCH_SNAPPY, "8080808004 10 68656c6c6f", ERR_CORRUPT}, /* 1 GiB, within the limit */
+        {BATCH_SNAPPY, "8080808004 10 68656c6c6f", ERR_CORRUPT}, /* falsely declares 1 GiB */
         {BATCH_SNAPPY, "82534e4150505900 00000001 00000001 7fffffff 00", ERR_CORRUPT},
         {BATCH_SNAPPY, "82534e4150505900 00000001 00000001 000000", ERR_CORRUPT},
         {BATCH_SNAPPY, "", ERR_CORRUPT},

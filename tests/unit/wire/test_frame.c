@@ -86,7 +86,7 @@ static void test_buffer_grows_with_input(void **state)
     (void)state;
     struct framer f;
     framer_init(&f, MAX_FRAME);
-    struct bytes head = hex_bytes("06400000"); /* 100 MiB */
+    struct bytes head = hex_bytes("06400000"); /* a length prefix that declares 100 MiB */
     size_t used;
     struct buf *frame;
     assert_int_equal(framer_push(&f, head.data, head.size, &used, &frame, NULL), ERR_NONE);
@@ -127,7 +127,7 @@ static void test_reads_in_place(void **state)
         assert_true(space > 0);
         assert_true(at >= f.frame->data && at + space <= f.frame->data + f.frame->capacity);
         size_t step = 1 + (size_t)rng_below(&rng, space);
-        assert_true(got + step <= SIZE); /* the space never extends past the frame */
+        assert_true(got + step <= SIZE); /* the framer must not ask for bytes past the frame */
         memcpy(at, body + got, step);
         got += step;
         assert_int_equal(framer_advance(&f, step, &frame, NULL), ERR_NONE);

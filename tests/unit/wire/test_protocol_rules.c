@@ -146,7 +146,8 @@ static void test_unencodable_messages(void **state)
     wire_out_free(&out);
 }
 
-/* For records that are sent from a file, the encoder writes the length and records the position. */
+/* For records that are sent with sendfile, the encoder must write only their length, and note the
+ * position (a splice) at which the file data is to be inserted. */
 static void test_splices(void **state)
 {
     (void)state;
@@ -169,7 +170,8 @@ static void test_splices(void **state)
     size_t at = out.splices[0].at;
     hex_assert(out.bytes.data + at - 2, out.bytes.size - at + 2, "e907 00 00 00");
     size_t size = out.bytes.size;
-    /* If encoding fails after a splice, the splice is rolled back too. */
+    /* A failed encoding (here, a null host) must leave the output unchanged, including its list of
+     * file ranges to insert. */
     response.node_endpoints.items = &(struct fetch_response_node_endpoint){.host = WIRE_STR_NULL};
     response.node_endpoints.count = 1;
     assert_int_equal(wire_encode(&wire_fetch_response, 16, &response, &out), ERR_UNSUPPORTED);
@@ -202,7 +204,8 @@ static void test_tags(void **state)
     assert_int_equal(change.isr.count, -1);
     assert_int_equal(decode_hex(m, 0, CHANGE "01 01 05 0000000200", &change), ERR_CORRUPT);
     assert_int_equal(decode_hex(m, 0, CHANGE "01 01 03 000000", &change), ERR_TRUNCATED);
-    /* Tag 7 was added in version 2. Earlier versions skip it as unknown. */
+    /* PartitionChangeRecord gained tag 7 (LastKnownElr) in version 2. Version 0 must skip it as an
+     * unknown tag. */
     assert_int_equal(decode_hex(m, 0, CHANGE "01 07 05 02 00000003", &change), ERR_NONE);
     assert_int_equal(change.last_known_elr.count, -1);
     assert_int_equal(decode_hex(m, 2, CHANGE "01 07 05 02 00000003", &change), ERR_NONE);
@@ -274,8 +277,9 @@ static void test_compact_strings_have_a_limit(void **state)
     bytes_free(&bytes);
 }
 
-/* The group count and the first group's topic count each fit the input size. Together they would
- * allocate 35 bytes per input byte, which exceeds the limit. */
+/* Checks the decoder's allocation limit with an OffsetFetch request that has two false array
+ * counts, of groups and of topics. Each is plausible for the input size, but together they would
+ * allocate 35 bytes per input byte, and the limit is 32. */
 static void test_nested_claims_are_bounded(void **state)
 {
     (void)state;
