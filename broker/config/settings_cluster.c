@@ -5,139 +5,191 @@
 
 const struct setting_def table_cluster[] = {
     NUMBER("alter.log.dirs.replication.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-           "Number of samples in the quota window for moves between log directories."),
+           "The number of sample windows that are kept to measure the rate for the throttle on "
+           "replica moves between log directories."),
     NUMBER("alter.log.dirs.replication.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s",
-           IGNORED, 0, "Duration of one quota sample for moves between log directories."),
+           IGNORED, 0,
+           "The length of each sample window that is used to measure the rate for the throttle on "
+           "replica moves between log directories."),
     TEXT("auto.leader.rebalance.enable", BOOL, "true", IMPLEMENTED, 0,
-         "Whether the controller periodically moves leadership back to preferred replicas."),
+         "Controls whether the controller periodically moves leadership back to preferred "
+         "replicas."),
     NUMBER("broker.heartbeat.interval.ms", INT, "2000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
-           "Interval between a broker's heartbeats to the active controller."),
+           "The interval between a broker's heartbeats to the active controller."),
     NUMBER("broker.id", INT, "-1", 0, 0, "", IMPLEMENTED, 0,
-           "Older name of node.id. If both are set, they must be equal. -1 means unset."),
+           "A deprecated name for node.id. If both settings are set, they must be equal. A value "
+           "of -1 means that broker.id is not set."),
     TEXT("broker.rack", STRING, NULL, IMPLEMENTED, 0,
-         "Rack or availability zone of the broker. Replicas are spread across racks."),
+         "The rack or availability zone of the broker. Replicas are spread across racks."),
     NUMBER("broker.session.timeout.ms", INT, "9000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
-           "The active controller fences a broker after this time without a heartbeat."),
+           "Specifies how long the active controller waits for a heartbeat from a broker before it "
+           "fences that broker."),
     TEXT("cluster.id", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
-         "Cluster id for formatting an empty data directory. If unset, it is obtained from the "
-         "voters, or random on a single node."),
+         "The cluster id that is written when an empty log directory is formatted. If this is not "
+         "set, the node gets the id from the quorum voters, or generates a random id in a "
+         "single-node cluster."),
     TEXT("controlled.shutdown.enable", BOOL, "true", IMPLEMENTED, 0,
-         "Whether a broker has its partition leaderships moved to other brokers before it stops."),
+         "Controls whether a broker has its partition leaderships moved to other brokers before it "
+         "stops."),
     TEXT("controller.listener.names", LIST, NULL, IMPLEMENTED, 0,
-         "Listeners that carry the metadata quorum. Defaults to the listener called CONTROLLER if "
-         "there is one."),
+         "The names of the listeners that the KRaft controllers use. The default is the listener "
+         "named CONTROLLER, if there is one."),
     NUMBER("controller.performance.always.log.threshold.ms", LONG, "2000", 0, INT64_MAX, "ms",
-           IGNORED, HIDDEN, "A controller event slower than this is always logged."),
+           IGNORED, HIDDEN,
+           "The controller logs every event that takes longer than this to process."),
     NUMBER("controller.performance.sample.period.ms", LONG, "60000", 100, INT64_MAX, "ms", IGNORED,
-           HIDDEN, "Length of a sample of controller event times."),
+           HIDDEN,
+           "The length of the period over which the controller collects statistics on event "
+           "processing times."),
     NUMBER("controller.quorum.append.linger.ms", INT, "25", 0, INT32_MAX, "ms", IGNORED, 0,
-           "How long the quorum's leader accumulates metadata records before it writes them."),
+           "Specifies how long the quorum's leader accumulates metadata records before it writes "
+           "them."),
     TEXT("controller.quorum.auto.join.enable", BOOL, "false", IMPLEMENTED, 0,
-         "Whether a new controller joins the voters automatically (KIP-853)."),
+         "Controls whether a new controller automatically adds itself to the voters of the "
+         "metadata quorum (KIP-853)."),
     TEXT("controller.quorum.bootstrap.servers", LIST, "", IMPLEMENTED, 0,
-         "Controllers to contact to discover the quorum, as HOST:PORT (KIP-853)."),
+         "A list of controller addresses, as HOST:PORT, that this node contacts to discover the "
+         "metadata quorum (KIP-853)."),
     NUMBER("controller.quorum.election.backoff.max.ms", INT, "1000", 0, INT32_MAX, "ms",
-           IMPLEMENTED, 0, "Maximum random wait after a lost election."),
+           IMPLEMENTED, 0,
+           "The upper limit of the random time that a controller waits after a failed quorum "
+           "election before it starts another."),
     NUMBER("controller.quorum.election.timeout.ms", INT, "1000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
-           "A candidate starts a new election after this time without a majority."),
+           "Specifies how long a candidate for quorum leader waits for a majority of the votes "
+           "before it starts a new election."),
     NUMBER("controller.quorum.fetch.max.bytes", INT, "1048576", 1, INT32_MAX, "bytes", IMPLEMENTED,
-           0, "Maximum bytes of metadata records in one fetch."),
+           0,
+           "The maximum number of bytes of metadata records that a node requests from the quorum "
+           "leader in one Fetch request."),
     NUMBER("controller.quorum.fetch.snapshot.max.bytes", INT, "1048576", 1, INT32_MAX, "bytes",
-           IMPLEMENTED, 0, "Maximum bytes of a metadata snapshot in one fetch."),
-    NUMBER(
-        "controller.quorum.fetch.timeout.ms", INT, "2000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
-        "A voter starts an election after this time without a successful fetch from the leader."),
+           IMPLEMENTED, 0,
+           "The maximum number of bytes of a metadata snapshot that a node requests in one "
+           "FetchSnapshot request."),
+    NUMBER("controller.quorum.fetch.timeout.ms", INT, "2000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
+           "Specifies how long a voter may go without a successful fetch from the quorum leader "
+           "before it starts an election."),
     NUMBER("controller.quorum.request.timeout.ms", INT, "2000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
-           "Maximum wait for another voter's response."),
+           "Specifies how long a node waits for the response to a request that it sent to a quorum "
+           "voter."),
     NUMBER("controller.quorum.retry.backoff.ms", INT, "20", 0, INT32_MAX, "ms", IMPLEMENTED, 0,
-           "Delay before a failed request to another voter is retried."),
+           "Specifies how long a node waits before it retries a failed request to a quorum voter."),
     TEXT("controller.quorum.voters", LIST, "", IMPLEMENTED, 0,
-         "The voters of the metadata quorum, ID@HOST:PORT. If unset, a controller is the only "
-         "voter."),
+         "The voters of the metadata quorum, as a list of ID@HOST:PORT. If neither this nor "
+         "controller.quorum.bootstrap.servers is set, a controller forms a quorum on its own."),
     NUMBER("controller.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-           "Number of samples in the quota window for topic changes."),
+           "The number of sample windows that are kept to measure the rate for controller mutation "
+           "quotas, which limit the creation and deletion of partitions."),
     NUMBER("controller.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IGNORED, 0,
-           "Duration of one quota sample for topic changes."),
+           "The length of each sample window that is used to measure the rate for controller "
+           "mutation quotas, which limit the creation and deletion of partitions."),
     NUMBER("controller.socket.timeout.ms", INT, "30000", 0, 0, "ms", IGNORED, 0,
-           "Maximum wait on a connection between controller and broker."),
+           "The socket timeout for connections from the controller to brokers."),
     TEXT("early.start.listeners", LIST, NULL, IGNORED, 0,
-         "Listeners that open before the authorizer has loaded."),
+         "The listeners that accept connections before the authorizer has finished loading its "
+         "ACLs."),
     NUMBER("follower.replication.throttled.rate", LONG, "9223372036854775807", 0, INT64_MAX,
            "bytes/s", IMPLEMENTED, CLUSTER | UNLISTED,
-           "Maximum rate at which this broker fetches for throttled follower replicas."),
+           "The maximum rate at which this broker fetches data for the replicas that are listed in "
+           "follower.replication.throttled.replicas."),
     NUMBER("initial.broker.registration.timeout.ms", INT, "60000", 0, 0, "ms", IGNORED, 0,
-           "How long a starting Kafka broker tries to register. Barnabas keeps trying."),
+           "Specifies how long an Apache Kafka broker tries to register with the controller at "
+           "startup before it exits. Barnabas retries indefinitely."),
     NUMBER("internal.metadata.delete.delay.millis", LONG, "60000", 0, 0, "ms", IGNORED, HIDDEN,
-           "Delay before deleted segments of the metadata log are unlinked."),
+           "Specifies how long the files of a deleted metadata log segment are kept before they "
+           "are removed from disk."),
     NUMBER("internal.metadata.log.segment.bytes", INT, NULL, 0, 0, "bytes", IMPLEMENTED, HIDDEN,
-           "Segment size of the metadata log without its lower bound, for tests."),
+           "Overrides metadata.log.segment.bytes and permits values below its minimum. This "
+           "setting is intended for tests."),
     NUMBER("internal.metadata.max.batch.size.in.bytes", INT, "8388608", 0, 0, "bytes", IGNORED,
-           HIDDEN, "Maximum size of a batch of metadata records."),
+           HIDDEN, "The maximum size of a batch of metadata records."),
     NUMBER("leader.imbalance.check.interval.seconds", LONG, "300", 1, INT64_MAX, "s", IMPLEMENTED,
            0,
-           "How often the controller checks for partitions that are not led by their preferred "
-           "replica."),
+           "Specifies how often the controller checks for partitions that are not led by their "
+           "preferred replica."),
     NUMBER("leader.replication.throttled.rate", LONG, "9223372036854775807", 0, INT64_MAX,
            "bytes/s", IMPLEMENTED, CLUSTER | UNLISTED,
-           "Maximum rate at which this broker sends from throttled leader replicas."),
+           "The maximum rate at which this broker sends data to followers from the replicas that "
+           "are listed in leader.replication.throttled.replicas."),
     TEXT("metadata.log.dir", STRING, NULL, IMPLEMENTED, 0,
-         "The entry of log.dirs that holds the metadata log. Defaults to the first."),
+         "The directory that holds the metadata log. It must be one of the directories in "
+         "log.dirs, and defaults to the first of them."),
     NUMBER("metadata.log.max.record.bytes.between.snapshots", LONG, "20971520", 1, INT64_MAX, "",
-           IMPLEMENTED, 0, "Bytes of metadata records after which a snapshot is written."),
+           IMPLEMENTED, 0,
+           "The number of bytes that may be appended to the metadata log before the node writes a "
+           "new metadata snapshot."),
     NUMBER("metadata.log.max.snapshot.interval.ms", LONG, "3600000", 0, INT64_MAX, "ms",
-           IMPLEMENTED, 0, "Maximum time between two metadata snapshots; 0 means no limit."),
+           IMPLEMENTED, 0,
+           "The maximum time between two metadata snapshots. A value of 0 means no limit."),
     NUMBER("metadata.log.segment.bytes", INT, "1073741824", 8388608, INT32_MAX, "bytes",
-           IMPLEMENTED, 0, "Size at which the metadata log rolls to a new segment."),
+           IMPLEMENTED, 0,
+           "The maximum size of a segment file before the metadata log rolls to a new segment."),
     NUMBER("metadata.log.segment.ms", LONG, "604800000", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "Age at which the metadata log rolls to a new segment."),
+           "The maximum age of the active segment before the metadata log rolls to a new segment."),
     NUMBER("metadata.max.idle.interval.ms", INT, "500", 0, INT32_MAX, "ms", IGNORED, 0,
-           "How often the active controller writes a no-op record when idle; 0 means never."),
+           "Specifies how often the active controller appends a no-op record to an idle metadata "
+           "log. A value of 0 disables these records."),
     NUMBER("metadata.max.retention.bytes", LONG, "104857600", 0, 0, "bytes", IMPLEMENTED, 0,
-           "Total size of metadata segments and snapshots above which the oldest are deleted."),
+           "The total size of metadata segments and snapshots above which the oldest are deleted."),
     NUMBER("metadata.max.retention.ms", LONG, "604800000", 0, 0, "ms", IMPLEMENTED, 0,
-           "Age at which metadata segments and snapshots are deleted."),
+           "The age at which metadata segments and snapshots are deleted."),
     NUMBER("node.id", INT, "1", 0, INT32_MAX, "", IMPLEMENTED, 0,
-           "Id of this node, unique within the cluster."),
+           "The id of this node, which must be unique among all brokers and controllers of the "
+           "cluster."),
     NUMBER("num.replica.fetchers", INT, "1", 1, INT32_MAX, "", IGNORED, CLUSTER,
-           "Replica fetcher threads per source broker."),
+           "The number of fetcher threads that this broker uses to replicate from each leader "
+           "broker."),
     CHOICE("process.roles", LIST, "broker,controller", "broker|controller", IMPLEMENTED, 0,
-           "Roles of this node: broker, controller or both."),
+           "The roles of this node: broker, controller or both."),
     NUMBER("replica.alter.log.dirs.io.max.bytes.per.second", LONG, "9223372036854775807", 0,
            INT64_MAX, "bytes/s", IGNORED, CLUSTER | UNLISTED,
-           "Throttle for moving replicas between log directories. Barnabas does not perform such "
-           "moves."),
+           "The maximum rate at which replicas are moved between the log directories of one "
+           "broker. Barnabas does not perform such moves."),
     NUMBER("replica.fetch.backoff.ms", INT, "1000", 0, INT32_MAX, "ms", IMPLEMENTED, 0,
-           "Maximum delay before a follower fetches again after an error."),
-    NUMBER("replica.fetch.max.bytes", INT, "1048576", 0, INT32_MAX, "bytes", IMPLEMENTED, 0,
-           "Maximum bytes per partition that a follower requests in one Fetch."),
+           "The maximum delay before a follower fetches again after an error."),
+    NUMBER(
+        "replica.fetch.max.bytes", INT, "1048576", 0, INT32_MAX, "bytes", IMPLEMENTED, 0,
+        "The maximum number of bytes per partition that a follower requests in one Fetch request."),
     NUMBER("replica.fetch.min.bytes", INT, "1", 0, 0, "bytes", IMPLEMENTED, 0,
-           "Bytes that a leader accumulates before it responds to a follower's Fetch."),
+           "The minimum number of bytes that a leader waits for before it responds to a follower's "
+           "Fetch request."),
     NUMBER("replica.fetch.response.max.bytes", INT, "10485760", 0, INT32_MAX, "bytes", IMPLEMENTED,
-           0, "Maximum total bytes that a follower requests in one Fetch."),
-    NUMBER("replica.fetch.wait.max.ms", INT, "500", 0, 0, "ms", IMPLEMENTED, 0,
-           "Maximum time that a leader delays a follower's Fetch while waiting for data."),
+           0,
+           "The maximum number of bytes, across all partitions, that a follower requests in one "
+           "Fetch request."),
+    NUMBER(
+        "replica.fetch.wait.max.ms", INT, "500", 0, 0, "ms", IMPLEMENTED, 0,
+        "The maximum time that a leader delays a follower's Fetch request while waiting for data."),
     NUMBER("replica.high.watermark.checkpoint.interval.ms", LONG, "5000", 1, INT64_MAX, "ms",
-           IMPLEMENTED, 0, "How often high watermarks are written to disk."),
+           IMPLEMENTED, 0,
+           "Specifies how often the broker writes the high watermark of each partition to a "
+           "checkpoint file."),
     NUMBER("replica.lag.time.max.ms", LONG, "30000", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "A follower that has not caught up within this time is removed from the ISR."),
+           "Specifies how long a follower may fail to catch up with the leader's log end offset "
+           "before it is removed from the ISR."),
     CHOICE("replica.selector.class", STRING, NULL,
            "org.apache.kafka.common.replica.LeaderSelector|org.apache.kafka.common.replica."
            "RackAwareReplicaSelector",
            IMPLEMENTED, 0,
-           "Which replica consumers fetch from: the leader, or a replica in the consumer's rack."),
+           "The policy that selects the replica from which a consumer fetches: either always the "
+           "leader, or a replica in the consumer's rack (KIP-392)."),
     NUMBER("replica.socket.receive.buffer.bytes", INT, "65536", 0, 0, "bytes", IGNORED, 0,
-           "Receive buffer of a follower's sockets."),
+           "The size of the socket receive buffer for the connections over which followers fetch "
+           "from leaders."),
     NUMBER("replica.socket.timeout.ms", INT, "30000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
-           "Timeout of a follower's requests to the leader."),
-    NUMBER("replication.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-           "Number of samples in the quota window for replication."),
+           "Specifies how long a follower waits for the partition leader to respond to a request."),
+    NUMBER(
+        "replication.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
+        "The number of sample windows that are kept to measure the rate for replication quotas."),
     NUMBER("replication.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IGNORED, 0,
-           "Duration of one quota sample for replication."),
-    NUMBER("server.max.startup.time.ms", LONG, "9223372036854775807", 0, INT64_MAX, "ms", IGNORED,
-           HIDDEN, "Time after which Kafka aborts its startup."),
+           "The length of each sample window that is used to measure the rate for replication "
+           "quotas."),
+    NUMBER(
+        "server.max.startup.time.ms", LONG, "9223372036854775807", 0, INT64_MAX, "ms", IGNORED,
+        HIDDEN,
+        "Specifies how long an Apache Kafka node may take to start before it aborts the startup."),
     TEXT("unstable.api.versions.enable", BOOL, "false", IGNORED, HIDDEN,
-         "Whether versions of APIs that are not final are offered."),
+         "Controls whether the broker advertises API versions that are still in development."),
     TEXT("unstable.feature.versions.enable", BOOL, "false", IGNORED, HIDDEN,
-         "Whether versions of features that are not final are offered."),
+         "Controls whether the broker allows feature versions that are still in development."),
     END_OF_TABLE,
 };

@@ -5,121 +5,166 @@
 
 const struct setting_def table_log[] = {
     TEXT("auto.create.topics.enable", BOOL, "true", IMPLEMENTED, 0,
-         "Whether a Metadata request for a missing topic creates the topic."),
+         "Controls whether the broker automatically creates a topic when a client requests "
+         "metadata for a topic that does not exist."),
     CHOICE("compression.gzip.level", INT, "-1", "-1|1|2|3|4|5|6|7|8|9", IMPLEMENTED, CLUSTER,
-           "Compression level when compression.type is gzip; -1 is zlib's default."),
+           "The compression level that the broker uses when compression.type is gzip. A value of "
+           "-1 selects zlib's default level."),
     NUMBER("compression.lz4.level", INT, "9", 1, 17, "", IMPLEMENTED, CLUSTER,
-           "Compression level when compression.type is lz4."),
+           "The compression level that the broker uses when compression.type is lz4."),
     CHOICE("compression.type", STRING, "producer", "uncompressed|zstd|lz4|snappy|gzip|producer",
            IMPLEMENTED, CLUSTER,
-           "Codec of stored batches; 'producer' keeps the codec that the producer used."),
+           "The compression codec with which the broker stores record batches. The value "
+           "'producer' keeps the codec that the producer used."),
     NUMBER("compression.zstd.level", INT, "3", -131072, 22, "", IMPLEMENTED, CLUSTER,
-           "Compression level when compression.type is zstd."),
+           "The compression level that the broker uses when compression.type is zstd."),
     TEXT("cordoned.log.dirs", LIST, "",
          UNSUPPORTED("new partitions may be placed in any log directory"), PER_BROKER,
-         "Log directories that take no new partitions."),
+         "The log directories in which the broker must not place any new partitions."),
     TEXT("create.topic.policy.class.name", CLASS, NULL, UNSUPPORTED(NO_PLUGINS), 0,
-         "Java class that approves or rejects new topics."),
+         "The Java class that checks CreateTopics requests against a custom policy."),
     NUMBER("default.replication.factor", INT, "1", 1, INT16_MAX, "", IMPLEMENTED, 0,
-           "Replication factor of a topic that is created without one."),
-    TEXT("delete.topic.enable", BOOL, "true", IMPLEMENTED, 0, "Whether topics may be deleted."),
+           "The replication factor of a new topic if the request to create the topic does not "
+           "specify one."),
+    TEXT("delete.topic.enable", BOOL, "true", IMPLEMENTED, 0,
+         "Controls whether clients may delete topics with the DeleteTopics API."),
     NUMBER("log.cleaner.backoff.ms", LONG, "15000", 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "How long the log cleaner sleeps when no log needs compaction."),
+           "Specifies how long the log cleaner sleeps when no log needs compaction."),
     NUMBER("log.cleaner.dedupe.buffer.size", LONG, "134217728", 1048576, INT64_MAX, "bytes",
-           IMPLEMENTED, CLUSTER, "Memory for the log cleaner's offset map."),
+           IMPLEMENTED, CLUSTER,
+           "The amount of memory for the offset map, which the log cleaner uses to find the latest "
+           "record for each key."),
     NUMBER("log.cleaner.delete.retention.ms", LONG, "86400000", 0, INT64_MAX, "ms", IMPLEMENTED,
-           CLUSTER, "How long a compacted topic keeps tombstones."),
-    TEXT("log.cleaner.enable", BOOL, "true", IMPLEMENTED, 0, "Whether the log cleaner runs."),
+           CLUSTER,
+           "Specifies how long a compacted topic keeps tombstones (records with a null value) "
+           "before the log cleaner removes them."),
+    TEXT("log.cleaner.enable", BOOL, "true", IMPLEMENTED, 0,
+         "Controls whether the broker runs the log cleaner, which compacts the topics that have "
+         "cleanup.policy=compact."),
     REAL("log.cleaner.io.buffer.load.factor", "0.9", 0, 0, "", IGNORED, CLUSTER,
-         "How full the log cleaner's offset map may get."),
+         "The maximum load factor of the log cleaner's offset map, as a fraction between 0 and 1."),
     NUMBER("log.cleaner.io.buffer.size", INT, "524288", 0, INT32_MAX, "bytes", IGNORED, CLUSTER,
-           "Memory for the log cleaner's reads and writes."),
+           "The amount of memory that the log cleaner uses for its read and write buffers."),
     REAL("log.cleaner.io.max.bytes.per.second", "1.7976931348623157E308", 0, 0, "bytes per second",
-         IMPLEMENTED, CLUSTER, "Maximum bytes per second the log cleaner reads and writes."),
+         IMPLEMENTED, CLUSTER,
+         "The maximum combined rate, in bytes per second, at which the log cleaner reads and "
+         "writes."),
     NUMBER("log.cleaner.max.compaction.lag.ms", LONG, "9223372036854775807", 1, INT64_MAX, "ms",
-           IMPLEMENTED, CLUSTER, "A record older than this makes its log due for compaction."),
+           IMPLEMENTED, CLUSTER,
+           "The maximum time that a record may remain uncompacted before its log becomes eligible "
+           "for compaction."),
     REAL("log.cleaner.min.cleanable.ratio", "0.5", 0, 1, "", IMPLEMENTED, CLUSTER,
-         "Fraction of a log that must be uncompacted before it is compacted."),
+         "The minimum fraction of a log that must be dirty (not yet compacted) before the log "
+         "cleaner compacts that log."),
     NUMBER("log.cleaner.min.compaction.lag.ms", LONG, "0", 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "A record younger than this is not compacted away."),
+           "The minimum age that a record must reach before log compaction may remove it."),
     NUMBER("log.cleaner.threads", INT, "1", 1, INT32_MAX, "", IGNORED, CLUSTER,
-           "Threads of the log cleaner."),
+           "The number of threads that the log cleaner uses."),
     CHOICE("log.cleanup.policy", LIST, "delete", "compact|delete", IMPLEMENTED, CLUSTER,
-           "How old records are removed: delete (by age and size), compact (by key), or both."),
+           "The policy for removing old records: 'delete' discards segments by age or size, and "
+           "'compact' keeps the latest record for each key. Both may be listed."),
     TEXT("log.dir", LIST, "./barnabas-data", IMPLEMENTED, 0,
-         "Data directory, used when log.dirs is unset."),
+         "The directory in which the broker stores partition logs if log.dirs is not set."),
     NUMBER("log.dir.failure.timeout.ms", LONG, "30000", 1, INT64_MAX, "ms", IGNORED, 0,
-           "Kafka stops if it cannot report a failed log directory to the controller within this "
-           "time. Barnabas keeps trying."),
-    TEXT("log.dirs", LIST, NULL, IMPLEMENTED, 0, "Data directories."),
+           "Specifies how long an Apache Kafka broker tries to report a failed log directory to "
+           "the controller before it shuts down. Barnabas retries indefinitely."),
+    TEXT("log.dirs", LIST, NULL, IMPLEMENTED, 0,
+         "A comma-separated list of the directories in which the broker stores partition logs."),
     NUMBER("log.flush.interval.messages", LONG, "1", 1, INT64_MAX, "", IMPLEMENTED, CLUSTER,
-           "Number of records after which a log is synced to disk. With 1, writes are synced "
-           "before they are acknowledged. Apache Kafka's default is 9223372036854775807."),
+           "The number of records that may be appended to a partition before its log is flushed to "
+           "disk with fsync. With a value of 1, every write is flushed before it is acknowledged. "
+           "Apache Kafka's default is 9223372036854775807."),
     NUMBER("log.flush.interval.ms", LONG, NULL, 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "Maximum time before a record is synced to disk. If unset, "
-           "log.flush.scheduler.interval.ms applies."),
+           "The maximum time that an appended record may wait before it is flushed to disk. If "
+           "this is not set, log.flush.scheduler.interval.ms is used."),
     NUMBER("log.flush.offset.checkpoint.interval.ms", INT, "60000", 0, INT32_MAX, "ms", IMPLEMENTED,
-           0, "How often recovery points are written."),
+           0,
+           "Specifies how often the broker checkpoints the recovery point of each log, which is "
+           "the offset up to which the log has been flushed."),
     NUMBER("log.flush.scheduler.interval.ms", LONG, "9223372036854775807", 0, INT64_MAX, "ms",
-           IMPLEMENTED, 0, "Value of log.flush.interval.ms when that is unset."),
+           IMPLEMENTED, 0,
+           "The interval at which logs are flushed to disk if log.flush.interval.ms is not set."),
     NUMBER("log.flush.start.offset.checkpoint.interval.ms", INT, "60000", 0, INT32_MAX, "ms",
-           IMPLEMENTED, 0, "How often log start offsets are written."),
+           IMPLEMENTED, 0,
+           "Specifies how often the broker writes the log start offset of each partition to a "
+           "checkpoint file."),
     NUMBER("log.index.interval.bytes", INT, "4096", 0, INT32_MAX, "bytes", IMPLEMENTED, CLUSTER,
-           "Bytes of records between two entries of the offset index."),
+           "The number of bytes that are appended to a log segment before the next entry is added "
+           "to its offset index."),
     NUMBER("log.index.size.max.bytes", INT, "10485760", 4, INT32_MAX, "bytes", IMPLEMENTED, CLUSTER,
-           "Maximum size of one index file; a full index starts a new segment."),
+           "The maximum size of a segment's index file. The log rolls to a new segment when an "
+           "index is full."),
     NUMBER("log.initial.task.delay.ms", LONG, "30000", 0, INT64_MAX, "ms", IGNORED, HIDDEN,
-           "Delay after the start before the log's periodic work begins."),
+           "Specifies how long the broker waits after startup before it begins periodic log tasks "
+           "such as retention and flushing."),
     NUMBER("log.message.timestamp.after.max.ms", LONG, "3600000", 0, INT64_MAX, "ms", IMPLEMENTED,
-           CLUSTER, "Records with a timestamp further in the future than this are rejected."),
+           CLUSTER,
+           "Specifies how far a record's timestamp may be ahead of the broker's clock. The broker "
+           "rejects records that exceed this limit."),
     NUMBER("log.message.timestamp.before.max.ms", LONG, "9223372036854775807", 0, INT64_MAX, "ms",
            IMPLEMENTED, CLUSTER,
-           "Records with a timestamp further in the past than this are rejected."),
-    CHOICE("log.message.timestamp.type", STRING, "CreateTime", "CreateTime|LogAppendTime",
-           IMPLEMENTED, CLUSTER,
-           "Whether records keep the producer's timestamp or get the broker's append time."),
-    TEXT("log.preallocate", BOOL, "false", IGNORED, CLUSTER,
-         "Whether a new segment's file is given its full size at once."),
+           "Specifies how far a record's timestamp may be behind the broker's clock. The broker "
+           "rejects records that exceed this limit."),
+    CHOICE(
+        "log.message.timestamp.type", STRING, "CreateTime", "CreateTime|LogAppendTime", IMPLEMENTED,
+        CLUSTER,
+        "Controls whether records keep the producer's timestamp or get the broker's append time."),
+    TEXT(
+        "log.preallocate", BOOL, "false", IGNORED, CLUSTER,
+        "Controls whether the broker preallocates the file of a new log segment at its full size."),
     NUMBER("log.retention.bytes", LONG, "-1", 0, 0, "bytes", IMPLEMENTED, CLUSTER,
-           "Partition size above which the oldest segments are deleted; -1 means no limit."),
+           "The maximum size of a partition's log before its oldest segments are deleted. A value "
+           "of -1 means no limit."),
     NUMBER("log.retention.check.interval.ms", LONG, "300000", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "How often retention is applied."),
+           "Specifies how often the broker checks for log segments that have exceeded their "
+           "retention time or size."),
     NUMBER("log.retention.hours", INT, "168", 0, 0, "hours", IMPLEMENTED, 0,
-           "Age at which records are deleted when neither log.retention.ms nor "
-           "log.retention.minutes is set."),
+           "The number of hours that log segments are retained. This applies only if neither "
+           "log.retention.ms nor log.retention.minutes is set."),
     NUMBER("log.retention.minutes", INT, NULL, 0, 0, "minutes", IMPLEMENTED, 0,
-           "Age at which records are deleted when log.retention.ms is unset."),
+           "The number of minutes that log segments are retained. This applies only if "
+           "log.retention.ms is not set."),
     NUMBER("log.retention.ms", LONG, NULL, 0, 0, "ms", IMPLEMENTED, CLUSTER,
-           "Age at which records are deleted; -1 means no limit."),
+           "Specifies how long log segments are retained before they are deleted. A value of -1 "
+           "means no time limit."),
     NUMBER("log.roll.hours", INT, "168", 1, INT32_MAX, "hours", IMPLEMENTED, 0,
-           "Age at which a log rolls to a new segment when log.roll.ms is unset."),
+           "The maximum age of the active segment, in hours, before the log rolls to a new "
+           "segment. This applies only if log.roll.ms is not set."),
     NUMBER("log.roll.jitter.hours", INT, "0", 0, INT32_MAX, "hours", IMPLEMENTED, 0,
-           "Maximum random time subtracted from the roll age when log.roll.jitter.ms is unset."),
-    NUMBER(
-        "log.roll.jitter.ms", LONG, NULL, 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-        "Maximum random time subtracted from the roll age, so that logs do not all roll at once."),
+           "The maximum random jitter, in hours, that is subtracted from the segment roll time. "
+           "This applies only if log.roll.jitter.ms is not set."),
+    NUMBER("log.roll.jitter.ms", LONG, NULL, 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
+           "The maximum random jitter that is subtracted from the segment roll time, so that "
+           "partitions do not all roll their segments at once."),
     NUMBER("log.roll.ms", LONG, NULL, 1, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "Age at which a log rolls to a new segment."),
+           "The maximum age of the active segment before the log rolls to a new segment."),
     NUMBER("log.segment.bytes", INT, "1073741824", 1048576, INT32_MAX, "bytes", IMPLEMENTED,
-           CLUSTER, "Size at which a log rolls to a new segment."),
+           CLUSTER, "The maximum size of a segment file before the log rolls to a new segment."),
     NUMBER("log.segment.delete.delay.ms", LONG, "60000", 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "Delay before a deleted segment's files are unlinked."),
+           "Specifies how long the files of a deleted log segment are kept before they are removed "
+           "from disk."),
     NUMBER("max.decompressed.message.bytes", INT, "2147483639", 1, 2147483639, "bytes", IMPLEMENTED,
-           CLUSTER, "Maximum size of one record of a compressed batch after decompression."),
+           CLUSTER,
+           "The maximum size that a single record in a compressed batch may have after it is "
+           "decompressed."),
     NUMBER("message.max.bytes", INT, "1048588", 0, INT32_MAX, "bytes", IMPLEMENTED, CLUSTER,
-           "Maximum size of a batch a producer may send."),
+           "The maximum size of a record batch that the broker accepts from a producer."),
     NUMBER("min.insync.replicas", INT, "1", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
-           "Minimum ISR size at which a write with acks=all is accepted."),
+           "The minimum number of in-sync replicas that a partition must have to accept a write "
+           "with acks=all."),
     NUMBER("num.partitions", INT, "1", 1, INT32_MAX, "", IMPLEMENTED, 0,
-           "Partition count of a topic that is created without one."),
+           "The number of partitions of a new topic if the request to create the topic does not "
+           "specify it."),
     NUMBER("num.recovery.threads.per.data.dir", INT, "2", 1, INT32_MAX, "", IGNORED, CLUSTER,
-           "Threads per data directory that recover logs at the start."),
+           "The number of threads per log directory that recover logs at startup."),
     NUMBER("num.replica.alter.log.dirs.threads", INT, NULL, 0, 0, "", IGNORED, 0,
-           "Threads that move replicas between data directories."),
+           "The number of threads that move replicas between log directories."),
     TEXT("unclean.leader.election.enable", BOOL, "false", IMPLEMENTED, CLUSTER,
-         "Whether an out-of-sync replica may become leader as a last resort. This can lose "
-         "records."),
+         "Controls whether an out-of-sync replica may become leader as a last resort. This can "
+         "lose records."),
     NUMBER("unclean.leader.election.interval.ms", LONG, "300000", 1, INT64_MAX, "ms", IGNORED,
-           HIDDEN, "Interval between checks for partitions that need an unclean election."),
+           HIDDEN,
+           "Specifies how often the controller checks for leaderless partitions that need an "
+           "unclean leader election."),
     END_OF_TABLE,
 };

@@ -5,91 +5,113 @@
 
 const struct setting_def table_server[] = {
     TEXT("advertised.listeners", LIST, NULL, IMPLEMENTED, 0,
-         "Addresses that clients and other nodes connect to, as NAME://HOST:PORT. If unset, "
-         "listeners is used."),
+         "The addresses that this node advertises to clients and other nodes, as a list of "
+         "NAME://HOST:PORT. If this is not set, the value of the listeners setting is used."),
     TEXT("alter.config.policy.class.name", CLASS, NULL, UNSUPPORTED(NO_PLUGINS), 0,
-         "Java class that approves or rejects configuration changes."),
+         "The Java class that approves or rejects configuration changes."),
     NUMBER("background.threads", INT, "10", 1, INT32_MAX, "", IGNORED, CLUSTER,
-           "Threads for background work."),
+           "The number of threads that run the broker's background tasks."),
     TEXT("client.quota.callback.class", CLASS, NULL, UNSUPPORTED(NO_PLUGINS), 0,
-         "Java class that computes client quotas."),
+         "The Java class that computes client quotas."),
     TEXT("config.providers", LIST, "", UNSUPPORTED(NO_PLUGINS), CLUSTER,
-         "Java plug-ins that resolve variables in configuration values."),
+         "The Java plug-ins that resolve variables in configuration values."),
     NUMBER("connections.max.idle.ms", LONG, "600000", 0, 0, "ms", IMPLEMENTED, 0,
-           "Idle time after which a connection is closed; 0 or less disables the timeout."),
+           "Specifies how long a connection may be idle before the broker closes it. A value of 0 "
+           "or less disables the timeout."),
     NUMBER("delete.records.purgatory.purge.interval.requests", INT, "1", 0, 0, "", IGNORED, 0,
-           "Number of completed DeleteRecords requests between purges of the purgatory."),
-    NUMBER("fetch.max.bytes", INT, "57671680", 1024, INT32_MAX, "bytes", IMPLEMENTED, 0,
-           "Maximum size of the records in a Fetch response, regardless of the client's limit."),
+           "The number of requests after which the broker purges completed entries from the "
+           "purgatory of delayed DeleteRecords requests."),
+    NUMBER(
+        "fetch.max.bytes", INT, "57671680", 1024, INT32_MAX, "bytes", IMPLEMENTED, 0,
+        "The maximum size of the records in a Fetch response, regardless of the client's limit."),
     NUMBER("fetch.purgatory.purge.interval.requests", INT, "1000", 0, 0, "", IGNORED, 0,
-           "Number of completed Fetch requests between purges of the purgatory."),
-    TEXT(
-        "inter.broker.listener.name", STRING, NULL, IMPLEMENTED, 0,
-        "Listener for traffic between brokers. If unset, security.inter.broker.protocol names it."),
+           "The number of requests after which the broker purges completed entries from the "
+           "purgatory of delayed Fetch requests."),
+    TEXT("inter.broker.listener.name", STRING, NULL, IMPLEMENTED, 0,
+         "The name of the listener that brokers use to communicate with each other. If this is not "
+         "set, the listener is selected by security.inter.broker.protocol."),
     NUMBER("kafka.metrics.polling.interval.secs", INT, "10", 1, INT32_MAX, "s", IGNORED, 0,
-           "How often Java metrics reporters are asked to report."),
+           "Specifies how often the reporters that are listed in kafka.metrics.reporters poll the "
+           "broker's metrics."),
     TEXT("kafka.metrics.reporters", LIST, "", IGNORED, 0,
-         "Java classes that report Yammer metrics."),
+         "The Java classes that report Yammer metrics."),
     TEXT("listener.security.protocol.map", STRING,
          "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", IMPLEMENTED,
          0,
-         "Security protocol of each listener, as NAME:PROTOCOL. Listeners in use must be "
-         "PLAINTEXT."),
+         "The security protocol of each listener, as a list of NAME:PROTOCOL. Barnabas requires "
+         "PLAINTEXT for every listener that is in use."),
     TEXT("listeners", LIST, "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093", IMPLEMENTED,
-         0, "Addresses to listen on, NAME://HOST:PORT; an empty host is every interface."),
+         0,
+         "The addresses on which this node accepts connections, as a list of NAME://HOST:PORT. An "
+         "empty host binds to all network interfaces."),
     NUMBER("max.connection.creation.rate", INT, "2147483647", 0, INT32_MAX, "",
            UNSUPPORTED(NO_CONNECTION_QUOTAS), CLUSTER | LISTENER,
-           "Maximum number of new connections per second."),
+           "The maximum number of new connections that the broker accepts per second."),
     NUMBER("max.connections", INT, "2147483647", 0, INT32_MAX, "",
            UNSUPPORTED(NO_CONNECTION_QUOTAS), CLUSTER | LISTENER,
-           "Maximum number of connections to the broker."),
+           "The maximum number of connections to the broker."),
     NUMBER(
         "max.connections.per.ip", INT, "2147483647", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
-        "Maximum number of connections from one IP address, including those of other nodes. "
+        "The maximum number of connections from one IP address, including those of other nodes. "
         "Further connections are closed. Broker and controller listeners are counted separately."),
     TEXT("max.connections.per.ip.overrides", STRING, "", UNSUPPORTED(NO_CONNECTION_QUOTAS), CLUSTER,
-         "Exceptions to max.connections.per.ip, HOST:COUNT."),
+         "Connection limits for individual hosts, as a list of HOST:COUNT. They override "
+         "max.connections.per.ip."),
     NUMBER("max.incremental.fetch.session.cache.slots", INT, "1000", 0, INT32_MAX, "", IMPLEMENTED,
-           0, "Maximum number of fetch sessions of the broker."),
+           0,
+           "The maximum number of incremental fetch sessions that the broker keeps in its cache "
+           "(KIP-227)."),
     NUMBER("max.request.partition.size.limit", INT, "2000", 1, INT32_MAX, "", IMPLEMENTED, 0,
-           "Maximum number of partitions listed in the response to one request."),
+           "The maximum number of partitions that the broker returns in one "
+           "DescribeTopicPartitions response."),
     TEXT("metric.reporters", LIST, "org.apache.kafka.common.metrics.JmxReporter", IGNORED, CLUSTER,
-         "Java classes that report metrics."),
+         "The Java classes that publish the broker's metrics to monitoring systems."),
     NUMBER("metrics.num.samples", INT, "2", 1, INT32_MAX, "", IGNORED, 0,
-           "Samples kept to compute a metric."),
-    TEXT("metrics.recording.level", STRING, "INFO", IGNORED, 0, "How detailed metrics are."),
+           "The number of sample windows that the broker keeps to compute each metric."),
+    TEXT("metrics.recording.level", STRING, "INFO", IGNORED, 0,
+         "The level of detail at which the broker records metrics: INFO, DEBUG or TRACE."),
     NUMBER("metrics.sample.window.ms", LONG, "30000", 1, INT64_MAX, "ms", IGNORED, 0,
-           "Length of one sample of a metric."),
+           "The length of each sample window over which the broker computes a metric."),
     NUMBER("num.io.threads", INT, "8", 1, INT32_MAX, "", IGNORED, CLUSTER,
-           "Threads that handle requests."),
+           "The number of request handler threads, which process requests and perform disk I/O."),
     NUMBER("num.network.threads", INT, "3", 1, INT32_MAX, "", IGNORED, CLUSTER | LISTENER,
-           "Threads that serve sockets."),
+           "The number of network threads, which read requests from sockets and write responses to "
+           "them."),
     NUMBER("producer.purgatory.purge.interval.requests", INT, "1000", 0, 0, "", IGNORED, 0,
-           "Number of completed Produce requests between purges of the purgatory."),
+           "The number of requests after which the broker purges completed entries from the "
+           "purgatory of delayed Produce requests."),
     NUMBER("queued.max.request.bytes", LONG, "-1", 0, 0, "bytes",
            UNSUPPORTED("queued requests are limited per connection, not in total"), 0,
-           "Maximum bytes of requests waiting to be handled; -1 means no limit."),
+           "The maximum total size of the requests that are queued for processing. A value of -1 "
+           "means no limit."),
     NUMBER("queued.max.requests", INT, "500", 1, INT32_MAX, "", IGNORED, 0,
-           "Maximum number of requests waiting to be handled before sockets are no longer read."),
+           "The maximum number of requests that may be queued for processing before the broker "
+           "stops reading from its sockets."),
     NUMBER("quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-           "Number of samples in the quota window for clients."),
+           "The number of sample windows that are kept to measure the rate for client quotas."),
     NUMBER("quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IGNORED, 0,
-           "Duration of one quota sample for clients."),
+           "The length of each sample window that is used to measure the rate for client quotas."),
     NUMBER("request.timeout.ms", INT, "30000", 0, 0, "ms", IGNORED, 0,
-           "Maximum wait for another node's response."),
+           "Specifies how long this node waits for the response to a request that it sent to "
+           "another node."),
     NUMBER("socket.connection.setup.timeout.max.ms", LONG, "30000", 0, 0, "ms", IGNORED, 0,
-           "Maximum wait for a connection to another node, after several failures."),
+           "The upper limit of the timeout for connecting to another node. The timeout grows with "
+           "each consecutive failure."),
     NUMBER("socket.connection.setup.timeout.ms", LONG, "10000", 0, 0, "ms", IGNORED, 0,
-           "Initial wait for a connection to another node."),
+           "The initial timeout for establishing a connection to another node."),
     NUMBER("socket.listen.backlog.size", INT, "50", 1, INT32_MAX, "", IGNORED, 0,
-           "Length of the kernel's queue of connections waiting to be accepted."),
+           "The length of the kernel's queue of connections waiting to be accepted."),
     NUMBER("socket.receive.buffer.bytes", INT, "102400", 0, 0, "bytes", IGNORED, 0,
-           "Receive buffer of sockets; -1 means the system default."),
+           "The size of the receive buffer (SO_RCVBUF) of the broker's sockets. A value of -1 "
+           "selects the operating system's default."),
     NUMBER("socket.request.max.bytes", INT, "104857600", 1, INT32_MAX, "bytes", IMPLEMENTED, 0,
-           "Maximum request size. A larger request closes the connection."),
+           "The maximum size of a request. The broker closes the connection of a client that sends "
+           "a larger request."),
     NUMBER("socket.send.buffer.bytes", INT, "102400", 0, 0, "bytes", IGNORED, 0,
-           "Send buffer of sockets; -1 means the system default."),
+           "The size of the send buffer (SO_SNDBUF) of the broker's sockets. A value of -1 selects "
+           "the operating system's default."),
     NUMBER("telemetry.max.bytes", INT, "1048576", 1, INT32_MAX, "bytes", IGNORED, 0,
-           "Maximum bytes of metrics a client may push at once."),
+           "The maximum size of the metrics that a client may send in one PushTelemetry request "
+           "(KIP-714)."),
     END_OF_TABLE,
 };

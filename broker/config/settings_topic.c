@@ -5,85 +5,110 @@
 
 const struct setting_def table_topic[] = {
     CHOICE("cleanup.policy", LIST, "delete", "compact|delete", IMPLEMENTED, 0,
-           "How old records are removed: delete (by age and size), compact (by key), or both."),
+           "The policy for removing old records: 'delete' discards segments by age or size, and "
+           "'compact' keeps the latest record for each key. Both may be listed."),
     CHOICE("compression.gzip.level", INT, "-1", "-1|1|2|3|4|5|6|7|8|9", IMPLEMENTED, 0,
-           "Compression level when compression.type is gzip; -1 is zlib's default."),
+           "The compression level that the broker uses when compression.type is gzip. A value of "
+           "-1 selects zlib's default level."),
     NUMBER("compression.lz4.level", INT, "9", 1, 17, "", IMPLEMENTED, 0,
-           "Compression level when compression.type is lz4."),
+           "The compression level that the broker uses when compression.type is lz4."),
     CHOICE("compression.type", STRING, "producer", "uncompressed|zstd|lz4|snappy|gzip|producer",
            IMPLEMENTED, 0,
-           "Codec of stored batches; 'producer' keeps the codec that the producer used."),
+           "The compression codec with which the broker stores record batches. The value "
+           "'producer' keeps the codec that the producer used."),
     NUMBER("compression.zstd.level", INT, "3", -131072, 22, "", IMPLEMENTED, 0,
-           "Compression level when compression.type is zstd."),
+           "The compression level that the broker uses when compression.type is zstd."),
     NUMBER("delete.retention.ms", LONG, "86400000", 0, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "How long a compacted topic keeps tombstones."),
+           "Specifies how long a compacted topic keeps tombstones (records with a null value) "
+           "before the log cleaner removes them."),
     TEXT("errors.deadletterqueue.group.enable", BOOL, "false", IGNORED, 0,
-         "Whether share groups may use the topic for dead letters (KIP-1191)."),
+         "Controls whether share groups may use this topic as their dead-letter queue (KIP-1191)."),
     NUMBER("file.delete.delay.ms", LONG, "60000", 0, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "Delay before a deleted segment's files are unlinked."),
+           "Specifies how long the files of a deleted log segment are kept before they are removed "
+           "from disk."),
     NUMBER("flush.messages", LONG, "1", 1, INT64_MAX, "", IMPLEMENTED, 0,
-           "Number of records after which a log is synced to disk. With 1, writes are synced "
-           "before they are acknowledged. Apache Kafka's default is 9223372036854775807."),
+           "The number of records that may be appended to a partition before its log is flushed to "
+           "disk with fsync. With a value of 1, every write is flushed before it is acknowledged. "
+           "Apache Kafka's default is 9223372036854775807."),
     NUMBER("flush.ms", LONG, "9223372036854775807", 0, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "Maximum time before a record is synced to disk."),
+           "The maximum time that an appended record may wait before it is flushed to disk."),
     TEXT("follower.replication.throttled.replicas", LIST, "", IMPLEMENTED, 0,
-         "Replicas that are throttled as followers: a list of PARTITION:BROKER, or * for all."),
+         "The replicas whose replication is throttled on the follower side, as a list of "
+         "PARTITION:BROKER, or * for all replicas of the topic."),
     NUMBER("index.interval.bytes", INT, "4096", 0, INT32_MAX, "bytes", IMPLEMENTED, 0,
-           "Bytes of records between two entries of the offset index."),
+           "The number of bytes that are appended to a log segment before the next entry is added "
+           "to its offset index."),
     NUMBER("internal.segment.bytes", INT, NULL, 1024, INT32_MAX, "bytes", IMPLEMENTED, HIDDEN,
-           "Overrides segment.bytes and allows small segments, for tests."),
+           "Overrides segment.bytes and permits values below its minimum. This setting is intended "
+           "for tests."),
     TEXT("leader.replication.throttled.replicas", LIST, "", IMPLEMENTED, 0,
-         "Replicas that are throttled as leaders: a list of PARTITION:BROKER, or * for all."),
-    NUMBER(
-        "local.retention.bytes", LONG, "-2", -2, INT64_MAX, "bytes", IGNORED, 0,
-        "Bytes of a partition kept on local disk with remote storage; -2 means retention.bytes."),
+         "The replicas whose replication is throttled on the leader side, as a list of "
+         "PARTITION:BROKER, or * for all replicas of the topic."),
+    NUMBER("local.retention.bytes", LONG, "-2", -2, INT64_MAX, "bytes", IGNORED, 0,
+           "The maximum size of a partition's local segments when tiered storage is enabled. A "
+           "value of -2 means that retention.bytes is used."),
     NUMBER("local.retention.ms", LONG, "-2", -2, INT64_MAX, "ms", IGNORED, 0,
-           "Time records stay on local disk with remote storage; -2 means retention.ms."),
+           "Specifies how long segments are kept on local disk when tiered storage is enabled. A "
+           "value of -2 means that retention.ms is used."),
     NUMBER("max.compaction.lag.ms", LONG, "9223372036854775807", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "A record older than this makes its log due for compaction."),
+           "The maximum time that a record may remain uncompacted before its log becomes eligible "
+           "for compaction."),
     NUMBER("max.decompressed.message.bytes", INT, "2147483639", 1, 2147483639, "bytes", IMPLEMENTED,
-           0, "Maximum size of one record of a compressed batch after decompression."),
+           0,
+           "The maximum size that a single record in a compressed batch may have after it is "
+           "decompressed."),
     NUMBER("max.message.bytes", INT, "1048588", 0, INT32_MAX, "bytes", IMPLEMENTED, 0,
-           "Maximum size of a batch a producer may send."),
+           "The maximum size of a record batch that the broker accepts from a producer."),
     NUMBER("message.timestamp.after.max.ms", LONG, "3600000", 0, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "Records with a timestamp further in the future than this are rejected."),
+           "Specifies how far a record's timestamp may be ahead of the broker's clock. The broker "
+           "rejects records that exceed this limit."),
     NUMBER("message.timestamp.before.max.ms", LONG, "9223372036854775807", 0, INT64_MAX, "ms",
-           IMPLEMENTED, 0, "Records with a timestamp further in the past than this are rejected."),
-    CHOICE("message.timestamp.type", STRING, "CreateTime", "CreateTime|LogAppendTime", IMPLEMENTED,
-           0, "Whether records keep the producer's timestamp or get the broker's append time."),
+           IMPLEMENTED, 0,
+           "Specifies how far a record's timestamp may be behind the broker's clock. The broker "
+           "rejects records that exceed this limit."),
+    CHOICE(
+        "message.timestamp.type", STRING, "CreateTime", "CreateTime|LogAppendTime", IMPLEMENTED, 0,
+        "Controls whether records keep the producer's timestamp or get the broker's append time."),
     REAL("min.cleanable.dirty.ratio", "0.5", 0, 1, "", IMPLEMENTED, 0,
-         "Fraction of a log that must be uncompacted before it is compacted."),
+         "The minimum fraction of a log that must be dirty (not yet compacted) before the log "
+         "cleaner compacts that log."),
     NUMBER("min.compaction.lag.ms", LONG, "0", 0, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "A record younger than this is not compacted away."),
+           "The minimum age that a record must reach before log compaction may remove it."),
     NUMBER("min.insync.replicas", INT, "1", 1, INT32_MAX, "", IMPLEMENTED, 0,
-           "Minimum ISR size at which a write with acks=all is accepted."),
-    TEXT("preallocate", BOOL, "false", IGNORED, 0,
-         "Whether a new segment's file is given its full size at once."),
+           "The minimum number of in-sync replicas that a partition must have to accept a write "
+           "with acks=all."),
+    TEXT(
+        "preallocate", BOOL, "false", IGNORED, 0,
+        "Controls whether the broker preallocates the file of a new log segment at its full size."),
     NUMBER("remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, "bytes", IGNORED, 0,
-           "Amount of newer data after which a segment is copied to remote storage."),
+           "The number of bytes that must be appended to the log after a segment before that "
+           "segment is copied to remote storage."),
     NUMBER("remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IGNORED, 0,
-           "Age at which a segment is copied to remote storage."),
+           "The age that a log segment must reach before it is copied to remote storage."),
     TEXT("remote.log.copy.disable", BOOL, "false", IGNORED, 0,
-         "Whether segments are no longer copied to remote storage."),
+         "Controls whether the broker stops copying new segments of this topic to remote storage."),
     TEXT("remote.log.delete.on.disable", BOOL, "false", IGNORED, 0,
-         "Whether remote segments are deleted when remote storage is disabled."),
+         "Controls whether remote segments are deleted when remote storage is disabled."),
     TEXT("remote.storage.enable", BOOL, "false", UNSUPPORTED(NO_TIERED_STORAGE), 0,
-         "Whether the topic's segments are copied to remote storage."),
+         "Controls whether the topic's segments are copied to remote storage."),
     NUMBER("retention.bytes", LONG, "-1", 0, 0, "bytes", IMPLEMENTED, 0,
-           "Partition size above which the oldest segments are deleted; -1 means no limit."),
+           "The maximum size of a partition's log before its oldest segments are deleted. A value "
+           "of -1 means no limit."),
     NUMBER("retention.ms", LONG, "604800000", -1, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "Age at which records are deleted; -1 means no limit."),
+           "Specifies how long log segments are retained before they are deleted. A value of -1 "
+           "means no time limit."),
     NUMBER("segment.bytes", INT, "1073741824", 1048576, INT32_MAX, "bytes", IMPLEMENTED, 0,
-           "Size at which a log rolls to a new segment."),
+           "The maximum size of a segment file before the log rolls to a new segment."),
     NUMBER("segment.index.bytes", INT, "10485760", 4, INT32_MAX, "bytes", IMPLEMENTED, 0,
-           "Maximum size of one index file; a full index starts a new segment."),
-    NUMBER(
-        "segment.jitter.ms", LONG, "0", 0, INT64_MAX, "ms", IMPLEMENTED, 0,
-        "Maximum random time subtracted from the roll age, so that logs do not all roll at once."),
+           "The maximum size of a segment's index file. The log rolls to a new segment when an "
+           "index is full."),
+    NUMBER("segment.jitter.ms", LONG, "0", 0, INT64_MAX, "ms", IMPLEMENTED, 0,
+           "The maximum random jitter that is subtracted from the segment roll time, so that "
+           "partitions do not all roll their segments at once."),
     NUMBER("segment.ms", LONG, "604800000", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
-           "Age at which a log rolls to a new segment."),
+           "The maximum age of the active segment before the log rolls to a new segment."),
     TEXT("unclean.leader.election.enable", BOOL, "false", IMPLEMENTED, 0,
-         "Whether an out-of-sync replica may become leader as a last resort. This can lose "
-         "records."),
+         "Controls whether an out-of-sync replica may become leader as a last resort. This can "
+         "lose records."),
     END_OF_TABLE,
 };

@@ -21,8 +21,11 @@ def rows(tree):
         if not path.startswith(MODULE + "settings_"):
             continue
         at = None
+        previous = ""
         for number, line in tree.lines(path):
-            match = ROW.match(line)
+            # clang-format may put the setting's name on the line after the macro's opening parenthesis.
+            match = ROW.match(previous + line.lstrip() if previous.endswith("(") else line)
+            previous = line
             if match:
                 at = (path, number, match.group(1))
             mark = re.search(r"\b(IMPLEMENTED|IGNORED|UNSUPPORTED)\b", STRING_LITERAL.sub("", line))
