@@ -27,7 +27,8 @@ static void on_signal(void *ctx, int signum)
 {
     struct program *program = ctx;
     if (signum == SIGHUP) {
-        logger_info(program->logger, "SIGHUP: nothing to reload");
+        logger_info(program->logger,
+                    "ignoring SIGHUP: barnabasd does not reload its configuration file");
         return;
     }
     if (!program->stopping) {
@@ -76,7 +77,8 @@ static void log_ignored_settings(const struct broker_settings *settings,
     size_t count = broker_settings_list_ignored(settings, &names);
     if (count > 0) {
         logger_info(logger,
-                    "settings: %zu ignored, without effect in Barnabas (see --help=settings): %s",
+                    "settings: %zu ignored because they have no effect in Barnabas (see "
+                    "--help=settings): %s",
                     count, (const char *)names.data);
     }
     bytes_free(&names);

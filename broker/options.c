@@ -30,19 +30,21 @@ static const struct option_row {
     {"format", NULL, OPT_FORMAT,
      "format empty log directories and exit (a normal start also formats them)"},
     {"--cluster-id", "ID", OPT_CLUSTER_ID,
-     "cluster id for empty log directories; short for --set cluster.id=ID"},
+     "use this cluster id when formatting empty log directories; short for --set cluster.id=ID"},
     {"--standalone", NULL, OPT_STANDALONE,
-     "with format: make this controller the only initial voter"},
+     "when formatting, make this controller the only initial voter of the metadata quorum"},
     {"--initial-controllers", "LIST", OPT_INITIAL_CONTROLLERS,
-     "with format: set the initial voters, as ID@HOST:PORT:DIRECTORY-ID,...; use the same list on "
-     "every node"},
+     "when formatting, set the initial quorum voters, as ID@HOST:PORT:DIRECTORY-ID,...; use the "
+     "same list on every node"},
     {"--no-initial-controllers", NULL, OPT_NO_INITIAL_CONTROLLERS,
-     "with format: join an existing quorum; this node can be added as a voter later"},
+     "when formatting, prepare this node to join an existing quorum; it can be added as a voter "
+     "later"},
     {"--config", "FILE", OPT_CONFIG,
      "read settings from an INI file that uses Apache Kafka's setting names"},
     {"--data-dir", "DIR", OPT_DATA_DIR,
      "store data in DIR (default ./barnabas-data); short for --set log.dirs=DIR"},
-    {"--set", "KEY=VALUE", OPT_SET, "set one setting, overriding the file; may be repeated"},
+    {"--set", "KEY=VALUE", OPT_SET,
+     "set the value of a setting, overriding the configuration file; may be repeated"},
     {"--check-config", NULL, OPT_CHECK, "validate the settings and exit"},
     {"--verbose", NULL, OPT_VERBOSE, "log DEBUG messages"},
     {"--version", NULL, OPT_VERSION, "print the version and exit"},
@@ -89,7 +91,10 @@ static enum err apply(const struct option_row *row, const char *value, struct op
         break;
     case OPT_SET:
         if (out->set_count == OPTIONS_SETS_MAX) {
-            err_set(text, "more than %d --set arguments: put them into a file", OPTIONS_SETS_MAX);
+            err_set(text,
+                    "at most %d --set arguments are allowed: put the settings in a file and use "
+                    "--config",
+                    OPTIONS_SETS_MAX);
             return ERR_INVALID;
         }
         out->sets[out->set_count++] = value;
@@ -121,7 +126,8 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
     /* getopt_long returns POSITIONAL for a non-option, and FIRST_ROW + i for rows[i]. */
     enum { POSITIONAL = 1, FIRST_ROW = 256 };
     struct option long_options[ROWS] = {{0}};
-    for (int i = 1; i < ROWS; i++) { /* Row 0 is the `format` command. */
+    /* Skip rows[0], which is the `format` command and not an option. */
+    for (int i = 1; i < ROWS; i++) {
         int has_arg = rows[i].id == OPT_HELP     ? optional_argument
                       : rows[i].argument != NULL ? required_argument
                                                  : no_argument;

@@ -26,8 +26,8 @@ static bool level_of(struct wire_str name, enum logger_level *level)
     return false;
 }
 
-/* Validates the change and applies it unless validate_only is set. Returns an error message or
- * NULL. */
+/* Validates a log level change, and applies it unless the request sets validate_only. Stores the
+ * Kafka error code in *error, and returns an error message or NULL on success. */
 static const char *alter_logger(struct request *request, const request_resource *resource,
                                 int16_t *error)
 {
@@ -59,7 +59,8 @@ static const char *alter_logger(struct request *request, const request_resource 
     return NULL;
 }
 
-/* Overwrites the controller's results for logger resources with the local results. */
+/* Applies the request's BROKER_LOGGER resources on this node and writes their results to the
+ * response, replacing any results that the controller returned for them. */
 static void fill_logger_results(struct request *request, void *message)
 {
     const struct incremental_alter_configs_request *body = request->body;

@@ -27,8 +27,9 @@
 struct request;
 struct api_row;
 
-/* Memory that decoding one request may allocate: enough for a million partitions. A frame can list
- * fifty million elements, and the response takes several times as much memory for each. */
+/* The maximum memory that decoding one request may allocate, which is enough for a million
+ * partitions. Without this limit, a request with tens of millions of array elements could exhaust
+ * the broker's memory. */
 enum { API_DECODED_MAX_BYTES = 64 << 20 };
 
 enum api_listener { API_BROKER = 1, API_CONTROLLER = 2 };
@@ -62,7 +63,7 @@ struct api_context {
     struct env *env;
     const struct broker_settings *settings;
     int32_t broker_id;
-    const char *cluster_id;  /* set before the first request */
+    const char *cluster_id;  /* The server sets the cluster id before it serves clients. */
     bool auto_create_topics; /* auto.create.topics.enable */
     int32_t fetch_max_bytes; /* fetch.max.bytes */
     struct fetch_sessions *fetch_sessions;
@@ -74,37 +75,44 @@ struct api_context {
     struct groups *groups;
     struct log_dir **dirs;
     int dir_count;
-    /* Sends a call to the active controller. The call must stay valid until `done` runs. */
+    /* Sends a request to the active controller. `call` must stay valid until its `done` callback
+     * runs. */
     void (*controller_submit)(void *ctx, struct api_call *call);
-    /* Cancels a controller call; its `done` callback will not run. */
+    /* Cancels a request to the controller; its `done` callback will not run. */
     void (*controller_cancel)(void *ctx, struct api_call *call);
     const struct image_feature_range *features; /* The feature ranges that this build supports. */
     int32_t feature_count;
     /* Starts creating a topic with the broker's defaults, unless that is already in progress. */
     void (*auto_create)(void *ctx, const char *topic);
-    /* Returns the next producer id, or -1 if the block is exhausted. wait_producer_ids() then
-     * requests a new block and schedules `ready` when it arrives. */
+    /* Returns the next producer id, or -1 if this broker has used up its block of producer ids. In
+     * that case wait_producer_ids() requests a new block from the controller and schedules the
+     * `ready` callback when it arrives. */
     int64_t (*next_producer_id)(void *ctx);
     void (*wait_producer_ids)(void *ctx, struct env_post *ready);
-    /* Pass a finished request back to the server, which frees it. The first callback sends the
-     * encoded response, if any, in request order. The second logs `why` and closes the
-     * connection. */
+    /* These two callbacks return a finished request to the server, which frees it. send_response
+     * sends the encoded response, if there is one, in request order. drop_connection logs the
+     * reason `why` and closes the connection. */
     void (*send_response)(void *ctx, struct request *request);
     void (*drop_connection)(void *ctx, struct request *request, const char *why);
-    /* While held, the request's connection delivers no further requests. */
+    /* Pauses (if `held` is true) or resumes the reading of further requests from this request's
+     * connection. */
     void (*hold_connection)(void *ctx, struct request *request, bool held);
     void *ctx;
-    struct list validations;    /* running validation jobs; the node initializes the list */
+    /* The record batch validation jobs that are running on worker threads. The server initializes
+     * the list. */
+    struct list validations;
     void (*drained)(void *ctx); /* The callback passed to api_drain(). */
     struct sequence_guard sequence_guard;
     /* ListOffsets lookups whose client has disconnected. The server initializes the list. */
     struct list orphans;
 };
 
-/* For shutdown, after all connections are closed. Returns true if no handler has a job on a worker
- * thread. Otherwise `drained` is called with api->ctx when the last job ends. */
+/* Waits for the request handlers' worker jobs at shutdown; call it after closing all connections.
+ * Returns true if no job is running. Otherwise returns false and calls `drained` with api->ctx when
+ * the last job ends. */
 bool api_drain(struct api_context *api, void (*drained)(void *ctx));
-/* Frees the work left by cancelled requests. Call at shutdown, after the logs have been freed. */
+/* Frees the offset lookups and validation jobs that cancelled requests left behind. Call this at
+ * shutdown, after the logs have been freed. */
 void api_free_orphans(struct api_context *api);
 
 struct request {
@@ -112,13 +120,15 @@ struct request {
     const struct api_row *row;
     struct wire_request_header header;
     enum api_listener listener;
-    const char *listener_name; /* For example "PLAINTEXT"; selects the endpoints to advertise. */
+    /* The name of the listener that received the request, such as "PLAINTEXT". */
+    const char *listener_name;
     struct env_peer peer;
     void *body;         /* The API's decoded request struct. */
     struct buf *frame;  /* The raw request; strings and bytes in `body` point into it. */
     struct arena arena; /* Holds the body, the response and the handler's state. */
     void *state;        /* Private to the handler. */
-    /* Set by a handler that delays the request. */
+    /* Called if the client disconnects before the response is ready. A handler that responds
+     * asynchronously must set this. */
     void (*cancel)(struct request *request);
     int64_t arrived_ms;
     void *conn;                   /* The connection; private to the server. */
@@ -132,9 +142,10 @@ struct request {
     bool completed;
 };
 
-/* Encodes the API's response struct and queues it for sending. The splice of a records field must
- * be a struct api_range. A response too large for a frame closes the connection. The request must
- * not be used afterwards. */
+/* Encodes `response`, the response struct of the request's API, and queues it for sending. For
+ * zero-copy transfer, the `splice` pointer of a records field must point to a struct api_range. If
+ * the response exceeds the maximum frame size, the connection is closed. The request must not be
+ * used afterwards. */
 void request_respond(struct request *request, const void *response);
 /* Completes a request without a response (acks=0). The request must not be used afterwards. */
 void request_finish(struct request *request);

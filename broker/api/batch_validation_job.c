@@ -5,7 +5,8 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* A job ends after the batch that reaches COST_MAX, which also bounds the memory of its results. */
+/* Limits for one validation job. The job stops once the total validation cost of its batches
+ * reaches COST_MAX, which also limits the memory used by recompressed batches. */
 enum { BATCHES_MAX = 64, COST_MAX = 16 << 20 };
 
 struct validation_job {
@@ -106,7 +107,8 @@ void validation_job_cancel(struct validation_job *job)
     job->request = NULL;
 }
 
-/* The list is still zeroed if the node stopped before it set up its handlers. */
+/* Returns true if any validation job is running. The job list is uninitialized (zeroed) if the node
+ * stopped before it set up its request handlers. */
 static bool has_jobs(const struct api_context *api)
 {
     return api->validations.next != NULL && !list_empty(&api->validations);

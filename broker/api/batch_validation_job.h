@@ -8,10 +8,10 @@
 
 struct validation_job;
 
-/* `done` runs once, in a later callback, unless the job is cancelled. It receives the results of a
- * non-empty prefix of the batches, in the order of validation_job_add: a job stops early to let
- * other connections use the thread. The results are valid until `done` returns, and the job is
- * freed afterwards. */
+/* Creates an empty validation job. Unless the job is cancelled, `done` is later called once with
+ * the results, in the order in which the batches were added. The job validates at least one batch,
+ * but may stop early to free the thread for other connections. The job and its results are freed
+ * when `done` returns. */
 struct validation_job *validation_job_new(struct request *request,
                                           void (*done)(struct request *request,
                                                        const struct validation_result *results,
@@ -21,7 +21,8 @@ struct validation_job *validation_job_new(struct request *request,
 bool validation_job_add(struct validation_job *job, uint8_t *batch, size_t size,
                         const struct log_config *config);
 void validation_job_submit(struct validation_job *job);
-/* `done` will not run. The job frees itself when its worker has finished. */
+/* Cancels the job, so that its `done` callback is not called. The job frees itself when the worker
+ * thread has finished. */
 void validation_job_cancel(struct validation_job *job);
 /* Frees jobs that will never complete, after a simulated crash. */
 void validation_jobs_free(struct api_context *api);

@@ -43,8 +43,8 @@ static void finish(struct delete_records *operation)
     request_respond(operation->request, operation->response);
 }
 
-/* Returns true, with the result filled in, if the partition has reached the offset or has
- * failed. */
+/* Returns true, and fills in the partition's result, if its low watermark has reached the requested
+ * offset or an error has occurred. */
 static bool try_complete(struct delete_part *part, struct replica *replica)
 {
     int16_t error = replica_check(replica, -1, true);

@@ -45,8 +45,9 @@ static bool add_controller(void *ctx, const struct image_controller *controller)
     return true;
 }
 
-/* A voter without a cluster id returns its own node id and its configured voters with the error, so
- * that the voters of a new cluster can check that they agree (server/cluster_id.c). */
+/* Responds for a controller that has no cluster id yet. The error response includes this node's id
+ * and its configured voters, so that the controllers of a new cluster can verify that their voter
+ * lists match (see server/cluster_id.c). */
 static void describe_unformatted(struct fill *fill)
 {
     const struct voter_list *voters = &fill->request->api->settings->voters;

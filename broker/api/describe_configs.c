@@ -31,7 +31,7 @@ static bool is_requested(const struct describe_configs_request_resource *request
     return requested->configuration_keys.count <= 0;
 }
 
-/* Collects the requested entries of one resource. */
+/* Collects the config entries to return for one resource of a DescribeConfigs request. */
 struct collector {
     struct request *request;
     const struct describe_configs_request_resource *requested;
@@ -81,8 +81,8 @@ static bool reject_duplicate(struct request *request, struct api_seen **seen, co
     return true;
 }
 
-/* Clients often describe all topics at once, so topics without overrides share the entries of the
- * first such result, `plain`. */
+/* Describes one topic's configs. To save memory when a client describes all topics, topics without
+ * overrides share one array of entries; *plain points to the first result that has this array. */
 static void describe_topic(struct request *request, struct api_seen **seen,
                            const struct describe_configs_request_resource *requested,
                            struct describe_configs_response_result *result,
@@ -126,14 +126,14 @@ static bool reject_other_node(struct request *request, struct wire_str name, con
     return true;
 }
 
-/* This node's log level (KIP-412). */
+/* Describes a BROKER_LOGGER resource, which reports this node's log level (KIP-412). */
 static void describe_logger(struct request *request, struct api_seen **seen,
                             const struct describe_configs_request_resource *requested,
                             struct describe_configs_response_result *result,
                             const struct config_visitor *visitor)
 {
     static const struct setting_def LOGGER = {
-        .doc = "Minimum severity of the messages that are logged."};
+        .doc = "The minimum severity that a message must have to be written to the broker's log."};
     const struct logger *logger = env_logger(request->api->env);
     struct config_view view = {
         .name = API_ROOT_LOGGER,
@@ -181,7 +181,8 @@ void api_describe_configs(struct request *request)
         collector.requested = &body->resources.items[i];
         collector.count = 0;
         if (body->resources.items[i].configuration_keys.count > CONFIGS_MAX) {
-            /* Every setting is compared with every name, and a request could hold millions. */
+            /* Limit the number of requested keys, because each key is compared with every known
+             * setting. */
             result->error_code = KAFKA_INVALID_REQUEST;
             result->error_message =
                 wire_str("the request lists too many configuration keys for this resource");

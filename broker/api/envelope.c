@@ -58,8 +58,8 @@ static void on_cancel(struct request *request)
     request->api->controller_cancel(request->api->ctx, &envelope->call);
 }
 
-/* A principal is a version followed by DefaultPrincipalData (Kafka's
- * DefaultKafkaPrincipalBuilder). */
+/* Returns true if `bytes` is a valid serialized principal: an int16 version followed by
+ * DefaultPrincipalData (Kafka's DefaultKafkaPrincipalBuilder). */
 static bool is_principal_valid(struct request *request, struct wire_bytes bytes)
 {
     struct default_principal_data principal;
@@ -97,7 +97,8 @@ static int16_t open_envelope(struct envelope *envelope, void **body)
     enum err error = wire_get_request_header(&in, header);
     const struct api_row *row = api_row_of(header->api_key);
     if (row == NULL && wire_api_of(header->api_key) != NULL) {
-        return KAFKA_UNSUPPORTED_VERSION; /* makes the broker refresh our API versions */
+        /* This error makes the forwarding broker fetch this controller's API versions again. */
+        return KAFKA_UNSUPPORTED_VERSION;
     }
     if (row == NULL || !is_forwarded(row)) {
         return KAFKA_INVALID_REQUEST;

@@ -1,20 +1,22 @@
-/* Fetch: long polling, size limits and zero-copy reads.
+/* Handles Fetch requests, with long polling, size limits and zero-copy reads.
  *
- * Happy path: a pass over the set's due partitions turns each fetch offset into a range of whole
- * batches. The response is sent if min_bytes is reached or a result is urgent. Otherwise the
- * request waits for up to max_wait_ms, and each change to a partition triggers another pass. If the
- * file position of an offset is not cached, the pass pauses while a worker thread finds it.
+ * Happy path: the handler makes a pass over the partitions that may have changed, and finds a range
+ * of whole record batches for each fetch offset. It responds once min_bytes is available or a
+ * partition needs an immediate response. Otherwise the request waits for up to max_wait_ms, and
+ * each change to a partition triggers another pass. If the file position of an offset is not
+ * cached, the pass pauses while a worker thread finds it.
  *
- * Failure modes: a partition error ends the wait, except when a consumer fetches a partition that
- * was already unknown. If the client disconnects, the timer and the read are cancelled, and
- * unserved partitions stay due for the session's next request. */
+ * Failure modes: a partition error causes an immediate response, unless a consumer fetches a
+ * partition that was already unknown. If the client disconnects, the timer and the read are
+ * cancelled, and the next request in the fetch session checks the remaining partitions. */
 #include "broker/api/fetch.h"
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* Small reads of older data are copied into memory, to limit the number of open files.
- * CHECKS_PER_CALLBACK keeps a large fetch from blocking the event loop. */
+/* Reads of older records up to COPY_MAX_BYTES are copied into memory instead of being sent from the
+ * file, which limits the number of open files; COPIED_MAX_BYTES is the total per response. A fetch
+ * yields to the event loop after checking CHECKS_PER_CALLBACK partitions. */
 enum { COPY_MAX_BYTES = 32 << 10, COPIED_MAX_BYTES = 4 << 20, CHECKS_PER_CALLBACK = 256 };
 
 struct fetch {
@@ -27,22 +29,28 @@ struct fetch {
     struct list served; /* Partitions that have records to send. */
     struct fetch_part *current;
     int64_t bytes;
-    int64_t copied; /* The part of `bytes` that was copied into memory. */
-    /* Bytes counted toward min_bytes. A read cut short by its size limit counts as that limit. */
+    /* The number of record bytes that were copied into memory instead of being sent from files. */
+    int64_t copied;
+    /* The number of bytes that count toward the request's min_bytes. A partition with more data
+     * than its size limit allows counts as the full limit. */
     int64_t counted_bytes;
     bool behind;     /* Some partition has further segments to read. */
     int32_t unknown; /* The number of requested partitions that do not exist. */
-    bool late;       /* max_wait_ms expired during this pass. */
-    bool urgent;     /* Respond at the end of this pass, regardless of min_bytes. */
+    bool late;       /* max_wait_ms expired while the partitions were being read. */
+    /* Respond once all partitions have been checked, even if min_bytes is not reached. */
+    bool urgent;
     bool in_pass;
-    bool changed; /* A partition changed during the pass. */
+    /* A partition changed while the partitions were being read, so they must be checked again. */
+    bool changed;
     struct log_read read;
     struct log *log; /* The log that `read` refers to. */
     bool reading;
-    /* The max_wait_ms timer, and the callback that starts a new pass. */
+    /* `timer` fires when max_wait_ms expires. `wake` checks the partitions again after one of them
+     * has changed. */
     struct env_timer timer;
     struct env_post wake;
-    struct env_post next; /* Resumes a pass that yielded to the event loop. */
+    /* Continues with the remaining partitions after yielding to the event loop. */
+    struct env_post next;
     bool wait_expired;
 };
 
@@ -73,8 +81,8 @@ bool fetch_reads_committed(const struct request *request)
     return body->isolation_level == 1 && fetch_replica_id(request) < 0;
 }
 
-/* Detaches the fetch from its set. For fairness, unserved partitions go first in the next
- * request. */
+/* Detaches a finished or cancelled Fetch request from its set of partitions. For fairness, the
+ * partitions that returned no records are read first in the fetch session's next request. */
 static void detach(struct fetch *fetch)
 {
     struct fetch_set *set = fetch->set;
@@ -173,7 +181,8 @@ static void add_leader_hints(struct request *request, struct fetch_response *res
     }
 }
 
-/* Transfers the records to the response, because a session's partition outlives the request. */
+/* Returns the response entry for one partition. Ownership of the records moves to the response,
+ * because `part` may belong to a fetch session and outlive the request. */
 static struct fetch_response_partition put_part(struct request *request, struct fetch_part *part)
 {
     fetch_part_mark_sent(part);
@@ -306,7 +315,8 @@ static struct log *check_partition(struct fetch *fetch, struct fetch_part *part)
         }
         return NULL;
     }
-    /* Start watching now, because the replica can change while other partitions are being read. */
+    /* Subscribe to changes of the replica now, because it can change while other partitions are
+     * being read. */
     replica_watch(replica, &part->watch);
     bool more = fetch_replica_id(request) >= 0 ? fetch_check_follower(part, replica)
                                                : fetch_check_consumer(part, replica);
@@ -365,7 +375,8 @@ static void apply_read_result(struct fetch *fetch)
     }
 }
 
-/* Moves the partition just checked to the served list, back to the due list, or to neither. */
+/* Requeues the partition that was just read: on the `served` list if it returned records, or on the
+ * `due` list if it must be checked again. An idle partition goes on neither list. */
 static void requeue_current(struct fetch *fetch, bool more)
 {
     struct fetch_part *part = fetch->current;
@@ -479,7 +490,8 @@ static void continue_pass(struct fetch *fetch)
         int64_t left = remaining_bytes(fetch);
         if (log != NULL && (left > 0 || fetch->bytes == 0)) {
             if (!start_read(fetch, fetch->current, log, left)) {
-                return; /* on_read() resumes the pass. */
+                /* The read is asynchronous; on_read() continues with the remaining partitions. */
+                return;
             }
             apply_read_result(fetch);
         }
@@ -570,7 +582,8 @@ void api_fetch(struct request *request)
     env_post_init(&fetch->next, on_resume);
     request->state = fetch;
     request->cancel = on_cancel;
-    /* A request that closes a session has no partitions. */
+    /* Respond immediately to a request without partitions, such as one that closes a fetch
+     * session. */
     bool has_partitions = fetch_set_count(fetch->set) > 0;
     if (body->max_wait_ms > 0 && has_partitions) {
         env_timer_set(request->api->env, &fetch->timer, request->arrived_ms + body->max_wait_ms);

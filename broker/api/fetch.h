@@ -20,8 +20,10 @@ struct fetch_set;
 
 struct fetch_part {
     struct fetch_set *set;
-    UT_hash_handle hh;   /* Entry in set->parts, which keeps the partitions in request order. */
-    struct list due;     /* Entry in set->due, fetch->todo or fetch->served. */
+    UT_hash_handle hh; /* Entry in set->parts, which keeps the partitions in request order. */
+    /* Links the partition into one of the lists of partitions to read or to send: set->due,
+     * fetch->todo or fetch->served. */
+    struct list due;
     struct list touched; /* Entry in fetch->touched, the partitions checked for this request. */
     struct fetch_request_partition requested;
     struct replica_watch watch;
@@ -34,11 +36,12 @@ struct fetch_part {
     struct api_range range;
     int64_t limit_offset; /* The exclusive upper bound of the offsets that may be read. */
     struct replica_fetch follower;
-    /* The values last sent in this session, or -1 initially and after an error. */
+    /* The high watermark and log start offset that were last sent in this fetch session. Both are
+     * -1 initially and after an error. */
     int64_t sent_high_watermark;
     int64_t sent_log_start;
-    /* The high watermark that the fetcher reported or was last sent. INT64_MAX if it reported
-     * none. */
+    /* The high watermark that the fetching replica already knows, because it reported the value or
+     * received it in an earlier response. INT64_MAX if neither has happened. */
     int64_t known_high_watermark;
     /* The hash key: the partition index, followed by the topic id or the topic name. */
     uint32_t key_size;
@@ -51,7 +54,8 @@ struct fetch_set {
     bool by_id;
     struct fetch *fetch;           /* The request in progress, or NULL. */
     struct fetch_session *session; /* NULL for a sessionless request. */
-    struct session_clock *pulse;   /* Tracks the fetch times of a follower's session. */
+    /* The time of the last fetch in a follower's fetch session; NULL for consumers. */
+    struct session_clock *pulse;
 };
 
 void fetch_set_init(struct fetch_set *set, bool by_id);
@@ -73,8 +77,9 @@ bool fetch_part_changed(const struct fetch_part *part);
 /* Records the offsets sent for the partition, for comparison in the session's next response. */
 void fetch_part_mark_sent(struct fetch_part *part);
 
-/* Check one partition and fill part->out, which must hold its defaults. Return true if the records
- * in [fetch_offset, limit_offset) should be read; the replica then has a log. */
+/* These two functions validate the fetch of one partition by a consumer or a follower, and fill in
+ * its response entry part->out, which must hold its default values. They return true if the caller
+ * should read the records in [fetch_offset, limit_offset) from the replica's log. */
 bool fetch_check_consumer(struct fetch_part *part, struct replica *replica);
 bool fetch_check_follower(struct fetch_part *part, struct replica *replica);
 
@@ -82,7 +87,8 @@ struct request *fetch_part_request(const struct fetch_part *part);
 /* Sets a partition error and forces an immediate response. The next request rechecks the
  * partition. */
 void fetch_error(struct fetch_part *part, int16_t error);
-/* Forces a response at the end of the current pass, even if min_bytes has not been reached. */
+/* Makes the Fetch request complete as soon as its remaining partitions have been checked, even if
+ * min_bytes has not been reached. */
 void fetch_respond_now(struct fetch_part *part);
 /* Wakes a delayed fetch because one of its partitions has changed. */
 void fetch_wake(struct fetch *fetch);

@@ -48,8 +48,8 @@ static int32_t preferred_replica(const struct fetch_part *part, const struct rep
     return best != NULL ? best->broker_id : -1;
 }
 
-/* Returns true, with the result filled in, if the consumer's position is not in this log's history.
- */
+/* Returns true if the consumer's last fetched epoch and offset diverge from this log. The
+ * partition's response then contains the diverging epoch or OFFSET_OUT_OF_RANGE. */
 static bool diverges(struct fetch_part *part, const struct log *log)
 {
     if (fetch_part_request(part)->header.api_version < 12 ||

@@ -34,7 +34,8 @@ static void fill_replica_fetch(struct fetch_part *part)
     fetch->fetch_offset = requested->fetch_offset;
     fetch->last_fetched_epoch = requested->last_fetched_epoch;
     fetch->log_start_offset = requested->log_start_offset;
-    /* INT64_MAX if the follower has neither reported a value (KIP-1166) nor been sent one. */
+    /* The known high watermark is INT64_MAX if the follower has neither reported one (KIP-1166) nor
+     * received one in this fetch session. */
     fetch->known_high_watermark = part->known_high_watermark;
     fetch->known_log_start = part->sent_log_start >= 0 ? part->sent_log_start : INT64_MAX;
     fetch->clock = part->set->pulse;

@@ -93,12 +93,16 @@ static void update_part(struct fetch_part *part, const struct fetch_request_part
     int32_t epoch = requested->current_leader_epoch < 0 ? -1 : requested->current_leader_epoch;
     int32_t previous_epoch = part->requested.current_leader_epoch;
     if (epoch >= 0 && previous_epoch >= 0 && epoch != previous_epoch) {
-        part->sent_high_watermark = -1; /* The old epoch's response may have been discarded. */
+        /* Send the high watermark and log start offset again, because the client may have discarded
+         * the response from the previous leader epoch. */
+        part->sent_high_watermark = -1;
         part->sent_log_start = -1;
     }
     bool reported = requested->high_watermark != INT64_MAX;
     if (reported && requested->high_watermark < part->sent_high_watermark) {
-        part->sent_high_watermark = -1; /* The follower no longer has the value that was sent. */
+        /* The follower reports a lower high watermark than it was sent, so send the high watermark
+         * and log start offset again. */
+        part->sent_high_watermark = -1;
         part->sent_log_start = -1;
     }
     part->requested = *requested;

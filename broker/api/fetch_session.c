@@ -28,7 +28,7 @@ struct fetch_session {
     bool privileged; /* The session belongs to a follower. */
     int64_t created_ms;
     int64_t used_ms;
-    int32_t size; /* The number of partitions counted in fetch_sessions.size. */
+    int32_t size; /* The session's partition count, as included in the cache's total. */
     struct fetch_set set;
     struct list used; /* Entry in the cache's LRU list. */
     UT_hash_handle hh;
@@ -42,8 +42,11 @@ struct fetch_sessions {
     int64_t size;
     uint64_t check_count;
     int64_t swept_ms;
-    struct fetch_session rejected; /* The last session for which nothing could be evicted. */
-    /* Until this time, sessions of the same or lower priority are rejected without a scan. */
+    /* The last new session that was rejected because the cache was full and no session could be
+     * evicted. */
+    struct fetch_session rejected;
+    /* Until this time, a new session whose priority is no higher than that of `rejected` is refused
+     * without searching for a session to evict. */
     int64_t rejected_until_ms;
 };
 
@@ -123,7 +126,8 @@ static void touch(struct fetch_sessions *cache, struct fetch_session *session)
     }
 }
 
-/* Consumer sessions have lower priority than follower sessions, and smaller ones than larger. */
+/* Returns true if session `a` should be evicted before session `b`. Consumer sessions are evicted
+ * before follower sessions, and sessions with fewer partitions before larger ones. */
 static bool has_lower_priority(const struct fetch_session *a, const struct fetch_session *b)
 {
     return a->privileged != b->privileged ? b->privileged : a->size < b->size;
@@ -155,7 +159,9 @@ static bool reserve_slot(struct fetch_sessions *cache, const struct fetch_sessio
         return true;
     }
     if (now < cache->rejected_until_ms && !has_lower_priority(&cache->rejected, candidate)) {
-        return false; /* Skip the scan: a client without a session requests one on every fetch. */
+        /* A recent search found no session to evict. Do not repeat it yet, because a client without
+         * a session asks for one in every Fetch request. */
+        return false;
     }
     LIST_FOREACH(node, &cache->used) {
         struct fetch_session *session = CONTAINER_OF(node, struct fetch_session, used);

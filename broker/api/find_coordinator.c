@@ -13,8 +13,9 @@ struct coordinator_result {
     int32_t port;
 };
 
-/* librdkafka uses the unbatched versions and silently retries most errors forever, but it reports
- * CLUSTER_AUTHORIZATION_FAILED together with the message. Other clients report any fatal error. */
+/* Returns the error code for an unsupported coordinator type. librdkafka uses request versions
+ * below 4 and retries most errors forever, so those versions get CLUSTER_AUTHORIZATION_FAILED,
+ * which it reports to the application. */
 static int16_t unsupported_error(int16_t version)
 {
     return version < BATCHED_SINCE ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : KAFKA_UNSUPPORTED_VERSION;
@@ -25,9 +26,10 @@ static struct coordinator_result find(struct request *request, struct wire_str k
     struct coordinator_result found = {KAFKA_COORDINATOR_NOT_AVAILABLE, NULL, -1, "", -1};
     if (key_type != KEY_GROUP) {
         found.error = unsupported_error(request->header.api_version);
-        found.message = key_type == KEY_TRANSACTION
-                            ? "this version of Barnabas does not support transactions"
-                            : "this version of Barnabas coordinates consumer groups only";
+        found.message =
+            key_type == KEY_TRANSACTION
+                ? "this version of Barnabas does not support transactions"
+                : "this version of Barnabas supports FindCoordinator only for consumer groups";
         return found;
     }
     const struct image_topic *topic =

@@ -15,7 +15,8 @@ static void on_done(struct api_call *call)
     if (forwarded->then != NULL) {
         forwarded->then(request, call->response);
     }
-    struct buf *records = call->records; /* Responding frees the call. */
+    /* Save the pointer, because request_respond() frees `call`. */
+    struct buf *records = call->records;
     request_respond(request, call->response);
     buf_unref(records);
 }

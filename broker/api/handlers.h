@@ -31,10 +31,12 @@ struct replica *api_replica(struct request *request, const struct image_topic *t
 uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id);
 void sequence_guard_add(struct sequence_guard *refused, const struct sequence_guard_key *key,
                         int32_t sequence, int64_t now_ms);
-/* Returns true if a batch with a lower sequence was rejected and has not been retried yet. */
+/* Returns true if this batch must be rejected because an earlier batch of the same producer, with a
+ * lower sequence number, failed and has not been retried yet. */
 bool sequence_guard_blocks(struct sequence_guard *refused, const struct sequence_guard_key *key,
                            int32_t sequence, int64_t now_ms);
-/* Removes the producer's entry once the rejected batch has been retried. */
+/* Stops blocking a producer's later batches, once its rejected batch has been retried
+ * successfully. */
 void sequence_guard_remove(struct sequence_guard *refused, const struct sequence_guard_key *key);
 /* Returns a broker's endpoint on the request's listener, or NULL if it has none or is fenced. */
 const struct image_endpoint *api_endpoint(const struct request *request, int32_t broker_id);
@@ -70,7 +72,8 @@ bool api_topic_internal(const char *name);
  * api_seen_free(). api_seen() adds a pointer and returns true if it was already present. */
 struct api_seen;
 bool api_seen(struct request *request, struct api_seen **set, const void *what);
-bool api_seen_has(struct api_seen *set, const void *what); /* Does not modify the set. */
+/* Returns true if the set contains the pointer `what`, without adding it. */
+bool api_seen_has(struct api_seen *set, const void *what);
 /* Like api_seen, for a set of byte strings. The set borrows `key` until it is freed. */
 bool api_seen_key(struct request *request, struct api_seen **set, const void *key, size_t size);
 void api_seen_free(struct api_seen **set);
@@ -81,7 +84,8 @@ enum { API_BROKER_LOGGER = 8 };
 /* Returns true if the resource name is this node's id. */
 bool api_is_this_node(const struct request *request, struct wire_str name);
 
-/* The most bytes of client input quoted in an error message, so that it fits a protocol string. */
+/* The maximum number of bytes of client input that an error message quotes, so that the message
+ * fits in a Kafka protocol string. */
 enum { API_SHOWN_MAX = 1024 };
 
 void api_api_versions(struct request *request);

@@ -26,18 +26,21 @@ struct lookup_part {
     struct log_lookup lookup;
     struct list_offsets *operation;
     struct list_offsets_response_partition *out;
-    /* If false, the search limit may be stale, so an empty result is not conclusive. */
+    /* False if the high watermark or last stable offset that bounds the search may be stale.
+     * Finding no record then causes a retriable error. */
     bool end_known;
 };
 
-/* Lookups can outlive the request if the client disconnects. The last lookup frees this struct, or
- * api_free_orphans() does after a simulated crash. */
+/* The state of one ListOffsets request. If the client disconnects, its timestamp lookups keep
+ * running, so the last lookup to finish frees this struct. After a simulated crash,
+ * api_free_orphans() frees it. */
 struct list_offsets {
     struct list orphan;      /* Entry in api->orphans once the request is cancelled. */
     struct request *request; /* NULL once the request is cancelled. */
     struct list_offsets_response *response;
-    struct lookup_part *parts; /* Has capacity for every requested partition. */
-    int32_t part_count;        /* The number of lookups started. */
+    /* The timestamp lookups, with one slot for each requested partition. */
+    struct lookup_part *parts;
+    int32_t part_count; /* The number of lookups started. */
     int32_t waiting;
 };
 
@@ -73,7 +76,7 @@ static bool is_timestamp_supported(int64_t timestamp, int16_t version)
     }
 }
 
-/* Versions below 4 cannot carry an epoch. */
+/* Sets the leader epoch in a partition's result. ListOffsets has this field from version 4. */
 static void set_epoch(const struct request *request, struct list_offsets_response_partition *out,
                       int32_t leader_epoch)
 {
@@ -136,7 +139,8 @@ static int64_t visible_end_offset(const struct request *request, const struct re
                                       : high_watermark;
 }
 
-/* The visible end offset is unknown just after an election and, under read_committed, during a
+/* Returns true if the latest offset can be reported to this client. The high watermark is not
+ * reliable just after a leader election, and the last stable offset is not reliable during log
  * truncation. */
 static bool end_known(const struct request *request, const struct replica *replica)
 {
@@ -211,18 +215,21 @@ static void handle_partition(struct list_offsets *operation, const struct image_
         break;
     }
     if (requested->timestamp == TIME_MAX && !end_known(request, replica)) {
-        out->error_code =
-            offset_unavailable_error(request); /* The maximum may be above the limit. */
+        /* The high watermark may be stale, and the record with the maximum timestamp may lie
+         * beyond it. */
+        out->error_code = offset_unavailable_error(request);
         return;
     }
     start_lookup(operation, out, replica, requested->timestamp);
 }
 
-/* A distinct partition of a request. */
+/* One requested partition. The entries form a hash table, which detects duplicate partitions. */
 struct query {
     struct {
         const void
-            *topic; /* the topic in the image or, if it is unknown, its entry in the request */
+            /* Identifies the topic by its address in the metadata image or, for an unknown topic,
+             * in the request. */
+            *topic;
         intptr_t partition;
     } key;
     const struct image_topic *topic;
@@ -231,8 +238,8 @@ struct query {
     UT_hash_handle hh;
 };
 
-/* Adds the results of the request's topic `index` to the response. As in Kafka, a partition that is
- * named more than once gets a single result, INVALID_REQUEST. */
+/* Adds a response entry for each partition of the topic at position `index` in the request. As in
+ * Kafka, a partition that is listed more than once gets a single entry with INVALID_REQUEST. */
 static void add_queries(struct list_offsets *operation, int32_t index, struct query **queries)
 {
     struct request *request = operation->request;

@@ -37,7 +37,8 @@ static void fill_partition(struct request *request, struct metadata_response_par
     out->leader_epoch = partition->leader_epoch;
     bool redirect = is_leader && replicas_should_redirect(request->api->replicas, topic_id,
                                                           partition->partition);
-    /* Disconnect the client, or it might keep requesting metadata from this broker only. */
+    /* If this broker's leadership information may be stale, disconnect the client so that it
+     * fetches metadata from another broker. */
     request->close_after_response = request->close_after_response || redirect;
     if (partition->leader < 0 || redirect) {
         out->error_code = KAFKA_LEADER_NOT_AVAILABLE;
@@ -101,7 +102,8 @@ static void fill_unknown(struct request *request, struct metadata_response_topic
     }
 }
 
-/* The Java client sends an empty name beside a topic id; other clients send null. */
+/* Returns true if the topic is requested by id. In that case the Java client sends an empty topic
+ * name, whereas other clients send a null name. */
 static bool is_by_id(const struct metadata_request_topic *topic)
 {
     return topic->name.size < 0 || !uuid_is_zero(&topic->topic_id);

@@ -19,9 +19,12 @@
 
 enum {
     RECHECK_MIN_MS = 10,
-    /* In the units of validation_result.cost: about 4 MiB of uncompressed batches. */
+    /* How much batch validation one request may do on the event loop before a worker thread takes
+     * over. The unit is that of validation_result.cost; the value corresponds to about 4 MiB of
+     * uncompressed batches. */
     EVENT_LOOP_BUDGET = 256 << 10,
-    /* These bound the memory that one small, highly compressed request can claim. */
+    /* Limits on the number of per-record errors and on the growth of batches through recompression.
+     * They keep a small, highly compressed request from using excessive memory. */
     RECORD_ERRORS_MAX = 10000,
     EXPANSION_BYTES_MAX = 128 << 20,
 };
@@ -29,12 +32,14 @@ enum {
 struct produce;
 
 struct produce_part {
-    struct replica_append append; /* append.error also holds errors found before the append */
+    /* The append to the partition. append.error also holds errors from the checks that precede the
+     * append. */
+    struct replica_append append;
     struct produce *produce;
     const struct produce_request_partition *in;
     struct produce_response_partition_response *out;
     struct uuid topic_id;
-    uint64_t topic_key; /* The topic's hash for the sequence guard. */
+    uint64_t topic_key; /* The hash that identifies the topic in producer_sequence_guard.c. */
     bool waiting;
 };
 
@@ -43,7 +48,7 @@ struct produce {
     struct produce_response *response;
     struct produce_part *parts;
     int32_t part_count;
-    int32_t next_part; /* The first partition that is neither appended nor rejected. */
+    int32_t next_part; /* The index in `parts` of the next partition to validate and append. */
     int32_t waiting;   /* The number of incomplete appends. */
     size_t record_errors;
     int64_t expansion_bytes; /* Bytes added to the batches by recompression. */
@@ -204,8 +209,8 @@ static void on_cancel(struct request *request)
     cancel_appends(produce, KAFKA_NETWORK_EXCEPTION);
 }
 
-/* Checks that the field holds one batch that this request version allows. Source: Kafka's
- * ProduceRequest.validateRecords. */
+/* Checks that a partition's records consist of exactly one batch, in a format that this Produce
+ * version allows. Source: Kafka's ProduceRequest.validateRecords. */
 static int16_t check_records_field(const struct request *request,
                                    const struct wire_records *records, const char **message)
 {
@@ -260,8 +265,9 @@ static size_t frame_offset(const struct produce_part *part)
     return offset;
 }
 
-/* Returns the local leader, or NULL with the part's error set. The replica is looked up for each
- * step, because it can be deleted or lose leadership while a worker validates. */
+/* Returns the partition's replica if this broker is its leader. Otherwise sets part->append.error
+ * and returns NULL. The result is not cached, because the replica can be deleted or lose leadership
+ * while a worker thread validates the batch. */
 static struct replica *find_leader(struct produce_part *part)
 {
     if (part->append.error != KAFKA_NONE) {
@@ -294,7 +300,8 @@ static void append_validated(struct produce_part *part, struct replica *replica,
     }
 }
 
-/* Kafka reports the log start offset with every error that the leader raises, except these. */
+/* Returns true if a Produce response with this error code includes the log start offset, following
+ * Kafka's behaviour. */
 static bool reports_log_start(int16_t error)
 {
     return error != KAFKA_NOT_LEADER_OR_FOLLOWER && error != KAFKA_MESSAGE_TOO_LARGE &&
@@ -302,9 +309,9 @@ static bool reports_log_start(int16_t error)
            error != KAFKA_KAFKA_STORAGE_ERROR;
 }
 
-/* Appends or rejects the next part. `result` is NULL if the part failed before validation. A log
- * accepts any sequence from an unknown producer, so producer_sequence_guard.c enforces that
- * producer's order. */
+/* Appends or rejects the batch for the request's next partition. `result` is NULL if the partition
+ * failed before its batch was validated. A log accepts any sequence number from an unknown
+ * producer, so producer_sequence_guard.c keeps such a producer's batches in order. */
 static void complete_next_part(struct produce *produce, const struct validation_result *result)
 {
     struct produce_part *part = &produce->parts[produce->next_part];
@@ -356,7 +363,8 @@ static void on_validated(struct request *request, const struct validation_result
     process_parts(produce, 0);
 }
 
-/* Hands the next parts to a worker, up to the first that has already failed. */
+/* Sends the batches of the remaining partitions to a worker thread for validation, stopping at the
+ * first partition that already has an error. */
 static void start_validation_job(struct produce *produce)
 {
     struct request *request = produce->request;
@@ -375,7 +383,8 @@ static void start_validation_job(struct produce *produce)
     request->api->hold_connection(request->api->ctx, request, true);
 }
 
-/* Continues with the remaining parts, spending at most `budget` on the event loop. */
+/* Validates and appends the batches of the remaining partitions. Once the validation cost would
+ * exceed `budget`, validation moves from the event loop to a worker thread. */
 static void process_parts(struct produce *produce, size_t budget)
 {
     struct request *request = produce->request;
@@ -385,8 +394,8 @@ static void process_parts(struct produce *produce, size_t budget)
         struct produce_part *part = &produce->parts[produce->next_part];
         if (part->append.error == KAFKA_NONE && produce->expansion_bytes > EXPANSION_BYTES_MAX) {
             part->append.error = KAFKA_REQUEST_TIMED_OUT; /* The producer retries this error. */
-            part->append.message = "the request grew by more than 128 MiB in conversion to the "
-                                   "topics' compression.type; retry this batch";
+            part->append.message = "recompressing the batches to match compression.type enlarged "
+                                   "the Produce request by more than 128 MiB; retry this batch";
         }
         struct replica *replica = find_leader(part);
         struct validation_result result;
@@ -411,7 +420,8 @@ static void process_parts(struct produce *produce, size_t budget)
     }
 }
 
-/* Finds the errors that do not depend on the partition's log, in Kafka's order. */
+/* Runs the checks on one partition's data that do not need its log, in the same order as Kafka.
+ * Returns a Kafka error code. */
 static int16_t check_part(struct produce_part *part, const struct image_topic *topic, bool by_id)
 {
     const struct request *request = part->produce->request;
@@ -429,14 +439,15 @@ static int16_t check_part(struct produce_part *part, const struct image_topic *t
     if (body->acks < -1 || body->acks > 1) {
         return KAFKA_INVALID_REQUIRED_ACKS;
     }
-    if (api_topic_internal(topic->name)) { /* coordinators trust the contents of these topics */
+    /* Clients must not write to internal topics, because the coordinators trust their contents. */
+    if (api_topic_internal(topic->name)) {
         part->append.message = "clients cannot write to an internal topic";
         return KAFKA_INVALID_TOPIC_EXCEPTION;
     }
     return KAFKA_NONE;
 }
 
-/* Lays out the response, with one part for each partition of the request. */
+/* Allocates a response entry and a struct produce_part for each partition in the request. */
 static void create_parts(struct produce *produce)
 {
     struct request *request = produce->request;

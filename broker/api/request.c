@@ -68,7 +68,9 @@ void request_respond(struct request *request, const void *response)
     enum err error = wire_encode(api->response, request->encode_version, response, &out);
     ASSERT(error == ERR_NONE);
     int64_t size = (int64_t)out.bytes.size + out.spliced_bytes - 4;
-    if (size > INT32_MAX) { /* A response can be as large as the data that clients have stored. */
+    /* A response that returns a lot of stored data can overflow the int32 size prefix of the
+     * frame. */
+    if (size > INT32_MAX) {
         drop_ranges(&out);
         wire_out_free(&out);
         request_close_connection(request, "the response exceeds the maximum frame size");

@@ -25,27 +25,32 @@ enum broker_role { BROKER_ROLE_BROKER = 1 << 0, BROKER_ROLE_CONTROLLER = 1 << 1 
 
 struct broker_settings {
     struct settings *values;
-    /* Valid after broker_settings_check. */
+    /* This field and the following ones are valid only after broker_settings_check() has
+     * succeeded. */
     int32_t node_id;
     unsigned roles; /* A bit mask of enum broker_role. */
     /* Bind addresses; the host "" means every interface. */
     struct endpoint_list listeners;
-    /* Advertised broker listeners. Port 0 means the port that was bound. */
+    /* The advertised broker listeners. Port 0 stands for whichever port the listener is bound
+     * to. */
     struct endpoint_list advertised;
     struct endpoint_list advertised_controllers;
-    /* Empty only if bootstrap servers are set. Without either setting, a controller is the only
-     * voter, with host "" and port 0 if it has no controller listener. */
+    /* The voters of the metadata quorum. If controller.quorum.voters is not set, the list is empty
+     * when bootstrap servers are configured, and otherwise contains only this controller (with host
+     * "" and port 0 if it has no controller listener). */
     struct voter_list voters;
-    bool voters_given; /* controller.quorum.voters */
-    /* controller.quorum.bootstrap.servers; the entries have no listener names. */
+    bool voters_given; /* True if controller.quorum.voters is set. */
+    /* The parsed value of controller.quorum.bootstrap.servers. The `name` of each entry is
+     * empty. */
     struct endpoint_list bootstrap_servers;
-    /* The name of a listener in `advertised`, or "" without the broker role. */
+    /* The name of the advertised listener for inter-broker traffic, or "" on a controller-only
+     * node. */
     const char *inter_broker_listener;
-    /* Names of controller listeners. Empty for a single combined node that has none. */
+    /* The names of the controller listeners. The list may be empty in a single-node cluster. */
     struct setting_list controller_listeners;
     struct setting_list log_dirs;
     int metadata_dir_index; /* The index of metadata.log.dir in log_dirs, or 0 if it is unset. */
-    const char *cluster_id; /* cluster.id; "" if unset */
+    const char *cluster_id; /* The value of cluster.id, or "" if it is not set. */
     /* The remaining fields are private to the config module. */
     struct settings_table *broker_table;
     struct settings_table *topic_table;
@@ -69,12 +74,14 @@ enum err broker_settings_check(struct broker_settings *bs, struct err_text *text
  * returns their number. */
 size_t broker_settings_list_ignored(const struct broker_settings *bs, struct bytes *names);
 
-/* Recomputes the topic defaults. Call it after dynamic changes (KIP-226) by settings_override. */
+/* Recomputes the default topic settings from the broker settings. Call this after
+ * settings_override() has applied a dynamic config change (KIP-226). */
 void broker_settings_refresh(struct broker_settings *bs);
-/* Removes all dynamic values. */
+/* Removes all dynamic broker configs, so that only the static configuration remains. */
 void broker_settings_clear_dynamic(struct broker_settings *bs);
-/* Validates a dynamic value; `name` may have a listener prefix. Returns the errors of
- * topic_setting_check, and ERR_INVALID if the setting cannot be changed in `layer`. */
+/* Validates a dynamic broker config. `name` may have a listener prefix, and `layer` says whether
+ * the change is per-broker or cluster-wide. Returns the same errors as topic_setting_check(), and
+ * also ERR_INVALID if the setting cannot be changed dynamically at that level. */
 enum err broker_settings_override_check(const struct broker_settings *bs, const char *name,
                                         enum setting_layer layer, const char *value,
                                         struct err_text *text);
@@ -97,7 +104,8 @@ struct config_synonym {
     enum config_source source;
 };
 
-/* Strings are valid until the settings change or the visitor's arena is freed. */
+/* One config entry, as DescribeConfigs reports it. The strings are valid until the settings change
+ * or config_visitor.arena is freed. */
 struct config_view {
     const struct setting_def *def;
     const char *name;
@@ -105,9 +113,10 @@ struct config_view {
     enum config_source source;
     bool read_only;
     bool sensitive;
-    /* 1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7 list, 8 class, 9 password */
+    /* Kafka's ConfigType code: 1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7 list, 8
+     * class or 9 password. */
     int8_t type;
-    /* The values from all sources, in order of precedence. */
+    /* The value that each config source gives this setting, highest precedence first. */
     struct config_synonym synonyms[CONFIG_SYNONYMS_MAX];
     int synonym_count;
 };
@@ -115,27 +124,29 @@ struct config_view {
 struct config_visitor {
     void (*visit)(void *ctx, const struct config_view *view);
     void *ctx;
-    struct arena *arena; /* holds values that had to be reformatted */
+    struct arena *arena; /* Memory for the normalized copies of config values. */
 };
 
 /* Returns a topic's override of `name`, or NULL. A NULL callback means no overrides. */
 typedef const char *(*config_override_of)(void *ctx, const char *name);
 
-/* These visit the entries of a DescribeConfigs result for this broker, for the cluster-wide dynamic
- * defaults and for a topic. Internal settings appear only when set. Source: Kafka's ConfigHelper.
- */
+/* The next three functions call `visitor` for each config that DescribeConfigs reports for,
+ * respectively, this broker, the cluster-wide dynamic defaults and a topic. Internal settings are
+ * included only if they are set. Source: Kafka's ConfigHelper. */
 void broker_configs_describe(const struct broker_settings *bs,
                              const struct config_visitor *visitor);
 void cluster_configs_describe(const struct broker_settings *bs,
                               const struct config_visitor *visitor);
 void topic_configs_describe(const struct broker_settings *bs, config_override_of override_of,
                             void *ctx, const struct config_visitor *visitor);
-/* The public topic settings in name order, as CreateTopics reports them for a topic without
- * overrides. Returns false past the last one. */
+/* Stores in `out` the default of the topic setting at `index`, as a CreateTopics response reports
+ * it. Settings are in name order, and internal ones are skipped. Returns false if `index` is out of
+ * range. */
 bool topic_config_default_at(const struct broker_settings *bs, size_t index,
                              struct config_view *out);
 
-/* The description, with a note if the setting is not implemented. Valid as long as `arena`. */
+/* Returns the description of a setting, followed by a note if Barnabas does not implement the
+ * setting. The result may be allocated from `arena`. */
 const char *setting_documentation(const struct setting_def *def, struct arena *arena);
 enum { HELP_COLUMNS = 80 };
 /* Returns how many bytes of `text` fit in `width` columns, breaking at a space or after a comma. */
@@ -143,10 +154,11 @@ size_t help_line_length(const char *text, size_t width);
 /* Emits the text of --help=settings line by line, without newlines. */
 void broker_settings_help(const struct broker_settings *bs,
                           void (*line)(void *ctx, const char *line), void *ctx);
-/* Appends the same content to a manual page (common/base/manpage.h). */
+/* Appends the documentation of all broker and topic settings to the manual page in `to`. */
 void broker_settings_man(const struct broker_settings *bs, struct bytes *to);
 
-/* compression.type. Values from 0 up are the codec ids in a record batch's attributes. */
+/* The values of compression.type. The non-negative values equal the codec ids in a record batch's
+ * attributes. */
 enum topic_compression {
     TOPIC_COMPRESSION_PRODUCER = -1, /* keep the producer's codec */
     TOPIC_COMPRESSION_NONE = 0,
@@ -158,7 +170,7 @@ enum topic_compression {
 
 /* A topic's effective settings. Fields are named after Kafka's topic settings. */
 struct topic_settings {
-    bool cleanup_delete; /* cleanup.policy */
+    bool cleanup_delete; /* True if cleanup.policy includes "delete". */
     bool cleanup_compact;
     enum topic_compression compression_type;
     int32_t compression_gzip_level; /* -1 is zlib's default */
@@ -170,11 +182,11 @@ struct topic_settings {
     int64_t flush_ms;
     int32_t index_interval_bytes;
     int64_t max_compaction_lag_ms;
-    int32_t max_decompressed_message_bytes; /* The limit for a single record. */
+    int32_t max_decompressed_message_bytes; /* The size limit for one record after decompression. */
     int32_t max_message_bytes;
     int64_t message_timestamp_after_max_ms;
     int64_t message_timestamp_before_max_ms;
-    bool log_append_time; /* message.timestamp.type */
+    bool log_append_time; /* True if message.timestamp.type is LogAppendTime. */
     double min_cleanable_dirty_ratio;
     int64_t min_compaction_lag_ms;
     int32_t min_insync_replicas;
@@ -186,7 +198,8 @@ struct topic_settings {
     int64_t segment_ms;
 };
 
-/* An override that does not parse (written by another version) is treated as unset. */
+/* Returns a topic's effective settings by applying its overrides to the broker's defaults. An
+ * override that cannot be parsed, such as one that another version wrote, is ignored. */
 struct topic_settings topic_settings_resolve(const struct broker_settings *bs,
                                              config_override_of override_of, void *ctx);
 /* Validates a topic override. Returns ERR_NOT_FOUND for an unknown name, ERR_INVALID for a
@@ -196,8 +209,9 @@ enum err topic_setting_check(const struct broker_settings *bs, const char *name,
                              struct err_text *text);
 /* Checks the constraints between one topic's settings (LogConfig.validate). */
 enum err topic_settings_check(const struct topic_settings *settings, struct err_text *text);
-/* The value for a topic without an override; NULL if the name is unknown or has no value. Valid
- * until the next check or refresh of `bs`. */
+/* Returns the default value of a topic setting, or NULL if the setting is unknown or has no
+ * default. The string is valid until the next broker_settings_check() or
+ * broker_settings_refresh(). */
 const char *topic_setting_default(const struct broker_settings *bs, const char *name);
 bool topic_setting_is_list(const struct broker_settings *bs, const char *name);
 bool topic_setting_is_ignored(const struct broker_settings *bs, const char *name);

@@ -13,16 +13,20 @@ struct topic_synonym {
     int64_t scale;
 };
 
-/* Validates each value from the configuration file and the command line on its own. */
+/* Validates each value from the configuration file and the command line. Constraints between
+ * settings are not checked here. */
 enum err broker_settings_check_values(const struct broker_settings *bs, struct err_text *text);
 
-/* The canonical form of `text`, valid as long as `arena`; `text` itself if it does not parse. */
+/* Returns the config value `text` in normalized form, allocated from `arena`. Returns `text`
+ * unchanged if it cannot be parsed. */
 const char *setting_canonical(const struct setting_def *def, const char *text, struct arena *arena);
 
-/* The synonyms of a topic setting in order of precedence, ending with a NULL name; or NULL. */
+/* Returns the broker settings that provide the default of topic setting `name`, or NULL if there
+ * are none. The array is in order of precedence and ends with a NULL name. */
 const struct topic_synonym *topic_synonyms(const char *name);
-/* The remainder of the synonym list that contains the broker setting `name`, from `name` on; or
- * NULL. */
+/* Returns the broker setting `name` followed by its lower-precedence synonyms, for example
+ * log.roll.ms and log.roll.hours. Returns NULL if `name` is not the default for any topic
+ * setting. */
 const struct topic_synonym *broker_synonyms(const char *name);
 void topic_defaults_free(struct broker_settings *bs);
 

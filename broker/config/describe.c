@@ -51,7 +51,8 @@ static bool is_scoped(const struct setting_info *info)
     return strcmp(info->name, info->def->name) != 0;
 }
 
-/* The value that one source gives a broker setting; NULL if it gives none. */
+/* Returns the value of a broker setting in the given config source, or NULL if it is not set
+ * there. */
 static const char *value_from(const struct setting_info *info, enum config_source source)
 {
     if (source == CONFIG_SOURCE_DEFAULT) {
@@ -65,7 +66,8 @@ static const char *value_from(const struct setting_info *info, enum config_sourc
                                                                : SETTING_LAYER_CLUSTER];
 }
 
-/* Adds the values of `names` from the sources `first` to `last`, in order of precedence. */
+/* Appends a synonym entry to `view` for each broker setting in `names` that has a value in one of
+ * the config sources `first` to `last`. */
 static void add_broker_synonyms(const struct broker_settings *bs, const struct topic_synonym *names,
                                 enum config_source first, enum config_source last,
                                 struct config_view *view)
@@ -82,8 +84,9 @@ static void add_broker_synonyms(const struct broker_settings *bs, const struct t
     view->source = view->synonym_count > 0 ? view->synonyms[0].source : CONFIG_SOURCE_DEFAULT;
 }
 
-/* Kafka lists broker-level synonyms only from the first value of the primary name on. So
- * retention.ms counts as a default, without synonyms, if only log.retention.hours is set. */
+/* Removes the broker-level synonyms that precede the first entry named `primary`, as Kafka does.
+ * For example, if log.retention.hours is set but log.retention.ms is not, DescribeConfigs reports
+ * retention.ms as a default value with no synonyms. */
 static void trim_synonyms(struct config_view *view, const char *primary)
 {
     int kept = 0;

@@ -21,7 +21,7 @@ enum security_protocol {
 enum { ENDPOINT_NAME_BYTES = 64, ENDPOINT_HOST_BYTES = 256 };
 
 struct endpoint {
-    char name[ENDPOINT_NAME_BYTES]; /* upper case, as Kafka normalises it */
+    char name[ENDPOINT_NAME_BYTES]; /* The listener name, converted to upper case as in Kafka. */
     char host[ENDPOINT_HOST_BYTES]; /* Stored without IPv6 brackets. "" means all interfaces. */
     uint16_t port;                  /* 0: any free port */
     enum security_protocol protocol;

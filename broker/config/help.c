@@ -69,7 +69,8 @@ static const char *body_of(const struct setting_def *def, bool of_topic, struct 
                                                       : setting_documentation(def, arena));
 }
 
-/* Output goes to `page` if it is set, and to `line` otherwise. */
+/* The destination of the help text: the manual page buffer `page` if it is set, otherwise the
+ * `line` callback. */
 struct output {
     struct bytes *page;
     void (*line)(void *ctx, const char *line);
@@ -101,14 +102,15 @@ static void write_table(const struct settings_table *table, bool of_topic, const
 }
 
 static const char BROKER_INTRO[] =
-    "Settings are listed by class. Implemented settings take effect. Unsupported settings ask for "
-    "security, a policy, a limit or a data guarantee that Barnabas does not provide, so a value "
-    "other than the default is an error. Ignored settings tune Kafka's internals or features that "
-    "Barnabas does not offer; they are accepted and listed in one log line at startup. Read-only "
-    "settings need a restart; kafka-configs can change the others per broker or cluster-wide.";
+    "Each setting is marked as implemented, unsupported or ignored. Implemented settings take "
+    "effect. Unsupported settings enable a security feature, policy, limit or data guarantee that "
+    "Barnabas does not provide, so any value other than the default is an error. Ignored settings "
+    "tune Kafka's internals or features that Barnabas does not offer; they are accepted and listed "
+    "in one log line at startup. Changing a read-only setting requires a restart; kafka-configs "
+    "can change the other settings per broker or cluster-wide.";
 static const char TOPIC_INTRO[] =
-    "Set these when creating a topic, or later with kafka-configs. A topic without its own value "
-    "uses the corresponding broker setting.";
+    "Topic settings can be given when a topic is created, or changed later with kafka-configs. A "
+    "topic that does not override a setting uses the value of the corresponding broker setting.";
 
 void broker_settings_help(const struct broker_settings *bs,
                           void (*line)(void *ctx, const char *line), void *ctx)
@@ -129,7 +131,9 @@ void broker_settings_man(const struct broker_settings *bs, struct bytes *to)
 {
     const struct output out = {.page = to};
     man_text(to, BROKER_INTRO);
-    bytes_printf(to, ".na\n"); /* lines filled by one Java class name cannot be justified */
+    /* Turn off text justification, which troff cannot apply to a line that holds one long Java
+     * class name. */
+    bytes_printf(to, ".na\n");
     write_table(bs->broker_table, false, &out);
     man_heading(to, "TOPIC SETTINGS");
     man_text(to, TOPIC_INTRO);

@@ -1,4 +1,5 @@
-/* The canonical text of a value: what Kafka reports after parsing and printing it again. */
+/* Normalizes the text of a config value to the form that Kafka reports in DescribeConfigs, for
+ * example "TRUE" to "true". */
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -25,7 +26,7 @@ static const char *format_double(double value, struct arena *arena)
                         exponent);
 }
 
-/* A list of choices is a set, so repeated items are dropped from it. */
+/* Joins the items of a list value with commas. If `is_set` is true, duplicate items are dropped. */
 static const char *format_list(struct setting_list list, bool is_set, struct arena *arena)
 {
     struct bytes joined = {0};

@@ -1,10 +1,11 @@
-/* Macros for the rows of settings_*.c. The range 0, 0 means the full range of the type.
+/* Macros that define the settings in settings_*.c. A numeric setting whose minimum and maximum are
+ * both 0 accepts the full range of its type.
  *
- * Every row is in one of three classes:
+ * Every setting has one of three support levels:
  *   IMPLEMENTED          The broker acts on the value.
  *   IGNORED              The value tunes Kafka's internals, or a feature that cannot be used here
  *                        (clients get an error, or the setting that enables it is unsupported).
- *                        Reclassify a feature's rows when implementing the feature.
+ *                        Reclassify a feature's settings when implementing the feature.
  *   UNSUPPORTED(reason)  A value other than the default asks for security, a policy, a limit or a
  *                        data guarantee that the broker would not provide, and is rejected. */
 #ifndef BROKER_CONFIG_SETTINGS_TABLE_MACROS_H
@@ -14,7 +15,8 @@
 
 enum {
     PER_BROKER = SETTING_DYNAMIC_BROKER,
-    LISTENER = SETTING_SCOPED, /* also accepted as listener.name.LISTENER[.MECHANISM].NAME */
+    /* The setting may also be given per listener, as listener.name.LISTENER[.MECHANISM].NAME. */
+    LISTENER = SETTING_SCOPED,
     CLUSTER = SETTING_DYNAMIC_BROKER | SETTING_DYNAMIC_CLUSTER,
     HIDDEN = SETTING_INTERNAL,
     ANY_CASE = SETTING_ANY_CASE,

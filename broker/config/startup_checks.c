@@ -15,7 +15,8 @@
 #include "common/base/buf.h"
 #include "common/base/mem.h"
 
-/* Prefixes the error text with "ORIGIN: KEY: ". */
+/* Prefixes the error message with the place where the setting was set (such as file and line) and
+ * the setting's name. Always returns ERR_INVALID. */
 static enum err at(const struct broker_settings *bs, const char *key, struct err_text *text)
 {
     err_wrap(text, "%s: %s", settings_origin(bs->values, key), key);
@@ -35,7 +36,8 @@ static enum err check_list_lengths(const struct broker_settings *bs, struct err_
     for (size_t i = 0; i < sizeof LIMITS / sizeof LIMITS[0]; i++) {
         size_t count = settings_list(bs->values, LIMITS[i].key).count;
         if (count > LIMITS[i].max) {
-            err_set(text, "%zu entries are too many: list at most %zu", count, LIMITS[i].max);
+            err_set(text, "the list has %zu entries, but at most %zu are allowed", count,
+                    LIMITS[i].max);
             return at(bs, LIMITS[i].key, text);
         }
     }
@@ -111,7 +113,8 @@ static void find_controller_names(struct broker_settings *bs)
         (struct setting_list){.items = DEFAULT_CONTROLLER_NAMES, .count = named ? 1 : 0};
 }
 
-/* If the map is not set, controller listeners default to PLAINTEXT, as in Kafka. */
+/* Writes the effective listener.security.protocol.map to `map`. If that setting is not set,
+ * controller listeners default to PLAINTEXT, as in Kafka. */
 static void protocol_map(const struct broker_settings *bs, struct bytes *map)
 {
     const char *given = settings_string(bs->values, "listener.security.protocol.map");
@@ -140,7 +143,8 @@ static bool is_protocol_supported(const char *listener, enum security_protocol p
     return protocol == SECURITY_PLAINTEXT;
 }
 
-/* A broker-only node does not bind the controller listener, but it connects with its protocol. */
+/* Checks that the controller listener's security protocol is supported. This also matters on a
+ * broker-only node, which uses that protocol to connect to the controllers. */
 static enum err check_controller_protocol(const struct broker_settings *bs, const char *map,
                                           struct err_text *text)
 {
@@ -169,8 +173,9 @@ static enum err check_ports_and_protocols(struct broker_settings *bs, struct err
             const struct endpoint *b = &list->items[j];
             bool meet = strcmp(a->host, b->host) == 0 || every_interface(a) || every_interface(b);
             if (a->port != 0 && a->port == b->port && meet) {
-                err_set(text, "%s and %s share port %d: give each its own", a->name, b->name,
-                        (int)a->port);
+                err_set(text,
+                        "listeners %s and %s both use port %d: give each listener a different port",
+                        a->name, b->name, (int)a->port);
                 return at(bs, "listeners", text);
             }
         }
@@ -211,8 +216,8 @@ static enum err check_listener_roles(struct broker_settings *bs, struct err_text
     }
     for (size_t i = 0; is_controller && i < names.count; i++) {
         if (endpoints_find(&bs->listeners, names.items[i]) == NULL) {
-            err_set(text, "%s is not among listeners: add %s://HOST:PORT there", names.items[i],
-                    names.items[i]);
+            err_set(text, "listener %s is not defined: add %s://HOST:PORT to the listeners setting",
+                    names.items[i], names.items[i]);
             return at(bs, "controller.listener.names", text);
         }
     }
@@ -249,7 +254,8 @@ static void add_endpoint(struct endpoint_list *list, const struct endpoint *e)
     *MEM_PUSH(list->items, list->count, capacity) = *e;
 }
 
-/* Advertises a listener's bind address. */
+/* Uses a listener's bind address as its advertised address, when advertised.listeners has no entry
+ * for it. */
 static enum err advertise_own(struct broker_settings *bs, const struct endpoint *e,
                               struct err_text *text)
 {
@@ -282,7 +288,8 @@ static enum err check_advertised(struct broker_settings *bs, const char *map, st
     for (size_t i = 0; i < given.count && error == ERR_NONE; i++) {
         const struct endpoint *e = &given.items[i];
         if (endpoints_find(&bs->listeners, e->name) == NULL) {
-            err_set(text, "%s is not among listeners", e->name);
+            err_set(text, "listener %s is advertised but is not defined in the listeners setting",
+                    e->name);
             error = at(bs, "advertised.listeners", text);
         } else if (every_interface(e)) {
             err_set(text, "%s: '%s' is a wildcard address: specify a host that clients can reach",
@@ -298,7 +305,8 @@ static enum err check_advertised(struct broker_settings *bs, const char *map, st
     bool any_broker = bs->advertised.count > 0;
     for (size_t i = 0; i < bs->listeners.count && error == ERR_NONE; i++) {
         const struct endpoint *e = &bs->listeners.items[i];
-        /* A client listener left out of a given list is deliberately not advertised. */
+        /* If advertised.listeners names some client listeners, the ones that it omits are not
+         * advertised. */
         bool controller = broker_settings_is_controller_listener(bs, e->name);
         if ((controller || !any_broker || list.count == 0) &&
             endpoints_find(&given, e->name) == NULL) {
@@ -318,7 +326,8 @@ static enum err check_inter_broker(struct broker_settings *bs, struct err_text *
     const char *key = "inter.broker.listener.name";
     const char *name = settings_string(bs->values, key);
     if (name != NULL && settings_is_set(bs->values, "security.inter.broker.protocol")) {
-        err_set(text, "security.inter.broker.protocol is set too: keep one of them");
+        err_set(text, "inter.broker.listener.name and security.inter.broker.protocol cannot both "
+                      "be set: remove one of them");
         return at(bs, key, text);
     }
     if (name == NULL) {
@@ -340,7 +349,8 @@ static enum err check_inter_broker(struct broker_settings *bs, struct err_text *
     return ERR_NONE;
 }
 
-/* Without configured voters, a controller is the only voter, at its first controller listener. */
+/* If neither voters nor bootstrap servers are configured, makes this controller the only voter,
+ * with the address of its first controller listener. */
 static void add_lone_voter(struct broker_settings *bs)
 {
     if (bs->voters.count > 0 || bs->bootstrap_servers.count > 0) {
@@ -418,7 +428,7 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
     }
     for (size_t i = 0; i < bs->log_dirs.count; i++) {
         if (bs->log_dirs.items[i][0] == '\0') {
-            err_set(text, "a directory's name is empty");
+            err_set(text, "the list of log directories contains an empty path");
             return at(bs, key, text);
         }
         for (size_t j = 0; j < i; j++) {
@@ -446,7 +456,8 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
     return at(bs, "metadata.log.dir", text);
 }
 
-/* `low` multiplied by `low_times` must not exceed `high`. */
+/* Pairs of settings whose values constrain each other: the value of `low`, multiplied by
+ * `low_times`, must not exceed the value of `high`. */
 static const struct {
     const char *low;
     const char *high;
@@ -467,7 +478,7 @@ static enum err check_numbers(const struct broker_settings *bs, struct err_text 
         if (low * ORDERED[i].low_times > high) {
             err_set(text,
                     "%" PRId64 " is more than %s%s (%" PRId64
-                    "): lower the first or raise the second",
+                    "): decrease the first setting or increase the second",
                     low, ORDERED[i].low_times == 2 ? "half of " : "", ORDERED[i].high, high);
             return at(bs, ORDERED[i].low, text);
         }

@@ -1,4 +1,5 @@
-/* Resolves a topic's settings: its override, else the broker-level synonym, else the default. */
+/* Resolves a topic's effective settings. A topic-level override takes precedence over the
+ * corresponding broker setting, which takes precedence over the built-in default. */
 #include "broker/config/broker_config.h"
 
 #include <inttypes.h>
@@ -11,7 +12,8 @@
 
 enum { MS_PER_MINUTE = 60 * 1000, MS_PER_HOUR = 60 * MS_PER_MINUTE };
 
-/* Source: Kafka's ServerTopicConfigSynonyms. Sorted by topic setting. */
+/* Maps each topic setting to the broker settings that provide its default, sorted by the topic
+ * setting's name. Source: Kafka's ServerTopicConfigSynonyms. */
 static const struct {
     const char *topic;
     struct topic_synonym broker[TOPIC_SYNONYMS_MAX + 1];
@@ -74,7 +76,8 @@ const struct topic_synonym *broker_synonyms(const char *name)
     return NULL;
 }
 
-/* The synonym's value in the topic setting's unit. Every negative retention time means -1. */
+/* Returns a broker setting's value as a newly allocated string, converted to the unit of the
+ * corresponding topic setting. Any negative retention time becomes -1 (unlimited). */
 static char *synonym_text(const struct broker_settings *bs, const struct topic_synonym *synonym)
 {
     if (synonym->scale != 1 || strcmp(synonym->name, "log.retention.ms") == 0) {
@@ -125,7 +128,8 @@ struct resolving {
     void *ctx;
 };
 
-/* The caller frees the result with setting_value_free. It is zeroed if there is no value. */
+/* Returns the effective value of topic setting `name`, or a zeroed struct if it has no value. The
+ * caller frees the result with setting_value_free(). */
 static struct setting_value resolve(const struct resolving *r, const char *name,
                                     enum setting_type type)
 {

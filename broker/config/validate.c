@@ -1,5 +1,7 @@
-/* Validation of single values, including the rule that an unsupported setting keeps its default.
- * Naming a setting here does not implement it, so the lint does not count this file as a reader. */
+/* Validates individual config values, and rejects non-default values of unsupported settings.
+ *
+ * tests/lint/checks_settings.py skips this file when it looks for the code that implements each
+ * setting. */
 #include "broker/config/broker_config.h"
 
 #include <string.h>
@@ -52,7 +54,8 @@ static bool is_plaintext(const struct setting_value *value)
     return strcmp(value->string, "PLAINTEXT") == 0;
 }
 
-/* Constraints that a row's type, range and choices cannot express. */
+/* Additional validation rules for settings whose type, range and allowed values are not a
+ * sufficient check. */
 static const struct {
     const char *name;
     bool (*is_valid)(const struct setting_value *value);
@@ -68,8 +71,8 @@ static const struct {
     {"security.inter.broker.protocol", is_plaintext, "PLAINTEXT: TLS and SASL are not implemented"},
 };
 
-/* An empty value is accepted too: it enables nothing, and configuration templates often produce
- * one. */
+/* Returns true if `value` is the setting's default or is empty. Unsupported settings may be empty,
+ * because an empty value enables nothing and configuration templates often produce one. */
 static bool is_default_or_empty(const struct setting_def *def, const char *value)
 {
     struct arena arena = {0};
@@ -80,7 +83,8 @@ static bool is_default_or_empty(const struct setting_def *def, const char *value
     return result;
 }
 
-/* `name` is the name as the user wrote it, which may have a listener prefix. */
+/* Validates one config value against its definition. `name` is the setting's name as the user wrote
+ * it, possibly with a listener prefix, and is used in error messages. */
 static enum err check_value(const struct setting_def *def, const char *name, const char *value,
                             struct err_text *text)
 {

@@ -119,8 +119,8 @@ int64_t env_wait_ms(const struct env *env)
 
 void env_run_due(struct env *env)
 {
-    /* Timers and callbacks scheduled during this call wait for the next one, so I/O is not
-     * starved. */
+    /* Timers and callbacks that are scheduled while this function runs wait for the next event-loop
+     * iteration, so that they cannot starve I/O. */
     struct list ready;
     list_init(&ready);
     list_splice(&ready, &env->posts);

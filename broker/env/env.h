@@ -40,7 +40,8 @@ const struct logger *env_logger(const struct env *env);
 void env_set_log_level(struct env *env, enum logger_level level);
 /* Returns the process's file descriptor limit, or 0 if it is unknown. */
 int env_open_files_max(const struct env *env);
-/* Whether env_fs_sync_all may be called. False before Linux 5.8, where it would hide errors. */
+/* Returns true if env_fs_sync_all() may be used. Returns false before Linux 5.8, where syncfs does
+ * not report write errors. */
 bool env_can_sync_all(const struct env *env);
 
 /* A one-shot timer. Embed it in its owner and zero-initialize it. */
@@ -108,9 +109,11 @@ void env_job_submit(struct env *env, struct env_queue *queue, struct env_job *jo
 enum env_open_flags {
     ENV_OPEN_READ = 0,
     ENV_OPEN_WRITE = 1 << 0,
-    ENV_OPEN_CREATE = 1 << 1,   /* with WRITE: create when absent, mode 0600 */
-    ENV_OPEN_TRUNCATE = 1 << 2, /* with WRITE: discard existing content */
-    ENV_OPEN_EXCLUSIVE = 1 << 3 /* with CREATE: ERR_EXISTS when present */
+    /* Creates the file with mode 0600 if it does not exist. Requires ENV_OPEN_WRITE. */
+    ENV_OPEN_CREATE = 1 << 1,
+    ENV_OPEN_TRUNCATE = 1 << 2, /* Empties an existing file. Requires ENV_OPEN_WRITE. */
+    /* Makes ENV_OPEN_CREATE fail with ERR_EXISTS if the file already exists. */
+    ENV_OPEN_EXCLUSIVE = 1 << 3
 };
 
 struct env_iov {
@@ -118,11 +121,12 @@ struct env_iov {
     size_t size;
 };
 
-/* The env_fs functions block and may be called only from jobs. On error, `text` (if not NULL)
- * receives the path and the cause. File content is durable after env_fs_sync_data(). A new or
- * renamed file's name is durable after env_fs_sync_dir(). A rename replaces an existing target.
+/* The env_fs functions block, so they may be called only from jobs on worker threads. On error,
+ * `text` (if not NULL) receives the path and the cause. File content is durable after
+ * env_fs_sync_data(), and the directory entry of a new or renamed file is durable after
+ * env_fs_sync_dir(). A rename replaces an existing target.
  *
- * env_fs_open() returns one reference in *out; release it with env_file_unref(). */
+ * env_fs_open() stores the open file in *out; release it with env_file_unref(). */
 enum err env_fs_open(struct env_fs *fs, const char *path, int flags, struct env_file **out,
                      struct err_text *text);
 /* Reads up to `size` bytes at file position `at`. *got is smaller only at the end of the file. */
@@ -150,17 +154,18 @@ enum err env_fs_modified(struct env_fs *fs, struct env_file *file, int64_t *wall
                          struct err_text *text);
 enum err env_fs_rename(struct env_fs *fs, const char *from, const char *to, struct err_text *text);
 enum err env_fs_unlink(struct env_fs *fs, const char *path, struct err_text *text);
-enum err env_fs_mkdir(struct env_fs *fs, const char *path, struct err_text *text); /* mode 0700 */
+/* Creates a directory with mode 0700. */
+enum err env_fs_mkdir(struct env_fs *fs, const char *path, struct err_text *text);
 enum err env_fs_rmdir(struct env_fs *fs, const char *path, struct err_text *text);
-/* Makes the directory's entries durable (fsync). A failure is repeated as for env_fs_sync_data,
- * except ERR_NO_SPACE, which may be retried. */
+/* Makes the directory's entries durable (fsync). After a failure, later syncs of the same directory
+ * also fail, unless the error was ERR_NO_SPACE, which may be retried. */
 enum err env_fs_sync_dir(struct env_fs *fs, const char *path, struct err_text *text);
-/* Makes all earlier writes and names on the file system of `file` durable (syncfs), including those
- * of closed files and other processes. Requires env_can_sync_all(). `file` must have been opened
- * before those writes; jobs may share it. After one failure, concurrent and later calls for the
- * same file system fail until the process exits. */
+/* Flushes the whole file system that contains `file` (syncfs), including directory entries and
+ * writes by other processes. Requires env_can_sync_all(). To detect write errors, `file` must have
+ * been opened before the writes. Several jobs may use the same `file`. After one failure, all
+ * concurrent and later calls for that file system fail until the process exits. */
 enum err env_fs_sync_all(struct env_fs *fs, struct env_file *file, struct err_text *text);
-/* Calls `each` for every entry but . and .. in byte order of names. */
+/* Calls `each` for every directory entry except "." and "..", sorted bytewise by name. */
 enum err env_fs_list(struct env_fs *fs, const char *path,
                      void (*each)(void *ctx, const char *name, bool is_dir), void *ctx,
                      struct err_text *text);
@@ -223,7 +228,8 @@ struct env_listener {
     /* The caller keeps the listener and its events at the same address until env_unlisten(). */
     const struct env_conn_events *events;
     uint32_t max_frame_bytes;
-    /* Returns the ctx for the connection's events. */
+    /* Called for each accepted connection. Returns the `ctx` pointer to pass to that connection's
+     * callbacks. */
     void *(*accepted)(void *listener_ctx, env_conn conn, const struct env_peer *peer);
     void *listener_ctx;
     uint16_t bound_port; /* set by env_listen(); useful when port 0 was requested */
@@ -237,9 +243,9 @@ enum err env_listen(struct env *env, struct env_listener *listener, const char *
 /* Stops accepting connections; existing ones stay open. Does nothing if not listening. */
 void env_unlisten(struct env *env, struct env_listener *listener);
 
-/* Starts an outbound connection; `connected` or `closed` is called later. ERR_REFUSED means that
- * nothing listens at this address. That proves a process dead only if the address is known to have
- * reached it. */
+/* Starts an outbound connection; the `connected` or `closed` callback runs later. ERR_REFUSED means
+ * that nothing listens at the address. This shows that the peer process has exited only if the same
+ * address previously reached that process. */
 env_conn env_connect(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
                      const struct env_conn_events *events, void *ctx);
 
@@ -251,14 +257,12 @@ struct env_send_part {
     uint32_t size;
 };
 
-/* Queues the parts in order and takes over one reference to each, even if the connection is closed.
- * The caller supplies the frame's size prefix. A file that is shorter than its range closes the
- * connection. */
+/* Queues `count` message parts for sending, in order. Takes ownership of one reference to each
+ * part's buffer or file, even if the connection is closed. The caller supplies the frame's size
+ * prefix. If a file ends before the range to be sent does, the connection is closed. */
 void env_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count);
-size_t env_conn_queued(const struct env *env,
-                       /* Returns the number of queued bytes that have not been written to the
-                        * socket. */
-                       env_conn conn);
+/* Returns the number of queued bytes that have not been written to the socket. */
+size_t env_conn_queued(const struct env *env, env_conn conn);
 /* Pauses or resumes the delivery of frames. TCP flow control then slows the peer down. */
 void env_conn_pause(struct env *env, env_conn conn, bool paused);
 /* Closes the connection without further callbacks. Queued output is discarded unless flush_first is
@@ -283,7 +287,8 @@ struct env_ops {
     void (*close)(struct env *env, env_conn conn, bool flush_first);
 };
 
-/* An implementation embeds this as its first member and keeps now_ms and wall_ms current. */
+/* The state that the production and simulated environments have in common. Each embeds this struct
+ * as its first member and keeps now_ms and wall_ms up to date. */
 struct env {
     const struct env_ops *ops;
     struct logger *logger;
@@ -337,7 +342,8 @@ struct env_fs {
 
 struct env_file {
     _Atomic uint32_t refs;
-    void (*close)(struct env_file *file); /* frees the implementation's struct */
+    /* Closes and frees the file when its last reference is released. */
+    void (*close)(struct env_file *file);
 };
 
 #endif

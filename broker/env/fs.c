@@ -110,7 +110,8 @@ enum err env_fs_read_file(struct env_fs *fs, const char *path, size_t limit, str
     int64_t size = 0;
     e = env_fs_size(fs, file, &size, text);
     if (e == ERR_NONE && (uint64_t)size > limit) {
-        err_set(text, "%s: %lld bytes, expected at most %zu", path, (long long)size, limit);
+        err_set(text, "file %s is too large: it has %lld bytes, and the limit is %zu", path,
+                (long long)size, limit);
         e = ERR_TOO_LARGE;
     }
     if (e == ERR_NONE) {

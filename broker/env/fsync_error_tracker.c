@@ -1,4 +1,6 @@
-/* Both lists are short: one call per worker thread, and failures take a log directory offline. */
+/* Tracks the fsync calls in progress and the files whose fsync has failed. Linear lists are fast
+ * enough: each worker thread runs at most one fsync, and a failure takes its log directory
+ * offline. */
 #include "broker/env/fsync_error_tracker.h"
 
 #include "common/base/assert.h"
@@ -44,8 +46,9 @@ static struct sync_failure *find_failure(struct sync_tracker *tracker, struct sy
 
 static void record_failure(struct sync_tracker *tracker, struct sync_target target, enum err error)
 {
-    /* Directory blocks are allocated when an entry is added, so a full disk loses no entries.
-     * Deleting a partition to free space depends on being able to retry this sync. */
+    /* A directory fsync that fails because the disk is full loses nothing, since directory blocks
+     * are allocated when an entry is added. It must remain retriable, so that a partition can be
+     * deleted to free space. */
     bool retriable = target.kind == SYNC_DIRECTORY && error == ERR_NO_SPACE;
     if (!retriable && find_failure(tracker, target) == NULL) {
         struct sync_failure *failure = mem_alloc(sizeof *failure);
@@ -75,7 +78,8 @@ void sync_tracker_begin(struct sync_tracker *tracker, struct env_fs *fs, struct 
     tracker->monitor->notify_and_unlock(fs);
 }
 
-/* Waits for the calls on `target` numbered below `sequence`; returns the target's first error. */
+/* Waits for all fsync calls on `target` whose sequence number is below `sequence`. Returns the
+ * first fsync error recorded for `target`, or ERR_NONE. */
 static enum err await_calls(struct sync_tracker *tracker, struct env_fs *fs,
                             struct sync_target target, uint64_t sequence)
 {
@@ -98,8 +102,9 @@ enum err sync_tracker_end(struct sync_tracker *tracker, struct env_fs *fs, struc
     if (result != ERR_NONE) {
         record_failure(tracker, call->target, result);
     }
-    /* Any call begun so far, even after this one, may have consumed the error first. Later calls
-     * cannot have, which bounds the wait. */
+    /* The kernel reports a write-back error to only one fsync caller, which may be any call that
+     * overlapped this one. Wait for all calls that have started so far; later calls cannot have
+     * hidden an error from this one. */
     uint64_t overlap_end = tracker->next_sequence;
     tracker->monitor->notify_and_unlock(fs);
     if (result != ERR_NONE) {

@@ -16,47 +16,53 @@
 
 enum sync_kind { SYNC_FILE, SYNC_DIRECTORY, SYNC_FILE_SYSTEM };
 
-/* The object for which the kernel records errors, independent of paths and descriptors. */
+/* Identifies the file, directory or file system that is being synced. It uses device and inode
+ * numbers, because the kernel tracks write errors independently of paths. */
 struct sync_target {
     enum sync_kind kind;
     uint64_t device;
     uint64_t inode; /* 0 for SYNC_FILE_SYSTEM */
 };
 
-/* One system call in progress. Lives on the caller's stack; the fields are the tracker's. */
+/* An fsync, fdatasync or syncfs call in progress. The caller allocates this struct on its stack,
+ * and only the tracker accesses the fields. */
 struct sync_call {
     struct list node;
     struct sync_target target;
     uint64_t sequence;
 };
 
-/* A mutex and its condition variable. `fs` identifies the calling job. */
+/* Operations on the mutex and condition variable that protect the tracker. `fs` identifies the
+ * worker job that is calling. */
 struct sync_monitor {
     void (*lock)(struct env_fs *fs);
     void (*notify_and_unlock)(struct env_fs *fs);
-    /* May wake spuriously. Returns false if the simulated process has crashed. */
+    /* Waits on the condition variable, and may wake spuriously. Returns false if the simulator has
+     * crashed the node. */
     bool (*wait)(struct env_fs *fs);
 };
 
 struct sync_tracker {
     const struct sync_monitor *monitor;
-    struct list calls; /* sync_call.node, oldest first */
+    struct list calls; /* The sync system calls in progress (struct sync_call), oldest first. */
     uint64_t next_sequence;
     struct list failures;
 };
 
 void sync_tracker_init(struct sync_tracker *tracker, const struct sync_monitor *monitor);
-/* Frees the recorded failures. No call may be in progress. The tracker remains usable. */
+/* Discards all recorded fsync failures. No fsync may be in progress. The tracker remains usable. */
 void sync_tracker_clear(struct sync_tracker *tracker);
 
 void sync_tracker_begin(struct sync_tracker *tracker, struct env_fs *fs, struct sync_call *call,
                         struct sync_target target);
-/* `result` is the system call's. Returns it if it is an error. Otherwise may block, and returns
- * ERR_NONE or the target's first error, with `text` naming `path`. */
+/* Records `result`, the outcome of the sync system call, and returns it if it is an error.
+ * Otherwise waits for overlapping syncs of the same file, and returns ERR_NONE only if no sync of
+ * that file has failed. `path` is used for the error message in `text`. */
 enum err sync_tracker_end(struct sync_tracker *tracker, struct env_fs *fs, struct sync_call *call,
                           enum err result, const char *path, struct err_text *text);
-/* Forgets the failure of a target that was just created or emptied: it holds no lost data, and its
- * inode number may have belonged to a deleted file. */
+/* Clears the recorded fsync failure of a file or directory that has just been created or truncated
+ * to zero. It cannot be missing any data, and its inode number may have been reused from a deleted
+ * file. */
 void sync_tracker_forget(struct sync_tracker *tracker, struct env_fs *fs,
                          struct sync_target target);
 

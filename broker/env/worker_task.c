@@ -1,4 +1,4 @@
-/* Allocation, completion and cleanup of owned worker jobs. */
+/* Allocates tasks that run on worker threads, and frees them when they complete. */
 #include "broker/env/worker_task.h"
 
 #include "common/base/assert.h"

@@ -9,7 +9,7 @@
 
 struct env_task {
     struct env_job job; /* pass this to env_job_submit() */
-    struct list node;   /* in the owner's list */
+    struct list node;   /* Entry in the owning module's list of unfinished tasks. */
     const struct env_task_ops *ops;
 };
 

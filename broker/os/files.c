@@ -27,7 +27,8 @@
 enum { IOVS = 64, OPEN_PAUSE_MS = 5, OPEN_TIMEOUT_MS = 10000, LIST_BYTES = 16384 };
 
 struct os_file {
-    struct env_file file; /* Must be the first member, for casts. */
+    /* Must be the first member, so that an env_file pointer can be cast to os_file. */
+    struct env_file file;
     struct os *os;
     struct env_job close; /* Closes a deleted file on a worker thread. */
     int fd;

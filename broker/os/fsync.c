@@ -1,4 +1,5 @@
-/* The broker's only calls of fdatasync, fsync and syncfs. All go through the sync tracker. */
+/* Contains all of the broker's calls to fdatasync, fsync and syncfs. Each call is registered with
+ * env/fsync_error_tracker.h, so that no caller can miss a write error. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -153,7 +153,8 @@ static void *on_accepted(void *ctx, struct net_conn *net, const struct net_peer 
                    "net and env must use the same address buffer size");
     memcpy(from.host, peer->host, sizeof from.host);
     os_update_clock(l->os);
-    struct os *os = l->os; /* The callback may free the listener. */
+    /* Save this pointer, because the `accepted` callback may free the listener. */
+    struct os *os = l->os;
     void *owner = listener->accepted(listener->listener_ctx, handle, &from);
     if (find(os, handle) == NULL) {
         return NULL; /* The callback closed the connection. */

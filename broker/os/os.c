@@ -87,7 +87,8 @@ static void set_wake(struct os *os, int64_t wait_ms)
         uv_timer_stop(&os->timer);
         return;
     }
-    uv_update_time(&os->loop); /* libuv cached its time at the start of the iteration. */
+    /* Refresh libuv's cached time, so that the timeout is measured from now. */
+    uv_update_time(&os->loop);
     uv_timer_start(&os->timer, on_wake, (uint64_t)wait_ms, 0);
 }
 
@@ -130,8 +131,9 @@ static void on_finished(uv_poll_t *poll, int status, int events)
     os_workers_deliver(os);
 }
 
-/* Uses an eventfd instead of uv_async_t, with which the loop spins until the sender returns from
- * uv_async_send(). That can take a whole time slice on a busy CPU. */
+/* Sets up the eventfd through which worker threads wake the event loop. uv_async_t is avoided
+ * because it makes the loop spin until the worker returns from uv_async_send(), which can take a
+ * whole time slice on a busy CPU. */
 static int watch_finished(struct os *os)
 {
     os->finished_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -202,8 +204,9 @@ struct os *os_open(struct logger *logger, struct err_text *text)
     os->env.open_files_max = os_raise_open_files(logger);
     init_handles(os);
     os->net = net_new(&os->loop, logger);
-    /* libuv runs the newest prepare handle first. Starting this one after net's means that output
-     * queued by callbacks is flushed in the same iteration. */
+    /* libuv runs the most recently started prepare handle first. Start this one after net_new() has
+     * started its own, so that output queued by our callbacks is flushed in the same loop
+     * iteration. */
     uv_prepare_start(&os->prepare, on_prepare);
     os_workers_init(os);
     os_update_clock(os);

@@ -52,7 +52,7 @@ struct os_syncs {
 };
 
 struct os {
-    struct env env; /* Must be the first member, for casts. */
+    struct env env; /* Must be the first member, so that an env pointer can be cast to struct os. */
     struct env_fs fs;
     struct os_syncs syncs;
     uv_loop_t loop;
@@ -66,7 +66,7 @@ struct os {
     void (*signalled)(void *ctx, int signum);
     void *signalled_ctx;
     bool stopping;
-    bool closing_net; /* net_drain was called */
+    bool closing_net; /* Shutdown has begun to flush and close the network connections. */
     bool drained;
     int code;
     struct env_timer trim_timer;
@@ -111,7 +111,8 @@ void os_syncs_fini(struct os *os);
 /* Syncs `fd` or its file system, with the guarantees in env.h. `path` is for the error text. */
 enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *path,
                  struct err_text *text);
-/* Forgets failed syncs of an inode that now holds an empty file or a new directory. */
+/* Clears any recorded fsync failure for the inode in `st`, which now belongs to an empty file or a
+ * new directory. */
 void os_sync_forget(struct env_fs *fs, const struct stat *st);
 
 /* Returns true if the range is in the page cache, or if that cannot be determined. The range may

@@ -28,7 +28,8 @@ struct cache_range {
 
 struct cache_count {
     uint64_t cached;
-    uint64_t others[4]; /* dirty, under write-back, evicted, recently evicted */
+    /* Unused counts of dirty, write-back, evicted and recently evicted pages. */
+    uint64_t others[4];
 };
 
 struct prefetch_job {

@@ -23,7 +23,9 @@ struct env_queue {
     struct list jobs; /* Waiting jobs. The pool's lock guards this list and `running`. */
     bool running;
     struct os_thread_pool *pool;
-    size_t outstanding; /* Only the event loop uses this field and `closed`. */
+    /* The number of submitted jobs whose `done` callback has not run. Only the event-loop thread
+     * accesses this field and `closed`. */
+    size_t outstanding;
     bool closed;
 };
 
@@ -200,7 +202,8 @@ void os_workers_deliver(struct os *os)
     }
 }
 
-/* Recovery is CPU-bound (checksums). At least two threads are used, to keep the disk busy. */
+/* Returns one thread per CPU, up to OS_THREADS_MAX, because log recovery is limited by checksum
+ * computation. The minimum is two threads, to keep the disk busy. */
 static unsigned default_pool_size(void)
 {
     unsigned processors = uv_available_parallelism();

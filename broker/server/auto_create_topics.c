@@ -66,7 +66,8 @@ static void fill_offsets_topic(struct broker *broker, struct auto_topic *topic,
     }
 }
 
-/* This broker's value if it is set; otherwise -1, which selects the controller's (KIP-464). */
+/* Returns this broker's value of num.partitions or default.replication.factor if it is set
+ * explicitly. Otherwise returns -1, which makes the controller use its own default (KIP-464). */
 static int32_t creation_default(const struct broker *broker, const char *name)
 {
     const struct settings *values = broker->settings->values;

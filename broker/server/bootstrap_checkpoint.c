@@ -31,7 +31,8 @@ static bool lacks_metadata_version(const struct bootstrap_records *records)
 void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records *out)
 {
     read_file(fs, dir, QUORUM_TOPIC "-0/00000000000000000000-0000000000.checkpoint", out);
-    /* The snapshot may hold nothing but the initial voters (KIP-853). */
+    /* Fall back to bootstrap.checkpoint if the snapshot at offset 0 is missing or contains only the
+     * initial voters (KIP-853). */
     if (out->error == ERR_NOT_FOUND || lacks_metadata_version(out)) {
         read_file(fs, dir, "bootstrap.checkpoint", out);
     }

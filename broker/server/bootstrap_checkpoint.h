@@ -19,8 +19,10 @@ struct bootstrap_records {
  * so call it from a worker job. */
 void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records *out);
 
-/* Fills broker->features, with the defaults if there are no records. Stops the node and returns
- * false if the records are unreadable, or unsupported and not `superseded` by the metadata log. */
+/* Sets the initial feature levels in broker->features from the bootstrap records, or to the
+ * defaults if there are none. Stops the node and returns false if the records are unreadable or
+ * unsupported. Unsupported records are ignored if `superseded` is true, which means that the
+ * metadata log already has its own feature levels. */
 bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *records,
                      bool superseded);
 

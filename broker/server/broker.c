@@ -55,7 +55,8 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     struct broker *broker = mem_zalloc(sizeof *broker);
     broker->env = env;
     broker->settings = settings;
-    broker_settings_clear_dynamic(settings); /* Drop dynamic values left by a previous run. */
+    /* Discard the dynamic configs left by an earlier broker that used the same settings object. */
+    broker_settings_clear_dynamic(settings);
     broker->callbacks = *callbacks;
     broker->node_id = settings->node_id;
     list_init(&broker->conns);

@@ -76,7 +76,8 @@ static void on_registered(struct api_call *call)
         return;
     }
     self->phase = REGISTRATION_NONE;
-    /* The response does not name the unsupported feature, so retry until the metadata log does. */
+    /* UNSUPPORTED_VERSION does not say which feature is unsupported. Keep retrying until the local
+     * metadata log has caught up, so that the error message can name the feature. */
     bool unsupported = error == KAFKA_UNSUPPORTED_VERSION && quorum_caught_up(broker->quorum);
     if (unsupported && !metadata_require_features(broker, broker->image, "the cluster")) {
         return;
@@ -156,7 +157,8 @@ static int64_t previous_epoch(const struct broker *broker)
 void node_register(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    /* A new controller needs a heartbeat connection to detect a crash of this broker quickly. */
+    /* If the broker is already registered, send a heartbeat now. A newly elected controller needs
+     * an open heartbeat connection to detect a crash of this broker quickly. */
     send_heartbeat(broker);
     if (self->phase != REGISTRATION_NONE || broker->phase >= BROKER_STOPPING) {
         return;
@@ -181,7 +183,9 @@ struct peer_counts {
     int unfenced;
     int shutting_down; /* The number of unfenced brokers in controlled shutdown. */
     int64_t
-        shutdown_epochs; /* The sum of those brokers' epochs, which changes when the set does. */
+        /* The sum of the epochs of the brokers in controlled shutdown, used to detect changes to
+         * that set of brokers. */
+        shutdown_epochs;
 };
 
 static bool count_peer(void *ctx, const struct image_broker *broker)
@@ -232,9 +236,9 @@ static void wait_for_controller(struct broker *broker)
                   until_ms < self->shutdown_deadline_ms ? until_ms : self->shutdown_deadline_ms);
 }
 
-/* Returns true while other brokers that are shutting down need this active controller; without it
- * the quorum may have no majority. A short grace period covers brokers that were signalled at the
- * same time but have not yet requested shutdown. */
+/* Returns true if this node must delay its exit because it is the active controller and other
+ * brokers still need it for their controlled shutdown. It also waits for a short grace period, in
+ * case other brokers were stopped at the same time and have not yet requested shutdown. */
 static bool is_controller_needed(const struct broker *broker)
 {
     struct peer_counts others = count_peers(broker);
@@ -287,7 +291,8 @@ static void on_heartbeat(struct api_call *call)
         return;
     }
     if (replaced) {
-        /* A delayed registration from the previous process overwrote this one. */
+        /* A delayed registration request from this broker's previous process has replaced the
+         * current registration. */
         logger_warn(env_logger(broker->env),
                     "registration of broker %d was replaced (%s); registering again",
                     broker->node_id, kafka_error_name(error));
@@ -351,8 +356,8 @@ static bool is_metadata_stalled(struct broker *broker)
     if (quorum_disk_is_full(broker->quorum)) {
         self->disk_full_ms = now;
     }
-    /* Under a disk quota, space appears free between failed writes, so recent failures count
-     * too. */
+    /* Treat the disk as full if it was full at any time within the last session timeout, because
+     * under a disk quota it appears to have free space between failed writes. */
     bool disk_full = now - self->disk_full_ms < session_ms;
     if (!disk_full || offset != self->stalled_offset) {
         self->stalled_offset = offset;
@@ -364,7 +369,8 @@ static bool is_metadata_stalled(struct broker *broker)
 static void send_heartbeat(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    /* Replicas can trigger a heartbeat while they close. */
+    /* Send no heartbeats once the node is stopping, although closing replicas may still request
+     * one. */
     bool stopping = broker->phase >= BROKER_STOPPING;
     if (stopping || self->phase < REGISTRATION_FENCED) {
         return;
@@ -414,7 +420,9 @@ void node_registration_image_changed(struct broker *broker)
     }
     if (self->phase == REGISTRATION_ACCEPTED) {
         self->phase = REGISTRATION_FENCED;
-        if (!broker->publishing) { /* After a re-registration the image is already published. */
+        /* If the broker is registering a second time, the metadata image has already been
+         * published. */
+        if (!broker->publishing) {
             node_publish_all(broker);
         }
         node_write_durability_markers(broker);
@@ -433,8 +441,8 @@ void node_registration_image_changed(struct broker *broker)
         send_heartbeat(broker);
     }
     acknowledge_peer_shutdown(broker);
-    /* The brokers that have stopped may have been the quorum's majority, so do not wait for a
-     * commit. */
+    /* If this is the last unfenced broker, end controlled shutdown now. The quorum may have lost
+     * its majority, in which case the controller could never commit the shutdown. */
     bool alone = controller_active(broker->controller) && count_peers(broker).unfenced == 0;
     if (self->shutting_down && alone) {
         end_controlled_shutdown(broker, LOGGER_INFO,

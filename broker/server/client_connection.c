@@ -18,7 +18,8 @@ enum { CONN_REQUESTS_MAX = 64, CONN_INPUT_MAX = 128 << 20, CONN_OUTPUT_MAX = 16 
 
 static void conn_free(struct conn *conn);
 
-/* Before the quorum is open, other voters are disconnected many times a second; that is normal. */
+/* Logs why a connection was closed. Until this node has opened its metadata log, it routinely
+ * disconnects the other voters, so the message is then logged at DEBUG level. */
 static void log_closed(const struct conn *conn, enum logger_level level, const char *why)
 {
     logger_line(env_logger(conn->broker->env), conn->broker->quorum != NULL ? level : LOGGER_DEBUG,
@@ -111,7 +112,8 @@ static void flush_responses(struct conn *conn)
         conn->response_bytes -= response_size(request);
         if (request->piece_count > 0) {
             env_send(conn->broker->env, conn->id, request->pieces, request->piece_count);
-            request->piece_count = 0; /* env_send() took over the references. */
+            /* env_send() now owns the response's buffers and file references. */
+            request->piece_count = 0;
             mark_used(conn);
         }
         bool close_after_response = request->close_after_response;
@@ -223,7 +225,8 @@ static const char *decode_request(struct conn *conn, struct request *request, ch
     return NULL;
 }
 
-/* Records which broker sends heartbeats here, so that a disconnect can trigger a liveness probe. */
+/* Records which broker sends heartbeats on this connection, so that the controller can check
+ * whether that broker has crashed when the connection closes. */
 static void track_heartbeat(struct conn *conn, const struct request *request)
 {
     if (request->header.api_key == WIRE_BROKER_HEARTBEAT &&
@@ -293,8 +296,9 @@ static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
 static const struct env_conn_events conn_events = {
     .frame = on_frame, .drained = on_drained, .closed = on_closed};
 
-/* Broker and controller listeners are counted separately, as in Kafka, so that clients cannot use
- * up the quorum's connections. */
+/* Returns true if the peer's address has reached max.connections.per.ip. As in Kafka, broker and
+ * controller listeners are counted separately, so that clients cannot lock out the metadata
+ * quorum. */
 static bool is_address_at_limit(const struct node_listener *listener, const struct env_peer *peer)
 {
     int32_t remaining = settings_int(listener->broker->settings->values, "max.connections.per.ip");

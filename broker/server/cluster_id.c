@@ -1,12 +1,14 @@
-/* Happy path: the node sends DescribeCluster to the other voters, in rounds, until
- *   - a voter has the id that this node's own voter list hashes to, or
- *   - a majority of the voters are registered controllers of one cluster, or
- *   - the cluster is new: every voter responds and none has metadata. The node takes the id that
- *     any of them has. If none has one, the voter with the lowest id creates it.
+/* Obtains the cluster id for an unformatted node from the other quorum voters.
  *
- * Failure modes: the node warns and keeps trying. It has not formatted anything, so a restart with
- * a corrected controller.quorum.voters is enough. A minority of addresses that lead to another
- * cluster cannot make the node join that cluster. */
+ * Happy path: the node repeatedly sends DescribeCluster to the voters until one of these holds:
+ *   - A voter reports the cluster id that this node would derive from its own voter list.
+ *   - A majority of the voters are registered controllers of the same cluster.
+ *   - Every voter responds and none has metadata, so the cluster is new. The node adopts a voter's
+ *     cluster id if there is one; otherwise the voter with the lowest node id generates it.
+ *
+ * Failure modes: the node logs a warning and keeps trying. It has not formatted anything, so it can
+ * be restarted with a corrected controller.quorum.voters. A minority of addresses that lead to
+ * another cluster cannot make the node join that cluster. */
 #include "broker/server/cluster_id.h"
 
 #include <string.h>
@@ -19,7 +21,7 @@
 enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320, FIRST_WARNING_MS = 2000, ENDPOINT_CONTROLLERS = 2 };
 
 enum voter_state {
-    VOTER_UNKNOWN,     /* The voter sent no usable response in this round. */
+    VOTER_UNKNOWN, /* The voter gave no usable response to the latest DescribeCluster request. */
     VOTER_UNFORMATTED, /* The voter has no cluster id. */
     VOTER_FORMATTED,   /* The voter has a cluster id but no metadata. */
     VOTER_REGISTERED   /* The voter is a registered controller of its cluster. */
@@ -43,8 +45,8 @@ struct cluster_id_resolver {
     struct voter_report reports[]; /* One report per entry of settings->voters. */
 };
 
-/* A hash instead of a random id, so that a voter that crashes after it announced the id, and before
- * it stored it, creates the same id again. */
+/* Derives a new cluster id by hashing the voter list. The id is not random, so that a voter that
+ * crashes after announcing the id but before storing it generates the same id again. */
 static struct uuid hash_voters(const struct voter_list *voters)
 {
     uint64_t hash[2] = {0xCBF29CE484222325ULL, 0x9AE16A3B2F90404FULL};
@@ -106,7 +108,9 @@ static bool lists_node(const struct describe_cluster_response *response, int32_t
     return false;
 }
 
-/* If voters disagreed on the voter set, several could conclude that they have the lowest id. */
+/* Returns true if the response lists the same voter ids as this node's configuration. With
+ * different lists, several voters could each believe that they have the lowest node id and generate
+ * a cluster id. */
 static bool lists_same_voters(const struct describe_cluster_response *response,
                               const struct voter_list *voters)
 {
@@ -117,7 +121,7 @@ static bool lists_same_voters(const struct describe_cluster_response *response,
     return same;
 }
 
-/* The id comes from the network and becomes a line of meta.properties. */
+/* Returns true if a cluster id received from another node is safe to write to meta.properties. */
 static bool is_storable(struct wire_str id, size_t capacity)
 {
     bool valid = id.size > 0 && (size_t)id.size < capacity;
@@ -127,7 +131,8 @@ static bool is_storable(struct wire_str id, size_t capacity)
     return valid;
 }
 
-/* Fills `report` and returns NULL, or returns why the response is unusable. */
+/* Stores a voter's state and cluster id from its DescribeCluster response in `report`. Returns NULL
+ * on success, or a message that explains why the response is unusable. */
 static const char *read_response(const struct voter_list *voters, int32_t voter_id,
                                  const struct describe_cluster_response *response,
                                  struct voter_report *report)
@@ -139,7 +144,7 @@ static const char *read_response(const struct voter_list *voters, int32_t voter_
             return "the node at this address has another node.id";
         }
         if (!lists_same_voters(response, voters)) {
-            return "the node at this address is configured with other voter ids";
+            return "the node at this address has different voter ids in controller.quorum.voters";
         }
         report->state = VOTER_UNFORMATTED;
         return NULL;
@@ -151,7 +156,7 @@ static const char *read_response(const struct voter_list *voters, int32_t voter_
         return kafka_error_name(response->error_code);
     }
     if (!is_storable(id, sizeof report->cluster_id)) {
-        return "its cluster id is not valid";
+        return "the node at this address reported an invalid cluster id";
     }
     if (response->brokers.count > 0 && !lists_node(response, voter_id)) {
         return "the cluster at this address has no registered controller with this id";
@@ -195,11 +200,11 @@ static void warn_waiting(struct cluster_id_resolver *resolver)
                  : report->state == VOTER_UNFORMATTED ? "no id yet"
                                                       : report->cluster_id);
     }
-    logger_warn(
-        env_logger(env),
-        "waiting for the cluster id (%s). A new cluster needs all voters, an existing one a "
-        "majority: start them, correct controller.quorum.voters, or set cluster.id",
-        list);
+    logger_warn(env_logger(env),
+                "waiting for the cluster id (%s). All voters must be running to create a new "
+                "cluster, and a majority must be running to join an existing one. Start the "
+                "missing voters, correct controller.quorum.voters, or set cluster.id",
+                list);
 }
 
 static void on_round_done(void *ctx)

@@ -10,12 +10,13 @@ struct broker;
  * node, so its listeners must be open before cluster_id_resolve(). */
 bool cluster_id_needs_voters(const struct broker *broker);
 
-/* Sets broker->cluster_id unless it is known, then runs `then`: within the call if no other voter
- * is needed, else once their responses settle the id, however long that takes. `barnabasd format`
- * does not use the network and fails instead. */
+/* Determines broker->cluster_id if it is not yet known, and then calls `then`. The callback runs
+ * immediately if no other voter has to be queried, and otherwise once the voters have supplied the
+ * id; there is no timeout. `barnabasd format` fails instead of querying the voters. */
 void cluster_id_resolve(struct broker *broker, void (*then)(struct broker *broker));
 
-/* Cancels the resolution, if one is running; `then` is not called. */
+/* Stops querying the voters for the cluster id. The callback passed to cluster_id_resolve() will
+ * not run. */
 void cluster_id_cancel(struct broker *broker);
 
 #endif

@@ -29,7 +29,8 @@ enum {
 struct pending_call {
     struct broker *broker;
     struct api_call *outer;
-    /* A copy of `outer` for the local controller or quorum, with its own `done`. */
+    /* A copy of the caller's request (`outer`) with a different completion callback. It is
+     * submitted when this node handles the request itself. */
     struct api_call call;
     bool local;
     bool at_quorum;
@@ -156,7 +157,7 @@ static int16_t response_error(int16_t key, const void *response)
     }
 }
 
-/* Completes the call with an error response. */
+/* Completes a pending controller request with an error response. */
 static void fail(struct pending_call *pending, int16_t error, const char *message)
 {
     struct api_call *outer = pending->outer;

@@ -28,7 +28,8 @@ static void on_registered(struct api_call *call)
                     "registration of controller %d failed: %s; retrying", broker->node_id,
                     kafka_error_name(error));
     }
-    /* Check again even after success, in case the record was lost in a leader change. */
+    /* Check the registration again later even after success, in case its metadata record was lost
+     * in a quorum leader change. */
     self->retry.fire = on_retry;
     env_timer_after(broker->env, &self->retry, RETRY_MS);
 }
@@ -87,7 +88,8 @@ void node_register_controller(struct broker *broker)
     env_timer_cancel(broker->env, &self->retry);
     struct controller_registration_request *request = arena_alloc(&self->arena, sizeof *request);
     wire_defaults(&wire_controller_registration_request, request);
-    if (fill_listeners(broker, request) == 0) { /* A single node may have no controller listener. */
+    /* A single-node cluster may have no controller listener, and then has nothing to register. */
+    if (fill_listeners(broker, request) == 0) {
         arena_free(&self->arena);
         return;
     }

@@ -46,8 +46,8 @@ static int by_directory(const void *a, const void *b)
     return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
-/* Sorts the assignments by directory and topic, so that each nested list is a slice of one
- * array. */
+/* Builds the AssignReplicasToDirs request. The assignments are sorted first, because the request
+ * groups partitions by directory and then by topic. */
 static void fill_request(struct assignments *self, struct assign_replicas_to_dirs_request *request)
 {
     struct arena *arena = &self->arena;

@@ -1,9 +1,10 @@
-/* Applies dynamic broker settings (KIP-226) from the metadata image, before other modules see the
- * change. Cluster-wide values have the resource name "", and per-broker values the broker's id.
+/* Applies dynamic broker configs (KIP-226) from the metadata image, before other modules see the
+ * change. Cluster-wide configs have an empty resource name, and per-broker configs use the broker
+ * id.
  *
- * Failure modes: the log may hold values that this version would reject, written by Apache Kafka or
- * by another version. They are logged and have no effect. The node keeps running, because only a
- * running cluster can delete them. DescribeConfigs shows unsupported values so that tools can. */
+ * Failure modes: the metadata log may contain invalid or unsupported configs that Apache Kafka or
+ * another version wrote. They are logged and have no effect. The node keeps running, and
+ * DescribeConfigs reports unsupported configs, so that an operator can delete them. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -38,7 +39,7 @@ static const char *layer_name(enum setting_layer layer)
     return layer == SETTING_LAYER_CLUSTER ? "all brokers" : "this broker";
 }
 
-/* Removes the values that the image has deleted or replaced. */
+/* Removes the dynamic broker configs that have been deleted or changed in the metadata image. */
 static void remove_stale_values(struct broker *broker, const char *resource,
                                 enum setting_layer layer)
 {

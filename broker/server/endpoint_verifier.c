@@ -1,10 +1,12 @@
-/* Happy path: a broker is unfenced -> connect to one of its plaintext endpoints -> DescribeCluster
- * returns our cluster id -> DescribeConfigs for the broker's id succeeds, which in Apache Kafka and
- * here it does only on that broker -> disconnect, and repeat every RECHECK_MS.
+/* Verifies that a broker's advertised endpoint leads to that broker.
  *
- * Failure modes: after a failed attempt the next endpoint is tried, with a growing pause between
- * rounds. A verified endpoint survives one failed attempt, because the broker may have just died
- * and the result is needed exactly then. */
+ * Happy path: when a broker is unfenced, the controller connects to one of its plaintext endpoints.
+ * It confirms the cluster id with DescribeCluster, and the broker id with DescribeConfigs, which a
+ * broker accepts only for its own id. The check repeats every RECHECK_MS.
+ *
+ * Failure modes: after a failure the next endpoint is tried, with exponential backoff once all have
+ * failed. An endpoint stays verified after a single failure, because the broker may have just
+ * crashed, which is when the liveness probe needs the endpoint. */
 #include "broker/server/endpoint_verifier.h"
 
 #include "broker/server/node_client.h"
@@ -21,13 +23,14 @@ struct endpoint_check {
     struct broker *broker;
     int32_t endpoint_index; /* Index into the endpoints of the broker's registration. */
     bool verified;
-    int32_t failures; /* Consecutive failures in this round. */
+    int32_t failures; /* The number of failed attempts since the last success or backoff. */
     int64_t backoff_ms;
-    struct env_timer timer; /* ends the current attempt, or starts the next */
+    struct env_timer timer; /* Ends the current verification attempt, or starts the next one. */
 
-    struct node_client *client; /* NULL between attempts */
-    bool identified;            /* The current attempt reached the expected broker. */
-    struct arena arena;         /* Holds the requests of the current attempt. */
+    /* The connection to the broker, or NULL between verification attempts. */
+    struct node_client *client;
+    bool identified;    /* The current attempt reached the expected broker. */
+    struct arena arena; /* Holds the requests of the current attempt. */
 };
 
 static struct endpoint_check *find_check(const struct broker *broker, int32_t broker_id)
@@ -52,7 +55,8 @@ static void free_check(struct endpoint_check *check)
     mem_free(check);
 }
 
-/* The timer ends the attempt, because a client cannot be freed from its own callback. */
+/* Records whether the endpoint led to the expected broker. Cleanup is deferred to the timer,
+ * because a node_client cannot be freed from its own callback. */
 static void set_result(struct endpoint_check *check, bool identified)
 {
     check->identified = identified;
@@ -114,7 +118,8 @@ static void record_success(struct endpoint_check *check, const struct image_endp
     check->backoff_ms = BACKOFF_MIN_MS;
 }
 
-/* Returns the delay before the next attempt, in milliseconds. */
+/* Records a failed verification attempt and selects the endpoint to try next. Returns the delay
+ * before the next attempt, in milliseconds. */
 static int64_t record_failure(struct endpoint_check *check, int32_t endpoint_count)
 {
     check->failures++;
@@ -132,8 +137,9 @@ static int64_t record_failure(struct endpoint_check *check, int32_t endpoint_cou
         if (check->backoff_ms >= RECHECK_MS) {
             logger_warn(env_logger(check->broker->env),
                         "this controller cannot reach broker %d at any of its plaintext "
-                        "advertised.listeners, so it needs broker.session.timeout.ms to detect a "
-                        "crash; advertise a reachable listener for faster failover",
+                        "advertised.listeners, so it will detect a crash of that broker only after "
+                        "broker.session.timeout.ms has passed; advertise a reachable listener for "
+                        "faster failover",
                         check->broker_id);
         }
     }
@@ -178,7 +184,8 @@ static void add_check(struct broker *broker, const struct image_broker *peer)
     env_timer_after(broker->env, &check->timer, 0);
 }
 
-/* A broker may register again with other endpoints and keep its epoch. */
+/* Returns true if `check` still matches the broker's registration. The endpoint index is checked
+ * too, because a broker can re-register with different endpoints and keep its epoch. */
 static bool check_applies(const struct endpoint_check *check, const struct image_broker *peer)
 {
     return check->broker_epoch == peer->epoch && check->endpoint_index < peer->endpoint_count;

@@ -15,8 +15,8 @@ struct broker;
  * nothing on a node without the controller role. */
 void endpoint_verifier_update(struct broker *broker, const struct image_delta *delta);
 
-/* Returns the element of peer->endpoints at which this registration (id and broker epoch) recently
- * identified itself, or NULL if there is none. */
+/* Returns the advertised endpoint at which this node recently reached broker `peer` in its current
+ * broker epoch, or NULL if no endpoint has been verified. */
 const struct image_endpoint *endpoint_verifier_lookup(const struct broker *broker,
                                                       const struct image_broker *peer);
 

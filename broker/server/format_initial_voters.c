@@ -20,7 +20,8 @@ struct node_format {
     enum err error;
     struct err_text text;
     void (*then)(struct broker *broker);
-    void (*after)(struct broker *broker); /* Set if shutdown is waiting for the job. */
+    /* The callback that resumes shutdown once the voters have been written, or NULL. */
+    void (*after)(struct broker *broker);
 };
 
 static bool fail_usage(struct broker *broker, const char *why)

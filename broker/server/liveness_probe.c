@@ -18,7 +18,8 @@
 #include "common/base/mem.h"
 
 enum {
-    PROBE_MAX_FRAME_BYTES = 1024, /* The probe expects no data. */
+    /* The probe only opens a connection and expects no data, so the limit is small. */
+    PROBE_MAX_FRAME_BYTES = 1024,
     PROBE_ALIVE_MS = 200,
     PROBE_RETRY_MS = 20, /* The retry delay after a reset, which a dying process can cause. */
     PROBE_ATTEMPTS_MAX = 3
@@ -134,7 +135,8 @@ static struct liveness_probe *find_probe(const struct broker *broker,
     return NULL;
 }
 
-/* Restarts a running probe after another disconnect, because its result could predate the crash. */
+/* Restarts a running probe when the broker's heartbeat connection closes again, because the probe
+ * may have connected before the broker crashed. */
 static void restart_probe(struct liveness_probe *probe)
 {
     if (probe->conn_open) {

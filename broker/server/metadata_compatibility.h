@@ -1,5 +1,6 @@
-/* Decides whether this build supports a cluster's metadata, and stops the node with exit code 3 and
- * a remedy if it does not. `source` is the subject of the message, such as "the cluster". */
+/* Checks whether this build supports a cluster's feature levels and metadata records. If it does
+ * not, the node exits with code 3 and a message that explains what to do. The `source` parameters
+ * say in that message where the metadata came from, for example "the cluster". */
 #ifndef BROKER_SERVER_METADATA_COMPATIBILITY_H
 #define BROKER_SERVER_METADATA_COMPATIBILITY_H
 
@@ -16,7 +17,8 @@ bool metadata_supports_features(const struct image *image, struct err_text *list
 /* Returns true if the features of `image` are supported, and stops the node otherwise. */
 bool metadata_require_features(struct broker *broker, const struct image *image,
                                const char *source);
-/* Stops the node. `cause` names the record type or version, as record_get_frame() does. */
+/* Stops the node because of an unsupported metadata record. `cause` describes the record's type or
+ * version. */
 void metadata_reject_record(struct broker *broker, const char *source, const char *cause);
 
 #endif

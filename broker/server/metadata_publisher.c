@@ -54,7 +54,8 @@ static void on_opened(void *ctx, enum err error, const struct err_text *text)
 
 void node_image_changed(struct broker *broker, const struct image_delta *delta)
 {
-    /* While the node catches up, a later record may still disable an unsupported feature. */
+    /* Check the feature levels only once the node has caught up with the metadata log, because a
+     * later record may disable an unsupported feature. */
     if (quorum_caught_up(broker->quorum) &&
         !metadata_require_features(broker, broker->image, "the cluster")) {
         return;

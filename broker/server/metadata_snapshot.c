@@ -1,4 +1,4 @@
-/* Loads the metadata image from the quorum's snapshots, and writes it to them. */
+/* Loads the metadata image from a KRaft snapshot, and writes new snapshots of the image. */
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
@@ -59,7 +59,8 @@ static void release_image(void *state)
 void node_write_snapshot(void *ctx)
 {
     struct broker *broker = ctx;
-    /* In these cases a snapshot of the image could lack something that the log holds. */
+    /* Skip the snapshot during a metadata transaction, after a fatal error, or if a feature is
+     * unsupported. In those cases the image may be missing records that are in the metadata log. */
     if (image_in_transaction(broker->image) || broker->exit_code != BROKER_EXIT_OK ||
         !metadata_supports_features(broker->image, NULL)) {
         return;

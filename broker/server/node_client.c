@@ -12,7 +12,7 @@
 enum { HANDSHAKE_TIMEOUT_MS = 5000 };
 
 struct queued_request {
-    struct list node; /* Entry in one of the client's three request lists. */
+    struct list node; /* Entry in the client's `waiting`, `in_flight` or `failed` list. */
     struct node_client *client;
     struct client_request original;
     bool cancelled;
@@ -28,7 +28,8 @@ struct node_client {
     struct client_conn *protocol; /* NULL while disconnected. */
     struct list waiting;
     struct list in_flight;
-    /* Requests being failed. They stay listed because one callback may cancel the others. */
+    /* Failed requests whose callbacks have not run yet. They are kept in a list so that one
+     * request's callback can still cancel the others. */
     struct list failed;
     struct env_timer timer; /* Fires at the next request deadline, or when the backoff ends. */
     struct env_post post;   /* A deferred callback that sends the queued requests. */

@@ -1,4 +1,5 @@
-/* Sends one request to every other configured controller, before this node's quorum is open. */
+/* Sends the same request to all other configured controllers. It is used during startup, before
+ * this node has joined the metadata quorum. */
 #ifndef BROKER_SERVER_QUERY_ALL_VOTERS_H
 #define BROKER_SERVER_QUERY_ALL_VOTERS_H
 
@@ -10,9 +11,11 @@ struct voter_query;
 
 struct voter_query_events {
     /* Called once per controller, with its response or an error. voter->id is -1 for an entry of
-     * controller.quorum.bootstrap.servers. Returns true to end the query without the others. */
+     * controller.quorum.bootstrap.servers. Return true to stop waiting for the remaining
+     * controllers. */
     bool (*response)(void *ctx, const struct voter *voter, const struct client_result *reply);
-    /* Called last, within five seconds and never from voter_query_new(). May free the query. */
+    /* Called when the query has finished or timed out, after at most five seconds. It is never
+     * called from within voter_query_new(), and it may free the query. */
     void (*done)(void *ctx);
 };
 

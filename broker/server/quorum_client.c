@@ -1,6 +1,6 @@
-/* A request body from the quorum is valid only during the send call, but may have to wait for a
- * connection, so it is copied by encoding and decoding it. A new request to a voter cancels the
- * previous request to that voter. */
+/* Sends Raft requests to other nodes. Each request is copied, by encoding and decoding it, because
+ * it may have to wait for a connection after the caller has freed the original. A new request to a
+ * voter cancels the previous request to that voter. */
 #include "broker/server/quorum_client.h"
 
 #include <inttypes.h>
@@ -27,9 +27,9 @@ struct peer {
     uint64_t used;
     int64_t next_unreachable_warning_ms;
     int64_t next_mismatch_error_ms;
-    struct describe_cluster_request
-        /* Fetches the peer's cluster id after a mismatch. Its address is also the request's ctx. */
-        describe;
+    /* The request that fetches the peer's cluster id after an INCONSISTENT_CLUSTER_ID error. The
+     * address of this field also serves as the callback context. */
+    struct describe_cluster_request describe;
     /* The remaining fields describe the request in flight. */
     uint64_t token; /* 0 if no request is in flight. */
     int16_t api_key;
@@ -89,7 +89,8 @@ void quorum_client_warn_unreachable(struct env *env, int64_t *next_warning_ms, i
         struct err_text name = name_of(id, host, port);
         size_t length = strlen(name.text);
         if (strncmp(cause, name.text, length) == 0 && strncmp(cause + length, ": ", 2) == 0) {
-            /* Errors from an established connection already start with the name. */
+            /* Strip the node's name from the start of the error message, so that it is not logged
+             * twice. */
             cause += length + 2;
         }
         logger_warn(env_logger(env),
@@ -114,7 +115,8 @@ static void log_mismatch(void *ctx, const struct client_result *reply)
                  setting_of(peer->id));
 }
 
-/* Detects INCONSISTENT_CLUSTER_ID in the responses to the requests that a node sends first. */
+/* Returns true if a Fetch, Vote or BeginQuorumEpoch response has the error INCONSISTENT_CLUSTER_ID.
+ * These are the first requests that a node sends to a peer. */
 static bool is_mismatch(int16_t api_key, const void *response)
 {
     int16_t error = KAFKA_NONE;
@@ -131,7 +133,8 @@ static bool is_mismatch(int16_t api_key, const void *response)
 static void log_failure(struct peer *peer, const struct client_result *reply)
 {
     struct env *env = peer->peers->env;
-    /* A voter older than KIP-996 has no pre-vote, which the quorum handles. */
+    /* Do not warn about a voter that is too old to support pre-vote (KIP-996); the election code
+     * handles that case. */
     if (reply->error == ERR_UNSUPPORTED && peer->api_key == WIRE_VOTE) {
         return;
     }
@@ -140,7 +143,8 @@ static void log_failure(struct peer *peer, const struct client_result *reply)
                                        peer->host, peer->port, reply->error_message);
     } else if (is_mismatch(peer->api_key, reply->response) &&
                may_log(env, &peer->next_mismatch_error_ms)) {
-        /* The error response does not contain the other node's cluster id. */
+        /* The error response does not contain the other node's cluster id, so fetch it with
+         * DescribeCluster for the log message. */
         peer->describe.endpoint_type = ENDPOINT_CONTROLLERS;
         struct client_request request =
             client_request_of(WIRE_DESCRIBE_CLUSTER, &peer->describe, DESCRIBE_TIMEOUT_MS,

@@ -9,11 +9,13 @@ struct quorum_client;
 
 enum { PEERS_WARNING_INTERVAL_MS = 30000 };
 
-/* Connects to a node when the quorum first sends to it, or when its address changes. Logs
- * unreachable nodes and cluster id mismatches. `cluster_id` must outlive the result. */
+/* Creates the client for Raft requests. It connects to each node on demand, reconnects if the
+ * node's address changes, and logs unreachable nodes and cluster id mismatches. `cluster_id` must
+ * outlive the client. */
 struct quorum_client *quorum_client_new(struct env *env, const char *cluster_id);
-/* Logs a warning unless *next_warning_ms (env_now_ms; initially 0) is in the future, and advances
- * that time. A negative `id` denotes a bootstrap server. */
+/* Logs a rate-limited warning that a voter is unreachable. *next_warning_ms holds the earliest
+ * monotonic time for the next warning; initialize it to 0. A negative `id` denotes a bootstrap
+ * server. */
 void quorum_client_warn_unreachable(struct env *env, int64_t *next_warning_ms, int32_t id,
                                     const char *host, uint16_t port, const char *cause);
 /* Returns the transport to store in quorum_config.peers. */

@@ -1,10 +1,12 @@
-/* Happy path: look up the broker's address in the image -> send the request on the connection for
- * its channel -> pass the response to the caller. Records point into the response frame.
+/* Sends replication requests to other brokers.
  *
- * Failure modes: a call fails, always asynchronously, if the broker has no address, its address
- * changes, the connection fails or the call times out. A timeout also abandons an unfinished
- * connection attempt. A broker responds in request order and may delay a cancelled Fetch for a long
- * time, so a request that would wait behind one uses a new connection. */
+ * Happy path: look up the broker's address in the metadata image, send the request and pass the
+ * response to the caller. Fetched records point into the response frame.
+ *
+ * Failure modes: a request fails, always asynchronously, if the broker has no address, its address
+ * changes, the connection fails or the request times out. A timeout also abandons an unfinished
+ * connection attempt. A broker responds in order and may hold a cancelled Fetch for a long time, so
+ * a request that would wait behind one uses a new connection. */
 #include "broker/server/replica_client.h"
 
 #include <inttypes.h>
@@ -15,7 +17,8 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* A connection to one broker address for one channel. */
+/* A connection to another broker. Each kind of replication traffic (enum replica_channel) has its
+ * own connection. */
 struct peer_conn {
     struct list node; /* Entry in the list of active or of retired connections. */
     struct node_client *peer;
@@ -23,21 +26,23 @@ struct peer_conn {
     enum replica_channel channel;
     char host[NODE_HOST_MAX];
     uint16_t port;
-    struct list calls; /* The pending calls on this connection. */
+    struct list calls; /* The requests on this connection that are waiting for a response. */
 };
 
-/* The transport's state for one pending replica_call. */
+/* The state of one pending request to another broker or to the controller. */
 struct pending_call {
-    struct list node; /* Entry in a connection's `calls`, in `failed` or in `controller_calls`. */
+    /* Entry in the list of pending requests of a connection or of the controller, or in the list of
+     * failed requests. */
+    struct list node;
     struct replica_client *client;
     struct replica_call *call;
-    struct peer_conn *conn; /* NULL for a controller call or a failed call. */
+    struct peer_conn *conn; /* NULL if the request goes to the controller or has already failed. */
     struct env_timer timer;
-    /* These fields are used only for calls to the controller. */
+    /* The next three fields are used only for requests to the controller. */
     bool to_controller;
     struct api_call controller;
     struct arena arena;
-    /* The error of a failed call, kept until its callback runs. */
+    /* The error of a failed request, kept until its callback runs. */
     enum err error;
     char why[120];
 };
@@ -48,7 +53,7 @@ struct replica_client {
     struct list conns;
     /* Connections to free later, because a client cannot be freed from its own callback. */
     struct list retired;
-    struct list failed; /* Failed calls whose callbacks have not run yet. */
+    struct list failed; /* Failed requests whose callbacks have not run yet. */
     struct list controller_calls;
     struct env_post cleanup;
 };
@@ -105,7 +110,8 @@ static void on_cleanup(struct env_post *post)
     while (!list_empty(&client->retired)) {
         conn_free(CONTAINER_OF(client->retired.next, struct peer_conn, node));
     }
-    struct list failed; /* Detach the list first, because a callback may add new failed calls. */
+    /* Work on a separate list, because a callback may add more failed requests. */
+    struct list failed;
     list_init(&failed);
     list_splice(&failed, &client->failed);
     while (!list_empty(&failed)) {
@@ -117,7 +123,7 @@ static void on_cleanup(struct env_post *post)
     }
 }
 
-/* Fails the connection's calls and schedules the connection to be closed. */
+/* Fails all pending requests on the connection and schedules the connection to be closed. */
 static void retire(struct replica_client *client, struct peer_conn *conn)
 {
     while (!list_empty(&conn->calls)) {
@@ -191,7 +197,8 @@ static void on_response(void *ctx, const struct client_result *received)
     finish(ctx, &reply);
 }
 
-/* Enforces the call's timeout. The client's own request timeout does not cover connecting. */
+/* Fails a request that has timed out. This timer is needed because the timeout in node_client does
+ * not include the time spent connecting. */
 static void on_timeout(struct env_timer *timer)
 {
     struct pending_call *pending = CONTAINER_OF(timer, struct pending_call, timer);
@@ -222,7 +229,7 @@ static void send_to_broker(struct replica_client *client, struct pending_call *p
     pending->conn = conn_for_call(client, call);
     if (pending->conn == NULL) {
         fail_later(pending, ERR_UNREACHABLE,
-                   "broker %" PRId32 " is not registered with a listener %s", call->broker_id,
+                   "broker %" PRId32 " has not registered a listener named %s", call->broker_id,
                    client->broker->settings->inter_broker_listener);
         return;
     }

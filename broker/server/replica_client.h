@@ -14,9 +14,11 @@ struct replica_client;
 struct replica_client *replica_client_new(struct broker *broker);
 /* Returns the transport for the replica manager. It is valid until replica_client_free(). */
 const struct replica_transport *replica_client_vtable(const struct replica_client *client);
-/* Closes every connection. replicas_close() must already have ended all calls. */
+/* Closes every connection. replicas_close() must already have completed or cancelled all
+ * requests. */
 void replica_client_close(struct replica_client *client);
-/* Drops pending calls without running `done`. Call after replicas_free(). Accepts NULL. */
+/* Frees the client, which may be NULL, and drops pending requests without running their callbacks.
+ * Call this after replicas_free(). */
 void replica_client_free(struct replica_client *client);
 
 #endif

@@ -13,7 +13,8 @@
 enum { NODE_DIRS_MAX = 64, NODE_LISTENERS_MAX = 8, NODE_HOST_MAX = 256, NODE_FEATURES_MAX = 16 };
 _Static_assert((int)BROKER_LISTENERS_MAX <= (int)NODE_LISTENERS_MAX &&
                    (int)BROKER_VOTERS_MAX <= (int)QUORUM_VOTERS_MAX,
-               "the node must have space for every list that the settings accept");
+               "the node's arrays must hold the maximum number of listeners and voters that can be "
+               "configured");
 
 /* Rate-limits one recurring warning; see node_warning_level(). */
 struct warning_limit {
@@ -45,12 +46,14 @@ struct conn {
     size_t request_bytes;     /* Total frame size of the pending requests. */
     size_t response_bytes;    /* Total size of the responses queued behind an unfinished request. */
     struct request *handling; /* The request whose handler is currently running. */
-    /* Set to `handling` if the connection closes while that handler runs. */
+    /* The request whose handler was running when the connection closed. It is freed after the
+     * handler returns. */
     struct request *orphaned;
     /* The id of the broker that sends heartbeats on this connection, or -1. */
     int32_t heartbeat_broker_id;
     int64_t heartbeat_epoch;
-    int depth; /* Positive during on_frame(), when the connection must not be freed. */
+    /* The nesting depth of on_frame(). The connection must not be freed while this is positive. */
+    int depth;
     bool held; /* A handler has paused reading until it finishes its request. */
     bool paused;
     bool closed;
@@ -77,7 +80,9 @@ enum registration_phase {
     REGISTRATION_ACCEPTED, /* Accepted, but not yet in the local metadata image. */
     REGISTRATION_FENCED,   /* The broker stays fenced while its partitions open. */
     REGISTRATION_LIVE,     /* The controller has unfenced the broker. */
-    REGISTRATION_LOST      /* Unregistered or replaced; only a restart registers again. */
+    /* The broker was unregistered, or another process registered with its id. It must be restarted
+     * to register again. */
+    REGISTRATION_LOST
 };
 
 struct registration {
@@ -91,7 +96,9 @@ struct registration {
     bool heartbeat_outdated; /* Send another heartbeat as soon as the one in flight completes. */
     bool replicas_opened;
     int64_t opening_since_ms; /* When the broker began to open its replicas. */
-    int64_t stalled_since_ms; /* When a full disk stalled the metadata image at stalled_offset. */
+    /* The time since which a full disk has kept the metadata image from advancing past
+     * stalled_offset. */
+    int64_t stalled_since_ms;
     int64_t stalled_offset;
     int64_t disk_full_ms;  /* The last time that the metadata log lacked disk space. */
     bool metadata_stalled; /* The last heartbeat requested fencing because metadata is stalled. */
@@ -131,18 +138,23 @@ struct assignments {
 
 /* Tracks whether all acknowledged records have been synced; see durability_state.c. */
 struct durability_state {
-    bool allows_unsynced; /* This process may acknowledge, or has acknowledged, records before an
-                             fsync. */
-    bool marked;          /* The log directories contain the durability marker. */
-    bool removal_failed;  /* A full disk prevented the removal of a marker. */
-    int waiting;          /* The number of marker removals in progress. */
+    /* True if some topic has had flush.messages > 1, so that records may be acknowledged before
+     * they are fsynced. */
+    bool allows_unsynced;
+    /* The log directories contain the marker file which states that all acknowledged records are
+     * fsynced. */
+    bool marked;
+    /* A durability marker file could not be removed because the disk was full. */
+    bool removal_failed;
+    int waiting; /* The number of log directories whose durability marker file is being removed. */
 };
 
 struct producer_ids {
     int64_t next;
     int64_t end; /* The end of the current block of ids, exclusive. */
     bool in_flight;
-    /* Callbacks (env_post.node) waiting for a block. Cancelling one removes it from this list. */
+    /* The callbacks (struct env_post) of InitProducerId requests that are waiting for a new block
+     * of producer ids. Cancelling a callback removes it from this list. */
     struct list waiting;
     struct env_timer retry;
     struct arena arena;
@@ -204,9 +216,12 @@ struct broker {
     struct quorum *quorum;
     struct quorum_client *peers; /* The quorum's connections to the other voters. */
     struct controller *controller;
-    struct list probes;                             /* Liveness probes in progress. */
-    struct endpoint_check *endpoint_checks;         /* Hash table keyed by broker id. */
-    struct controller_connection *controller_conns; /* Created on demand and kept until shutdown. */
+    struct list probes; /* Liveness probes in progress. */
+    /* The state of verifying each broker's advertised endpoints, in a hash table keyed by broker
+     * id. */
+    struct endpoint_check *endpoint_checks;
+    /* Connections to controllers, created on demand and kept until shutdown. */
+    struct controller_connection *controller_conns;
     size_t controller_conn_count;
     size_t controller_conn_capacity;
     struct image *image;
@@ -222,7 +237,8 @@ struct broker {
     struct assignments assignments;
     struct durability_state durability;
     struct producer_ids producer_ids;
-    struct auto_topic *auto_topics; /* Hash table keyed by topic name. */
+    /* The automatic topic creations in progress, in a hash table keyed by topic name. */
+    struct auto_topic *auto_topics;
     struct api_context api;
 
     struct env_post step; /* Runs `next_step`, the next stage of startup or shutdown. */
@@ -231,7 +247,8 @@ struct broker {
     char why[1024];
 };
 
-/* Schedules `step` as a deferred callback, replacing any step that is already scheduled. */
+/* Schedules `step`, the next stage of startup or shutdown, to run on the event loop. It replaces
+ * any stage that is already scheduled. */
 void node_schedule_step(struct broker *broker, void (*step)(struct broker *broker));
 /* Returns the log level for a recurring failure: WARN every 30 seconds and whenever the Kafka
  * error code changes, otherwise DEBUG. */
@@ -255,7 +272,8 @@ bool node_format_plan(struct broker *broker);
 struct uuid node_format_directory(const struct broker *broker);
 /* Writes the initial voters, if there are any, and runs `then` on success. */
 void node_format_voters(struct broker *broker, void (*then)(struct broker *broker));
-/* Returns true if the voters are still being written; `after` then runs on completion. */
+/* Returns true if the initial voter set is still being written to disk. In that case the `after`
+ * callback runs when the write completes. */
 bool node_format_wait(struct broker *broker, void (*after)(struct broker *broker));
 void node_format_free(struct broker *broker);
 
@@ -288,7 +306,8 @@ void node_publish_all(struct broker *broker);
 /* Checks the metadata in log directory `dir` without writing, fills broker->features and later runs
  * `then`. Stops the node instead if the metadata is unsupported. */
 void node_preflight(struct broker *broker, const char *dir, void (*then)(struct broker *broker));
-/* Returns true if a job is still reading; `on_stop` then runs when it has finished. */
+/* Cancels the startup check of the metadata. Returns true if a worker thread is still reading the
+ * metadata, in which case `on_stop` is called when it has finished. */
 bool node_preflight_cancel(struct broker *broker, void (*on_stop)(struct broker *broker));
 void node_preflight_free(struct broker *broker);
 
@@ -317,15 +336,16 @@ void node_assignments_stop(struct broker *broker);
 void node_register_controller(struct broker *broker);
 void node_register_controller_stop(struct broker *broker);
 
-/* Sends a call to the active controller, local or remote. `ctx` is the broker. */
+/* Sends a request to the active controller, which may be on this node or another. `ctx` is the
+ * struct broker. */
 void node_controller_submit(void *ctx, struct api_call *call);
-/* Fills in and submits `call` for a request that the broker itself makes. The response is allocated
- * from `arena`, and call->ctx is the broker. */
+/* Sends a request that originates in this broker, such as a heartbeat, to the active controller.
+ * Initializes `call`, sets call->ctx to the broker, and allocates the response from `arena`. */
 void node_controller_request(struct broker *broker, struct api_call *call, struct arena *arena,
                              int16_t api_key, const void *request, void (*done)(struct api_call *));
-/* Cancels a call. Does nothing if the call is not in progress. */
+/* Cancels a request to the controller. Does nothing if the request is not in progress. */
 void node_controller_cancel(void *ctx, struct api_call *call);
-/* Closes the connections to controllers. No call may be in progress. */
+/* Closes the connections to controllers. No controller request may be in progress. */
 void node_controller_conns_free(struct broker *broker);
 
 /* Probes whether a broker has crashed, after its heartbeat connection has closed. Does nothing
@@ -344,11 +364,11 @@ void node_producer_ids_free(struct broker *broker);
 void node_auto_create(void *ctx, const char *topic);
 void node_auto_topics_free(struct broker *broker);
 
-/* Writes the durability markers. Call once the broker is registered and its replicas are
- * configured. */
+/* Writes a marker file to each log directory, stating that all acknowledged records are fsynced.
+ * Call this once the broker is registered and its replicas are configured. */
 void node_write_durability_markers(struct broker *broker);
-/* Returns the effective flush.messages: 1 until the durability markers are removed, then
- * `wanted`. */
+/* Returns the flush.messages value to use for a topic that is configured with `wanted`. The result
+ * stays 1 as long as marker files on disk state that every acknowledged record is fsynced. */
 int64_t node_flush_messages(struct broker *broker, int64_t wanted);
 
 /* Applies the dynamic broker configs that `delta` changed. */
@@ -358,8 +378,8 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out);
 void node_throttle_rates(void *ctx, int64_t *leader, int64_t *follower);
 struct log_cleaner_config node_cleaner_settings(const struct broker *broker);
-/* An int setting, raised to 1 if it is lower: the replica and quorum modules would replace 0 with
- * their default. */
+/* Returns the value of an integer setting, but at least 1, because the replica and quorum modules
+ * treat 0 as "use the default". */
 int32_t node_setting_at_least_one(const struct settings *values, const char *name);
 struct replication_settings node_replication_settings(const struct broker *broker);
 struct groups_config node_groups_config(const struct broker *broker);

@@ -160,7 +160,8 @@ static void all_dirs_open(struct broker *broker)
     }
     log_unclean_dirs(broker);
     init_api(broker);
-    /* Listen early only if necessary: a random id must be durable before other nodes see it. */
+    /* Open the listeners before formatting only if the cluster id must come from other voters. A
+     * randomly generated cluster id must be on disk before any other node can see it. */
     bool listen_now = !broker->format_only && cluster_id_needs_voters(broker);
     if (!listen_now || listen_all(broker)) {
         cluster_id_resolve(broker, on_cluster_id_known);
@@ -217,8 +218,9 @@ void node_start_dirs(struct broker *broker)
     }
     struct setting_list paths = broker->settings->log_dirs;
     if (paths.count == 0 || paths.count > NODE_DIRS_MAX) {
-        node_fail(broker, BROKER_EXIT_USAGE, "log.dirs: %zu directories (expected 1..%d)",
-                  paths.count, NODE_DIRS_MAX);
+        node_fail(broker, BROKER_EXIT_USAGE,
+                  "log.dirs lists %zu directories, but it must list between 1 and %d", paths.count,
+                  NODE_DIRS_MAX);
         return;
     }
     if (broker->format_only) {
@@ -323,7 +325,8 @@ static void on_misplaced(void *ctx)
     node_report_failed_dirs(ctx);
 }
 
-/* Runs before the modules exist; open_quorum() adds them. */
+/* Initializes the context for the request handlers. open_quorum() later adds the quorum, the
+ * replica manager and the group coordinator, which do not exist yet. */
 static void init_api(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;

@@ -18,24 +18,29 @@
 struct node_preflight {
     struct broker *broker;
     void (*then)(struct broker *broker);
-    void (*on_stop)(struct broker *broker); /* Set if shutdown is waiting for the job. */
+    /* The callback that resumes shutdown once the metadata has been read, or NULL. */
+    void (*on_stop)(struct broker *broker);
     char *dir;
 
     struct env_job job;
     struct env_queue *queue;
     enum err error;
     struct err_text text;
-    struct image *features;      /* holds feature levels only */
+    struct image *features; /* A partial metadata image that contains only the feature levels. */
     int64_t last_feature_offset; /* The offset of the last FeatureLevelRecord. */
-    struct err_text unsupported; /* the first unsupported record; "" if there is none */
+    /* Describes the first unsupported metadata record, or is empty if there is none. */
+    struct err_text unsupported;
     struct bootstrap_records bootstrap;
 
-    struct voter_query *query; /* NULL while the job runs */
+    /* The query for the other controllers' feature levels. NULL while the local metadata is being
+     * read. */
+    struct voter_query *query;
     struct api_versions_request request;
     bool features_superseded;
 };
 
-/* Applies feature and transaction records only; a full image would double the time of a start. */
+/* Checks that a metadata record has a supported type. Only feature level and transaction records
+ * are applied, because building a full metadata image here would double the startup time. */
 static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64_t offset)
 {
     struct node_preflight *check = ctx;
@@ -52,7 +57,8 @@ static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64
          type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION)) {
         error = image_apply_record(check->features, NULL, data, size_bytes, offset, 0, 0, &text);
     }
-    /* A malformed record is reported by the replay, if it turns out to be committed. */
+    /* Remember only unsupported records. A malformed record may be uncommitted; if it is committed,
+     * the metadata log replay reports it later. */
     if (error == ERR_UNSUPPORTED && check->unsupported.text[0] == '\0') {
         check->unsupported = text;
     }
@@ -65,7 +71,8 @@ static void read_directory(struct env_job *job, struct env_fs *fs)
     bootstrap_read(fs, check->dir, &check->bootstrap);
 }
 
-/* Checks the job's results. If they are unacceptable, stops the node and returns false. */
+/* Returns true if the metadata on disk is readable and supported. Otherwise stops the node and
+ * returns false. */
 static bool evaluate(struct node_preflight *check)
 {
     struct broker *broker = check->broker;
@@ -99,7 +106,9 @@ static void finish(void *ctx)
     }
 }
 
-/* The epoch of the finalized features is the metadata offset that the controller has applied. */
+/* Handles another controller's ApiVersions response. Returns true if its feature levels are
+ * supported and at least as recent as the local ones; finalized_features_epoch is the metadata
+ * offset that the controller has applied. */
 static bool on_features(void *ctx, const struct voter *voter, const struct client_result *reply)
 {
     struct node_preflight *check = ctx;

@@ -66,7 +66,9 @@ void node_close_dirs(struct broker *broker)
         return;
     }
     int64_t epoch = broker->registration.broker_epoch;
-    broker->dirs_waiting = 1; /* The extra count prevents completion during the loop. */
+    /* Start the count at 1, so that it cannot reach zero before the loop has begun closing every
+     * directory. */
+    broker->dirs_waiting = 1;
     for (int i = 0; i < broker->dir_count; i++) {
         if (may_close(broker, i)) {
             int64_t found_epoch = broker->found[i].clean_shutdown_broker_epoch;

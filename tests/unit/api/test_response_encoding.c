@@ -55,7 +55,8 @@ static struct fake_server respond_with_ranges(int ranges)
         topic.partitions.items[i].records.size = RANGE_BYTES;
     }
     request_respond(request, response);
-    /* The request has released all of its references. */
+    /* The request must have released its references to the record buffer, leaving only the test's
+     * own. */
     assert_int_equal(atomic_load(&bytes->refs), 1);
     buf_unref(bytes);
     return server;

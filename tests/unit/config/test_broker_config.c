@@ -155,9 +155,11 @@ static const struct {
       "listener.security.protocol.map=A:PLAINTEXT,CONTROLLER:SSL"},
      "--set: listener.security.protocol.map: listener CONTROLLER uses SSL, but this version of "
      "Barnabas supports only PLAINTEXT: remove the listener or change its protocol"},
-    {{"listeners=1,2,3,4,5,6,7,8,9"}, "--set: listeners: 9 entries are too many: list at most 8"},
+    {{"listeners=1,2,3,4,5,6,7,8,9"},
+     "--set: listeners: the list has 9 entries, but at most 8 are allowed"},
     {{"listeners=PLAINTEXT://a:1,CONTROLLER://a:1"},
-     "--set: listeners: PLAINTEXT and CONTROLLER share port 1: give each its own"},
+     "--set: listeners: listeners PLAINTEXT and CONTROLLER both use port 1: give each listener a "
+     "different port"},
     {{"listeners=CONTROLLER://a:1"},
      "--set: listeners: a broker needs a listener for clients: add PLAINTEXT://HOST:PORT"},
     {{"listeners="}, "--set: listeners: no listener is given (expected NAME://HOST:PORT)"},
@@ -182,7 +184,8 @@ static const struct {
      "--set: listeners: a controller-only node cannot have client listeners: keep only those "
      "named in controller.listener.names"},
     {{"listeners=PLAINTEXT://a:1", "controller.listener.names=RAFT"},
-     "--set: controller.listener.names: RAFT is not among listeners: add RAFT://HOST:PORT there"},
+     "--set: controller.listener.names: listener RAFT is not defined: add RAFT://HOST:PORT to the "
+     "listeners setting"},
     {{"listeners=PLAINTEXT://a:1", "controller.quorum.voters=1@a:2,2@b:2"},
      "--set: listeners: a controller in a multi-node cluster needs a controller listener: add "
      "CONTROLLER://HOST:PORT"},
@@ -195,7 +198,7 @@ static const struct {
     {{"log.dir="}, "--set: log.dir: no data directory is given"},
     {{"broker.session.timeout.ms=3000"},
      "default: broker.heartbeat.interval.ms: 2000 is more than half of broker.session.timeout.ms "
-     "(3000): lower the first or raise the second"},
+     "(3000): decrease the first setting or increase the second"},
     {{"default.replication.factor=0"},
      "--set: default.replication.factor: '0' is out of range (expected 1..32767)"},
     {{"log.retention.ms=0"},
@@ -283,7 +286,7 @@ static bool manual_contains(const char *text, const char *name, const char *what
     snprintf(term, sizeof term, "\n.B %s = ", name);
     const char *found = strstr(text, term);
     if (found == NULL) {
-        fail_msg("the manual lacks %s", name);
+        fail_msg("the manual page has no entry for the setting %s", name);
     }
     const char *end = strstr(found, "\n.TP");
     const char *said = strstr(found, what);

@@ -76,7 +76,8 @@ static void topic_overrides_broker(void **state)
     t = topic_settings_resolve(bs, find_pair, small);
     assert_int_equal(t.segment_bytes, 4096);
     assert_int_equal(t.compression_type, TOPIC_COMPRESSION_LZ4);
-    /* Milliseconds take precedence over minutes, and minutes over hours. -1 is not scaled. */
+    /* log.retention.ms takes precedence over log.retention.minutes, which takes precedence over
+     * log.retention.hours. The value -1 (unlimited) is not converted to milliseconds. */
     assert_int_equal(broker_settings_set(bs, "log.retention.minutes=-1", &text), ERR_NONE);
     assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
     assert_string_equal(topic_setting_default(bs, "retention.ms"), "-1");
@@ -186,7 +187,8 @@ static void describes_values_and_sources(void **state)
                          is_retention ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT);
         assert_true(!is_retention || strcmp(view.value, "60000") == 0);
     }
-    assert_int_equal(count, 37); /* Kafka 4.4.0's LogConfig without internal.segment.bytes */
+    /* Kafka 4.4.0's LogConfig has 37 topic settings, not counting internal.segment.bytes. */
+    assert_int_equal(count, 37);
     broker_settings_free(bs);
 }
 

@@ -1,4 +1,5 @@
-/* Which values of ignored and unsupported settings are accepted. */
+/* Tests that unsupported settings accept only their default values, and that ignored settings
+ * accept other values too. */
 #include "broker/config/broker_config.h"
 
 #include <setjmp.h>
@@ -76,7 +77,8 @@ static void defaults_are_accepted_in_any_spelling(void **state)
                      ERR_NONE);
 }
 
-/* Values from config/server.properties and docker/examples of Apache Kafka 4.3.1. */
+/* The broker must accept the settings in Apache Kafka 4.3.1's sample files
+ * (config/server.properties and docker/examples). */
 static void quick_start_values_are_accepted(void **state)
 {
     (void)state;

@@ -55,7 +55,8 @@ static void next_job_recovers_a_lost_wakeup(void **state)
     the_os = os_open(NULL, &text);
     assert_non_null(the_os);
     for (int i = 0; i < 2; i++) {
-        /* This pool has a single thread. */
+        /* The metadata thread pool has a single thread, so both queues depend on the same
+         * worker. */
         queues[i] = env_queue_open(os_env(the_os), ENV_WORKER_META);
     }
     for (int i = 0; i < 3; i++) {

@@ -1,5 +1,5 @@
-/* Sync errors with real threads. The system calls are replaced (the linker's --wrap) by ones that
- * report an error once, as Linux does: fsync(2), syncfs(2). */
+/* Tests that an fsync error reaches all threads that sync the same file. The linker's --wrap option
+ * replaces the system calls with fakes that report an error to only one caller, as Linux does. */
 #include <errno.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -34,7 +34,8 @@ int __wrap_uname(struct utsname *name);
 int __wrap_pthread_cond_wait(pthread_cond_t *cond, pthread_mutex_t *mutex);
 int __real_pthread_cond_wait(pthread_cond_t *cond, pthread_mutex_t *mutex);
 
-/* The consumer thread takes the error and stays in the kernel until the main thread blocks. */
+/* A fake fsync. On the helper thread it blocks until the main thread waits or finishes its own
+ * sync, and then fails with EIO. On the main thread it succeeds. */
 int __wrap_fsync(int fd)
 {
     (void)fd;
@@ -119,7 +120,8 @@ static void check_race(bool consumer_starts_first)
     if (consumer_starts_first) {
         start_consumer();
         assert_int_equal(env_fs_sync_dir(fs, "/tmp", NULL), ERR_NONE);
-        assert_int_equal(waits, 0); /* another target does not wait */
+        /* Syncing an unrelated directory must not wait for the blocked fsync. */
+        assert_int_equal(waits, 0);
     } else {
         during_next_sync = start_consumer;
     }
