@@ -124,7 +124,21 @@ static int by_name(const void *a, const void *b)
     return strcmp(x->name, y->name);
 }
 
-/* Deletes expired files, then the oldest files until a new one fits within the size limit. */
+/* Returns true if `name` has the form that roll_file() generates: <13-digit time>-<pid>.tape. */
+static bool is_recorder_file_name(const char *name)
+{
+    enum { TIME_DIGITS = 13 };
+    static const char digits[] = "0123456789";
+    if (strspn(name, digits) != TIME_DIGITS || name[TIME_DIGITS] != '-') {
+        return false;
+    }
+    const char *pid = name + TIME_DIGITS + 1;
+    size_t pid_digits = strspn(pid, digits);
+    return pid_digits > 0 && strcmp(pid + pid_digits, RECORDING_SUFFIX) == 0;
+}
+
+/* Deletes expired recording files, then the oldest ones until a new file fits within the size
+ * limit. Files that the user has renamed or added are neither deleted nor counted. */
 static void prune(const char *folder, int64_t now_ms)
 {
     struct old_file *files = NULL;
@@ -135,7 +149,7 @@ static void prune(const char *folder, int64_t now_ms)
     struct dirent *entry;
     struct stat stat;
     while (d != NULL && (entry = readdir(d)) != NULL) {
-        if (strstr(entry->d_name, RECORDING_SUFFIX) != NULL &&
+        if (is_recorder_file_name(entry->d_name) &&
             fstatat(dirfd(d), entry->d_name, &stat, AT_SYMLINK_NOFOLLOW) == 0 &&
             S_ISREG(stat.st_mode)) {
             struct old_file *f = MEM_PUSH(files, count, capacity);

@@ -283,6 +283,35 @@ static void test_rolling_and_retention(void **state)
     recording_close(t);
 }
 
+/* Retention must delete an expired recording, but no file that the user has renamed or copied. */
+static void test_retention_keeps_user_files(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"incident.tape",
+                                        "x.tape.bak",
+                                        "20261225-1.tape",
+                                        "0000000000001-.tape",
+                                        "0000000000001-7.tape.bak",
+                                        "0000000000001-7-copy.tape",
+                                        "0000000000001_7.tape"};
+    char path[128];
+    char expired[512];
+    char file[512];
+    record(0, 0);
+    assert_int_equal(files_in(cluster_folder(path), expired, sizeof expired), 1);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        snprintf(file, sizeof file, "%s/%s", path, names[i]);
+        assert_int_equal(link(expired, file), 0);
+    }
+    /* Recording again two hours later opens a new file, which applies the one-hour retention. */
+    record(3600, 3600);
+    assert_int_not_equal(access(expired, F_OK), 0);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        snprintf(file, sizeof file, "%s/%s", path, names[i]);
+        assert_int_equal(access(file, F_OK), 0);
+    }
+}
+
 static void test_a_torn_record_ends_its_file(void **state)
 {
     (void)state;
@@ -416,6 +445,7 @@ int main(void)
         IN_A_FOLDER(test_seek_in_both_directions),
         IN_A_FOLDER(test_file_permissions_and_size),
         IN_A_FOLDER(test_rolling_and_retention),
+        IN_A_FOLDER(test_retention_keeps_user_files),
         IN_A_FOLDER(test_a_torn_record_ends_its_file),
         IN_A_FOLDER(test_corruption_error_names_file),
         IN_A_FOLDER(test_write_error_is_reported_once),
