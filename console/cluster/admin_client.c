@@ -10,7 +10,8 @@
 #include "common/wire/messages.h"
 #include "console/cluster/config/connection_options.h"
 
-/* A Metadata response for 100,000 partitions is smaller than 20 MB. */
+/* The largest response that the console accepts. It leaves ample headroom: a Metadata response for
+ * 100,000 partitions is smaller than 20 MB. */
 enum { MAX_FRAME_BYTES = 64 << 20 };
 
 struct admin_client {
@@ -20,12 +21,15 @@ struct admin_client {
     struct cluster *cluster;
     /* Separate connections for requests that brokers forward to the controller, or NULL. */
     struct cluster *forwarded;
-    bool had_timeout; /* The client has closed a connection, usually after a timeout. */
+    /* True once this client has closed a broker connection itself, usually after a request timed
+     * out. */
+    bool had_timeout;
     char *bootstrap;
     struct connection_options *connection;
     bool read_only;
     uv_timer_t rejection_timer;
-    struct list rejections; /* Rejected requests whose callbacks are still pending. */
+    /* Requests rejected by read-only mode whose error callbacks have not run yet. */
+    struct list rejections;
     int open_handles;
 };
 
@@ -224,7 +228,8 @@ static void on_rejection_timer(uv_timer_t *timer)
     }
 }
 
-/* Rejects a request in read-only mode. A timer keeps the callback asynchronous. */
+/* Fails a request that read-only mode forbids. The error is delivered from a timer, so that the
+ * callback never runs inside admin_client_send(). */
 static void reject(struct admin_client *a, const struct client_request *request)
 {
     struct rejection *r = mem_zalloc(sizeof *r);

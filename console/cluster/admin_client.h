@@ -16,8 +16,8 @@ struct connection_options;
 enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
                           struct connection_options *connection, struct admin_client **out,
                           struct err_text *text);
-/* Frees the client and drops pending callbacks. Do not call it from a callback. The loop must run
- * afterwards to close the handles. */
+/* Frees the client without calling the callbacks of pending requests. Do not call this from such a
+ * callback. The libuv loop must run afterwards to close the client's timers. */
 void admin_client_free(struct admin_client *a);
 /* Sends a request as cluster_send() does: `done` runs exactly once, asynchronously. A group's
  * coordinator is looked up for every request, because it may have moved. After a timeout, queries

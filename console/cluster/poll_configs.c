@@ -1,5 +1,5 @@
-/* Polls configs and log directories. They change slowly, so they are not requested in every
- * round. */
+/* Polls configs and log directories. They change slowly, so they are requested less often than
+ * metadata and offsets. */
 #include <stdio.h>
 
 #include "console/model/clock.h"
@@ -52,10 +52,12 @@ void poll_request_configs(struct poll *p)
         unread |=
             p->draft->topics[i].min_insync == MODEL_UNKNOWN && p->draft->topics[i].error == NULL;
     }
-    /* An explicit refresh of configs usually precedes a config change, which needs current
+    /* Fetch early if a topic's min.insync.replicas is still unknown, or if a refresh of the configs
+     * was requested. Such a refresh usually precedes a config change, which needs current
      * values. */
     bool now = unread || (p->is_refresh && poll_part_in_scope(p, MODEL_SETTINGS));
-    /* A throttle combines broker and topic configs, so refresh both at the same interval. */
+    /* A replication throttle consists of broker configs and topic configs. While broker configs are
+     * being polled, poll the topic configs equally often to keep the two consistent. */
     uint64_t every_ms = p->scope.broker_settings ? POLL_SETTINGS_EVERY_MS : POLL_CONFIGS_EVERY_MS;
     if (!is_due(p, &p->configs_read_ms, now ? POLL_MIN_GAP_MS : every_ms)) {
         return;
@@ -99,8 +101,8 @@ static void send_broker_settings(struct poll *p, int32_t broker)
     poll_call_send(c, 1);
 }
 
-/* Requests all configs of `count` topics. `first` indexes the model's topics if all are in scope,
- * and the scope's own list otherwise. */
+/* Sends DescribeConfigs for `count` topics, starting at index `first`. The index refers to the
+ * cluster's topic list if every topic is being polled, and to p->scope.settings otherwise. */
 static void send_topic_settings(struct poll *p, int first, int count)
 {
     struct call *c =
@@ -156,7 +158,8 @@ void poll_request_log_dirs(struct poll *p)
     for (int i = 0; i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];
         int32_t id = b->id;
-        /* The request doubles as a liveness probe, so send it early if the broker may be down. */
+        /* DescribeLogDirs also shows whether the broker is reachable, so send it ahead of schedule
+         * if the broker may be down. */
         bool maybe_down =
             b->unresponsive_since_ms != 0 || !admin_client_is_connected(p->client, id);
         if (b->alive && (due || maybe_down) && !poll_has_overdue_call(p, id)) {

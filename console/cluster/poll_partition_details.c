@@ -1,4 +1,6 @@
-/* Optional requests for the detail views. Each covers few objects, and failures are ignored. */
+/* Polls optional partition details: eligible leader replicas, the sizes of replicas being
+ * reassigned, and the records at a group's committed offsets. Failures of these requests are
+ * ignored. */
 #include <string.h>
 
 #include "console/model/clock.h"
@@ -19,7 +21,8 @@ void poll_request_eligible(struct poll *p)
     for (int i = 0; p->scope.everything && i < p->draft->topic_count && count < MAX_TOPICS; i++) {
         names[count++] = p->draft->topics[i].name;
     }
-    /* The scope is already sorted, so the partitions of a topic are adjacent. */
+    /* Collect the distinct topic names of the displayed partitions. The list is sorted, so
+     * comparing with the previous name removes duplicates. */
     for (int i = 0; !p->scope.everything && i < p->scope.partition_count; i++) {
         const char *name = p->scope.partitions[i].name;
         if (count < MAX_TOPICS && (count == 0 || strcmp(names[count - 1], name) != 0)) {
@@ -168,7 +171,8 @@ static void fetch_group_records(struct poll *p, const struct model_group *g, int
     }
 }
 
-/* Records are fetched only when a single group is displayed, to limit the load on brokers. */
+/* Fetches the records at a group's committed offsets, whose timestamps give the lag in time. To
+ * limit broker load, this is done only while a single group is displayed. */
 void poll_request_records(struct poll *p)
 {
     const struct model_group *g =

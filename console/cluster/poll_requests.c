@@ -1,4 +1,5 @@
-/* The requests that each stage of a polling round sends, and their response handlers. */
+/* Builds the Kafka requests with which the console polls the cluster, and handles their responses.
+ * poller.h describes the order in which they are sent. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,12 +11,14 @@
 #include "console/cluster/poller_internal.h"
 
 enum { GROUPS_PER_REQUEST = 100 };
-enum { CONSUMER_REPLICA_ID = -1, DEBUGGING_REPLICA_ID = -2 }; /* ListOffsets.ReplicaId */
-enum { LATEST_TIMESTAMP = -1, EARLIEST_TIMESTAMP = -2 };      /* ListOffsets.Timestamp */
-enum { READ_COMMITTED = 1 };                                  /* ListOffsets.IsolationLevel */
+/* Special values of the ReplicaId field in a ListOffsets request. */
+enum { CONSUMER_REPLICA_ID = -1, DEBUGGING_REPLICA_ID = -2 };
+/* Special values of the Timestamp field in a ListOffsets request. */
+enum { LATEST_TIMESTAMP = -1, EARLIEST_TIMESTAMP = -2 };
+enum { READ_COMMITTED = 1 }; /* A value of the IsolationLevel field in a ListOffsets request. */
 
-/* Handles the first stage's response: Metadata from a broker, or DescribeCluster from a controller.
- */
+/* Handles the response that begins each poll: Metadata from a broker, or DescribeCluster from a
+ * controller. */
 static void on_metadata(struct call *c, const void *response)
 {
     struct poll *p = c->poll;
@@ -82,7 +85,8 @@ static void request_offsets(struct poll *p, const struct list_offsets_builder *b
     for (size_t i = 0; i < b->count; i++) {
         const struct model_broker *broker = model_find_broker(p->draft, b->requests[i].broker);
         if (broker == NULL || !broker->alive || poll_has_overdue_call(p, broker->id)) {
-            continue; /* The broker is unavailable, so keep its previous sample. */
+            /* Skip an unavailable broker; the offsets last read from it stay on display. */
+            continue;
         }
         struct call *c = poll_call_new(p, broker->id, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_offsets);
         c->kind = kind;
@@ -101,7 +105,8 @@ static void on_offsets_for_time(struct call *c, const void *response)
     apply_offsets_for_time(c->poll->draft, c->at_ms, response);
 }
 
-/* Looks up the offsets for the timestamp in the poll scope, if there is one. */
+/* Sends ListOffsets by timestamp if the user is resetting a group's offsets to a point in time
+ * (scope.at_ms). */
 static void request_offsets_for_time(struct poll *p, const struct list_offsets_builder *b)
 {
     for (size_t i = 0; p->scope.at_ms != 0 && i < b->count; i++) {
@@ -132,7 +137,8 @@ static void add_replicas(struct list_offsets_builder *b, const struct model_part
     }
 }
 
-/* Collects either the leaders or the followers of the partitions in scope. */
+/* Adds the partitions being polled to ListOffsets requests for their leaders if `leaders` is true,
+ * and for their followers otherwise. */
 static void collect_replicas(struct poll *p, struct list_offsets_builder *b, bool leaders)
 {
     if (p->scope.everything) {
@@ -168,7 +174,8 @@ static void request_followers(struct poll *p)
     list_offsets_builder_free(&b);
 }
 
-/* Call collect_replicas() first, because it sorts the scope for this binary search. */
+/* Returns true if the UI has requested data for this partition. collect_replicas() must run first,
+ * because it sorts the list for this binary search. */
 static bool partition_in_scope(const struct poll *p, const struct model_partition *part)
 {
     union {
@@ -181,7 +188,8 @@ static bool partition_in_scope(const struct poll *p, const struct model_partitio
                    by_name) != NULL;
 }
 
-/* Requests the high watermarks of the next slice of off-screen partitions, round-robin. */
+/* Requests high watermarks for partitions that are not on screen. Each poll covers the next
+ * POLL_ROTATION_PARTITIONS of them, round-robin. */
 static void request_background_offsets(struct poll *p)
 {
     struct list_offsets_builder b = {0};
@@ -257,7 +265,7 @@ static void on_listing(struct call *c, const void *response)
     const struct list_groups_response *r = response;
     struct poll *p = c->poll;
     if (!poll_call_is_current(c)) {
-        return; /* Too late: this round's group list has already been built. */
+        return; /* Ignore a ListGroups response that arrives after the group list has been built. */
     }
     if (r->error_code == KAFKA_NONE) {
         group_listing_add(&p->listing, c->broker, r);
@@ -338,7 +346,8 @@ struct names {
     int count;
 };
 
-/* Copies group ids into the call's arena and keeps them in c->groups for error reporting. */
+/* Returns a copy of the group ids for use in a request. They are also saved in c->groups, so that a
+ * failure of the request can be reported for each group. */
 static struct wire_str *copy_names(struct call *c, const struct names *names)
 {
     const char **copy = arena_array(&c->arena, (size_t)names->count + 1, sizeof *copy);
@@ -394,7 +403,8 @@ static void rotate_groups(struct poll *p)
         p->group_cursor + (count + POLL_ROTATION_ROUNDS - 1) / POLL_ROTATION_ROUNDS;
 }
 
-/* Returns true if the group is in scope or in this round's slice of the background rotation. */
+/* Returns true if this poll should refresh the group: either it is on screen, or it is among the
+ * off-screen groups that are next in round-robin order. */
 static bool group_is_due(const struct poll *p, const struct model_group *g)
 {
     size_t place = (size_t)(g - p->draft->groups);
@@ -496,8 +506,9 @@ static void begin_followers(struct poll *p)
         !admin_client_uses_controllers(p->client, &active)) {
         request_fenced(p);
         if (p->metadata_sent_ms == p->round_began_ms) {
-            request_reassignments(
-                p); /* Reassignments are needed to interpret the ISRs just read. */
+            /* Refresh reassignments along with the metadata, so that replicas being added are
+             * not reported as out of sync. */
+            request_reassignments(p);
         }
     }
     if (poll_part_in_scope(p, MODEL_OFFSETS)) {
@@ -562,6 +573,6 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         break;
     case STAGE_IDLE:
     case STAGE_COUNT:
-        UNREACHABLE("no such stage");
+        UNREACHABLE("invalid poll stage");
     }
 }

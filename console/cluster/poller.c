@@ -1,11 +1,12 @@
-/* Schedules polling rounds, tracks their requests and publishes snapshots.
+/* Schedules the console's periodic polls of the cluster and publishes each result as a cluster
+ * snapshot. One poll (a "round" in the code) is a sequence of stages, each of which sends several
+ * requests in parallel.
  *
- * Happy path: the round timer starts a round. Each stage sends its requests and ends when all
- * responses arrive or the stage times out. After the last stage, the poller publishes a snapshot
- * and schedules the next round.
- * Failure modes: if no broker returns metadata, the round ends with an error. If one broker is
- * slow, the stage continues without it and its late response is still applied. poll_free() drops
- * all requests in flight. */
+ * Happy path: a timer starts a poll. Each stage ends when all its responses arrive or it times out.
+ * After the last stage, the poller publishes the result and schedules the next poll.
+ * Failure modes: if no broker returns metadata, the poll ends with an error. If one broker is slow,
+ * the poll continues without it and its late response is still applied. poll_free() drops all
+ * requests in flight. */
 #include "console/cluster/poller.h"
 
 #include <stdio.h>
@@ -93,7 +94,8 @@ static bool broker_is_late(const struct poll *p, int32_t broker)
     return late_index(p, broker) < p->late_count;
 }
 
-/* Reports a timeout in the first round, when there is no earlier data to fall back on. */
+/* Reports a slow request as timed out, but only during the first poll after startup. Later polls
+ * can keep showing the previous data instead. */
 static void report_first_timeout(const struct call *c)
 {
     struct poll *p = c->poll;
@@ -104,8 +106,8 @@ static void report_first_timeout(const struct call *c)
     }
 }
 
-/* Marks the brokers that missed the stage deadline as late. Later stages do not wait for a late
- * broker until it responds again. */
+/* Records which brokers did not respond in time. The poller stops waiting for such a broker until
+ * it responds again, so that it cannot delay every screen update. */
 static void mark_late_brokers(struct poll *p)
 {
     LIST_FOREACH(node, &p->calls) {
@@ -120,7 +122,9 @@ static void mark_late_brokers(struct poll *p)
                 apply_reachability(p->draft, c->broker, ERR_TIMEOUT, clock_ms());
             }
         }
-        if (connected) { /* A disconnected broker is already reported as unresponsive. */
+        /* Report the timeout only for a connected broker; a disconnected one is already shown as
+         * unresponsive. */
+        if (connected) {
             report_first_timeout(c);
         }
     }
@@ -155,8 +159,8 @@ bool poll_has_overdue_call(const struct poll *p, int32_t broker)
     return false;
 }
 
-/* Handles the failure of a request from an earlier round. Its part of the model is marked as
- * failed, unless a later request has refreshed it. */
+/* Handles the failure of a request that a previous poll sent. The data that it requested (such as
+ * the quorum state) is marked as unreadable, unless a newer request has fetched it since. */
 static void record_late_failure(const struct call *c, const char *why)
 {
     struct model_part *part = &c->poll->draft->parts[c->part];
@@ -188,7 +192,8 @@ static void count_request(struct poll *p, int32_t broker)
     p->sent_to[i].count++;
 }
 
-/* Returns the minimum round duration that keeps every broker within the request rate limit. */
+/* Returns the minimum time between the starts of two polls that keeps every broker below
+ * POLL_MAX_REQUESTS_PER_S. */
 static uint64_t rate_limit_gap_ms(const struct poll *p)
 {
     int64_t any = 0;
@@ -236,15 +241,16 @@ static void publish(struct poll *p)
     if (p->stage == STAGE_COUNT) {
         trends_keep_snapshot(p->trends, done);
     }
-    /* Notify before copying, so that the listener releases the previous snapshot first and memory
-     * peaks lower. The draft is read-only during the callback. */
+    /* Deliver the new cluster snapshot before copying it for the next poll. The UI frees its old
+     * snapshot in the callback, which lowers peak memory use. p->draft is read-only during the
+     * callback. */
     p->events->updated(p->ctx, done);
     p->draft = model_copy(done);
     model_unref(done);
 }
 
-/* Handles a round in which no broker returned metadata. One quick failure is tolerated. After that,
- * the last snapshot is republished and marked as stale. */
+/* Handles a poll in which no broker returned metadata. One quick failure is tolerated. After that,
+ * the last known cluster state is published again, marked as stale. */
 static void handle_unreachable(struct poll *p)
 {
     bool took_long = uv_now(p->loop) - p->round_began_ms >= POLL_REQUEST_MS;
@@ -283,7 +289,7 @@ static void on_stage_timer(uv_timer_t *timer)
     next_stage(p);
 }
 
-/* Returns true if a controller responded to DescribeCluster in this round (KIP-919). */
+/* Returns true if a controller responded to DescribeCluster in this poll (KIP-919). */
 static bool controller_responded(const struct poll *p)
 {
     int32_t active;
@@ -314,8 +320,8 @@ static void next_stage(struct poll *p)
         return;
     }
     p->failed_rounds = 0;
-    /* The user is waiting during the first round and after a refresh, so publish partial results
-     * too. */
+    /* The user is waiting for data at startup and after a manual refresh, so publish partial
+     * results before the poll completes. */
     bool awaited = p->round == 1 || p->is_refresh;
     if (p->stage == STAGE_CLUSTER && awaited) {
         publish(p);
@@ -368,7 +374,9 @@ static void start_round(struct poll *p)
     ASSERT(p->stage == STAGE_IDLE);
     if (p->has_next_scope) {
         if (!same_settings(&p->scope, &p->next_scope)) {
-            p->settings_read_ms = 0; /* Different configs are in scope, so read them now. */
+            /* The UI now needs the configs of other topics or brokers, so fetch them
+             * immediately. */
+            p->settings_read_ms = 0;
         }
         poll_scope_free(&p->scope);
         p->scope = p->next_scope;
@@ -472,11 +480,13 @@ static void on_response(void *ctx, const struct client_result *result)
         c->handler(c, result->response);
     } else if (is_awaited && p->stage == STAGE_CLUSTER && result->error == ERR_UNSUPPORTED &&
                admin_client_uses_controllers(p->client, &active)) {
-        poll_request_controllers(p); /* The endpoint turned out to be a controller. */
+        /* Metadata is unsupported because the bootstrap address is a controller, so send
+         * DescribeCluster instead. */
+        poll_request_controllers(p);
     } else if (result->error == ERR_UNSUPPORTED &&
                (c->part == MODEL_QUORUM || c->part == MODEL_REASSIGNMENTS)) {
-        /* Older clusters lack these APIs. That is not a failure and does not affect the health
-         * status. */
+        /* Older clusters lack DescribeQuorum and ListPartitionReassignments. Show the error, but do
+         * not let it affect the health status. */
         p->draft->parts[c->part].error =
             arena_printf(&p->draft->arena, "%s: %s", c->api->name, result->error_message);
     } else {
@@ -572,7 +582,8 @@ static bool contains(const struct poll_name *names, int count, const struct poll
     return false;
 }
 
-/* Returns true if the new scope adds an object that has no data yet. */
+/* Returns true if `scope` newly requests a partition, group or config resource that has never been
+ * fetched. */
 static bool scope_has_unread(const struct poll *p, const struct poll_scope *scope)
 {
     for (int i = 0; i < scope->partition_count; i++) {

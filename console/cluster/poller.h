@@ -1,6 +1,7 @@
-/* Polls the cluster and publishes snapshots. Event-loop thread only.
+/* Polls the cluster periodically and publishes each result as a cluster snapshot (struct model).
+ * Event-loop thread only.
  *
- * A round has four stages:
+ * One poll (a "round" in the code) fetches data in four stages:
  *   1. Cluster metadata.
  *   2. Follower log end offsets, configs, log directories, the quorum and the group list.
  *   3. Leader offsets, group members and committed offsets.
@@ -8,16 +9,16 @@
  * Followers are sampled before leaders, so concurrent writes can overstate lag but never hide it.
  * Log end offsets are read with Kafka's DEBUGGING_REPLICA_ID (-2), which any replica serves.
  *
- * Scope: every round covers the objects on screen (struct poll_scope). It also covers a rotating
- * slice of the other partitions and groups, so that their rates are ready when displayed.
+ * Every poll covers the partitions and groups on screen (struct poll_scope). It also covers some of
+ * the others, round-robin, so that their rates are ready when they are displayed.
  *
- * Load: rounds never overlap, start at least POLL_MIN_GAP_MS apart, and are rate-limited per
- * broker. Large clusters refresh metadata less often, down to once per POLL_CLUSTER_MS.
+ * Load: polls never overlap, start at least POLL_MIN_GAP_MS apart, and are rate-limited per broker.
+ * Large clusters refresh metadata less often, down to once per POLL_CLUSTER_MS.
  *
- * Failures: a broker that misses a stage deadline keeps its old samples and is not waited for until
- * it responds again. It is skipped while a request from an earlier round is pending. A slow
- * Metadata request is retried on another broker. If no broker responds, the last snapshot is
- * republished and marked as stale. */
+ * Failures: if a broker is slow, its previous offsets are kept and the poller stops waiting for it
+ * until it responds again. The broker is skipped while a request from a previous poll is pending. A
+ * slow Metadata request is retried on another broker. If no broker responds, the last result is
+ * published again, marked as stale. */
 #ifndef CONSOLE_CLUSTER_POLLER_H
 #define CONSOLE_CLUSTER_POLLER_H
 
@@ -33,20 +34,26 @@ struct connection_options;
 
 enum {
     POLL_MIN_GAP_MS = 500,
-    POLL_MAX_REQUESTS_PER_S = 20, /* Requests per second to one broker, averaged over a round. */
+    /* The limit on requests per second to one broker, averaged over a poll. */
+    POLL_MAX_REQUESTS_PER_S = 20,
     POLL_STAGE_MS = 1500,
     POLL_REQUEST_MS = 5000,
-    POLL_RETRY_MS = 2000, /* The longest delay before retrying after the first failed round. */
+    POLL_RETRY_MS = 2000, /* The longest delay before retrying after the first failed poll. */
     POLL_CLUSTER_MS = 5000,
-    POLL_PARTITIONS_PER_MS = 8, /* This many partitions add 1 ms to the metadata interval. */
+    /* Large clusters are polled less often: the minimum time between Metadata requests is the
+     * partition count divided by this value, in ms. */
+    POLL_PARTITIONS_PER_MS = 8,
     POLL_CONFIGS_EVERY_MS = 60000,
     POLL_SETTINGS_EVERY_MS = 10000,
-    POLL_ROTATION_PARTITIONS = 2000, /* Off-screen partitions sampled per round. */
-    POLL_ROTATION_ROUNDS = 25,       /* Rounds needed to cycle through all groups. */
+    /* The number of off-screen partitions whose offsets each poll fetches. */
+    POLL_ROTATION_PARTITIONS = 2000,
+    /* Each off-screen consumer group is refreshed once in this many polls. */
+    POLL_ROTATION_ROUNDS = 25,
     POLL_LOG_DIRS_EVERY_MS = 30000
 };
 
-/* Identifies a partition (topic and index), a group (id and 0) or a config resource. */
+/* Identifies something to poll: a partition (topic name and index), a group (group id; `number` is
+ * 0), or the topic or broker whose configs are needed. */
 struct poll_name {
     char *name;
     int64_t number;
@@ -54,14 +61,18 @@ struct poll_name {
 
 /* The data to poll, usually what is on screen. Zero-initialize it; the add functions copy names. */
 struct poll_scope {
-    unsigned parts;  /* A bit mask of 1u << model_part_id. */
+    unsigned parts;  /* The categories of data to fetch, with one bit per enum model_part_id. */
     bool everything; /* Poll all partitions and groups, not only those listed below. */
     struct poll_name *partitions;
     int partition_count;
     struct poll_name *groups;
     int group_count;
-    int64_t at_ms; /* A timestamp to resolve to offsets in the groups' partitions, or 0. */
-    struct poll_name *settings; /* Config resources: a topic name, or "" and a broker id. */
+    /* For an offset reset to a point in time: the timestamp to look up in the groups' partitions.
+     * Otherwise 0. */
+    int64_t at_ms;
+    /* The topics and brokers whose configs to fetch. A broker has an empty name and its id in
+     * `number`. */
+    struct poll_name *settings;
     int setting_count;
     bool broker_settings; /* Poll the configs of every broker. */
     bool topic_settings;  /* Poll the configs of every topic. */
@@ -72,14 +83,15 @@ void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t br
 void poll_scope_free(struct poll_scope *w);
 
 struct poll_events {
-    /* Delivers a new snapshot. Call model_ref() to keep it. */
+    /* Delivers a new cluster snapshot. Call model_ref() to keep it. */
     void (*updated)(void *ctx, const struct model *m);
-    /* Called at the end of a round. `why` is the error message, or "" if the cluster responded. */
+    /* Called at the end of a poll. `why` is the error message, or "" if the cluster responded. */
     void (*ended)(void *ctx, const char *why);
 };
 
-/* Creates a poller, which starts at the first poll_set_scope(). `stage_ms` and `request_ms` are
- * timeouts. See admin_client_new() for `bootstrap`, `connection` and errors. */
+/* Creates a poller, which starts polling at the first poll_set_scope(). A poll continues without a
+ * slow broker after `stage_ms`, and a request fails after `request_ms`. See admin_client_new() for
+ * `bootstrap`, `connection` and errors. */
 enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
                   struct connection_options *connection, int64_t stage_ms, int64_t request_ms,
                   const struct poll_events *events, void *ctx, struct poll **out,
@@ -87,18 +99,18 @@ enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
 /* Frees the poller; no further callbacks run. Do not call it from a callback. The loop must run
  * afterwards to close the handles. */
 void poll_free(struct poll *p);
-/* Sets the scope of the next round and takes ownership of the contents of `scope`. The round starts
- * early if the scope adds an object that has no data yet. */
+/* Sets which partitions, groups and configs to poll from now on, and takes ownership of the
+ * contents of `scope`. The next poll starts early if any of them has never been fetched. */
 void poll_set_scope(struct poll *p, struct poll_scope *scope);
 void poll_set_interval(struct poll *p, int64_t interval_ms);
 void poll_set_paused(struct poll *p, bool paused);
-/* Starts a round as soon as possible, even while paused. That round publishes the metadata as soon
- * as it arrives. */
+/* Starts a poll as soon as possible, even while paused. That poll publishes the metadata as soon as
+ * it arrives. */
 void poll_now(struct poll *p);
-/* Disables periodic polling. Rounds then run only for poll_now() or for new objects in the
- * scope. */
+/* Disables periodic polling. The cluster is then polled only on poll_now(), or when
+ * poll_set_scope() requests data that has never been fetched. */
 void poll_on_demand(struct poll *p);
-/* Returns true if the first round has ended and no round is running or requested. */
+/* Returns true if the first poll has ended and no poll is running or requested. */
 bool poll_is_idle(const struct poll *p);
 /* Returns true if SASL or TLS authentication failed at every broker, so retrying is pointless. */
 bool poll_auth_failed(const struct poll *p);

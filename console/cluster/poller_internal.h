@@ -1,4 +1,4 @@
-/* State shared by the round scheduler (poller.c) and the files that build its requests. */
+/* State shared by the poll scheduler (poller.c) and the files that build its requests. */
 #ifndef CONSOLE_CLUSTER_POLLER_INTERNAL_H
 #define CONSOLE_CLUSTER_POLLER_INTERNAL_H
 
@@ -30,23 +30,25 @@ struct poll {
     const struct poll_events *events;
     void *ctx;
     struct poll_scope scope;
-    struct poll_scope next_scope; /* Becomes the scope when the next round starts. */
+    /* The data that the UI has requested; replaces `scope` when the next poll starts. */
+    struct poll_scope next_scope;
     bool has_next_scope;
     int64_t interval_ms;
     int64_t stage_ms;
     int64_t request_ms;
     bool paused;
     bool on_demand;
-    bool refresh_requested; /* poll_now() was called since the last round began. */
-    bool is_refresh;        /* This round was triggered by poll_now(). */
-    bool metadata_retried;  /* Metadata was requested a second time in this round. */
-    int failed_rounds;      /* Consecutive rounds in which no broker returned metadata. */
-    int32_t *late;          /* Brokers that missed a stage deadline. */
+    bool refresh_requested; /* poll_now() was called since the last poll began. */
+    bool is_refresh;        /* This poll was triggered by poll_now(). */
+    bool metadata_retried;  /* Metadata was requested a second time in this poll. */
+    int failed_rounds;      /* Consecutive polls in which no broker returned metadata. */
+    /* Ids of slow brokers, whose responses the poller currently does not wait for. */
+    int32_t *late;
     size_t late_count;
     size_t late_capacity;
-    uint64_t round_began_ms; /* Event-loop time. */
-    int64_t sent;            /* Requests sent in this round. */
-    struct poll_sent {       /* Requests sent in this round, per broker or ANY_BROKER. */
+    uint64_t round_began_ms; /* When the current poll started, as returned by uv_now(). */
+    int64_t sent;            /* Requests sent in this poll. */
+    struct poll_sent {       /* Requests sent in this poll, per broker or ANY_BROKER. */
         int32_t broker;
         int64_t count;
     } * sent_to;
@@ -54,24 +56,30 @@ struct poll {
     size_t sent_to_capacity;
     uint64_t round;
     enum stage stage;
-    int outstanding;   /* Requests that the current stage is waiting for. */
-    struct list calls; /* All requests in flight, including those of earlier rounds. */
+    /* The number of responses still needed before the poll moves to its next stage. */
+    int outstanding;
+    struct list calls; /* All requests in flight, including those of earlier polls. */
     struct model *draft;
     struct trends *trends;
-    size_t partition_cursor; /* Where the background rotation through partitions resumes. */
+    /* Index of the next off-screen partition to poll; they are polled round-robin. */
+    size_t partition_cursor;
     size_t group_cursor;
-    size_t group_cursor_end; /* Exclusive end of this round's slice of groups. */
+    /* This poll refreshes the off-screen groups in [group_cursor, group_cursor_end). */
+    size_t group_cursor_end;
     struct group_listing listing;
-    int32_t *listed; /* Brokers that responded to ListGroups in this round. */
+    int32_t *listed; /* Brokers that responded to ListGroups in this poll. */
     size_t listed_count;
     size_t listed_capacity;
     uint64_t metadata_sent_ms;
     uint64_t configs_read_ms;
     uint64_t log_dirs_read_ms;
     uint64_t settings_read_ms;
-    char *part_errors[MODEL_PART_COUNT]; /* This round's first error for each part, or NULL. */
-    unsigned denied_parts;               /* A bit mask of the parts that failed authorization. */
-    char round_error[512];               /* Why this round could not read metadata, or "". */
+    /* The first error of the current poll for each category of data (offsets, groups, ...), or
+     * NULL. */
+    char *part_errors[MODEL_PART_COUNT];
+    /* The categories of data that the user may not read, with one bit per enum model_part_id. */
+    unsigned denied_parts;
+    char round_error[512]; /* Why this poll could not read metadata, or "". */
 };
 
 enum { ANY_BROKER = -1, CALL_ERROR_BYTES = 600 };
@@ -83,9 +91,10 @@ struct call {
     struct poll *poll;
     uint64_t round;
     enum stage stage;
-    int64_t sent_ms;           /* Unix time. */
-    int32_t broker;            /* The destination broker id, or ANY_BROKER. */
-    bool awaited;              /* The stage waits for this response until its deadline. */
+    int64_t sent_ms; /* When the request was sent, as Unix time. */
+    int32_t broker;  /* The destination broker id, or ANY_BROKER. */
+    /* True if the poll waits for the response; false if the broker is known to be slow. */
+    bool awaited;
     enum offset_kind kind;     /* Which offset a ListOffsets request reads. */
     const char *const *groups; /* NULL-terminated group ids in the request, or NULL. */
     int64_t at_ms;             /* The timestamp of an offset-for-time lookup. */
@@ -93,15 +102,16 @@ struct call {
     void *request;       /* The request body. */
     int16_t max_version; /* The highest API version to use; unlimited by default. */
     enum model_part_id part;
-    bool optional; /* Ignore failures, since older brokers may lack the API. */
-    /* Applies the response to the draft. */
+    /* True to ignore a failure of this request, since older brokers may lack the API. */
+    bool optional;
+    /* Stores the response's data in the cluster snapshot that is being built. */
     void (*handler)(struct call *c, const void *response);
 };
 
-/* Sends the stage's requests and counts them in p->outstanding. */
+/* Sends the requests for one stage of a poll (see poller.h) and counts them in p->outstanding. */
 void poll_stage_begin(struct poll *p, enum stage stage);
 
-/* Each function sends its requests only if a refresh is due (poll_configs.c). */
+/* These send DescribeConfigs or DescribeLogDirs requests if that data is due for a refresh. */
 void poll_request_configs(struct poll *p);
 void poll_request_settings(struct poll *p);
 void poll_request_log_dirs(struct poll *p);
@@ -111,20 +121,21 @@ void poll_request_eligible(struct poll *p);
 void poll_request_reassignment_sizes(struct poll *p);
 void poll_request_records(struct poll *p);
 
-/* Creates a call whose request body has default values. The caller fills in c->request and must
- * then call poll_call_send(). The poller frees the call when it completes. */
+/* Creates a request whose body has default values. The caller fills in c->request and must then
+ * call poll_call_send(). The poller frees the request when it completes. */
 struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,
                            void (*handler)(struct call *c, const void *response));
 void poll_call_send(struct call *c, int16_t min_version);
-/* Returns true if the stage that sent the request is still running. */
+/* Returns true if the poller is still in the poll and stage that sent request `c`, so that a
+ * response would not be late. */
 bool poll_call_is_current(const struct call *c);
 /* Sends DescribeCluster instead of Metadata when bootstrapped from controllers (KIP-919). */
 void poll_request_controllers(struct poll *p);
 
-/* Preserves an error in the response just applied, so that successful responses to the round's
- * other requests do not hide it. */
+/* If the response to `c` carried an error, saves that error until the end of the poll. Otherwise a
+ * successful response from another broker would overwrite it. */
 void poll_keep_error(const struct call *c);
-/* Returns true if a request to `broker` from an earlier round is still in flight. */
+/* Returns true if a request to `broker` from an earlier poll is still in flight. */
 bool poll_has_overdue_call(const struct poll *p, int32_t broker);
 bool poll_part_in_scope(const struct poll *p, enum model_part_id part);
 

@@ -101,8 +101,8 @@ static void fetch(struct record_fetcher *p)
     send(p, WIRE_FETCH, 4, MAX_FETCH_VERSION, r, on_records);
 }
 
-/* Handles an out-of-range offset: restarts at the log start offset, or fails if it is past the
- * end. */
+/* Recovers from OFFSET_OUT_OF_RANGE. If the fetch offset is below the log start offset `start`,
+ * fetches from there; otherwise reports that it is past the end of the log. */
 static void clamp(struct record_fetcher *p, int64_t start)
 {
     struct record_page *m = p->page;

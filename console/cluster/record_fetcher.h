@@ -20,7 +20,7 @@ enum {
 struct record_fetcher {
     bool busy;
     struct admin_client *client;
-    struct record_page *page; /* The page being filled; NULL unless busy. */
+    struct record_page *page; /* The records fetched so far; NULL while no fetch is in progress. */
     int32_t leader;
     int64_t next; /* The next offset to fetch. */
     int fetches;

@@ -53,7 +53,9 @@ const struct record_page *record_page_ref(const struct record_page *m)
     union {
         const struct record_page *shared;
         struct record_page *own;
-    } u = {.shared = m}; /* The reference count is the only mutable field of a shared page. */
+        /* Cast away const to update the reference count, the only field that changes once a page is
+         * shared. */
+    } u = {.shared = m};
     u.own->refs++;
     return m;
 }
@@ -129,7 +131,8 @@ static struct message *add_item(struct record_page *m, int64_t offset, int64_t t
     return to;
 }
 
-/* Returns the offset after the last record that was added or skipped. */
+/* Adds the batch's records from offset `next` onwards to the page, until the page is full. Returns
+ * the offset at which to continue reading. */
 static int64_t add_batch(struct record_page *m, const uint8_t *data, const struct batch *b,
                          int64_t next)
 {
@@ -204,7 +207,8 @@ bool record_page_is_text(struct message_part part)
     for (int32_t i = 0, used = 0; i < part.size; i += used) {
         uint8_t byte = part.data[i];
         used = character_size(part.data + i, part.size - i);
-        /* Truncation may have split the last character. */
+        /* If the key or value was truncated for display, tolerate an incomplete UTF-8 character at
+         * its end. */
         bool truncated = part.full_size > part.size && part.size - i < 4;
         if ((used == 0 && !truncated) ||
             (byte < ' ' && byte != '\t' && byte != '\n' && byte != '\r')) {
@@ -252,7 +256,8 @@ static int32_t json_string_size(const uint8_t *s, int32_t left)
 static bool is_json(struct message_part part)
 {
     int depth = 0;
-    bool after_value = false; /* A value has just ended, so another cannot follow directly. */
+    /* True directly after a JSON value, where another value would be a syntax error. */
+    bool after_value = false;
     int32_t used = 1;
     for (int32_t i = 0; i < part.size; i += used) {
         uint8_t c = part.data[i];
@@ -273,7 +278,8 @@ static bool is_json(struct message_part part)
         } else {
             used = c == '"' ? json_string_size(part.data + i, part.size - i)
                             : json_literal_size(part.data + i, part.size - i);
-            /* Truncation may have split the last literal. */
+            /* If the data was truncated for display, tolerate an incomplete literal such as "fal"
+             * at its end. */
             bool truncated = part.full_size > part.size && part.size - i < 6;
             if (after_value || (used == 0 && !truncated)) {
                 return false;

@@ -1,7 +1,8 @@
-/* A page of records from one partition, and their formatting for display.
+/* One page of records from a partition, for the console's message browser, and their formatting.
  *
  * The fetcher (record_fetcher.h) fills a page, which is then immutable and reference-counted. Pages
- * are not part of a snapshot, so record contents are never written to recordings. */
+ * are kept apart from the polled cluster state, so record contents never reach the history files on
+ * disk. */
 #ifndef CONSOLE_CLUSTER_RECORD_PAGE_H
 #define CONSOLE_CLUSTER_RECORD_PAGE_H
 
@@ -38,7 +39,8 @@ struct record_page_start {
 struct message_part {
     const uint8_t *data; /* NULL for a null key or value. */
     int32_t size;        /* Bytes in `data`, or -1 for null. */
-    int32_t full_size;   /* The size before truncation. */
+    /* The original size of the key or value; larger than `size` if it was truncated. */
+    int32_t full_size;
 };
 
 struct message_header {
@@ -49,8 +51,9 @@ struct message_header {
 struct message {
     int64_t offset;
     int64_t timestamp_ms;
-    const char *codec;  /* The batch's compression type, or NULL if uncompressed. */
-    const char *marker; /* Describes a control record or unreadable data; else NULL. */
+    const char *codec; /* The batch's compression type, or NULL if uncompressed. */
+    /* Text to display in place of a control record or unreadable data; NULL for a normal record. */
+    const char *marker;
     struct message_part key;
     struct message_part value;
     struct message_header *headers;
@@ -63,7 +66,7 @@ struct record_page {
     const char *topic;
     int32_t partition;
     struct record_page_start from;
-    int64_t log_start; /* Both offsets are MODEL_UNKNOWN until a broker reports them. */
+    int64_t log_start; /* log_start and log_end are MODEL_UNKNOWN until a broker reports them. */
     int64_t log_end;
     const char *error; /* Why reading stopped early, or NULL. */
     struct message *items;

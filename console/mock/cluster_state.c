@@ -152,7 +152,9 @@ static void read_topic(struct parser *r, const json_t *o, size_t index, size_t o
     t->error = (int16_t)get_int(r, o, "topics", index, "error", 0, INT16_MAX);
     t->rate = json_number_value(json_object_get(o, "rate"));
     if (replicas == 0 || replicas > r->c->broker_count || t->rate < 0 || t->end < t->start) {
-        fail(r, "topics", index, "expected 1 <= replicas <= brokers, rate >= 0 and end >= start");
+        fail(r, "topics", index,
+             "replicas must be between 1 and the number of brokers, rate must not be negative, and "
+             "end must not be less than start");
         return;
     }
     t->partitions = arena_array(&r->c->arena, (size_t)t->partition_count, sizeof *t->partitions);
@@ -173,7 +175,7 @@ static void read_topics(struct parser *r, const json_t *root)
     const json_t *list = json_object_get(root, "topics");
     size_t total = total_of(r, list, "topics", MAX_TOPICS);
     if (total > MAX_TOPICS) {
-        fail(r, "topics", 0, "the total count must not exceed 100000");
+        fail(r, "topics", 0, "the count fields of all entries must add up to at most 100000");
         return;
     }
     r->c->topics = arena_array(&r->c->arena, total + 1, sizeof *r->c->topics);
@@ -194,7 +196,7 @@ static void read_groups(struct parser *r, const json_t *root)
     const json_t *list = json_object_get(root, "groups");
     size_t total = total_of(r, list, "groups", MAX_GROUPS);
     if (total > MAX_GROUPS) {
-        fail(r, "groups", 0, "the total count must not exceed 100000");
+        fail(r, "groups", 0, "the count fields of all entries must add up to at most 100000");
         return;
     }
     r->c->groups = arena_array(&r->c->arena, total + 1, sizeof *r->c->groups);
@@ -272,7 +274,8 @@ enum err mock_cluster_read(struct mock_cluster *c, const char *path, struct err_
         return ERR_INVALID;
     }
     if (!json_is_object(root)) {
-        err_set(text, "%.200s: %s, line %d", path, root == NULL ? error.text : "not an object",
+        err_set(text, "%.200s: %s, line %d", path,
+                root == NULL ? error.text : "the top-level JSON value must be an object",
                 root == NULL ? error.line : 1);
         json_decref(root);
         return ERR_INVALID;

@@ -54,8 +54,8 @@ struct mock_group {
 };
 
 struct mock_fault {
-    int16_t api_key; /* -1 is a wildcard. */
-    int32_t broker;  /* -1 is a wildcard. */
+    int16_t api_key; /* The API to inject the fault into, or -1 for all APIs. */
+    int32_t broker;  /* The broker to inject the fault into, or -1 for all brokers. */
     int64_t delay_ms;
     int16_t error;
     bool mute;
@@ -76,7 +76,7 @@ struct mock_cluster {
     struct mock_fault *faults;
     int fault_count;
     int64_t began_ms;
-    int64_t now_ms; /* Updated before each request is handled. */
+    int64_t now_ms; /* The current time, updated before each request is handled. */
 };
 
 /* Loads the JSON file. On ERR_INVALID, `text` names the file, the entry and the expected value. */

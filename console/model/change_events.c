@@ -1,4 +1,4 @@
-/* Compares two snapshots and describes the differences as events.
+/* Compares two cluster snapshots and describes the differences as events.
  *
  * Brokers, topics, groups, the quorum, and each partition's leader, ISR and replicas are compared.
  * Partition changes beyond MAX_LISTED of one kind are summarized in a single event, so that a
@@ -10,7 +10,9 @@
 #include "common/base/assert.h"
 #include "console/model/rate_and_lag_trends.h"
 
-enum { MAX_LISTED = 8 }; /* Partition events listed per kind of change and comparison. */
+/* The most leader, ISR or replica changes (each) that one poll reports individually. The rest are
+ * summarized in one event. */
+enum { MAX_LISTED = 8 };
 
 enum change { CHANGE_LEADER, CHANGE_ISR, CHANGE_MOVE, CHANGE_KINDS };
 
@@ -20,7 +22,8 @@ struct comparison {
     int added;
     int counts[CHANGE_KINDS];
     enum model_health
-        unlisted_severity[CHANGE_KINDS]; /* Worst severity among the summarized changes. */
+        /* For each kind of change, the worst severity among those that exceeded MAX_LISTED. */
+        unlisted_severity[CHANGE_KINDS];
 };
 
 static void add_event(struct comparison *c, enum model_health severity, const char *object,
@@ -149,7 +152,8 @@ static void compare_leader(struct comparison *c, const struct model_partition *p
     }
 }
 
-/* Fast path: most partitions do not change between two snapshots. */
+/* Returns true if the partition's leader, replicas and ISR are the same as in the previous poll.
+ * This is the common case, and it skips the detailed comparison. */
 static bool unchanged(const struct model_partition *previous, const struct model_partition *p)
 {
     bool same = previous->leader == p->leader && previous->replica_count == p->replica_count;
@@ -180,7 +184,8 @@ static void compare_partition(struct comparison *c, const struct model_partition
     }
 }
 
-/* Finds a topic by name. Both snapshots are sorted, so the topic is usually at index *next. */
+/* Finds a topic by name and advances *next past it. Callers look topics up in sorted order, so
+ * index *next is tried before a binary search. */
 static const struct model_topic *next_topic(const struct model *m, int *next, const char *name)
 {
     const struct model_topic *t = *next < m->topic_count && strcmp(m->topics[*next].name, name) == 0
@@ -231,7 +236,7 @@ static void summarize_unlisted(struct comparison *c)
     for (int i = 0; i < CHANGE_KINDS; i++) {
         if (c->counts[i] > MAX_LISTED) {
             add_event(c, c->unlisted_severity[i], "partitions",
-                      "%d more changed %s at the same time", c->counts[i] - MAX_LISTED, labels[i]);
+                      "%d more partitions changed their %s", c->counts[i] - MAX_LISTED, labels[i]);
         }
     }
 }

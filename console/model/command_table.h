@@ -1,5 +1,5 @@
-/* The table of commands for the `:` prompt and the shell. It drives both parsers, Tab completion,
- * the help screen, --help and the manual page. */
+/* The commands that can be typed at the console's `:` prompt or passed on the command line. This
+ * table drives parsing, Tab completion, the help screen, --help and the manual page. */
 #ifndef CONSOLE_MODEL_COMMAND_TABLE_H
 #define CONSOLE_MODEL_COMMAND_TABLE_H
 
@@ -41,11 +41,15 @@ enum command_id {
 struct command {
     const char *name; /* One or two words, with a trailing space if arguments may follow. */
     enum command_id id;
-    int min_args; /* Minimum number of words after the first word of the name. */
+    /* The minimum number of arguments. A subcommand, such as "create" in "topic create", counts as
+     * one. */
+    int min_args;
     int max_args;
     const char *synopsis; /* Argument synopsis; optional arguments are in brackets. */
     const char *help;
-    const char *confirm; /* Describes the required --confirm value, or NULL if none is required. */
+    /* For a destructive command, help text naming what the user must pass to --confirm; otherwise
+     * NULL. */
+    const char *confirm;
 };
 
 enum { COMMANDS_MAX_WORDS = 13 }; /* Maximum words in a command, including its name. */

@@ -1,4 +1,5 @@
-/* Values derived from a single snapshot: lag, per-broker totals, partition faults and counts. */
+/* Values derived from a single cluster snapshot: lag, per-broker totals, partition faults and
+ * counts. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -13,8 +14,8 @@ static int64_t lag_behind(int64_t end, int64_t own)
     return own >= end ? 0 : own < 0 ? MODEL_UNKNOWN : end - own;
 }
 
-/* Counts the effect on partition `p` of stopping ISR member `b`. `silent` is the number of ISR
- * members that are already unresponsive. */
+/* Counts partition `p` in broker `b`'s totals if stopping that broker would take it offline or
+ * below min ISR. `silent` is the number of ISR members that are already unresponsive. */
 static void count_shutdown_impact(const struct model_partition *p, int silent,
                                   struct model_broker *b)
 {
@@ -54,8 +55,8 @@ static void flag_critical_voters(struct model *m)
     }
 }
 
-/* `any_silent` is true if any broker is unresponsive. It avoids broker lookups in the common
- * case. */
+/* Adds partition `p` to the leader, replica and out-of-sync counts of its brokers. `any_silent` is
+ * false if all brokers respond, which skips the search for unresponsive ISR members. */
 static void derive_partition(struct model *m, const struct model_partition *p, bool any_silent)
 {
     int silent = 0;
@@ -90,8 +91,9 @@ static void derive_group(const struct model *m, struct model_group *g)
     for (int i = 0; i < g->offset_count; i++) {
         struct model_offset *o = &g->offsets[i];
         const struct model_partition *p = model_find_partition(m, o->topic, o->partition);
-        /* Some screens poll partitions but not groups. Keep the offsets that were sampled with the
-         * commit, so that later writes do not show up as lag. */
+        /* Some screens refresh high watermarks but not committed offsets. Keep the high watermark
+         * that was read together with the committed offset, or newer writes would appear as
+         * consumer lag. */
         if (p == NULL || !model_known(o->end_offset) || o->ends_read_ms <= g->offsets_read_ms) {
             o->end_offset = p == NULL ? MODEL_UNKNOWN : p->high_watermark;
             o->log_start_offset = p == NULL ? MODEL_UNKNOWN : p->log_start_offset;
@@ -249,7 +251,9 @@ enum model_fault model_partition_fault(const struct model_partition *p)
     int in_sync = model_in_sync_count(p);
     int64_t min_isr = p->topic->min_insync;
     if (model_known(min_isr) && min_isr > p->replica_count) {
-        min_isr = p->replica_count; /* Capped as the broker does, unlike kafka-topics. */
+        /* Cap min.insync.replicas at the replication factor, as the broker does (kafka-topics.sh
+         * does not). */
+        min_isr = p->replica_count;
     }
     if (model_known(min_isr) && in_sync < min_isr) {
         return MODEL_UNDER_MIN_ISR;
@@ -288,7 +292,8 @@ struct model_lag model_lag_of(const struct model_partition *p, const struct mode
     return lag;
 }
 
-/* Returns the worse of two lags. An unknown lag outranks 0, and MODEL_NONE ranks lowest. */
+/* Returns the larger of two lags. If one is unknown and the other is 0, the result is unknown.
+ * MODEL_NONE (no follower) is ignored. */
 static int64_t worse_lag(int64_t a, int64_t b)
 {
     int64_t larger = a > b ? a : b;

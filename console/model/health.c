@@ -1,7 +1,9 @@
-/* Evaluates the health of a cluster and lists the reasons for the result.
+/* Evaluates the health of a cluster and lists its problems ("reasons" in the code), such as offline
+ * partitions or fenced brokers.
  *
- * Each reason is a predicate on a partition, topic, broker, log directory, group or voter. The same
- * predicate produces the count on the overview and filters the detail view, so the two agree. */
+ * Each problem is a predicate on a partition, topic, broker, log directory, group or voter. The
+ * same predicate produces the count on the overview screen and filters the detail screen, so the
+ * two agree. */
 #include <stdio.h>
 #include <string.h>
 
@@ -55,7 +57,8 @@ static const struct {
                                          "a controller is down or stuck; the quorum is at risk",
                                          "start these controllers"},
     [MODEL_REASON_VOTER_BEHIND] = {"lagging", MODEL_HEALTH_WARNING, "quorum voters lagging",
-                                   "a slow disk or network", "check the controllers' disks"},
+                                   "a controller's disk or network may be slow",
+                                   "check the controllers' disks"},
     [MODEL_REASON_DIR_FULL] = {"nearly full", MODEL_HEALTH_WARNING, "disks nearly full",
                                "a volume is over 90% full; writes fail when it fills up",
                                "free space or move replicas"},
@@ -195,7 +198,8 @@ static bool was_read(const struct model *m, enum model_part_id part)
     return m->parts[part].read_ms != 0;
 }
 
-/* Fast path: most partitions are healthy and need not be tested against every reason. */
+/* Returns true if the partition is fully in sync, led by its preferred leader and not being
+ * reassigned. Such partitions skip the individual health checks. */
 static bool is_healthy(const struct model_partition *p)
 {
     for (int i = 0; i < p->replica_count; i++) {
@@ -245,7 +249,8 @@ static void count_all(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
     }
 }
 
-/* If a reason affects at most three nodes, lists their ids in r->named: "brokers 1, 2 fenced". */
+/* If a health problem affects at most three nodes, writes a label with their ids to r->named, such
+ * as "brokers 1, 2 fenced". */
 static void name_brokers(const struct model *m, struct model_reason *r)
 {
     enum { MAX_LISTED = 3 };
@@ -259,7 +264,8 @@ static void name_brokers(const struct model *m, struct model_reason *r)
         ids[count] = m->quorum.nodes[i].node;
         count += model_reason_of_voter(r->id, m, &m->quorum.nodes[i]);
     }
-    /* The reason is not about nodes, or affects too many to list. */
+    /* Keep the generic label if the problem does not concern brokers or voters, or affects too many
+     * to list. */
     if (count == 0 || count != r->count) {
         return;
     }
@@ -292,7 +298,8 @@ static int add_unread(const struct model *m, struct model_reason *out)
     int count = 0;
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         const struct model_part *p = &m->parts[i];
-        /* MODEL_REASON_UNREACHABLE already reports an unreachable cluster. */
+        /* Do not report missing topic configs if there are no topics, or missing metadata if the
+         * cluster is already reported as unreachable. */
         bool skip = (i == MODEL_CONFIGS && p->state == MODEL_UNREAD && m->topic_count == 0) ||
                     (i == MODEL_CLUSTER && m->unreachable_ms != 0);
         const char *what = p->error != NULL ? p->error : unread_messages[i];
@@ -369,7 +376,8 @@ enum model_health model_evaluate_health(const struct model *m)
         worst = reasons[i].severity > worst ? reasons[i].severity : worst;
         unresponsive = unresponsive || reasons[i].id == MODEL_REASON_UNRESPONSIVE;
     }
-    /* Without a controller, brokers serve stale metadata that can hide failures. */
+    /* Without a controller, brokers serve stale metadata that can hide failures. If the quorum may
+     * be down, report the health as unknown unless it is already critical. */
     enum model_state quorum = m->parts[MODEL_QUORUM].state;
     bool metadata_current = quorum != MODEL_FAILED && !(quorum == MODEL_UNREAD && unresponsive);
     return worst != MODEL_HEALTH_CRITICAL && !metadata_current ? MODEL_HEALTH_UNKNOWN : worst;

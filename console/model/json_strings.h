@@ -1,5 +1,6 @@
-/* json_text: JSON strings for text in the internal form of common/base/utf8.h. A name survives the
- * round trip exactly, so a journal entry or a script never refers to a different object. */
+/* Converts between JSON strings and the console's C strings, which escape embedded NUL characters
+ * (common/base/utf8.h). A name such as a group id survives the round trip exactly, so JSON output
+ * never refers to a different group. */
 #ifndef CONSOLE_MODEL_JSON_STRINGS_H
 #define CONSOLE_MODEL_JSON_STRINGS_H
 
@@ -7,7 +8,8 @@
 
 #include "common/base/arena.h"
 
-/* Returns a new reference: a string, or null for NULL. Malformed sequences become U+FFFD. */
+/* Converts `text` to a JSON string, or to JSON null if it is NULL. Malformed UTF-8 becomes U+FFFD.
+ * The caller owns the result. */
 json_t *json_text_encode(const char *text);
 
 /* Returns a NUL-terminated copy in `arena`, or NULL if `value` is not a string. Parse the document

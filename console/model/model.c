@@ -24,7 +24,9 @@ const struct model *model_ref(const struct model *m)
     union {
         const struct model *shared;
         struct model *own;
-    } u = {.shared = m}; /* The reference count is the only mutable field of a snapshot. */
+        /* Cast away const to update the reference count, the only field that changes once a model
+         * is shared. */
+    } u = {.shared = m};
     u.own->refs++;
     return m;
 }
@@ -350,7 +352,9 @@ void model_sort(struct model *draft)
         t->internal = model_topic_is_internal(t->name);
         sort(t->partitions, t->partition_count, sizeof *t->partitions, by_partition);
         for (int j = 0; j < t->partition_count; j++) {
-            t->partitions[j].topic = t; /* Sorting may have moved the topic. */
+            /* Sorting moved the topics in memory, so update each partition's pointer to its
+             * topic. */
+            t->partitions[j].topic = t;
         }
     }
     sort(draft->groups, draft->group_count, sizeof *draft->groups, by_group);

@@ -33,8 +33,8 @@ static inline int64_t model_or_unknown(int64_t value)
     return value < 0 ? MODEL_UNKNOWN : value;
 }
 
-/* Adds two values, saturating on overflow. A sentinel is ignored unless both values are
- * sentinels. */
+/* Adds two values, saturating on overflow. An unavailable value (such as MODEL_UNKNOWN) is ignored,
+ * unless both are unavailable. */
 static inline int64_t model_sum(int64_t a, int64_t b)
 {
     int64_t sum = 0;
@@ -62,7 +62,8 @@ enum model_progress {
     MODEL_BEYOND_END /* The committed offset has stayed above the high watermark. */
 };
 
-/* The outcome of the latest attempt to read a part of the model. */
+/* The outcome of the latest attempt to fetch one category of cluster data, such as offsets or
+ * groups. */
 enum model_state { MODEL_UNREAD, MODEL_READ, MODEL_FAILED, MODEL_UNAUTHORIZED };
 
 enum model_part_id {
@@ -81,7 +82,7 @@ enum model_part_id {
 /* Health conditions that the console reports, most severe first. */
 enum model_reason_id {
     MODEL_REASON_NONE,
-    MODEL_REASON_UNREACHABLE, /* No broker responds, so the snapshot is stale. */
+    MODEL_REASON_UNREACHABLE, /* No broker responds, so the cluster snapshot is stale. */
     MODEL_REASON_OFFLINE,     /* Partitions have no leader. */
     MODEL_REASON_UNDER_MIN_ISR,
     MODEL_REASON_NO_QUORUM,
@@ -94,7 +95,8 @@ enum model_reason_id {
     MODEL_REASON_VOTER_UNRESPONSIVE,
     MODEL_REASON_VOTER_BEHIND,
     MODEL_REASON_DIR_FULL,
-    MODEL_REASON_GROUP_BEHIND, /* This and the later entries are not cluster faults. */
+    /* This condition and those below are informational and do not degrade the cluster's health. */
+    MODEL_REASON_GROUP_BEHIND,
     MODEL_REASON_NOT_PREFERRED,
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
     MODEL_REASON_REASSIGNING,
@@ -132,25 +134,34 @@ struct model_broker {
     int64_t replicas;    /* Number of replicas that the broker hosts. */
     int64_t out_of_sync; /* Replicas outside the ISR, excluding those being added. */
     /* The impact of stopping this broker now. Unresponsive ISR members count as already down. */
-    int64_t stop_offline;       /* Partitions that would go offline. */
-    int64_t stop_under_min_isr; /* Partitions that would stay online but fall below min ISR. */
-    bool stop_known;            /* min.insync.replicas is known for every affected topic. */
-    bool stop_no_quorum;        /* The metadata quorum would lose its majority. */
-    int64_t size_bytes;         /* Total size of the broker's logs. */
-    int64_t total_bytes;        /* Disk capacity (DescribeLogDirs v4). */
-    int64_t usable_bytes;       /* Free disk space. */
-    struct model_dir *dirs;     /* Log directories, in response order. */
+    /* The number of partitions that would go offline if this broker stopped. */
+    int64_t stop_offline;
+    /* The number of partitions that would stay online but fall below min ISR if this broker
+     * stopped. */
+    int64_t stop_under_min_isr;
+    /* True if stop_under_min_isr is reliable, because every affected topic's min.insync.replicas is
+     * known. */
+    bool stop_known;
+    /* True if stopping this node would cost the metadata quorum its majority. */
+    bool stop_no_quorum;
+    int64_t size_bytes;     /* Total size of the broker's logs. */
+    int64_t total_bytes;    /* Disk capacity (DescribeLogDirs v4). */
+    int64_t usable_bytes;   /* Free disk space. */
+    struct model_dir *dirs; /* Log directories, in response order. */
     int dir_count;
 };
 
-/* A replica counts as unresponsive if its sample is this much older than the leader's. */
+/* A follower counts as unresponsive if its log end offset was last read this long before the
+ * leader's. */
 enum { MODEL_UNRESPONSIVE_MS = 4000 };
 
-/* A replica's replication progress, computed from several snapshots (rate_and_lag_trends.h). */
+/* A replica's replication progress, computed from several cluster snapshots
+ * (rate_and_lag_trends.h). */
 struct model_replica_progress {
     int64_t lag_ms; /* Time since the leader was at this replica's log end offset. */
     enum model_trend lag_trend;
-    int64_t size_ms;   /* When size_bytes of a replica being added was sampled, or 0. */
+    /* For a replica that a reassignment is adding: when its size was last read. Otherwise 0. */
+    int64_t size_ms;
     int64_t size_rate; /* Growth of a replica being added, in bytes per second. */
 };
 
@@ -158,13 +169,17 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
     int32_t broker;
     bool in_sync;
     bool offline;
-    bool adding;             /* A reassignment in progress is adding this replica. */
-    bool added;              /* Its reassignment completed after the ISR was read. */
-    bool removing;           /* A reassignment in progress will remove this replica. */
-    bool eligible;           /* An eligible leader replica (KIP-966). */
-    bool end_is_lower_bound; /* end_offset is a lower bound, inferred from ISR membership. */
-    int64_t end_offset;      /* Log end offset (ListOffsets with replica id -2). */
-    int64_t sampled_ms;      /* When end_offset was sampled, or 0. */
+    bool adding; /* A reassignment in progress is adding this replica. */
+    /* True if the reassignment that added this replica completed after the ISR was fetched, so
+     * `in_sync` may be outdated. */
+    bool added;
+    bool removing; /* A reassignment in progress will remove this replica. */
+    bool eligible; /* An eligible leader replica (KIP-966). */
+    /* True if end_offset was not read from the replica, but raised to the high watermark because
+     * the replica is in the ISR. */
+    bool end_is_lower_bound;
+    int64_t end_offset; /* Log end offset (ListOffsets with replica id -2). */
+    int64_t sampled_ms; /* When end_offset was sampled, or 0. */
     int64_t size_bytes;
     struct model_replica_progress
         *progress; /* NULL if unknown; read it with model_replica_progress_of(). */
@@ -172,8 +187,8 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
 
 struct model_topic;
 
-/* Rates are in thousandths of a record per second. They are MODEL_UNKNOWN until enough snapshots
- * have been taken (rate_and_lag_trends.h). */
+/* Rates are in thousandths of a record per second. They are MODEL_UNKNOWN until enough cluster
+ * snapshots have been taken (rate_and_lag_trends.h). */
 struct model_partition {
     const struct model_topic *topic;
     int32_t partition;
@@ -224,13 +239,17 @@ struct model_offset {
     int64_t end_offset;
     int64_t log_start_offset;
     int64_t stable_offset;
-    int64_t ends_read_ms; /* When the three offsets above were sampled. */
+    int64_t ends_read_ms; /* When end_offset, log_start_offset and stable_offset were fetched. */
     int64_t lag;
     int member;         /* Index of the assigned group member, or -1. */
     int64_t rate_milli; /* The consume rate, in thousandths of a record per second. */
-    int64_t lag_ms;     /* Time since the high watermark was at the committed offset. */
-    bool lag_read;      /* lag_ms comes from a record timestamp, not from interpolation. */
-    /* The record at the committed offset, if the poller has fetched it. */
+    /* Consumer lag in time: how long ago the high watermark passed the committed offset. */
+    int64_t lag_ms;
+    /* True if lag_ms comes from a record's timestamp; false if it is estimated from past high
+     * watermarks. */
+    bool lag_read;
+    /* The next three fields describe the record at the committed offset, if the poller has fetched
+     * it. */
     int64_t record_offset;
     int64_t record_ms;  /* The record's timestamp. */
     bool record_marker; /* The record is a transaction marker. */
@@ -267,8 +286,9 @@ struct model_voter {
     int32_t node;
     bool voter; /* False for an observer. */
     int64_t end_offset;
-    int64_t lag;            /* Offsets behind the quorum leader's log end offset. */
-    int64_t last_fetch_ms;  /* Last fetch seen by the current or a previous leader. */
+    int64_t lag; /* Offsets behind the quorum leader's log end offset. */
+    /* When this node last fetched from the current or a previous quorum leader. */
+    int64_t last_fetch_ms;
     int64_t last_caught_ms; /* When the node was last caught up, or MODEL_UNKNOWN. */
 };
 
@@ -307,9 +327,9 @@ struct model_settings {
     int count;
 };
 
-/* A change detected between two consecutive snapshots. */
+/* A change detected between two consecutive cluster snapshots. */
 struct model_event {
-    int64_t at_ms; /* The time of the later snapshot. */
+    int64_t at_ms; /* The time of the poll that detected the change. */
     enum model_health severity;
     const char *object; /* For example "orders/3", "broker 2" or "group g". */
     const char *what;   /* For example "leader 1 -> 2, epoch 5 -> 6". */
@@ -321,9 +341,9 @@ struct model {
     bool frozen;
     bool derived;
     struct arena arena;
-    int64_t taken_ms; /* The time of the newest response in the snapshot. */
+    int64_t taken_ms; /* The time of the newest response in the cluster snapshot. */
     /* While no broker responds, the time and cause of the latest failed poll; otherwise 0 and NULL.
-     * If they are set, the rest of the snapshot is stale. */
+     * If they are set, the rest of the cluster snapshot is stale. */
     int64_t unreachable_ms;
     const char *unreachable_error;
     const char *cluster_id;
@@ -337,35 +357,39 @@ struct model {
     struct model_quorum quorum;
     struct model_settings *settings; /* Configs of the topics and brokers polled so far. */
     int settings_count;
-    int settings_capacity; /* Allocated entries; 0 if the array has no spare capacity. */
-    int64_t rate_milli;    /* Cluster-wide produce rate, in thousandths of a record per second. */
-    int64_t request_rate_milli; /* The console's request rate, in thousandths per second. */
+    /* The allocated length of `settings`, or 0 if it has no spare capacity. */
+    int settings_capacity;
+    int64_t rate_milli; /* Cluster-wide produce rate, in thousandths of a record per second. */
+    /* The rate at which the console sends requests, in requests per second times 1000. */
+    int64_t request_rate_milli;
     /* Recent rate_milli values for the sparkline, oldest first. */
     int64_t spark[MODEL_SPARK_POINTS];
     int spark_count;
-    /* At most MODEL_MAX_EVENTS, newest first. Simultaneous events list causes before effects. */
+    /* Recent cluster changes, newest first and at most MODEL_MAX_EVENTS. Within one poll, broker
+     * events precede the partition events that they cause. */
     struct model_event *events;
     int event_count;
-    int64_t first_ms; /* The time of the first snapshot, or 0. */
+    int64_t first_ms; /* When the console first polled this cluster, or 0. */
     /* When each health condition was first seen, or 0 if it does not hold. */
     int64_t since_ms[MODEL_REASON_COUNT];
     /* The number of objects affected by each health condition. Set by model_freeze(). */
     int64_t counted[MODEL_REASON_COUNT];
 };
 
-/* Returns an empty draft. Release it with model_unref(). */
+/* Returns an empty, mutable cluster snapshot. Release it with model_unref(). */
 struct model *model_new(void);
-/* Returns a deep copy as a new draft. */
+/* Returns a mutable deep copy of `from`. */
 struct model *model_copy(const struct model *from);
 /* Recomputes derived values such as lag and per-broker totals. */
 void model_derive(struct model *draft);
-/* Makes the draft immutable, after calling model_derive() if necessary. */
+/* Makes the cluster snapshot immutable so that it can be shared. Calls model_derive() first if
+ * necessary. */
 void model_freeze(struct model *draft);
 const struct model *model_ref(const struct model *m);
 void model_unref(const struct model *m); /* Accepts NULL. */
 
-/* Each function replaces an array of the draft with `count` new entries and returns it. Offsets,
- * sizes and rates start as MODEL_UNKNOWN. */
+/* Each function allocates `count` new brokers, topics, partitions, replicas or groups in place of
+ * the existing ones, and returns the array. Offsets, sizes and rates start as MODEL_UNKNOWN. */
 struct model_broker *model_set_brokers(struct model *draft, int count);
 struct model_topic *model_set_topics(struct model *draft, int count);
 struct model_partition *model_set_partitions(struct model *draft, struct model_topic *t, int count);
@@ -402,7 +426,8 @@ struct model_settings *model_find_settings(const struct model *m, const char *to
                                            int32_t broker);
 struct model_setting *model_find_setting(const struct model_settings *s, const char *name);
 struct model_group *model_find_group(const struct model *m, const char *group);
-/* Searches the group's first `count` offsets, which must be sorted. */
+/* Returns the group's offset entry for a partition, or NULL. Only the first `count` entries are
+ * searched, and they must be sorted. */
 struct model_offset *model_find_offset(const struct model_group *g, int count, const char *topic,
                                        int32_t partition);
 
@@ -429,21 +454,24 @@ struct model_replica_progress *model_set_replica_progress(struct model *draft,
                                                           struct model_replica *r);
 
 struct model_lag {
-    int64_t records;  /* Offsets behind the leader's log end offset; never negative. */
-    int64_t taken_ms; /* Time of the older of the two samples; 0 if one is missing. */
-    /* The margin of error: the records written between the follower's and the leader's sample. It
-     * is 0 for an unresponsive replica, and equals `records` if that is only an upper bound. */
+    int64_t records; /* Offsets behind the leader's log end offset; never negative. */
+    /* When the leader's or the follower's offset was read, whichever is older; 0 if either is
+     * missing. */
+    int64_t taken_ms;
+    /* The margin of error of `records`: an estimate of how many were produced between reading the
+     * follower's offset and the leader's. It is 0 for an unresponsive follower, and equals
+     * `records` if the lag is only an upper bound. */
     int64_t noise;
 };
 /* Returns how far replica `r` is behind the partition's leader. */
 struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r);
-/* Return the largest follower lag in a partition or topic. The result is a sentinel if no lag is
- * known, or if some lags are unknown and all others are 0. */
+/* These return the largest follower lag in a partition or topic. The result fails model_known() if
+ * no lag is known, or if some lags are unknown and all others are 0. */
 int64_t model_worst_lag(const struct model_partition *p);
 int64_t model_worst_lag_of_topic(const struct model_topic *t);
 
-/* Returns the group's total lag. The result is a sentinel if no lag is known, or if some lags are
- * unknown and all others are 0. */
+/* Returns the group's lag summed over its partitions. The result fails model_known() if no lag is
+ * known, or if some lags are unknown and all others are 0. */
 int64_t model_group_lag(const struct model_group *g);
 /* Returns true if the group uses the KIP-848 consumer protocol. */
 bool model_group_is_consumer(const struct model_group *g);
@@ -464,16 +492,18 @@ struct model_counts {
     int64_t not_preferred;
     int64_t groups;
 };
-/* Returns cluster-wide counts. A count is a sentinel if its data has not been read. */
+/* Counts the cluster's brokers, topics, partitions and groups. A count is MODEL_UNKNOWN or
+ * MODEL_DENIED if its data has not been fetched. */
 struct model_counts model_count(const struct model *m);
 
 /* Caches the health condition counts so that redraws are cheap. Called by model_freeze(). */
 void model_count_reasons(struct model *draft);
 
-/* Returns the snapshot's reference time, from which displayed ages are measured. */
+/* Returns the time of the latest poll, successful or not. Ages on screen are relative to this
+ * time. */
 int64_t model_now_ms(const struct model *m);
 
-/* The parts of the model that the health status depends on. */
+/* The categories of data that must be polled to evaluate the cluster's health. */
 enum {
     MODEL_HEALTH_PARTS =
         1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM | 1u << MODEL_LOG_DIRS
@@ -485,13 +515,16 @@ enum model_health model_evaluate_health(const struct model *m);
 /* One health condition, with the text shown to the operator. */
 struct model_reason {
     enum model_reason_id id;
-    enum model_health severity; /* OK marks a notice; UNKNOWN marks unreadable data. */
-    int64_t count;              /* The number of affected objects, or 0 if not applicable. */
-    int64_t since_ms;           /* When the condition was first seen, or 0 without history. */
-    const char *what;           /* The label shown before the count. Valid as long as the model. */
-    char named[64];             /* A label with broker ids, such as "broker 3 missing", or "". */
-    const char *cause;          /* The likely cause, or "". */
-    const char *advice;         /* The suggested remedy, or "". */
+    /* OK means that the condition is only informational; UNKNOWN means that data could not be
+     * fetched. */
+    enum model_health severity;
+    int64_t count;    /* The number of affected objects, or 0 if not applicable. */
+    int64_t since_ms; /* When the console first saw the condition, or 0 if that is unknown. */
+    /* A label such as "partitions offline". It is valid until the model is freed. */
+    const char *what;
+    char named[64];     /* A label with broker ids, such as "broker 3 missing", or "". */
+    const char *cause;  /* The likely cause, or "". */
+    const char *advice; /* The suggested remedy, or "". */
 };
 enum { MODEL_MAX_REASONS = MODEL_REASON_COUNT + MODEL_PART_COUNT };
 /* Fills `out` with the current health conditions, most severe first, and returns their number. */

@@ -1,9 +1,10 @@
 /* Keeps time series of offsets, lag and commits, and computes rates and trends from them.
  *
- * Happy path: each new sample is appended to its series, and the rate, trend and time lag are
- * written to the draft. Objects that were not sampled keep their previous values.
+ * Happy path: each polled value is appended to its series, and the rate, trend and time lag are
+ * stored in the new cluster snapshot. Partitions and groups that were not polled keep their
+ * previous values.
  * Failure modes: a series restarts when its log is truncated or recreated. The series of deleted
- * objects expire after about an hour. */
+ * topics and groups expire after about an hour. */
 #include "console/model/rate_and_lag_trends.h"
 
 #include <string.h>
@@ -20,7 +21,9 @@ enum {
     TREND_POINTS = 4,
     PROGRESS_WINDOW_MS = 30000,
     PROGRESS_POINTS = 5,
-    PROGRESS_MIN_MS = 8000, /* The shortest window for evaluating a group's commits. */
+    /* A group must be observed for this long before it can be reported as stalled or falling
+     * behind. */
+    PROGRESS_MIN_MS = 8000,
     SPARK_EVERY_MS = 1000,
     STALE_MS = 90000,
     EXPIRY_MS = 4000000,
@@ -46,7 +49,7 @@ struct entry {
 
 struct trends {
     struct entry *entries;
-    const struct model *last; /* A reference to the previous snapshot, or NULL. */
+    const struct model *last; /* A reference to the previous cluster snapshot, or NULL. */
     int64_t spark_ms;
     uint64_t update_count;
 };
@@ -205,7 +208,8 @@ static void update_copy_rates(struct trends *h, struct model_partition *p)
 }
 
 /* Computes a partition's produce rate. To save memory, only partitions that are sampled often or
- * consumed by a group get a time series. The others use the sample in the previous snapshot. */
+ * consumed by a group get a time series. The others use the sample in the previous cluster
+ * snapshot. */
 static void update_produce_rate(struct trends *h, struct model_partition *p)
 {
     const struct model_partition *previous =
@@ -213,7 +217,7 @@ static void update_produce_rate(struct trends *h, struct model_partition *p)
     bool sampled =
         previous != NULL && previous->sampled_ms != 0 && model_known(previous->high_watermark);
     if (sampled && previous->sampled_ms == p->sampled_ms) {
-        return; /* There is no new sample since the previous snapshot. */
+        return; /* The high watermark has not been fetched again since the previous poll. */
     }
     bool often = sampled && p->sampled_ms - previous->sampled_ms <= RATE_WINDOW_MS;
     struct time_series *watermarks =
@@ -353,8 +357,8 @@ static enum model_progress evaluate_progress(const struct model_group *g,
     if (!grows_throughout(lags, first)) {
         return MODEL_KEEPS_UP;
     }
-    /* With no assigned member and no recent commit, the consumer may have just left rather than be
-     * slow. */
+    /* If the partition has no assigned member and no recent commit, its consumer may have just
+     * left. Report the status as unknown rather than as falling behind. */
     int lately = time_series_window(commits, PROGRESS_MIN_MS / 2, 3);
     return o->member < 0 && commits->points[lately].value == o->committed ? MODEL_PROGRESS_UNKNOWN
                                                                           : MODEL_FALLS_BEHIND;

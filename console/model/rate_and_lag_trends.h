@@ -1,8 +1,8 @@
-/* Computes the values that need more than one snapshot: rates, trends, time lag, consumer group
- * status and change events. The poller passes in the final draft of each round.
+/* Computes the values that need more than one poll of the cluster: rates, trends, time lag,
+ * consumer group status and change events.
  *
- * Time lag is how long ago the log ended at the reader's current offset. It is interpolated between
- * samples, and unknown if the samples do not go back far enough. */
+ * Time lag is how long ago the log ended at the consumer's or follower's current offset. It is
+ * interpolated between polls, and unknown if the history does not go back far enough. */
 #ifndef CONSOLE_MODEL_RATE_AND_LAG_TRENDS_H
 #define CONSOLE_MODEL_RATE_AND_LAG_TRENDS_H
 
@@ -12,13 +12,14 @@ struct trends;
 
 struct trends *trends_new(void);
 void trends_free(struct trends *h); /* Accepts NULL. */
-/* Samples `draft` and fills in its trend fields. Call model_derive() first. Snapshot times must not
- * decrease. */
+/* Adds the offsets in the new cluster snapshot `draft` to the history, and fills in its rates,
+ * trends and time lags. Call model_derive() first. Snapshots must be passed in time order. */
 void trends_update(struct trends *h, struct model *draft);
-/* Keeps a reference to the frozen snapshot `m`, to compare the next draft with. */
+/* Keeps a reference to the cluster snapshot `m`, so that the next poll's result can be compared
+ * with it. */
 void trends_keep_snapshot(struct trends *h, const struct model *m);
 
-/* Adds an event to `draft` for each change since the snapshot `before`. */
+/* Adds an event to `draft` for each change since the cluster snapshot `before`. */
 void events_compare(const struct model *before, struct model *draft);
 
 #endif

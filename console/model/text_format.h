@@ -24,7 +24,7 @@ enum glyph {
     GLYPH_ELLIPSIS, /* Marks truncated text; one cell wide. */
     GLYPH_UP,       /* Indicates ascending sort order. */
     GLYPH_DOWN,
-    GLYPH_MARK, /* Drawn beside a marked row. */
+    GLYPH_MARK, /* Drawn beside a table row that the user has marked for a bulk action. */
     GLYPH_BAR,  /* One cell of a horizontal line. */
     GLYPH_DOT,  /* Separates the items of a status line. */
     GLYPH_GROWING,
@@ -62,7 +62,8 @@ char *text_size(int64_t bytes, char out[TEXT_MAX]);
 /* Formats a duration as "59s", "12m", "3h" or "9d". */
 char *text_age(int64_t age_ms, char out[TEXT_MAX]);
 
-/* Formats a rate given in thousandths per second as "0.5", "1234" or "45.6k". */
+/* Formats a per-second rate, such as "0.5", "1234" or "45.6k". `rate_milli` is the rate times
+ * 1000. */
 char *text_rate(int64_t rate_milli, char out[TEXT_MAX]);
 /* Draws the last `cells` values as a sparkline, scaled from zero to their maximum. */
 char *text_sparkline(const int64_t *values, int count, int cells, char out[TEXT_MAX]);

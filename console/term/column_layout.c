@@ -22,8 +22,9 @@ static int capped_width(const struct table *t, int c)
     return max > 0 && t->widest[c] > max ? max : t->widest[c];
 }
 
-/* Narrows the table by one step: hides a column of rank 5 or higher, else shrinks a column, else
- * hides a column of lower rank. Returns false if none of these is possible. */
+/* Narrows a table that is `excess` characters too wide by one step. It prefers to hide an
+ * unimportant column (rank 5 or higher), then to shrink a column, and last to hide a more important
+ * one. Returns false if none of these is possible. */
 static bool narrow_table(struct table *t, int excess)
 {
     int last = -1;
@@ -76,7 +77,8 @@ static int full_width(const struct table *t, int c)
     return t->widest[c];
 }
 
-/* Swaps the hidden and the visible columns, except for the first two. */
+/* Shows the columns that did not fit on the screen in place of those that did. The first two
+ * columns are not swapped. */
 static void swap_columns(struct table *t, int columns)
 {
     for (int c = 2; c < t->column_count; c++) {

@@ -6,7 +6,8 @@
 
 enum { LAYOUT_GAP_CELLS = 2 };
 
-/* Computes t->widths from t->widest for a screen that is `columns` cells wide. */
+/* Chooses each column's display width (t->widths) from the width of its content (t->widest), so
+ * that the table fits a terminal that is `columns` characters wide. */
 void layout_columns(struct table *t, int columns);
 
 #endif

@@ -13,7 +13,9 @@ enum {
     KEY_CODE_TAB = '\t',
     KEY_CODE_ENTER = '\n',
     KEY_CODE_BACKSPACE = 127,
-    KEY_CODE_FIRST_NAMED = 0x110000, /* The first value beyond Unicode. */
+    /* Special keys are numbered above the last Unicode code point, so they cannot clash with
+     * characters. */
+    KEY_CODE_FIRST_NAMED = 0x110000,
     KEY_CODE_UP = KEY_CODE_FIRST_NAMED,
     KEY_CODE_DOWN,
     KEY_CODE_LEFT,
@@ -43,7 +45,8 @@ enum input {
     INPUT_OPEN,
     INPUT_BACK,
     INPUT_PREVIOUS,
-    INPUT_VIEW_1, /* These nine follow the order of enum view_id. */
+    /* INPUT_VIEW_1 to INPUT_VIEW_9 switch screens and must be in the order of enum view_id. */
+    INPUT_VIEW_1,
     INPUT_VIEW_2,
     INPUT_VIEW_3,
     INPUT_VIEW_4,
@@ -95,9 +98,11 @@ struct key_binding {
     enum input input;
     const char *label; /* Short label for the hint bar; never empty. */
     const char *help;  /* Description for the help screen and the manual; never empty. */
-    int keys[4];       /* Zero-terminated. The hint bar shows the first key. */
-    /* Position in the hint bar, or 0 to omit the key. Positions from KEYS_HINT_ALWAYS up are shown
-     * even on a narrow screen. */
+    /* The key codes that trigger this operation, terminated by 0. On-screen hints show the
+     * first. */
+    int keys[4];
+    /* The key's position in the line of hints at the bottom of the screen, or 0 to omit it.
+     * Positions from KEYS_HINT_ALWAYS up are shown even on a narrow screen. */
     int hint;
 };
 

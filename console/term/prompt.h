@@ -13,12 +13,14 @@ struct prompt {
     /* Optional source of Tab completions for the whole line. Returns candidate `index`, "" to skip
      * that index, or NULL after the last candidate. */
     const char *(*word)(int index);
-    /* Optional source of completions for the last word, used if no whole-line candidate matches. It
-     * works like `word` and receives `names`. Set both before calling prompt_key. */
+    /* Optional callback that supplies Tab completions for the last word, such as topic names, if no
+     * whole command matches. It returns candidate `index` from `names`, or NULL after the last. Set
+     * `name` and `names` before calling prompt_key(). */
     const char *(*name)(const void *names, int index);
     const void *names;
-    char stem[PROMPT_MAX_BYTES + 1]; /* The input before the first Tab. */
-    int completion;                  /* Index of the completion shown, or -1. */
+    /* The text that the user had typed before pressing Tab to cycle through completions. */
+    char stem[PROMPT_MAX_BYTES + 1];
+    int completion; /* Index of the completion shown, or -1. */
 };
 
 enum prompt_event { PROMPT_EDITED, PROMPT_IGNORED, PROMPT_ACCEPTED, PROMPT_CANCELLED };

@@ -8,10 +8,12 @@
 struct mark {
     UT_hash_handle hh;
     unsigned seen;
-    char key[]; /* The row id: the bytes of its number, followed by its name. */
+    /* The hash key that identifies the marked table row: row_id.number followed by row_id.name. */
+    char key[];
 };
 
-/* Allocates a mark that is not in any set yet. */
+/* Allocates a hash entry for the table row identified by `name` and `number`, without inserting
+ * it. */
 static struct mark *mark_new(const char *name, int64_t number, size_t *key_size)
 {
     *key_size = sizeof number + strlen(name);

@@ -10,7 +10,8 @@ struct mark;
 
 struct marks {
     struct mark *set; /* Hash set; NULL when empty. */
-    unsigned round;   /* Generation counter that identifies stale marks. */
+    /* Incremented each time the table is reloaded, to detect marked rows that no longer exist. */
+    unsigned round;
 };
 
 size_t marks_count(const struct marks *m);

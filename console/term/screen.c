@@ -388,7 +388,8 @@ bool screen_copy(struct screen *s, const char *text)
     }
     bytes_printf(&sequence, "\033]52;c;");
     put_base64(&sequence, text);
-    bytes_append(&sequence, "\033\\", 3); /* Includes the terminating NUL. */
+    /* End the escape sequence. The length 3 includes the NUL that tty_put() needs. */
+    bytes_append(&sequence, "\033\\", 3);
     tty_put(s->tty, (const char *)sequence.data);
     bytes_free(&sequence);
     return true;

@@ -4,7 +4,7 @@
  * terminal, and the terminal is restored even after a crash (tty.h).
  *
  * Draw each frame between screen_begin and screen_end; only the changes are sent. Text is truncated
- * at the right edge and must already be sanitized (text.h). */
+ * at the right edge and must already be sanitized (text_format.h). */
 #ifndef CONSOLE_TERM_SCREEN_H
 #define CONSOLE_TERM_SCREEN_H
 

@@ -257,7 +257,8 @@ static bool holds_quantities(const struct table *t, int column)
 void table_sort_step(struct table *t, int step)
 {
     int to = t->sort_column;
-    bool drawn = t->widths[0] > 0; /* Once drawn, the first column always has a width. */
+    /* Column widths are all 0 until the table is first drawn. After that, width 0 means hidden. */
+    bool drawn = t->widths[0] > 0;
     do {
         to += step;
         to = to >= t->column_count ? -1 : to < -1 ? t->column_count - 1 : to;
@@ -416,7 +417,8 @@ static void measure(struct table *t, size_t first, size_t count)
     }
 }
 
-/* The sort arrow may extend into the gap after the column, so it never truncates the title. */
+/* Draws the column titles. The arrow on the sorted column may extend into the gap after it, so that
+ * the title is not truncated. */
 static void draw_titles(struct table *t, struct screen *s, int y)
 {
     char fitted[TEXT_MAX];

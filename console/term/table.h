@@ -19,21 +19,25 @@
 struct screen;
 
 struct row_id {
-    const char *name; /* Never NULL. Borrowed while the rows are loaded. */
+    /* The name of the row's topic, group or other object. Never NULL, and not copied. */
+    const char *name;
     int64_t number;
 };
 
 struct row {
     struct row_id id;
-    const void *item;  /* The object that the row displays. */
-    const void *owner; /* The item's parent object, for columns that need it. */
+    const void *item; /* The object that the row displays. */
+    /* The object that contains `item`, for columns that display data from both. */
+    const void *owner;
 };
 
 struct cell {
-    char text[TEXT_MAX]; /* Untrusted; sanitized when displayed. */
-    int64_t number;      /* The sort key if `numeric` is set. */
+    /* The text to display. It may come from the cluster, so it is sanitized when drawn. */
+    char text[TEXT_MAX];
+    int64_t number; /* The sort key if `numeric` is set. */
     bool numeric;
-    bool names;          /* `number` is an identifier rather than a quantity. */
+    /* True if `number` is an identifier, such as a broker id, rather than a quantity. */
+    bool names;
     bool plain;          /* CSV output prints `number` instead of `text`. */
     bool milli;          /* `number` is in thousandths. */
     bool truncate_start; /* Text that does not fit is truncated at the start. */
@@ -61,15 +65,17 @@ struct table {
     size_t shown_count;
     size_t selected; /* The cursor, as an index into `shown`. */
     bool moved;      /* The user has moved the cursor; until then it stays on the first row. */
-    /* The selected row disappeared, so the cursor is on another. The caller clears this. */
+    /* Set when the selected row disappears in a refresh, leaving the cursor on a different row. The
+     * UI resets the flag. */
     bool selection_lost;
     bool (*keep)(const struct row *row); /* Optional row filter, applied by table_end. */
     /* Until the user moves it, the cursor follows the last row instead of the first. */
     bool at_end;
     char *selected_name; /* Id of the selected row; NULL until a row is selected. */
     int64_t selected_number;
-    size_t top;      /* Index into `shown` of the first visible row. */
-    int sort_column; /* -1 keeps the rows in load order. */
+    size_t top; /* Index into `shown` of the first visible row. */
+    /* The index of the column to sort by, or -1 to keep the rows in the order they were added. */
+    int sort_column;
     bool sort_descending;
     char filter[TABLE_FILTER_BYTES];
     regex_t regex;
@@ -79,8 +85,9 @@ struct table {
     bool has_search;
     bool search_inverse;
     struct marks marks;
-    bool stale;        /* The data is stale, so cells that look healthy are dimmed. */
-    bool swap_columns; /* Show the columns that normally do not fit. */
+    bool stale; /* The data is stale, so cells that look healthy are dimmed. */
+    /* True to show the columns that do not fit on the screen in place of those that do. */
+    bool swap_columns;
     /* Widest value seen per column. It never shrinks, which keeps the layout stable. */
     int widest[TABLE_MAX_COLUMNS];
     int widths[TABLE_MAX_COLUMNS]; /* Width of each column; 0 if hidden. */

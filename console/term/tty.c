@@ -49,7 +49,8 @@ static void on_crash(int number)
         (void)ignored;
         tcsetattr(crash_state.fd, TCSANOW, &crash_state.saved);
     }
-    raise(number); /* SA_RESETHAND has restored the default action. */
+    /* Raise the signal again to terminate; SA_RESETHAND has restored its default action. */
+    raise(number);
 }
 
 static void append_reset_sequence(const char *text)
@@ -61,7 +62,8 @@ static void append_reset_sequence(const char *text)
     }
 }
 
-/* Terminals with these name prefixes support a title stack (XTWINOPS 22 and 23). */
+/* Returns true if $TERM names an xterm-like terminal, which can save and restore the window
+ * title. */
 bool tty_has_xterm_extensions(void)
 {
     static const char *const kinds[] = {"xterm",     "tmux", "screen", "rxvt",
@@ -151,7 +153,8 @@ static void apply_modes(const struct tty *t)
     struct termios modes = t->saved;
     modes.c_lflag &= ~(tcflag_t)(ICANON | ECHO | ECHONL);
     modes.c_iflag &= ~(tcflag_t)(ICRNL | INLCR | IGNCR);
-    /* Curses moves the cursor with raw line feeds and tabs. */
+    /* Disable newline and tab translation, because curses uses those characters to move the
+     * cursor. */
     modes.c_oflag &= ~(tcflag_t)(ONLCR | TABDLY);
     modes.c_cc[VMIN] = 1;
     modes.c_cc[VTIME] = 0;
@@ -211,7 +214,9 @@ bool tty_has_pending_output(struct tty *t)
             continue;
         }
         if (written < 0 && errno != EAGAIN) {
-            t->pending.size = 0; /* The terminal is gone; the input path reports that. */
+            /* The terminal has disconnected, so discard the output. The next key read reports the
+             * error. */
+            t->pending.size = 0;
         }
         if (written <= 0) {
             break;

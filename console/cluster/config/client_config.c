@@ -21,9 +21,10 @@ const struct setting_def client_config_defs[] = {
     ROW("command.config", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
         "path of a Kafka client properties file"),
     ROW("map", SETTING_LIST, NULL, NULL, SETTING_BARNABAS_ONLY,
-        "address overrides, as ADVERTISED=REACHABLE; each side is HOST or HOST:PORT"),
+        "addresses to connect to instead of those that brokers advertise, written as "
+        "ADVERTISED=REACHABLE, where each side is HOST or HOST:PORT"),
     ROW("protected", SETTING_BOOL, "false", NULL, SETTING_BARNABAS_ONLY,
-        "require typing the context name to confirm every change"),
+        "require the user to type the cluster's name in console.ini to confirm every change"),
     ROW("read.only", SETTING_BOOL, "false", NULL, SETTING_BARNABAS_ONLY,
         "reject all changes to the cluster"),
     ROW("password.file", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
@@ -94,7 +95,7 @@ void client_config_free(struct settings *s)
 struct loader {
     struct settings *settings;
     const char *path;
-    bool overrides_context; /* The properties file takes precedence over console.ini. */
+    bool overrides_context; /* True if this properties file takes precedence over console.ini. */
     struct bytes *unused;
 };
 

@@ -11,12 +11,13 @@
 enum { PATH_BYTES = 4096, NAMES_BYTES = 300 };
 
 struct reader {
-    const char *wanted; /* The section to load, or NULL to match any section. */
+    const char *wanted; /* The console.ini section to load, or NULL to match any section. */
     struct context *found;
-    struct settings *others; /* Scratch settings for validating the other sections. */
-    bool any;                /* True once a section has matched. */
-    int sections;            /* The number of sections seen. */
-    char last[64];           /* The name of the most recent section. */
+    /* Receives the values of the sections that are not selected, only to validate them. */
+    struct settings *others;
+    bool any;      /* True once the wanted section has been found. */
+    int sections;  /* The number of sections seen. */
+    char last[64]; /* The name of the most recent section. */
     char names[NAMES_BYTES];
 };
 
@@ -70,8 +71,8 @@ static bool get_ini_path(char out[PATH_BYTES])
            snprintf(out, PATH_BYTES, "%s/.config/barnabas/console.ini", home) < PATH_BYTES;
 }
 
-/* Loads the requested context. If none was requested, loads [default] or the file's only
- * section. */
+/* Loads the console.ini section of the cluster that the user named. If the user named none, loads
+ * [default] or the file's only section. */
 static enum err load_section(const struct target *t, struct reader *r, const char *path,
                              const char *data, size_t size, struct err_text *text)
 {
@@ -138,8 +139,8 @@ static const char *bootstrap_of(const struct settings *s)
     return info.effective_text;
 }
 
-/* Merges the command line and the properties file into the context, and picks the bootstrap
- * addresses. */
+/* Merges command-line options and the --command-config file into the settings from console.ini,
+ * then picks the bootstrap addresses. */
 static enum err merge_sources(struct target *t, struct context *c, bool any, struct err_text *text)
 {
     struct bytes unused = {0};
@@ -193,7 +194,9 @@ void context_free(struct context *c)
 }
 
 struct lister {
-    struct reader reader; /* Must be first: is_list() casts the lister to a reader. */
+    /* Must be the first field, because is_list() casts a pointer to this struct to `struct reader
+     * *`. */
+    struct reader reader;
     char (*names)[CONTEXT_NAME_BYTES];
     int count;
     int capacity;
@@ -225,7 +228,7 @@ int context_names(char names[][CONTEXT_NAME_BYTES], int capacity)
     }
     l.reader.others = client_config_new();
     struct ini_visitor visitor = {is_list, on_name, &l};
-    /* Parse errors are reported later, when a context is opened. */
+    /* Ignore parse errors here. They are reported when the user connects to one of the clusters. */
     ini_read(path, data, size, &visitor, &text);
     client_config_free(l.reader.others);
     file_wipe(data, size);

@@ -26,21 +26,23 @@ struct target_option {
 
 /* The cluster to connect to, with its connection and safety options. All pointers are borrowed. */
 struct target {
-    const char *bootstrap; /* Addresses from the command line or the context. */
+    const char *bootstrap; /* Bootstrap addresses, from the command line or console.ini. */
     struct target_option set[TARGET_MAX_SET];
     int set_count;
     struct connection_options *connection; /* NULL for direct plaintext connections. */
     const char *command_config;            /* Path of the Kafka client properties file, or NULL. */
     const char *notice;                    /* A warning to show once at startup, or "". */
-    const char *context;                   /* The context name, or NULL. */
+    const char *context;                   /* The cluster's section name in console.ini, or NULL. */
     bool read_only;
-    bool is_protected; /* Every change must be confirmed by typing the context name. */
+    bool is_protected; /* True if the user must type the cluster's name to confirm each change. */
 };
 
-/* A loaded context. It owns the strings that the target borrows. */
+/* One cluster's settings, loaded from console.ini. This struct owns the strings that `struct
+ * target` points to. */
 struct context {
     char name[64];
-    struct settings *settings; /* Merged with the command line and --command-config. */
+    /* The console.ini values, merged with command-line options and the --command-config file. */
+    struct settings *settings;
     struct bytes notice;
 };
 
@@ -48,7 +50,7 @@ struct context {
  * protected and read-only flags. `c` must outlive `t`. On failure, sets `text` and returns
  * ERR_NOT_FOUND, ERR_INVALID or an I/O error. */
 enum err context_apply(struct target *t, struct context *c, struct err_text *text);
-/* Must be called even if context_apply() failed. */
+/* Frees the loaded settings. Call this even if context_apply() failed. */
 void context_free(struct context *c);
 /* Lists the context names in file order and returns their number, or 0 if console.ini is
  * unreadable. */

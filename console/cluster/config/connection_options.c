@@ -15,8 +15,9 @@
 #include "console/cluster/config/password_source.h"
 
 struct address_mapping {
-    struct client_address from; /* Port 0 matches any port. */
-    struct client_address to;   /* Port 0 keeps the advertised port. */
+    struct client_address from; /* The advertised address to replace. Port 0 matches any port. */
+    /* The address to connect to instead. Port 0 keeps the advertised port. */
+    struct client_address to;
 };
 
 struct connection_options {
@@ -114,7 +115,7 @@ static enum err read_tls(struct connection_options *c, const struct settings *s,
 static void random_bytes(uint8_t *to, size_t size)
 {
     int e = getentropy(to, size);
-    ASSERT(e == 0); /* Requests of up to 256 bytes do not fail. */
+    ASSERT(e == 0); /* getentropy() does not fail for up to 256 bytes. */
 }
 
 static enum err read_sasl(struct connection_options *c, const struct settings *s,

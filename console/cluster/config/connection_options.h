@@ -16,7 +16,8 @@ struct connection_options;
  * connections. On error, `text` describes the offending setting. */
 enum err connection_options_new(const struct settings *s, struct connection_options **out,
                                 struct err_text *text);
-/* Call this only after all connections are closed. This function and those below accept NULL. */
+/* Frees the options; all connections that use them must be closed first. In this function and those
+ * below, `c` may be NULL. */
 void connection_options_free(struct connection_options *c);
 
 /* Enables SASL authentication in `options`, if it is configured. */

@@ -24,7 +24,7 @@ enum err file_read(const char *path, char **data, size_t *size, struct err_text 
     char *all = NULL;
     if (in == NULL) {
         enum err e = err_from_errno(errno);
-        err_set(text, "read %.300s: %s", path, strerror(errno));
+        err_set(text, "cannot read %.300s: %s", path, strerror(errno));
         return e;
     }
     setvbuf(in, NULL, _IONBF, 0); /* Keep secrets out of stdio's buffer. */
@@ -45,8 +45,8 @@ enum err file_read(const char *path, char **data, size_t *size, struct err_text 
     fclose(in);
     if (errnum != 0 || used >= MAX_BYTES) {
         file_wipe(all, used);
-        err_set(text, "read %.300s: %s", path,
-                errnum != 0 ? strerror(errnum) : "larger than 16 MB");
+        err_set(text, "cannot read %.300s: %s", path,
+                errnum != 0 ? strerror(errnum) : "the file is larger than 16 MB");
         return errnum != 0 ? err_from_errno(errnum) : ERR_TOO_LARGE;
     }
     all[used] = '\0';

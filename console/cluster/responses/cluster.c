@@ -25,7 +25,9 @@ void apply_part_status(struct model *draft, enum model_part_id part, const char 
         p->state = MODEL_READ;
         p->read_ms = now_ms;
         p->error = NULL;
-        draft->taken_ms = now_ms; /* Assigned even if the system clock has moved backwards. */
+        /* Update the timestamp even if the system clock has moved backwards, or fresh data would
+         * look old. */
+        draft->taken_ms = now_ms;
         return;
     }
     p->state = is_authorization_error(error_code) ? MODEL_UNAUTHORIZED : MODEL_FAILED;
@@ -123,7 +125,9 @@ static void keep_samples(struct model_partition *p, const struct model_partition
             p->replicas[i].sampled_ms = previous->sampled_ms;
             p->replicas[i].size_bytes = previous->size_bytes;
             p->replicas[i].eligible = previous->eligible;
-            p->replicas[i].progress = previous->progress; /* Both replicas are in the same arena. */
+            /* Sharing the pointer is safe, because the old and new structs are allocated from the
+             * same arena. */
+            p->replicas[i].progress = previous->progress;
             p->replicas[i].adding = previous->adding;
             p->replicas[i].removing = previous->removing;
         }
@@ -244,7 +248,9 @@ static void read_brokers(struct model *draft, const struct model *old,
                          const struct metadata_response *r)
 {
     struct ids ids = {0};
-    *MEM_PUSH(ids.items, ids.count, ids.capacity) = -1; /* Replica lists may contain id -1. */
+    /* Seed the set with the placeholder id -1, which replica lists may contain. It is skipped
+     * below. */
+    *MEM_PUSH(ids.items, ids.count, ids.capacity) = -1;
     for (int32_t i = 0; i < r->brokers.count; i++) {
         add_id(&ids, r->brokers.items[i].node_id);
     }
@@ -381,7 +387,9 @@ static void forget_unregistered(struct model *draft, const struct describe_clust
 void apply_fenced_brokers(struct model *draft, const struct describe_cluster_response *r)
 {
     if (r->error_code != KAFKA_NONE) {
-        return; /* This response only supplements Metadata, so errors are ignored. */
+        /* DescribeCluster only adds fenced brokers to what Metadata reported, so its errors are
+         * ignored. */
+        return;
     }
     forget_unregistered(draft, r);
     for (int32_t i = 0; i < r->brokers.count; i++) {
@@ -412,7 +420,7 @@ void apply_controllers(struct model *draft, const struct describe_cluster_respon
     ASSERT(!draft->frozen);
     draft->parts[MODEL_CLUSTER].state = MODEL_FAILED;
     draft->parts[MODEL_CLUSTER].error =
-        "Metadata: connected to a controller (quorum only); use -b with a broker";
+        "connected to a controller, which has no topic data; use -b with a broker";
 }
 
 static int64_t offset_or_sentinel(int16_t error_code, int64_t offset)
@@ -428,7 +436,8 @@ static void read_offset(struct model_partition *p, enum offset_kind kind, int32_
 {
     struct model_replica *replica = model_find_replica(p, broker);
     if (value == MODEL_UNKNOWN) {
-        return; /* Keep the previous sample and its timestamp. */
+        /* The broker returned no offset, so keep the last known one and the time it was read. */
+        return;
     }
     switch (kind) {
     case OFFSET_REPLICA_END:

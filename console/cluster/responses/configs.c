@@ -83,7 +83,8 @@ static const char *convert_synonym(struct model *draft, struct wire_str name,
     return arena_printf(&draft->arena, "%lld", (long long)(value * unit_ms));
 }
 
-/* Synonyms are in precedence order, so the first one from another source is the fallback value. */
+/* Copies one DescribeConfigs entry. Its synonyms are in precedence order, so the first one from a
+ * different source is the value that would apply if the current one were removed. */
 static void read_setting(struct model *draft, struct model_setting *to, bool is_topic,
                          const struct describe_configs_response_config *from)
 {
@@ -240,7 +241,9 @@ void apply_replica_sizes(struct model *draft, int32_t broker,
 {
     const struct model_broker *b = model_find_broker(draft, broker);
     for (int32_t i = 0; b != NULL && i < r->results.count; i++) {
-        struct model_broker sums = *b; /* A partial response must not change the broker's totals. */
+        /* The response covers only some partitions, so pass a copy of the broker to leave its disk
+         * totals unchanged. */
+        struct model_broker sums = *b;
         read_log_dir(draft, &sums, &r->results.items[i], now_ms);
     }
 }

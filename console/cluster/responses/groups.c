@@ -190,7 +190,9 @@ static void read_members(struct model *draft, struct model_group *g,
         g->members[i].member_id = text_of(draft, m->member_id);
         g->members[i].client_id = text_of(draft, m->client_id);
         g->members[i].host = text_of(draft, m->client_host);
-        if (consumers) { /* Other protocol types, such as Connect, use different formats. */
+        /* Decode only consumer assignments; other protocol types, such as Connect, use different
+         * formats. */
+        if (consumers) {
             read_assignment(draft, &g->members[i], m->member_assignment);
         }
     }
@@ -311,7 +313,8 @@ static const char *topic_of(struct model *draft,
     return NULL;
 }
 
-/* Carries over the rate, time lag and status until they are recomputed. */
+/* Copies a partition's consume rate, time lag and consumer status from the previous poll, so that
+ * they stay on display until they are recomputed. */
 static void keep_trends(struct model_offset *o, const struct model_group *old)
 {
     const struct model_offset *previous =
@@ -390,7 +393,8 @@ void apply_group_error(struct model *draft, const char *group, const char *why)
     }
 }
 
-enum { MAX_BATCH_BYTES = 8 << 20 }; /* Decompression limit for reading one timestamp. */
+/* The largest batch that the console decompresses to read a record's timestamp. */
+enum { MAX_BATCH_BYTES = 8 << 20 };
 
 /* Reads the timestamp and type of the first record at or after `offset`. Returns false if there is
  * no readable record. */

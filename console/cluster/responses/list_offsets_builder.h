@@ -33,7 +33,8 @@ struct list_offsets_builder {
     size_t capacity;
 };
 
-/* `topic` is borrowed until list_offsets_builder_free. */
+/* Adds a partition to the request for `broker`. `topic` is not copied and must outlive the
+ * builder. */
 void list_offsets_builder_add(struct list_offsets_builder *b, int32_t broker, const char *topic,
                               int32_t partition);
 /* Builds request number `index` in `arena`. `replica_id` is -1 to read as a consumer, or -2 to read

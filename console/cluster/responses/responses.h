@@ -1,8 +1,10 @@
-/* Applies decoded Kafka responses to a draft of the model. These functions do no I/O.
+/* Stores the data from Kafka responses in `draft`, the cluster snapshot that the poller is
+ * building. These functions do no I/O.
  *
- * Responses are untrusted, and entries for unknown objects are skipped. Authorization errors become
- * MODEL_DENIED and other errors MODEL_UNKNOWN. However, a sampled log offset and its timestamp
- * survive those other errors, so an unavailable replica still shows its last position. */
+ * Responses are untrusted, and entries for unknown topics or groups are skipped. A value becomes
+ * MODEL_DENIED after an authorization error and MODEL_UNKNOWN after any other error. However, log
+ * offsets keep their last known value after those other errors, so an unavailable replica still
+ * shows its last position. */
 #ifndef CONSOLE_CLUSTER_RESPONSES_RESPONSES_H
 #define CONSOLE_CLUSTER_RESPONSES_RESPONSES_H
 
@@ -15,8 +17,8 @@
 /* Returns true for Kafka's authorization errors (codes 29, 30, 31 and 53). */
 bool is_authorization_error(int16_t error_code);
 
-/* Records success or failure for a part of the model. `what` is the API name for the error
- * message. */
+/* Records whether one category of cluster data (metadata, offsets, groups, ...) was fetched
+ * successfully. `what` is the API name to use in the error message. */
 void apply_part_status(struct model *draft, enum model_part_id part, const char *what,
                        int16_t error_code, int64_t now_ms);
 
@@ -55,7 +57,8 @@ void apply_replica_sizes(struct model *draft, int32_t broker,
 /* Applies the eligible leader replicas (KIP-966) from DescribeTopicPartitions. */
 void apply_eligible_leaders(struct model *draft,
                             const struct describe_topic_partitions_response *r);
-/* Applies a Fetch at committed offsets. Only the first record of each partition is used. */
+/* Stores the timestamp of the record at each committed offset, and whether it is a transaction
+ * marker, from a Fetch response. */
 void apply_committed_records(struct model *draft, const struct fetch_request *request,
                              const struct fetch_response *r);
 /* Applies a ListPartitionReassignments response that covers all topics. */
@@ -77,8 +80,9 @@ struct group_listing {
 };
 void group_listing_add(struct group_listing *l, int32_t broker,
                        const struct list_groups_response *r);
-/* Replaces the draft's group list and empties the listing. Known group details are kept, as are the
- * groups of brokers for which `responded` returns false. */
+/* Replaces the list of groups with the ListGroups results in `l`, and empties `l`. Existing groups
+ * keep their members and offsets. A group is also kept if `responded` returns false for its
+ * coordinator. */
 void apply_group_listing(struct model *draft, struct group_listing *l,
                          bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms);
 void group_listing_free(struct group_listing *l);

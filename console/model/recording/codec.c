@@ -57,8 +57,8 @@ static int64_t zigzag_decode(uint64_t value)
 
 enum { SENTINELS = 3 };
 
-/* The three sentinels are frequent, so they are encoded as 0 to 2. Other values are zigzag-encoded
- * and shifted above them. */
+/* Encodes or decodes an int64 as a varint. MODEL_UNKNOWN, MODEL_DENIED and MODEL_NONE are frequent,
+ * so they are stored as 0 to 2. Any other value is stored as its zigzag encoding plus 3. */
 static void visit_int64(struct codec *c, int64_t *value)
 {
     if (is_decoding(c)) {
@@ -91,10 +91,12 @@ static int64_t age_of(const struct codec *c, int64_t at_ms)
     }
     bool sane =
         !__builtin_sub_overflow(c->m->taken_ms, at_ms, &age) && age <= MAX_MS && age >= -MAX_MS;
-    return sane ? age : MODEL_UNKNOWN; /* Timestamps from brokers are untrusted. */
+    /* A broker may report any timestamp, so store an out-of-range one as unknown. */
+    return sane ? age : MODEL_UNKNOWN;
 }
 
-/* Encodes a timestamp or sentinel relative to the snapshot time. The value 0 means "never". */
+/* Encodes or decodes a timestamp as its age at the time of the poll. The special values 0
+ * ("never"), MODEL_UNKNOWN, MODEL_DENIED and MODEL_NONE are preserved. */
 static void visit_time_or_sentinel(struct codec *c, int64_t *at_ms)
 {
     if (is_decoding(c)) {
@@ -181,7 +183,7 @@ static void visit_string(struct codec *c, const char **value)
     *value = copy;
 }
 
-/* Visits a non-nullable string. A decoded NULL becomes "". */
+/* Encodes or decodes a non-nullable string. A decoded NULL becomes "". */
 static void visit_name(struct codec *c, const char **value)
 {
     visit_string(c, value);
@@ -400,7 +402,8 @@ static void visit_model(struct codec *c)
     visit_int64(c, &m->taken_ms);
     c->failed = c->failed || m->taken_ms < 0 || m->taken_ms > MAX_MS;
     visit_string(c, &m->cluster_id);
-    /* The number of parts is stored because older recordings have fewer. */
+    /* Store the number of data categories (enum model_part_id), because files from older versions
+     * have fewer. */
     int parts = visit_enum(c, MODEL_PART_COUNT, MODEL_PART_COUNT + 1);
     for (int i = 0; i < parts && !c->failed; i++) {
         struct model_part *p = &m->parts[i];
@@ -435,7 +438,9 @@ void recording_encode(const struct model *m, struct bytes *out)
     union {
         const struct model *shared;
         struct model *own;
-    } u = {.shared = m}; /* Safe: encoding only writes back the values that it read. */
+        /* Cast away const, because visit_model() also serves the decoder. Encoding changes no
+         * value. */
+    } u = {.shared = m};
     struct codec c = {.out = out, .m = u.own};
     visit_model(&c);
     ASSERT(!c.failed);

@@ -1,4 +1,4 @@
-/* Binary serialization of a snapshot.
+/* Binary serialization of a cluster snapshot.
  *
  * Timestamps are stored as ages and numbers as varints, so consecutive snapshots of an idle cluster
  * are nearly identical and compress well. Record contents and secrets are never stored. */
@@ -12,9 +12,11 @@
 #include "common/base/err.h"
 #include "console/model/model.h"
 
-/* Appends the encoding of the frozen model `m` to `out`. */
+/* Serializes the cluster snapshot `m` and appends it to `out`. model_freeze() must have been called
+ * on `m`. */
 void recording_encode(const struct model *m, struct bytes *out);
-/* Decodes a frozen model, which the caller must unref. Returns ERR_CORRUPT for malformed input. */
+/* Deserializes a cluster snapshot into *out; release it with model_unref(). Returns ERR_CORRUPT for
+ * malformed input. */
 enum err recording_decode(const uint8_t *data, size_t size, const struct model **out);
 
 #endif

@@ -1,4 +1,4 @@
-/* The on-disk framing of a recording, shared by the writer and the reader. */
+/* The format of the files in which the console records cluster history for playback. */
 #ifndef CONSOLE_MODEL_RECORDING_FILE_FORMAT_H
 #define CONSOLE_MODEL_RECORDING_FILE_FORMAT_H
 
@@ -13,8 +13,11 @@ enum {
     /* Header layout: compressed size (4 bytes), uncompressed size (4), CRC (4), timestamp (8),
      * keyframe flag (1) and padding (3). */
     RECORDING_HEADER_BYTES = 24,
-    RECORDING_WINDOW_LOG = 27, /* The zstd window must hold a snapshot and its dictionary. */
-    RECORDING_MAX_CHAIN = 1024 /* The maximum distance from a snapshot back to its keyframe. */
+    /* Log2 of the largest zstd window, which must hold two consecutive cluster snapshots. */
+    RECORDING_WINDOW_LOG = 27,
+    /* Each entry is compressed against the previous one. This limits how many entries are
+     * decompressed to load one. */
+    RECORDING_MAX_CHAIN = 1024
 };
 
 struct recording_header {
@@ -22,10 +25,11 @@ struct recording_header {
     uint32_t uncompressed_bytes;
     uint32_t crc; /* CRC32C of the compressed bytes. */
     int64_t taken_ms;
-    bool keyframe; /* The snapshot was compressed without a dictionary. */
+    /* True if this entry can be decompressed on its own, without the previous entry. */
+    bool keyframe;
 };
 
-/* Parses a snapshot header. Returns false if it is malformed. */
+/* Parses a cluster snapshot header. Returns false if it is malformed. */
 bool recording_header_read(const uint8_t in[RECORDING_HEADER_BYTES], struct recording_header *h);
 
 #endif

@@ -1,9 +1,9 @@
-/* Reads recordings.
+/* Reads the cluster history that the console has recorded on disk.
  *
- * Happy path: opening reads only the headers. Loading decompresses forward from the nearest
- * keyframe and caches the result for the next step.
- * Failure modes: a truncated snapshot or malformed header ends its file; earlier snapshots remain
- * readable. */
+ * Happy path: opening reads only the entry headers. Each entry is compressed against the previous
+ * one, so loading starts at the nearest self-contained entry (keyframe) and caches the result.
+ * Failure modes: reading a file stops at a truncated entry or malformed header; the entries before
+ * it remain readable. */
 #include "console/model/recording/recording.h"
 
 #include <dirent.h>
@@ -35,8 +35,8 @@ struct recording {
     struct index_entry *entries;
     size_t entry_count;
     size_t entry_capacity;
-    struct bytes cached; /* The most recently decompressed snapshot. */
-    int cached_index;    /* The index of that snapshot, or -1. */
+    struct bytes cached; /* The most recently decompressed cluster snapshot. */
+    int cached_index;    /* The index in `entries` of the data in `cached`, or -1. */
     ZSTD_DCtx *decompressor;
 };
 
@@ -146,7 +146,7 @@ enum err recording_open(const char *path, struct recording **out, struct err_tex
         recording_close(t);
         return ERR_NOT_FOUND;
     }
-    /* Files overlap in time if two consoles recorded concurrently. */
+    /* Sort the entries by time, because files overlap if two consoles recorded concurrently. */
     qsort(t->entries, t->entry_count, sizeof *t->entries, by_time);
     *out = t;
     return ERR_NONE;
@@ -212,18 +212,20 @@ static enum err decompress(struct recording *t, const struct index_entry *p,
     return valid ? ERR_NONE : ERR_CORRUPT;
 }
 
-/* Returns the previous snapshot in the same file, which is the dictionary for snapshot `index`. */
+/* Returns the index of the previous entry in the same file, which is the zstd dictionary for entry
+ * `index`. */
 static int dictionary_index(const struct recording *t, int index)
 {
     int file = t->entries[index].file;
     do {
         index--;
     } while (index >= 0 && t->entries[index].file != file);
-    ASSERT(index >= 0); /* Every file starts with a keyframe. */
+    /* The first entry of a file needs no dictionary, so a previous entry must exist. */
+    ASSERT(index >= 0);
     return index;
 }
 
-/* Decompresses snapshot `index` into the cache. */
+/* Decompresses cluster snapshot `index` into the cache. */
 static enum err seek_to(struct recording *t, int index)
 {
     int chain[RECORDING_MAX_CHAIN];

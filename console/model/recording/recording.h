@@ -1,4 +1,4 @@
-/* Records the last hour of snapshots on disk for playback.
+/* Records the last hour of cluster snapshots on disk for playback.
  *
  * Files are named FOLDER/<start time in ms>-<pid>.tape, have mode 0600, and roll every ten minutes
  * or 8 MiB. A file starts with a magic string. Each entry is a little-endian header (file_format.h)
@@ -31,21 +31,23 @@ struct recorder;
  * If `redacted` is true, names are replaced by hashes (redact.h). */
 struct recorder *recorder_new(const char *folder, bool redacted);
 void recorder_free(struct recorder *r); /* Accepts NULL. */
-/* Appends a snapshot, unless it has no cluster id or is not newer than the previous one. The first
- * I/O error is returned with `text` and stops the recording; later calls return ERR_NONE. */
+/* Appends a cluster snapshot, unless it has no cluster id or is not newer than the previous one.
+ * The first I/O error is returned with `text` and stops the recording; later calls return
+ * ERR_NONE. */
 enum err recorder_add(struct recorder *r, const struct model *m, struct err_text *text);
 
 struct recording;
 
 /* Opens one file, or all files in a directory in time order. Returns ERR_NOT_FOUND and sets `text`
- * if there are no snapshots. */
+ * if there are no cluster snapshots. */
 enum err recording_open(const char *path, struct recording **out, struct err_text *text);
 void recording_close(struct recording *t); /* Accepts NULL. */
 int recording_count(const struct recording *t);
 int64_t recording_taken_ms(const struct recording *t, int index);
-/* Returns the index of the last snapshot taken before `at_ms`, or -1. */
+/* Returns the index of the last cluster snapshot taken before `at_ms`, or -1. */
 int recording_index_before(const struct recording *t, int64_t at_ms);
-/* Loads snapshot `index`, which the caller must unref. Returns ERR_CORRUPT if it is unreadable. */
+/* Loads cluster snapshot `index`, which the caller must unref. Returns ERR_CORRUPT if it is
+ * unreadable. */
 enum err recording_load(struct recording *t, int index, const struct model **out,
                         struct err_text *text);
 

@@ -15,7 +15,7 @@ struct redactor {
 void redact_salt(uint8_t salt[REDACT_SALT_BYTES])
 {
     int e = getentropy(salt, REDACT_SALT_BYTES);
-    ASSERT(e == 0); /* Requests of up to 256 bytes do not fail. */
+    ASSERT(e == 0); /* getentropy() does not fail for up to 256 bytes. */
 }
 
 /* Replaces *name with a salted hash such as "topic-3fa2b1c09d4e". */

@@ -36,7 +36,7 @@ struct recorder {
     int64_t file_bytes;
     int64_t last_ms;
     int since_keyframe;
-    struct bytes previous; /* The previous snapshot, used as the compression dictionary. */
+    struct bytes previous; /* The previous cluster snapshot, used as the compression dictionary. */
     ZSTD_CCtx *compressor;
 };
 
@@ -234,7 +234,8 @@ static enum err roll_file(struct recorder *r, const struct model *m, struct err_
     }
     r->file_began_ms = m->taken_ms;
     r->file_bytes = RECORDING_MAGIC_BYTES;
-    r->since_keyframe = RECORDING_KEYFRAME_INTERVAL; /* Every file starts with a keyframe. */
+    /* Make the file's first entry a keyframe, which can be decompressed without earlier entries. */
+    r->since_keyframe = RECORDING_KEYFRAME_INTERVAL;
     return ERR_NONE;
 }
 
@@ -269,7 +270,7 @@ static enum err write_snapshot(struct recorder *r, const struct model *m, struct
     recording_encode(m, &plain);
     if (plain.size > RECORDING_MAX_SNAPSHOT_BYTES) {
         bytes_free(&plain);
-        return ERR_NONE; /* Oversized snapshots are skipped. */
+        return ERR_NONE; /* Oversized cluster snapshots are skipped. */
     }
     bool keyframe = r->since_keyframe >= RECORDING_KEYFRAME_INTERVAL;
     size_t compressed = compress_snapshot(r, &plain, keyframe, &out);

@@ -52,7 +52,7 @@ unit_test(test_console_connection
   SOURCES test_console_connection.c
   USES console_config client net base
   LINKS PkgConfig::LIBUV)
-# The test is the asker.
+# These tests replace the admin client with the fake in action_fixture.c.
 unit_test(test_console_action
   SOURCES test_console_action.c action_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)

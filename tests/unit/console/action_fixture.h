@@ -1,4 +1,5 @@
-/* Helpers for action tests: panel text matching, a temporary journal and a fake admin client. */
+/* Helpers for testing the console's admin actions: matching text in the confirmation dialog, a
+ * temporary state directory and a fake admin client. */
 #ifndef TESTS_UNIT_CONSOLE_ACTION_FIXTURE_H
 #define TESTS_UNIT_CONSOLE_ACTION_FIXTURE_H
 
@@ -14,7 +15,7 @@ enum {
     LATER_MS = 5000
 };
 
-/* Returns true if a line or row of the action panel contains the text. */
+/* Returns true if the action's confirmation dialog displays the text `what`. */
 bool panel_contains(const struct action *a, const char *what);
 
 /* A temporary directory that serves as XDG_STATE_HOME. */
@@ -27,7 +28,7 @@ extern struct client_request sent;
 extern struct cluster_target sent_to;
 extern int sent_count;
 
-/* The last result passed to the callback below, whose `ctx` must point to this variable. */
+/* The last result passed to save_response(), whose `ctx` argument must be &last_response. */
 extern struct action_response last_response;
 extern char last_message[100];
 void save_response(void *ctx, const struct action_response *reply);

@@ -1,5 +1,5 @@
-/* A fake cluster for tests of batched actions: brokers 1 to 4 and one topic with replication factor
- * 3. It applies each batch immediately. */
+/* A fake cluster for testing admin actions that change many partitions. It has brokers 1 to 4 and
+ * one topic with replication factor 3. Reassignments and elections take effect immediately. */
 #ifndef TESTS_UNIT_CONSOLE_BULK_ACTION_FIXTURE_H
 #define TESTS_UNIT_CONSOLE_BULK_ACTION_FIXTURE_H
 
@@ -10,7 +10,7 @@ enum { BULK_MAX_PARTITIONS = 200, BULK_BROKERS = 4 };
 struct bulk_partition {
     int32_t leader;
     int32_t replicas[3]; /* A broker id of 0 ends the list. */
-    int32_t out_of_sync; /* A broker id, or 0 for none. */
+    int32_t out_of_sync; /* The id of a replica that is outside the ISR, or 0 for none. */
     int32_t leaving;     /* The broker that an ongoing reassignment removes. */
     bool moving;
 };
@@ -30,13 +30,15 @@ struct cluster_state {
 /* Creates `count` partitions with replicas 1,2,3, then 2,3,1 and so on, each led by the first. */
 void bulk_init(struct cluster_state *s, int count);
 const struct model *bulk_snapshot(const struct cluster_state *s);
-/* Calls action_on_snapshot() with a snapshot taken at `read_ms`. */
+/* Passes the fake cluster's state to the action, as if polled at `read_ms`. */
 bool bulk_deliver_snapshot(struct cluster_state *s, struct action *a, int64_t read_ms);
-/* Opens, confirms and revalidates an action, leaving it in ACTION_READY. */
+/* Previews an admin action, confirms it and delivers fresh metadata, so that the action is ready to
+ * send its first request. */
 void bulk_confirm(struct cluster_state *s, struct action *a, const struct action_spec *spec);
-/* Applies the current batch to the fake cluster and marks it as sent. */
+/* Applies the action's current batch of partition changes to the fake cluster, as if its request
+ * had been sent. */
 void bulk_apply_batch(struct cluster_state *s, struct action *a);
-/* Applies batches until the action finishes. */
+/* Applies all of the action's partition changes to the fake cluster, until the action finishes. */
 void bulk_run(struct cluster_state *s, struct action *a);
 
 #endif

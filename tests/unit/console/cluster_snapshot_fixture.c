@@ -48,7 +48,7 @@ static void add_topics(struct model *m)
     add_partition(m, &p[2], 1, 3, 150);
     p[0].leader = MODEL_NO_BROKER;
     p[0].high_watermark = MODEL_UNKNOWN;
-    p[2].replicas[2].in_sync = false; /* This replica is on broker 1. */
+    p[2].replicas[2].in_sync = false; /* Make broker 1 an out-of-sync follower of orders-1. */
     p[2].replicas[2].end_offset = 90;
     p[2].replicas[2].sampled_ms = FIXTURE_NOW_MS - 9000;
     t[2].name = "evil\033[2Jname\xff";

@@ -6,7 +6,7 @@
 
 enum { FIXTURE_NOW_MS = 1700000000 };
 
-/* Returns a frozen snapshot. The caller releases it with model_unref. */
+/* Returns the sample cluster's state. The caller releases it with model_unref(). */
 const struct model *fixture_model(void);
 
 #endif

@@ -168,7 +168,9 @@ static void on_idle(uv_idle_t *idle)
 {
     struct admin_client *a = idle->data;
     uv_idle_stop(idle);
-    int count = a->count; /* Follow-up requests wait for the next loop iteration. */
+    /* Respond only to the requests logged so far. Those sent by the callbacks wait for the next
+     * loop iteration. */
+    int count = a->count;
     for (int i = 0; i < count; i++) {
         struct sent_request q = a->log[i];
         bool hangs = a->quorum_hangs && q.request.api_key == WIRE_DESCRIBE_QUORUM;

@@ -24,12 +24,14 @@ struct admin_client {
     int partitions;        /* The number of partitions in addition to partition 0. */
     bool follower_is_dead; /* Requests to FOLLOWER get no response. */
     bool unreachable;
-    bool controllers;      /* The nodes are controllers, and LEADER is the active one. */
-    bool quorum;           /* DescribeQuorum succeeds and reports LEADER as the leader. */
-    bool quorum_hangs;     /* DescribeQuorum gets no response. */
-    bool read_only;        /* Set by admin_client_set_read_only(). */
-    bool first_hangs;      /* The first request gets no response. */
-    bool first_fails_late; /* The first request hangs, then fails during ListOffsets. */
+    bool controllers;  /* The nodes are controllers, and LEADER is the active one. */
+    bool quorum;       /* DescribeQuorum succeeds and reports LEADER as the leader. */
+    bool quorum_hangs; /* DescribeQuorum gets no response. */
+    bool read_only;    /* Set by admin_client_set_read_only(). */
+    bool first_hangs;  /* The first request gets no response. */
+    /* The first Metadata request hangs, and fails only once the poller has moved on to
+     * ListOffsets. */
+    bool first_fails_late;
     uv_idle_t idle;
 };
 

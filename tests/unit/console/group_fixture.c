@@ -92,7 +92,8 @@ void confirm(struct action *a)
     assert_int_equal(a->state, ACTION_CHECKING);
 }
 
-/* Advances an action until its request is in flight. */
+/* Previews and confirms an offset reset with the arguments `words`, and marks its request as
+ * sent. */
 void in_flight(struct action *a, const char *words)
 {
     struct cluster_state s = defaults;

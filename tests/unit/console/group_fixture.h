@@ -15,7 +15,7 @@ struct cluster_state {
     int topics; /* The number of topics, which are named "a", "b" and so on. */
     int partitions;
     int members;
-    int64_t moved; /* Added to every committed offset. */
+    int64_t moved; /* Added to every committed offset, to simulate consumer progress. */
     int64_t written;
     int64_t start;
     bool ends_unread;
@@ -29,7 +29,8 @@ const struct model *model_of(struct cluster_state s);
 void deliver_snapshot(struct action *a, struct cluster_state s);
 void open_with(struct action *a, struct cluster_state s, const char *words);
 void confirm(struct action *a);
-/* Advances an action until its request is in flight. */
+/* Previews and confirms an offset reset with the arguments `words`, and marks its request as
+ * sent. */
 void in_flight(struct action *a, const char *words);
 
 #endif

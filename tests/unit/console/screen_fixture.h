@@ -11,7 +11,7 @@
 
 extern struct screen *screen;
 extern struct ui ui;
-extern const struct model *model; /* The snapshot from fixture_model. */
+extern const struct model *model; /* The cluster snapshot from fixture_model. */
 extern int mismatches;
 
 /* Calls `run` for each combination of locale and screen size. Returns the number of failures. */

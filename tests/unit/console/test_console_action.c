@@ -84,7 +84,7 @@ static struct action opened(struct cluster_state s)
     return a;
 }
 
-/* Advances an action until its request is in flight. */
+/* Returns a leader election that the user has confirmed and whose request awaits a response. */
 static struct action in_flight(void)
 {
     struct action a = opened(defaults);
@@ -228,7 +228,8 @@ static void test_revalidation_needs_newer_snapshot(void **state)
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_CHECKING);
     assert_true(action_wants_snapshot(&a, CONFIRMED_MS));
-    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS)); /* A second `y` is ignored. */
+    /* Pressing `y` to confirm a second time has no effect. */
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     s.read_ms = CONFIRMED_MS - 1;
     deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
@@ -267,9 +268,10 @@ static void test_changed_plan_needs_confirmation(void **state)
     for (int i = 0; i < 7; i++) {
         struct action a = opened(defaults);
         action_mark_drawn(&a, true, 0);
-        deliver_snapshot(&a, cases[i]); /* A change before confirmation only adds a warning. */
+        /* If the cluster changes before the user confirms, the dialog only shows a warning. */
+        deliver_snapshot(&a, cases[i]);
         assert_true(panel_contains(&a, "The cluster has changed since this preview."));
-        /* The preview itself is unchanged. */
+        /* The dialog must still show the partition as it was when first previewed. */
         assert_true(panel_contains(&a, "orders-1, epoch 4, replicas 2,3,1, ISR 2,3,1"));
         assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
         cases[i].read_ms = AFTER_MS;
@@ -277,11 +279,12 @@ static void test_changed_plan_needs_confirmation(void **state)
         assert_int_equal(a.state, ACTION_PREVIEW);
         assert_true(panel_contains(&a, "nothing was sent. Review the updated plan."));
         assert_false(panel_contains(&a, "has changed since"));
-        /* Another `y` does not confirm the new preview before it has been drawn. */
+        /* Pressing `y` again must not confirm the updated plan, because the user has not seen it
+         * yet. */
         struct action hasty = a;
         assert_false(action_handle_key(&hasty, 'y', AFTER_MS));
         assert_int_equal(hasty.state, ACTION_CLOSED);
-        action_free(&hasty); /* The copy shares its plan with `a`. */
+        action_free(&hasty); /* This also frees `a`, of which it is a shallow copy. */
     }
     struct action same = opened(defaults);
     deliver_snapshot(&same, defaults);
@@ -315,7 +318,7 @@ static void test_failed_revalidation_sends_nothing(void **state)
     (void)state;
     struct action a = opened(defaults);
     struct cluster_state s = defaults;
-    /* Poll errors are ignored before confirmation. */
+    /* A failed cluster poll must not close the dialog while it waits for the user to confirm. */
     action_on_poll_error(&a, "connection refused", BEFORE_MS);
     assert_int_equal(a.state, ACTION_PREVIEW);
     action_mark_drawn(&a, true, 0);
@@ -333,7 +336,7 @@ static void test_failed_revalidation_sends_nothing(void **state)
     assert_false(action_wants_snapshot(&b, CONFIRMED_MS));
     assert_false(action_handle_key(&b, 'y', AFTER_MS));
     assert_int_equal(b.state, ACTION_CLOSED);
-    action_free(&b); /* The copy shares its plan with `a`. */
+    action_free(&b); /* This also frees `a`, of which it is a shallow copy. */
 }
 
 static void type(struct action *a, const char *text)
@@ -390,7 +393,8 @@ static void test_successful_election(void **state)
     assert_true(panel_contains(&a, "verifying..."));
     assert_true(action_wants_snapshot(&a, RESPONSE_MS));
     assert_false(action_wants_snapshot(&a, RESPONSE_MS + ACTION_WATCH_MS));
-    s.read_ms = AFTER_MS; /* A snapshot older than the response is ignored. */
+    /* Metadata fetched before the ElectLeaders response cannot verify the election. */
+    s.read_ms = AFTER_MS;
     deliver_snapshot(&a, s);
     assert_true(panel_contains(&a, "verifying..."));
     s.read_ms = LATER_MS;

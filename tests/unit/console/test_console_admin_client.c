@@ -75,7 +75,8 @@ static void test_read_only_rejects_writes(void **state)
         send_and_wait(changes[i]);
         assert_int_equal(last_error, ERR_ACCESS);
     }
-    send_and_wait(WIRE_METADATA); /* A read request is attempted, and fails only to connect. */
+    /* Read-only mode must allow Metadata. The request fails only because no broker is listening. */
+    send_and_wait(WIRE_METADATA);
     assert_int_not_equal(last_error, ERR_ACCESS);
 }
 
@@ -112,7 +113,8 @@ static struct mock *start_mock(const char *cluster, char bootstrap[MOCK_BOOTSTRA
     return mock;
 }
 
-/* A group's coordinator can move while the connection to the old coordinator stays open. */
+/* The client must send FindCoordinator before every group request, because the coordinator can move
+ * while the connection to the old one stays open. */
 static void test_coordinator_lookup_per_request(void **state)
 {
     (void)state;

@@ -55,7 +55,8 @@ static void test_impact_of_stopping_a_voter(void **state)
     assert_true(model_find_broker(two, 2)->stop_no_quorum);
     /* Voter 3 is already unresponsive, so stopping it changes nothing. */
     assert_false(model_find_broker(two, 3)->stop_no_quorum);
-    struct model *dedicated = model_copy(two); /* Now use dedicated controllers. */
+    /* With dedicated controllers (ids above 100), stopping a broker does not affect the quorum. */
+    struct model *dedicated = model_copy(two);
     model_unref(two);
     for (int i = 0; i < 3; i++) {
         dedicated->quorum.nodes[i].node += 100;
@@ -93,7 +94,8 @@ static void test_whether_a_broker_may_be_restarted(void **state)
     ui_show(&ui, m);
     model_unref(m);
     keys("2");
-    assert_true(shows("no: 1 at min")); /* The 1 counts partitions; it is not the min ISR. */
+    /* Another broker is shown as unsafe to stop, because one of its partitions is at min ISR. */
+    assert_true(shows("no: 1 at min"));
     assert_true(shows("  yes"));
 }
 
@@ -131,7 +133,8 @@ static void test_unresponsive_leader_is_not_ok(void **state)
     model_unref(m);
     assert_true(shows("leader silent") || screen_columns(screen) < 80);
     keys("!");
-    assert_true(shows(" 1 of ")); /* The problem filter keeps the partition. */
+    /* The problems-only filter (!) must show the partition whose leader is unresponsive. */
+    assert_true(shows(" 1 of "));
 }
 
 static void test_unresponsive_coordinator_makes_group_stale(void **state)
@@ -159,7 +162,8 @@ static void test_unresponsive_coordinator_makes_group_stale(void **state)
     model_unref(m);
 }
 
-/* The first snapshot has no groups yet, which must not look like an empty list. */
+/* Before ListGroups has returned, the groups screen must say so rather than suggest that there are
+ * no groups. */
 static void test_unread_list_is_not_shown_empty(void **state)
 {
     (void)state;

@@ -13,7 +13,8 @@ static const struct column columns[] = {
     {"why", 6, 12, TEXT_LEFT, 0, NULL},
 };
 
-/* Lays out a table in `cells` cells, given the content width of each column. */
+/* Lays out a three-column table on a screen that is `cells` characters wide, given the content
+ * width of each column. */
 static struct table laid_out(int name, int size, int note, int cells)
 {
     struct table t;

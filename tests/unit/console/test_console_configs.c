@@ -108,12 +108,13 @@ static void test_settings_of_a_topic_and_of_brokers(void **state)
     s = model_find_settings(m, NULL, 7);
     assert_string_equal(s->error, "DescribeConfigs 7: TOPIC_AUTHORIZATION_FAILED");
     assert_int_equal(m->parts[MODEL_SETTINGS].state, MODEL_UNAUTHORIZED);
-    r.results.count = 1; /* A second response replaces the topic's entry. */
+    /* Describing the same topic again must replace its configs rather than add a second entry. */
+    r.results.count = 1;
     apply_all_configs(m, &r, 9500);
     assert_int_equal(m->settings_count, 2);
     assert_int_equal(model_find_settings(m, "orders", MODEL_NO_BROKER)->read_ms, 9500);
 
-    /* The fallback value is converted from hours to milliseconds. */
+    /* The inherited log.retention.hours=168 must be shown in the unit of retention.ms. */
     put_config(&configs[0], "retention.ms", "5", 1);
     synonyms[0] = (struct describe_configs_response_synonym){
         .name = text("log.retention.hours"), .value = text("168"), .source = 5};
@@ -145,7 +146,9 @@ static void test_config_memory_is_linear(void **state)
     assert_int_equal(m->settings_count, MANY);
     assert_string_equal(model_find_settings(m, "t-2999", MODEL_NO_BROKER)->topic, "t-2999");
     assert_true(m->arena.used_bytes < (size_t)MANY * 1000);
-    struct model *copy = model_copy(m); /* The copy's array has no spare capacity. */
+    /* A copied model has no spare capacity for configs, so adding one more topic must grow the
+     * array. */
+    struct model *copy = model_copy(m);
     names[7][0] = 'u';
     apply_all_configs(copy, &r, 2000);
     assert_int_equal(copy->settings_count, MANY + 1);

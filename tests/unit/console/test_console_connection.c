@@ -222,7 +222,7 @@ static void test_invalid_settings_are_named(void **state)
     assert_error_contains("sasl.mechanism GSSAPI is not supported");
     assert_null(
         OPTIONS(ERR_NOT_FOUND, "security.protocol", "SSL", "ssl.truststore.location", "/none"));
-    assert_error_contains("ssl.truststore.location: read /none: No such file");
+    assert_error_contains("ssl.truststore.location: cannot read /none: No such file");
     assert_null(OPTIONS(ERR_INVALID, "security.protocol", "SSL",
                         "ssl.endpoint.identification.algorithm", "ldaps"));
     assert_error_contains("expected https or an empty value");

@@ -86,11 +86,12 @@ static void test_contexts(void **state)
     assert_string_equal(options.bootstrap, "c:9092");
     assert_true(options.read_only);
     assert_false(options.is_protected);
-    /* Overriding the address keeps the context's protection. */
+    /* Overriding the bootstrap address on the command line must not clear protected=true. */
     assert_int_equal(apply("prod", "x:1"), ERR_NONE);
     assert_string_equal(options.bootstrap, "x:1");
     assert_true(options.is_protected);
-    /* With two contexts and no [default], neither is selected. */
+    /* If console.ini defines two clusters and no [default], the console uses neither and connects
+     * to localhost. */
     assert_int_equal(apply(NULL, NULL), ERR_NONE);
     assert_string_equal(options.bootstrap, "127.0.0.1:9092");
     assert_false(options.is_protected);
@@ -107,7 +108,8 @@ static void test_contexts(void **state)
     assert_true(options.is_protected);
 }
 
-/* A typo in console.ini must be an error, or it could silently disable protection. */
+/* A typo in console.ini must be an error, or a misspelled protected=true would be silently
+ * ignored. */
 static void test_invalid_file_is_reported(void **state)
 {
     (void)state;

@@ -14,7 +14,7 @@
 struct cluster_state {
     int64_t read_ms;
     int32_t leaders[6];
-    int32_t down;        /* A broker id, or 0 for none. */
+    int32_t down;        /* The id of a broker that is down, or 0. */
     int32_t out_of_sync; /* A broker that is in no ISR. */
 };
 
@@ -130,9 +130,10 @@ static void test_changed_plan_needs_confirmation(void **state)
 {
     (void)state;
     struct cluster_state cases[] = {defaults, defaults, defaults};
-    cases[0].leaders[3] = 2; /* The leader of b-0 changes. */
+    cases[0].leaders[3] = 2; /* Case 0: the leader of partition b-0 changes after the preview. */
     cases[1].out_of_sync = 2;
-    cases[2].leaders[4] = 2; /* b-1 gets its preferred leader. */
+    /* Case 2: partition b-1 returns to its preferred leader after the preview. */
+    cases[2].leaders[4] = 2;
     for (int i = 0; i < 3; i++) {
         struct action a = {0};
         open_for(&a, defaults, "", MODEL_NO_BROKER);
@@ -154,7 +155,8 @@ static void responded(void *ctx, const struct action_response *reply)
     assert_true(action_on_response(&in_flight, reply, RESPONSE_MS));
 }
 
-/* Responds for a-1, a-2, b-0 and b-1, with error `code` for b-0. */
+/* Delivers an ElectLeaders response for partitions a-1, a-2, b-0 and b-1, with error `code` for
+ * b-0. */
 static void respond_with(int16_t code, int missing)
 {
     struct elect_leaders_response_partition_result a[2] = {{.partition_id = 1},
@@ -232,7 +234,8 @@ static void test_request_and_responses(void **state)
     action_free(&in_flight);
 }
 
-/* With one rejection and one timeout, the outcome must not claim that the rest is unchanged. */
+/* If one partition's election is rejected and another's times out, the overall outcome must be
+ * unknown, since the second may have succeeded. */
 static void test_timeout_overrides_rejection(void **state)
 {
     (void)state;
@@ -253,7 +256,8 @@ static void test_timeout_overrides_rejection(void **state)
     action_free(&in_flight);
 }
 
-/* Automatic leader rebalancing may elect the reordered replica before the console does. */
+/* ELECTION_NOT_NEEDED counts as success: after the console reorders the replicas, the controller's
+ * automatic rebalancing may elect the new preferred leader first. */
 static void test_election_not_needed_is_success(void **state)
 {
     (void)state;
@@ -275,7 +279,8 @@ static void test_election_not_needed_is_success(void **state)
     assert_int_equal(last_response.done, 1);
 }
 
-/* Builds the journal entry of an election, whose rows have no replica lists. */
+/* Builds the saved record of a leader election for two partitions, as the console would load it to
+ * resume the election. */
 static struct journal_entry *written(const char *kind)
 {
     struct journal_entry *r = journal_entry_new();
@@ -304,7 +309,9 @@ static void test_elections_are_resumed(void **state)
     assert_true(a.plan.possible);
     action_free(&a);
     struct journal_entry *r = written("elect-many");
-    r->rows[0].after = 3; /* The preferred leader has changed since the entry was written. */
+    /* The saved plan elects broker 3, which is not the preferred leader now, so the partition must
+     * be skipped. */
+    r->rows[0].after = 3;
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_NONE);
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
     assert_true(panel_contains(&a, "a-1  leader 1, skipped: the replicas have changed since"));

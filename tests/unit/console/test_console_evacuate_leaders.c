@@ -1,5 +1,5 @@
-/* Tests leader evacuation and batch execution: the choice of leaders, completion and early
- * stops. */
+/* Tests moving all leaderships off a broker in batches of partitions: the choice of new leaders,
+ * completion, and stopping early. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -94,7 +94,8 @@ static void test_leaders_are_spread(void **state)
     assert_int_equal(leads[3], 6);
 }
 
-/* Broker 2 is unresponsive but has not been fenced yet. */
+/* A broker that is unresponsive but not yet fenced becomes the new leader only if there is no
+ * alternative. */
 static void test_unresponsive_broker_is_chosen_last(void **state)
 {
     (void)state;
@@ -131,7 +132,8 @@ static void test_only_isr_members_are_chosen(void **state)
     assert_true(action.plan.possible);
 }
 
-/* If the broker is only the preferred leader, the replicas are reordered without an election. */
+/* If the evacuated broker is a partition's preferred leader but not its current leader, the
+ * replicas are reordered without an election. */
 static void test_preferred_leader_is_reordered(void **state)
 {
     (void)state;
@@ -159,7 +161,8 @@ static void test_all_batches_complete(void **state)
     action_on_response(&action, &success, RESPONSE_MS);
     assert_int_equal(action.state, ACTION_VERIFYING);
     assert_true(action_wants_snapshot(&action, RESPONSE_MS));
-    bulk_deliver_snapshot(&cluster, &action, AFTER_MS); /* This snapshot predates the response. */
+    /* Metadata fetched before the reassignment response must not count as verification. */
+    bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
     assert_int_equal(action.state, ACTION_VERIFYING);
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS + 1);
     assert_int_equal(action.state, ACTION_READY);
@@ -186,7 +189,8 @@ static void begin(int count)
     bulk_apply_batch(&cluster, &action);
 }
 
-/* Runs both phases of the first batch, stopping before the snapshot that completes it. */
+/* Reorders the replicas and elects new leaders for the first batch of partitions, but does not yet
+ * deliver the metadata that verifies the elections. */
 static void first_batch_of(int count)
 {
     begin(count);
@@ -198,7 +202,7 @@ static void first_batch_of(int count)
 
 static void first_batch(void)
 {
-    first_batch_of(180); /* 60 partitions change, in two batches. */
+    first_batch_of(180); /* Broker 1 leads 60 of the 180 partitions, which takes two batches. */
 }
 
 static void test_stops_when_health_degrades(void **state)
@@ -214,11 +218,13 @@ static void test_stops_when_health_degrades(void **state)
     cluster.p[1].out_of_sync = 3;
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_true(panel_contains(&action, "cluster health degraded to warning (was ok)"));
-    first_batch_of(90); /* Degraded health does not stop the last batch. */
+    /* With only one batch of partitions nothing is left to send, so an ISR shrink does not abort
+     * the evacuation. */
+    first_batch_of(90);
     cluster.p[1].out_of_sync = 3;
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_int_equal(action.result, ACTION_DONE);
-    /* A problem that existed before the action started does not stop it. */
+    /* A replica that was already out of sync before the evacuation began must not abort it. */
     bulk_init(&cluster, 180);
     cluster.p[1].out_of_sync = 3;
     action_free(&action);
@@ -231,13 +237,15 @@ static void test_stops_when_partition_changes(void **state)
 {
     (void)state;
     first_batch();
-    cluster.p[150].leader = 2; /* This partition is in the second batch. */
+    /* Change the leader of a partition that has not been processed yet, which must abort the
+     * evacuation. */
+    cluster.p[150].leader = 2;
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_true(panel_contains(
         &action,
         "Stopped: orders-150 changed after it was previewed. 50 done, 1 failed, 9 not attempted."));
     first_batch();
-    /* The planned leader drops out of the ISR. */
+    /* The evacuation must also stop if a partition's intended new leader drops out of the ISR. */
     cluster.p[153].out_of_sync = action.plan.rows[51].after == 2 ? 2 : 3;
     action.health_status = MODEL_HEALTH_WARNING;
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
@@ -258,7 +266,9 @@ static void test_stops_on_error(void **state)
     assert_int_equal(action.state, ACTION_OUTCOME);
     assert_true(panel_contains(
         &action, "Stopped: PREFERRED_LEADER_NOT_AVAILABLE. 49 done, 1 failed, 10 not attempted."));
-    begin(180); /* The replicas are reordered, but no election follows. */
+    /* If the request that reorders the replicas partly fails, no election follows, so no partition
+     * counts as done. */
+    begin(180);
     partly.code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     action_on_response(&action, &partly, RESPONSE_MS);
     assert_int_equal(action.result, ACTION_PARTIAL);
@@ -300,7 +310,8 @@ static void test_unapplied_batch_times_out(void **state)
         panel_contains(&action, "does not match the plan 30 s after the request was accepted"));
 }
 
-/* A short controller outage is tolerated, but a long one must not block other actions forever. */
+/* The evacuation tolerates a short controller outage, but must time out during a long one so that
+ * the user can run other commands. */
 static void test_missing_controller_times_out(void **state)
 {
     (void)state;
@@ -324,7 +335,7 @@ static void test_unreachable_cluster_times_out(void **state)
     (void)state;
     begin(180);
     action_on_response(&action, &success, RESPONSE_MS);
-    /* Esc moves the action to the background. */
+    /* Esc (27) closes the dialog while the evacuation continues in the background. */
     assert_false(action_handle_key(&action, 27, RESPONSE_MS));
     assert_true(action_on_poll_error(&action, "refused", LATER_MS));
     assert_true(action_on_poll_error(&action, "refused", LATER_MS + ACTION_VERIFY_TIMEOUT_MS));
@@ -363,7 +374,7 @@ static void test_operator_stop(void **state)
         &action, "Stopped: requested by the operator. 50 done, 0 failed, 10 not attempted."));
 }
 
-/* An action in the background still reports its outcome. */
+/* An evacuation still completes and reports its outcome after the user has closed its dialog. */
 static void test_completes_in_background(void **state)
 {
     (void)state;
@@ -458,19 +469,21 @@ static void test_request_is_journaled_before_sending(void **state)
     assert_int_equal(sent_count, 3);
     assert_int_equal(sent.api_key, WIRE_ALTER_PARTITION_REASSIGNMENTS);
     assert_int_equal(action.state, ACTION_IN_FLIGHT);
-    executor_advance(&executor); /* The batch is not sent twice. */
+    /* Advancing again must not resend the request that is in flight. */
+    executor_advance(&executor);
     assert_int_equal(sent_count, 3);
     sent.done(sent.ctx, &(struct client_result){.error = ERR_CLOSED, .error_message = "gone"});
     executor_advance(&executor);
     assert_int_equal(action.result, ACTION_UNKNOWN);
     struct journal_entry *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
-    assert_non_null(r); /* The action can be resumed. */
+    assert_non_null(r); /* The evacuation is saved as unfinished, so the user can resume it. */
     assert_string_equal(r->id, action.entry_id);
     journal_entry_free(r);
     action_free(&action);
     evacuate(1);
     executor_advance(&executor);
-    executor_stop(&executor); /* The operator quits. */
+    /* If the user quits during the cluster id check, no reassignment may be sent afterwards. */
+    executor_stop(&executor);
     respond_with_cluster_id("5L6g3nShT-eMCtK--X86sw");
     assert_int_equal(sent_count, 4);
     executor_free(&executor);
@@ -522,7 +535,7 @@ static void type_quit(struct ui *ui)
     }
 }
 
-/* An operator may forget a background action and quit while it is half done. */
+/* Quitting must warn the user if an evacuation is still running in the background. */
 static void test_quit_warns_about_running_action(void **state)
 {
     struct ui ui;

@@ -1,4 +1,4 @@
-/* Tests snapshot lookups, lag calculation and health evaluation. */
+/* Tests cluster snapshot lookups, lag calculation and health evaluation. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -92,7 +92,7 @@ static void test_an_unknown_lag_is_not_0(void **state)
     model_find_replica(&t->partitions[1], 1)->end_offset = 150;
     assert_int_equal(model_worst_lag(&t->partitions[1]), 0);
     assert_int_equal(model_worst_lag_of_topic(t), MODEL_UNKNOWN);
-    t->partitions[0].replica_count = 1; /* Only the leader remains. */
+    t->partitions[0].replica_count = 1; /* A partition with no followers has no follower lag. */
     assert_int_equal(model_worst_lag(p), MODEL_NONE);
     assert_int_equal(model_worst_lag_of_topic(t), 0);
     t->partition_count = 1;
@@ -119,7 +119,8 @@ static void test_model_age_of_a_lag(void **state)
     model_unref(before);
 }
 
-/* The counting fast path must agree with the per-partition predicates in every replica state. */
+/* For every combination of replica states, the problem counts on the overview must agree with the
+ * per-partition health checks, although counting skips healthy partitions. */
 static void test_health_counts_match_predicates(void **state)
 {
     (void)state;
@@ -239,29 +240,29 @@ static void test_health_reasons(void **state)
     draft->parts[MODEL_CONFIGS].error = "DescribeConfigs: no";
     assert_int_equal(model_reasons(draft, r), 1);
     assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "DescribeConfigs: no"));
-    assert_int_equal(model_evaluate_health(draft),
-                     MODEL_HEALTH_OK); /* The readable data is healthy. */
+    /* A DescribeConfigs failure alone does not degrade the cluster's health. */
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK);
     draft->parts[MODEL_CONFIGS].state = MODEL_READ;
     draft->parts[MODEL_QUORUM] = (struct model_part){MODEL_UNREAD, 0, NULL};
     assert_int_equal(model_reasons(draft, r), 1);
     assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "quorum not read yet"));
     assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK);
-    /* With an unresponsive broker, the unread quorum may be down. */
+    /* An unresponsive broker makes health unknown until DescribeQuorum has returned. */
     draft->brokers[0].unresponsive_since_ms = 1;
     assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_UNKNOWN);
     draft->brokers[0].unresponsive_since_ms = 0;
     draft->parts[MODEL_QUORUM].state = MODEL_FAILED;
-    /* Without the quorum, broker liveness cannot be trusted. */
+    /* If DescribeQuorum fails, the metadata may list dead brokers as live, so health is unknown. */
     assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_UNKNOWN);
     draft->parts[MODEL_QUORUM].state = MODEL_READ;
-    /* Without topics there are no topic configs to read. */
+    /* Missing topic configs are not a problem in a cluster that has no topics. */
     draft->parts[MODEL_CONFIGS].state = MODEL_UNREAD;
     assert_int_equal(model_reasons(draft, r), 0);
     model_freeze(draft);
     model_unref(draft);
 }
 
-/* Up to three brokers are listed by id; more are only counted. */
+/* A health message lists up to three affected brokers by id, and gives only a count for more. */
 static void test_reasons_name_the_brokers(void **state)
 {
     (void)state;

@@ -1,4 +1,5 @@
-/* Tests the action journal and audit log, and resuming and undoing journaled actions. */
+/* Tests the on-disk journal and audit log of the console's admin actions, and using the journal to
+ * resume or undo an action. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -83,7 +84,8 @@ static void evacuate(void)
 
 static const struct action_response success = {.why = ""};
 
-/* Journals and applies one request, then delivers its response and a new snapshot. */
+/* Runs the action's next admin request: writes it to the journal, applies it to the fake cluster,
+ * and delivers the response and fresh metadata. */
 static void step(int64_t now_ms)
 {
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
@@ -175,12 +177,15 @@ static void test_response_is_journaled(void **state)
     action_on_response(&action, &partly, RESPONSE_MS);
     journal_write_outcome(journal, &action);
     snprintf(name, sizeof name, "plans/%s.jsonl", action.entry_id);
-    line = line_of(name, true); /* A resumable action has no final status. */
+    /* A partly failed action must have no "end" record in its journal file, so that it can be
+     * resumed. */
+    line = line_of(name, true);
     assert_null(json_object_get(line, "end"));
     json_decref(line);
 }
 
-/* The controller may still apply a request after it has timed out. */
+/* A timeout must be logged as an unknown outcome, because the controller may still apply the
+ * request. */
 static void test_timeout_is_journaled_as_unknown(void **state)
 {
     (void)state;
@@ -225,7 +230,8 @@ static void test_write_failure_blocks_request(void **state)
     assert_non_null(strstr(why.text, "set XDG_STATE_HOME or HOME"));
 }
 
-/* Completes the first batch of a 60-row evacuation, then simulates a console crash. */
+/* Starts moving 60 leaderships off broker 1, then simulates a console crash after the first batch
+ * of partitions. */
 static void interrupt_evacuation(void)
 {
     bulk_init(&cluster, 180);
@@ -244,7 +250,7 @@ static void test_interrupted_action_is_found(void **state)
     bulk_init(&cluster, 9);
     evacuate();
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
-    /* The action is still running. */
+    /* An action that is still running must not be reported as interrupted. */
     assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
     journal_free(journal);
     journal = journal_new();
@@ -260,7 +266,8 @@ static void test_interrupted_action_is_found(void **state)
     journal_entry_free(r);
 }
 
-/* Letters typed at the command prompt must not be taken as a reply to the resume prompt. */
+/* The dialog that offers to resume an interrupted action must not open while the user is typing a
+ * command, or it would consume the keys. */
 static void test_resume_prompt_waits_for_typing(void **state)
 {
     struct ui ui;
@@ -294,7 +301,8 @@ static void test_resume(void **state)
     assert_int_equal(action.plan.change_count, 10);
     run();
     assert_int_equal(action.result, ACTION_DONE);
-    assert_string_equal(action.entry_id, id); /* The original entry is reused. */
+    /* The resumed action continues its original journal entry instead of creating a new one. */
+    assert_string_equal(action.entry_id, id);
     assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
     for (int i = 0; i < 180; i++) {
         assert_int_not_equal(cluster.p[i].leader, 1);
@@ -386,7 +394,8 @@ static void test_undo_cancels_ongoing_reassignment(void **state)
     assert_int_equal(action_spec_reassign(&spec, "orders", 0, "4,2", &why), ERR_NONE);
     bulk_confirm(&cluster, &action, &spec);
     step(RESPONSE_MS);
-    /* An offline partition has no leader to copy from. */
+    /* The reassignment cannot be undone while the partition is offline, because there is no leader
+     * to copy from. */
     cluster.p[0] = (struct bulk_partition){.leader = MODEL_NO_BROKER, .replicas = {4, 2}};
     undo_last();
     assert_true(panel_contains(&action, "the partition is offline"));
@@ -408,7 +417,7 @@ static void test_undo_cancels_ongoing_reassignment(void **state)
     assert_true(panel_contains(&action, "orders-0  leader 2; replicas 1,2 -> 4,2"));
 }
 
-/* Cancelling a reassignment discards its target. */
+/* A cancellation cannot be undone, because it discards the reassignment's target replica list. */
 static void test_cancellation_cannot_be_undone(void **state)
 {
     (void)state;
@@ -426,7 +435,7 @@ static void test_cancellation_cannot_be_undone(void **state)
     journal_entry_free(r);
 }
 
-/* An undo is planned from the cluster's current state. */
+/* Undo must skip the partitions that have changed since the original action. */
 static void test_undo_skips_modified_partitions(void **state)
 {
     (void)state;
@@ -434,7 +443,7 @@ static void test_undo_skips_modified_partitions(void **state)
     evacuate();
     run();
     action_free(&action);
-    cluster.p[0].replicas[1] = 4; /* The replicas are now 2,4,1. */
+    cluster.p[0].replicas[1] = 4; /* Another client reassigns partition 0 to brokers 2,4,1. */
     cluster.p[3].out_of_sync = 1; /* The original leader is out of the ISR. */
     struct journal_entry *r = NULL;
     assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
@@ -503,7 +512,8 @@ static void test_excessive_row_count(void **state)
     assert_int_equal(journal_read(root, id, &r, &why), ERR_CORRUPT);
 }
 
-/* A temporarily full disk can leave a partial line. */
+/* A full disk can leave a partial line in the journal. Records appended after it must still be
+ * readable. */
 static void test_append_after_torn_line(void **state)
 {
     (void)state;
@@ -539,7 +549,8 @@ static void test_ids_increase_when_clock_goes_back(void **state)
     }
 }
 
-/* Undo must find the same group again. */
+/* A group id that contains a NUL must be read back from the journal unchanged, or undo would act on
+ * a different group. */
 static void test_group_id_with_nul_round_trips(void **state)
 {
     (void)state;

@@ -37,7 +37,8 @@ static int stop(void **state)
     return 0;
 }
 
-/* A mark follows its row through sorting and filtering, and is dropped when the row disappears. */
+/* A table row that the user has marked with Space stays marked through sorting and filtering, until
+ * the row disappears. */
 static void test_marked_rows(void **state)
 {
     (void)state;
@@ -46,18 +47,20 @@ static void test_marked_rows(void **state)
     const struct table *t = &ui_view(&ui)->table;
     assert_int_equal(t->selected, 1);
     assert_true(marks_has(&t->marks, "orders", 0));
-    keys("jv"); /* Also marks orders-1 and orders-2. */
+    keys("jv"); /* Move down (j) and extend the marked range (v) to orders-1 and orders-2. */
     assert_int_equal(marks_count(&t->marks), 3);
     keys("c");
     assert_string_equal(ui.copy, "orders-0\norders-1\norders-2");
     keys("sssS"); /* Sort by leader, descending. */
     assert_true(marks_has(&t->marks, "orders", 0));
-    keys("!"); /* Rows hidden by the filter stay marked. */
+    keys("!"); /* Show only problem partitions (!). The rows that this hides must stay marked. */
     assert_true(t->shown_count < t->row_count);
     assert_int_equal(marks_count(&t->marks), 3);
     keys("!e");
     assert_string_equal(ui.action.plan.title, "Elect the preferred leaders of the marked rows");
-    assert_int_equal(ui.action.plan.row_count, 2); /* orders-0 already has its preferred leader. */
+    /* Only two of the three marked partitions need an election; orders-0 already has its preferred
+     * leader. */
+    assert_int_equal(ui.action.plan.row_count, 2);
     keys("n");
     struct model *fewer = model_copy(model);
     fewer->topics[1].partition_count = 1;
@@ -71,7 +74,8 @@ static void test_marked_rows(void **state)
     model_unref(fewer);
 }
 
-/* Space moves the cursor down, so acting on the cursor's row would affect an unmarked row. */
+/* An action that takes one target must be rejected if several table rows are marked. Falling back
+ * to the row under the cursor would affect a row that the user did not mark. */
 static void test_single_row_actions_reject_multiple_marks(void **state)
 {
     (void)state;
@@ -100,7 +104,9 @@ static void test_single_mark_overrides_cursor(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("3gj \004"); /* The cursor has moved past the marked row. */
+    /* Space marks topic orders and moves the cursor down. Ctrl+D (delete) must still target
+     * orders. */
+    keys("3gj \004");
     assert_string_equal(ui.prompt.text, "topic delete orders");
     ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
     keys("2g E");
@@ -137,7 +143,7 @@ static void test_bulk_actions_use_marked_rows(void **state)
                         "config topic orders cleanup.policy=compact retention.ms=3600000");
 }
 
-/* Shows a copy of the fixture in which one topic is renamed. */
+/* Gives the UI a new poll result in which `topic` is renamed to `name`. */
 static void rename_topic(const char *topic, const char *name)
 {
     struct model *next = model_copy(model);
@@ -148,7 +154,8 @@ static void rename_topic(const char *topic, const char *name)
     model_unref(next);
 }
 
-/* Rows can appear and disappear while the user is typing a command. */
+/* A command applies to the partition that was selected when the user began typing, even if a
+ * refresh changes the table meanwhile. */
 static void test_command_keeps_its_row_while_typing(void **state)
 {
     (void)state;
@@ -162,18 +169,21 @@ static void test_command_keeps_its_row_while_typing(void **state)
     keys("\n");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
     assert_non_null(strstr(ui.message, "reassign needs TOPIC:PARTITION"));
-    keys("m\n"); /* A new command uses the cursor's new row. */
+    /* Starting the reassign command again (m) targets the partition that is now selected. */
+    keys("m\n");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     keys("n");
 }
 
-/* Snapshots can take megabytes, so a covered view must not keep one alive. */
+/* A screen that the user has navigated away from must release its cluster snapshot, which can take
+ * megabytes. */
 static void test_covered_screens_keep_no_snapshot(void **state)
 {
     (void)state;
     ui_show(&ui, model);
     keys("4gj 5");
-    assert_int_equal(model->refs, 3); /* Held by the test, the UI and the visible view. */
+    /* The test, the UI and the visible screen each hold one reference. */
+    assert_int_equal(model->refs, 3);
     struct model *next = model_copy(model);
     model_freeze(next);
     ui_show(&ui, next);
@@ -183,7 +193,7 @@ static void test_covered_screens_keep_no_snapshot(void **state)
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
     assert_string_equal(table_selected(t)->id.name, "orders");
     assert_int_equal(table_selected(t)->id.number, 2);
-    /* The mark on the row above the cursor survived. */
+    /* Partition orders-1 must still be marked after the user returns to this screen. */
     assert_true(marks_has(&t->marks, "orders", 1));
     model_unref(next);
 }
@@ -263,7 +273,8 @@ static void test_keys_that_begin_a_command(void **state)
     assert_int_equal(ui_view(&ui)->id, VIEW_CONFIGS);
 }
 
-/* A preview keeps its target when the rows move. If the target disappears, no request is sent. */
+/* An open confirmation dialog keeps its partition when the table behind it changes. If the
+ * partition disappears, no request is sent. */
 static void test_preview_keeps_its_target(void **state)
 {
     (void)state;
@@ -351,7 +362,8 @@ static void test_cancel_from_reassignments_view(void **state)
     assert_string_equal(ui.action.plan.title, "Cancel the reassignment of orders-1");
 }
 
-/* Commands take an explicit target as in the shell, or default to the selected row. */
+/* A command at the `:` prompt acts on the target given as its argument, or by default on the
+ * selected table row. */
 static void test_explicit_and_default_command_targets(void **state)
 {
     (void)state;
@@ -403,7 +415,8 @@ static void test_explicit_and_default_command_targets(void **state)
     }
 }
 
-/* If ':' only closed the preview, the rest of the command would trigger key bindings. */
+/* Typing ':' in a confirmation dialog must close it and open the command prompt. Otherwise the
+ * letters of the command would be taken as shortcut keys. */
 static void test_prompt_key_closes_preview(void **state)
 {
     (void)state;
@@ -432,7 +445,8 @@ static void test_every_completion_is_a_command(void **state)
     }
 }
 
-/* A truncated id could select a different group. */
+/* A very long group id must not be truncated, because the command could then act on a different
+ * group. */
 static void test_long_group_id_is_not_truncated(void **state)
 {
     (void)state;

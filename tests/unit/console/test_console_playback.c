@@ -10,7 +10,8 @@
 #include "console/app/recording_playback.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
-enum { INTERVAL_MS = 10000, RECORDED = 30 }; /* Five minutes of snapshots. */
+/* The test records 30 polls, 10 s apart, which is five minutes of history. */
+enum { INTERVAL_MS = 10000, RECORDED = 30 };
 
 static char folder[64];
 static struct ui ui;
@@ -59,8 +60,8 @@ static int stop(void **state)
     return system(command);
 }
 
-/* Sends all keys before playback runs, as happens over a slow connection. Returns the index of the
- * displayed snapshot, or RECORDED for live data. */
+/* Types all keys in `text` before updating the display, as happens over a slow connection. Returns
+ * the index of the recorded poll that is then shown, or RECORDED for live data. */
 static int index_after_keys(const char *text)
 {
     for (; *text != '\0'; text++) {
@@ -96,7 +97,7 @@ static void test_seek_to_time(void **state)
 {
     (void)state;
     assert_int_equal(index_after_keys(":at 2m\n"), RECORDED - 12);
-    /* The last snapshot at or before that time. */
+    /* Polls are 10 s apart, so seeking to 35 s ago must show the one from 40 s ago. */
     assert_int_equal(index_after_keys(":at 35s\n"), RECORDED - 4);
     assert_int_equal(index_after_keys(":at 3h\n"), 0);
     assert_int_equal(index_after_keys(":at noon\n"), 0);

@@ -138,11 +138,14 @@ static void test_connection_error_marks_broker(void **state)
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS, 1);
     const struct model_broker *b = model_find_broker(r.model, FOLLOWER);
     assert_true(b->alive);
-    /* The fake fails DescribeLogDirs with a connection error. */
+    /* The fake cluster fails DescribeLogDirs with a connection error, so the broker must be shown
+     * as unresponsive. */
     assert_string_equal(model_broker_state(b), "no answer");
     int64_t since_ms = b->unresponsive_since_ms;
     poll_now(r.poll);
-    r.rounds_wanted = 2; /* The broker is probed again before its log directories are due. */
+    /* A second poll fails too, which must not change the time at which the broker became
+     * unresponsive. */
+    r.rounds_wanted = 2;
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_int_equal(model_find_broker(r.model, FOLLOWER)->unresponsive_since_ms, since_ms);
     poll_set_scope(r.poll,
@@ -155,7 +158,7 @@ static void test_connection_error_marks_broker(void **state)
     end(&r);
 }
 
-/* A broker that misses the stage deadline and has no connection is reported as unresponsive. */
+/* A broker that does not respond in time and has no open connection is reported as unresponsive. */
 static void test_timeout_marks_disconnected_broker(void **state)
 {
     (void)state;
@@ -185,8 +188,8 @@ static void test_pending_broker_is_skipped(void **state)
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 3);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 3);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, FOLLOWER, -2), 1);
-    /* After the pending request fails, the follower is polled again, but the round does not wait
-     * for it. */
+    /* After the pending request fails, the follower is polled again, but the poll does not wait for
+     * it. */
     struct sent_request *pending = &fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)];
     pending->completed = true;
     pending->request.done(
@@ -217,8 +220,8 @@ static void test_slow_metadata_is_retried(void **state)
     assert_non_null(r.model);
     assert_null(r.model->parts[MODEL_CLUSTER].error);
     assert_int_equal(model_find_partition(r.model, "orders", 0)->high_watermark, 70);
-    /* The late Metadata response must be ignored. It lists no topics, so it would erase the
-     * samples. */
+    /* The late Metadata response must be ignored. It lists no topics, so applying it would erase
+     * the offsets already fetched. */
     fake->first_hangs = false;
     fake->follower_is_dead = true;
     fake->log[0].completed = true;
@@ -244,7 +247,7 @@ static void test_superseded_failure_is_ignored(void **state)
     end(&r);
 }
 
-/* A manual refresh publishes an extra snapshot as soon as the metadata arrives. */
+/* A manual refresh publishes an extra cluster snapshot as soon as the metadata arrives. */
 static void test_refresh_publishes_early(void **state)
 {
     (void)state;
@@ -274,7 +277,7 @@ static void test_request_rate_limit(void **state)
     uint64_t count = 0;
     for (int i = 0; i < fake->count; i++) {
         const struct sent_request *q = &fake->log[i];
-        if (q->request.api_key == WIRE_METADATA) { /* Each round starts with Metadata. */
+        if (q->request.api_key == WIRE_METADATA) { /* Each poll starts with Metadata. */
             assert_true((q->at_ms - began) * POLL_MAX_REQUESTS_PER_S >= count * 1000);
         }
         count += q->broker == LEADER;
@@ -283,7 +286,7 @@ static void test_request_rate_limit(void **state)
     end(&r);
 }
 
-/* A large cluster's metadata is not fetched in every round, unless the user refreshes. */
+/* A large cluster's metadata is not fetched in every poll, unless the user refreshes. */
 static void test_large_cluster_metadata_interval(void **state)
 {
     (void)state;
@@ -330,7 +333,7 @@ static void test_timeout_invalidates_quorum_state(void **state)
     fake->quorum = true;
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM, 1);
     assert_int_equal(r.model->parts[MODEL_QUORUM].state, MODEL_READ);
-    /* The fake's partitions have an empty ISR, which causes a warning. */
+    /* The health is WARNING rather than OK only because the fake cluster reports empty ISRs. */
     assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_WARNING);
     fake->quorum_hangs = true;
     r.rounds_wanted = 3;
@@ -342,7 +345,7 @@ static void test_timeout_invalidates_quorum_state(void **state)
             q->completed = true;
             q->request.done(q->request.ctx, &(struct client_result){.error = ERR_TIMEOUT,
                                                                     .error_message = "no answer"});
-            break; /* Leave the later requests pending. */
+            break; /* Time out only the first DescribeQuorum request. */
         }
     }
     r.rounds_wanted = 4;
@@ -369,9 +372,10 @@ static void test_groups_of_every_broker_with_their_lag(void **state)
     assert_int_equal(g->coordinator, FOLLOWER);
     assert_int_equal(g->offsets[0].committed, 50);
     assert_int_equal(g->offsets[0].lag, 20);
-    /* The fake fails all group describe requests. */
+    /* The members are unknown, because the fake cluster fails every request to describe a group. */
     assert_int_equal(g->members_state, MODEL_FAILED);
-    /* Each group is described with the API for its protocol. */
+    /* Classic groups must be queried with DescribeGroups, and KIP-848 groups with
+     * ConsumerGroupDescribe. */
     assert_true(index_of(WIRE_DESCRIBE_GROUPS, LEADER, 0) >= 0);
     assert_true(index_of(WIRE_CONSUMER_GROUP_DESCRIBE, FOLLOWER, 0) >= 0);
     assert_int_equal(index_of(WIRE_DESCRIBE_GROUPS, FOLLOWER, 0), -1);
@@ -390,10 +394,12 @@ static void test_new_partition_triggers_round(void **state)
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 0);
     poll_scope_add_partition(&scope, "orders", 0);
     poll_set_scope(r.poll, &scope);
-    r.rounds_wanted = 2; /* The next periodic round is an hour away. */
+    /* The poll interval is one hour, so only the newly visible partition can trigger this second
+     * poll. */
+    r.rounds_wanted = 2;
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 1);
-    /* A partition that already has data triggers no extra round when it scrolls back into view. */
+    /* A partition that already has data triggers no extra poll when it scrolls back into view. */
     scope.parts = 1u << MODEL_CLUSTER;
     poll_set_scope(r.poll, &scope);
     r.rounds_wanted = 3;
@@ -423,7 +429,7 @@ static void test_unreachable_cluster(void **state)
     end(&r);
 }
 
-/* While the cluster is unreachable, the last snapshot is kept and marked as stale. */
+/* While the cluster is unreachable, the last cluster snapshot is kept and marked as stale. */
 static void test_outage_marks_snapshot_stale(void **state)
 {
     (void)state;
@@ -435,9 +441,11 @@ static void test_outage_marks_snapshot_stale(void **state)
     r.rounds_wanted = 2;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    assert_int_equal(r.model->unreachable_ms, 0); /* A single failed round is tolerated. */
+    /* One failed poll does not yet mark the cluster as unreachable. */
+    assert_int_equal(r.model->unreachable_ms, 0);
     r.rounds_wanted = 3;
-    poll_set_interval(r.poll, 3600000); /* The retry must not wait for this interval. */
+    /* A failed poll must be retried promptly, even with a one-hour poll interval. */
+    poll_set_interval(r.poll, 3600000);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_true(r.model->unreachable_ms >= taken_ms);
     assert_int_equal(r.model->taken_ms, taken_ms);
@@ -453,7 +461,7 @@ static void test_outage_marks_snapshot_stale(void **state)
     end(&r);
 }
 
-/* Repeated manual refreshes still respect the minimum gap between rounds. */
+/* Repeated manual refreshes still respect the minimum gap between polls. */
 static void test_minimum_gap_between_rounds(void **state)
 {
     (void)state;
@@ -461,12 +469,12 @@ static void test_minimum_gap_between_rounds(void **state)
     uint64_t began = uv_hrtime();
     begin(&r, 1u << MODEL_CLUSTER, 3);
     assert_true(uv_hrtime() - began >= (uint64_t)2 * (POLL_MIN_GAP_MS - 20) * 1000000);
-    /* Each round sends Metadata, DescribeCluster and ListPartitionReassignments. */
+    /* Each poll sends Metadata, DescribeCluster and ListPartitionReassignments. */
     assert_int_equal(fake->count, 3 * 3);
     end(&r);
 }
 
-/* The first round discovers that the endpoint is a controller (KIP-919); the second skips
+/* The first poll discovers that the endpoint is a controller (KIP-919); the second skips
  * Metadata. */
 static void test_bootstrap_from_controllers(void **state)
 {

@@ -208,7 +208,8 @@ static void test_impossible_plan_shows_reason(void **state)
         action_free(&a);
     }
     struct cluster_state on_5 = defaults;
-    on_5.replicas[2] = 5; /* An existing replica may be on a broker that is down. */
+    /* The new assignment may include broker 5, which is down, if it already hosts a replica. */
+    on_5.replicas[2] = 5;
     struct action a = opened(on_5, "3,2,5");
     assert_true(a.plan.possible);
     action_free(&a);
@@ -239,8 +240,9 @@ static void test_ongoing_reassignment(void **state)
     a = opened(moving, "3,1,4");
     assert_true(panel_contains(&a, "Nothing to do: this reassignment is already in progress."));
     action_free(&a);
-    struct cluster_state half =
-        moving; /* The reassignment only removes, or only adds, a replica. */
+    /* Repeat with an ongoing reassignment that only removes a replica, then with one that only
+     * adds one. */
+    struct cluster_state half = moving;
     half.adding = 0;
     a = opened(half, "2,3,1,4");
     assert_true(a.plan.possible);
@@ -252,8 +254,8 @@ static void test_ongoing_reassignment(void **state)
     action_free(&a);
 }
 
-/* In Apache Kafka, a reassignment that adds no replica waits for those that the previous one
- * added. */
+/* If a new assignment adds no replica, the console must cancel the ongoing reassignment first.
+ * Otherwise Apache Kafka keeps waiting for the replicas that the ongoing one was adding. */
 static void test_replacing_a_reassignment(void **state)
 {
     (void)state;
@@ -318,7 +320,9 @@ static void test_revalidation_needs_newer_snapshot(void **state)
     (void)state;
     struct cluster_state s = defaults;
     struct action a = confirmed(defaults, "4,3");
-    s.read_ms = AFTER_MS; /* The list of reassignments is still stale. */
+    /* Only the metadata is refreshed, so the action must keep waiting for a fresh list of
+     * reassignments. */
+    s.read_ms = AFTER_MS;
     deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
     s.denied = true;
@@ -404,7 +408,8 @@ static void test_request_and_responses(void **state)
     assert_int_equal(last_response.code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
     assert_string_equal(last_message, "top-level error");
     admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
-    respond_with(KAFKA_NONE, "orders", 2, KAFKA_NONE); /* A missing result is not a success. */
+    /* A response that omits the requested partition must be treated as an error. */
+    respond_with(KAFKA_NONE, "orders", 2, KAFKA_NONE);
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
     admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
     sent.done(sent.ctx, &(struct client_result){.error = ERR_CLOSED, .error_message = "gone"});
@@ -426,7 +431,8 @@ static void test_list_reassignments_updates_model(void **state)
     s.replicas[3] = 4;
     struct model *m = draft_of(&s);
     struct model_partition *p = &m->topics[0].partitions[0];
-    p->replicas[0].removing = true; /* Left over from an earlier response. */
+    /* Set a stale `removing` flag, which the next response must clear. */
+    p->replicas[0].removing = true;
     p->replicas[3].in_sync = false;
     assert_int_equal(model_partition_fault(p), MODEL_UNDER_REPLICATED);
     int32_t adding[] = {4};
@@ -447,7 +453,8 @@ static void test_list_reassignments_updates_model(void **state)
     assert_int_equal(model_partition_fault(p), MODEL_HEALTHY);
     r.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     apply_reassignments(m, &r, LATER_MS);
-    assert_true(model_is_reassigning(p)); /* An error keeps the last known state. */
+    /* A failed ListPartitionReassignments must not clear the known reassignments. */
+    assert_true(model_is_reassigning(p));
     r = (struct list_partition_reassignments_response){0};
     apply_reassignments(m, &r, LATER_MS);
     assert_false(model_is_reassigning(p));
@@ -455,7 +462,8 @@ static void test_list_reassignments_updates_model(void **state)
     model_unref(m);
 }
 
-/* Brokers keep responding without a controller, so the panel must explain the wait. */
+/* Without a controller, Metadata succeeds but ListPartitionReassignments hangs. The dialog must
+ * tell the user that it is waiting for the controller. */
 static void test_slow_revalidation_names_controller(void **state)
 {
     (void)state;

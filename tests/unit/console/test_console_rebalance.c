@@ -105,7 +105,8 @@ static void test_no_destination_broker(void **state)
     assert_false(action.plan.possible);
 }
 
-/* Reassigning a leaderless partition would never finish and would block later batches. */
+/* Offline partitions must be skipped: without a leader their reassignment would never finish, and
+ * would block the remaining partitions. */
 static void test_offline_partitions_are_skipped(void **state)
 {
     (void)state;
@@ -162,13 +163,14 @@ static void test_expected_under_min_isr_does_not_stop(void **state)
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_int_equal(action.state, ACTION_VERIFYING);
     cluster.p[1] = (struct bulk_partition){.leader = 3, .replicas = {3, 2}, .out_of_sync = 2};
-    bulk_deliver_snapshot(&cluster, &action,
-                          LATER_MS); /* This ISR shrink is not caused by the reassignment. */
+    /* An ISR shrink that the reassignment did not cause must stop the drain. */
+    bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_int_equal(action.result, ACTION_PARTIAL);
     assert_true(panel_contains(&action, "Stopped: 1 more partition fell under min ISR"));
 }
 
-/* Degraded health does not stop the last batch, because no request remains to be withheld. */
+/* Once the last reassignment request has been sent, the drain waits for it to finish even if
+ * cluster health degrades, since stopping would prevent nothing. */
 static void test_last_batch_is_awaited(void **state)
 {
     (void)state;
@@ -179,8 +181,8 @@ static void test_last_batch_is_awaited(void **state)
     action_on_response(&action, &success, RESPONSE_MS);
     struct bulk_partition copied = cluster.p[0];
     cluster.p[0].moving = true;
-    cluster.p[0].out_of_sync =
-        copied.replicas[1]; /* A throttle can make other followers lag too. */
+    /* An existing follower drops out of the ISR, as can happen under a replication throttle. */
+    cluster.p[0].out_of_sync = copied.replicas[1];
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_int_equal(action.state, ACTION_VERIFYING);
     cluster.p[0] = copied;
@@ -188,7 +190,8 @@ static void test_last_batch_is_awaited(void **state)
     assert_int_equal(action.result, ACTION_DONE);
 }
 
-/* A full disk would also stop writes to the broker's existing partitions. */
+/* A drain must be rejected if it would fill the destination broker's disk, which would also stop
+ * writes to its existing partitions. */
 static void test_insufficient_disk_space(void **state)
 {
     (void)state;
@@ -207,7 +210,8 @@ static void test_insufficient_disk_space(void **state)
 static void test_balance_needs_all_sizes(void **state)
 {
     (void)state;
-    cluster.size_unknown = 3; /* Broker 3 leads a third of the partitions. */
+    /* Broker 3 has not reported its replica sizes, so balancing by bytes must wait. */
+    cluster.size_unknown = 3;
     preview("balance", "bytes");
     assert_true(panel_contains(&action, "Waiting for broker 3 to report its replica sizes."));
     assert_true(action.plan.pending);
@@ -297,7 +301,8 @@ static void test_replication_factor_change(void **state)
     assert_true(panel_contains(&action, "With replication factor 1"));
 }
 
-/* Copying may outlast the batch timeout, and leaders may change in the meantime. */
+/* A drain must not time out while replicas are still being copied, and must tolerate leader changes
+ * in the meantime. */
 static void test_slow_copy_does_not_time_out(void **state)
 {
     (void)state;
@@ -316,7 +321,8 @@ static void test_slow_copy_does_not_time_out(void **state)
     assert_int_equal(action.batch.from, 10);
 }
 
-/* Revalidation keeps the previewed placement unless it can no longer be applied. */
+/* After the user confirms, the console must use exactly the assignment that it previewed. If that
+ * is no longer possible, it shows a new preview. */
 static void test_previewed_placement_is_kept(void **state)
 {
     (void)state;
@@ -339,7 +345,8 @@ static void test_previewed_placement_is_kept(void **state)
     assert_int_equal(action.state, ACTION_PREVIEW);
 }
 
-/* A replica chosen for removal may since have become the leader or the only in-sync follower. */
+/* Reducing the replication factor must not remove a replica that has become the leader or the only
+ * in-sync follower since the preview. */
 static void test_needed_replica_is_not_removed(void **state)
 {
     (void)state;
@@ -355,10 +362,12 @@ static void test_needed_replica_is_not_removed(void **state)
         bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
         assert_int_equal(action.state, i == 0 ? ACTION_READY : ACTION_PREVIEW);
     }
-    /* The same check applies before each later batch. */
+    /* The replicas to remove are also rechecked before each later batch of partitions is sent. */
     struct action_spec spec = replication_factor_spec("2");
     action_free(&action);
-    bulk_init(&cluster, 12); /* Partition 11 has replicas 3,1,2. */
+    /* Partition 11 (replicas 3,1,2) is planned to lose out-of-sync broker 2, which then becomes its
+     * only in-sync follower. */
+    bulk_init(&cluster, 12);
     cluster.p[11].out_of_sync = 2;
     bulk_confirm(&cluster, &action, &spec);
     cluster.p[11].out_of_sync = 1;
@@ -387,7 +396,8 @@ static void test_external_cancellation_times_out(void **state)
         assert_int_equal(action.state, ACTION_VERIFYING);
         cluster.p[0] = before.p[0];
         cluster.recreated = i == 0 ? cluster.recreated : 8;
-        /* Metadata may briefly lag behind the list of reassignments. */
+        /* The action must not fail immediately, because Metadata may briefly lag behind
+         * ListPartitionReassignments. */
         bulk_deliver_snapshot(&cluster, &action, ended_ms + 1000);
         assert_int_equal(action.state, ACTION_VERIFYING);
         bulk_deliver_snapshot(&cluster, &action, ended_ms + ACTION_VERIFY_TIMEOUT_MS + 1000);

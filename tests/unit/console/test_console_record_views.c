@@ -1,4 +1,5 @@
-/* Tests the message views and the contexts view. */
+/* Tests the screens that show a partition's records, and the screen that lists the configured
+ * clusters. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +11,7 @@
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
-/* Delivers three records to the view, as the record loader would. */
+/* Gives the message browser three records, as if they had been fetched from a broker. */
 static void read_messages(void)
 {
     static const uint8_t key[] = "k1";
@@ -22,7 +23,9 @@ static void read_messages(void)
     struct record_page *m = record_page_new(v->scope.topic, v->scope.partition, v->from);
     m->log_start = 0;
     m->log_end = 100;
-    m->items = calloc(3, sizeof *m->items); /* Released with mem_free, which wraps free. */
+    /* calloc() is safe here, because the page frees this array with mem_free(), which wraps
+     * free(). */
+    m->items = calloc(3, sizeof *m->items);
     m->count = 3;
     m->items[0] = (struct message){.offset = 97,
                                    .timestamp_ms = FIXTURE_NOW_MS - 2000,
@@ -49,7 +52,8 @@ static void test_messages(void **state)
     check("messages");
     keys("g\n");
     check("message");
-    keys("ff-"); /* The JSON format carries over to the list view. */
+    /* Switch to JSON format (ff) and go back (-). The list of messages must keep that format. */
+    keys("ff-");
     check("messages-json");
     keys("fj\n");
     check("message-hex");

@@ -1,4 +1,4 @@
-/* Tests snapshot serialization, recording files and redaction. */
+/* Tests cluster snapshot serialization, recording files and redaction. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <setjmp.h>
@@ -177,7 +177,7 @@ static void record(int64_t first, int64_t last)
     for (int64_t i = first; i <= last; i++) {
         const struct model *m = snapshot_at(i);
         assert_int_equal(recorder_add(r, m, &text), ERR_NONE);
-        /* A duplicate snapshot is ignored. */
+        /* A duplicate cluster snapshot is ignored. */
         assert_int_equal(recorder_add(r, m, &text), ERR_NONE);
         model_unref(m);
     }
@@ -253,7 +253,8 @@ static void test_file_permissions_and_size(void **state)
     assert_int_equal(files_in(cluster_folder(path), file, sizeof file), 1);
     assert_int_equal(stat(file, &stat_of), 0);
     assert_int_equal(stat_of.st_mode & 0777, 0600);
-    /* One uncompressed snapshot of the fixture takes about 900 bytes. */
+    /* Check that compression works: the 100 cluster snapshots, about 900 bytes each uncompressed,
+     * must average under 300 bytes on disk. */
     assert_true(stat_of.st_size < 100 * 300);
     assert_int_equal(stat(path, &stat_of), 0);
     assert_int_equal(stat_of.st_mode & 0777, 0700);
@@ -266,12 +267,13 @@ static void test_rolling_and_retention(void **state)
     char file[512];
     struct err_text text;
     struct recording *t = NULL;
-    record(0, 299); /* 300 snapshots span ten minutes. */
+    record(0, 299); /* 300 polls, 2 s apart, just fit in one ten-minute file. */
     assert_int_equal(files_in(cluster_folder(path), file, sizeof file), 1);
     record(300, 310);
     assert_int_equal(files_in(path, file, sizeof file), 2);
     for (int i = 1; i < 12; i++) {
-        record(300 + i * 300, 300 + i * 300); /* One snapshot every ten minutes, for two hours. */
+        /* One cluster snapshot every ten minutes, for two hours. */
+        record(300 + i * 300, 300 + i * 300);
     }
     int files = files_in(path, file, sizeof file);
     assert_in_range(files, 7, 8);
@@ -397,7 +399,7 @@ static void test_find_newest_recording(void **state)
     struct recording *t = NULL;
     struct err_text text;
     assert_int_equal(recording_open(newest, &t, &text), ERR_NONE);
-    assert_int_equal(recording_count(t), 6); /* The snapshots of both files are included. */
+    assert_int_equal(recording_count(t), 6); /* The cluster snapshots of both files are included. */
     expect(t, 0, 0);
     expect(t, 5, 5);
     recording_close(t);

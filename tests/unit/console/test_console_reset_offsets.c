@@ -74,8 +74,10 @@ static void test_preview_rows(void **state)
         {"70 b", "b-0  offset 50 -> 70, new lag 30", 2},
         {"+7 a:1", "a-1  offset 51 -> 58, new lag 43", 1},
         {"-7 a:1", "a-1  offset 51 -> 44, new lag 57", 1},
-        {"5 a:0", "a-0  offset 50 -> 10, new lag 90", 1},    /* Below the log start offset. */
-        {"+900 a:0", "a-0  offset 50 -> 100, new lag 0", 1}, /* Beyond the high watermark. */
+        /* Offset 5 is clamped to the log start offset, 10. */
+        {"5 a:0", "a-0  offset 50 -> 10, new lag 90", 1},
+        /* A shift of +900 is clamped to the high watermark, 100. */
+        {"+900 a:0", "a-0  offset 50 -> 100, new lag 0", 1},
         {"51 a", "a-1  offset 51 (unchanged), new lag 50", 2},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -102,7 +104,9 @@ static void test_impossible_plan_shows_reason(void **state)
         "Waiting for the log start and end", "a listed partition no longer exists",
         "all offsets are already at the target", "the group has no committed offsets"};
     cases[0].members = 3;
-    cases[0].ends_unread = true; /* An active group is rejected without waiting for offsets. */
+    /* Resetting a group with active members must be rejected at once, even before the log offsets
+     * are known. */
+    cases[0].ends_unread = true;
     cases[1].ends_unread = true;
     cases[2].topic_gone = true;
     for (int i = 0; i < 5; i++) {
@@ -139,10 +143,12 @@ static void test_confirmation_requires_last_row(void **state)
     assert_true(panel_contains(&a, "Only 2 of 4 rows were shown. Press End, then y to confirm."));
     assert_true(action_handle_key(&a, KEY_CODE_END, CONFIRMED_MS));
     assert_int_equal(a.row_top, 2);
-    assert_true(
-        action_handle_key(&a, 'y', CONFIRMED_MS)); /* The last row has not been drawn yet. */
+    /* `y` must not confirm yet, because the last partition in the list has not been
+     * displayed. */
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_PREVIEW);
-    action_mark_drawn(&a, false, 0); /* The window is now too small. */
+    /* A redraw in a window too small for the dialog must not count any more partitions as seen. */
+    action_mark_drawn(&a, false, 0);
     assert_int_equal(a.rows_seen, 2);
     action_mark_drawn(&a, true, 2);
     assert_true(panel_contains(&a, "y: reset"));
@@ -169,7 +175,8 @@ static void test_scrolling(void **state)
     }
     action_mark_drawn(&a, true, 1);
     assert_int_equal(a.rows_seen, 4);
-    action_mark_drawn(&a, true, 2); /* The window grows. */
+    /* When the window grows to fit two partitions, the list scrolls back to fill it. */
+    action_mark_drawn(&a, true, 2);
     assert_int_equal(a.row_top, 2);
     assert_int_equal(a.rows_seen, 4);
     assert_false(action_handle_key(&a, 'n', CONFIRMED_MS));
@@ -191,7 +198,8 @@ static void test_latest_keeps_previewed_offset(void **state)
     action_free(&a);
 }
 
-/* New commits by an active group do not make the rejection outdated. */
+/* While the dialog says that an active group cannot be reset, new commits by that group must not
+ * trigger the "cluster has changed" warning. */
 static void test_commits_do_not_outdate_rejection(void **state)
 {
     (void)state;
@@ -228,8 +236,8 @@ static void test_changed_plan_needs_confirmation(void **state)
         deliver_snapshot(&a, cases[i]);
         assert_int_equal(a.state, ACTION_PREVIEW);
         assert_true(panel_contains(&a, "nothing was sent. Review the updated plan."));
-        assert_false(
-            action_handle_key(&a, 'y', AFTER_MS)); /* The new preview has not been drawn. */
+        /* `y` must not confirm the updated plan before it has been displayed. */
+        assert_false(action_handle_key(&a, 'y', AFTER_MS));
         action_free(&a);
     }
 }
@@ -249,7 +257,9 @@ static void test_revalidation_needs_newer_snapshot(void **state)
     assert_int_equal(a.state, ACTION_READY);
     action_free(&a);
 
-    for (int i = 0; i < 2; i++) { /* Both members and offsets must be fresh. */
+    /* The reset is not sent until both the group's members and its offsets have been fetched again
+     * after confirmation. */
+    for (int i = 0; i < 2; i++) {
         open_with(&a, defaults, "earliest");
         confirm(&a);
         s = defaults;
@@ -329,7 +339,8 @@ static void test_result_is_verified(void **state)
     in_flight(&a, "53 a");
     assert_true(action_on_response(&a, &(struct action_response){.why = ""}, RESPONSE_MS));
     s.moved = 2;
-    s.read_ms = AFTER_MS; /* This snapshot predates the response. */
+    /* Offsets fetched before the OffsetCommit response must not count as verification. */
+    s.read_ms = AFTER_MS;
     deliver_snapshot(&a, s);
     assert_true(panel_contains(&a, "verifying..."));
     s.read_ms = LATER_MS;
@@ -345,7 +356,8 @@ static void test_result_is_verified(void **state)
     action_free(&a);
 }
 
-/* Responds for a-0, a-1 and b-0; b-0 is omitted if `missing` is 1. */
+/* Delivers an OffsetCommit response for partitions a-0 (error `first`), a-1 and b-0 (error `last`).
+ * b-0 is omitted if `missing` is 1. */
 static void respond_with(int16_t first, int16_t last, int missing)
 {
     struct offset_commit_response_partition a[2] = {{.partition_index = 0, .error_code = first},
@@ -365,10 +377,13 @@ static void send(struct admin_request *r)
 {
     struct action a = {0};
     struct cluster_state s = defaults;
-    s.moved = 10; /* Both topics have offsets 60 and 61, so b-1 does not change. */
+    /* Partitions 0 and 1 of both topics are now at offsets 60 and 61, so a reset to 61 changes only
+     * partition 0 of each. */
+    s.moved = 10;
     open_with(&a, s, "61");
     assert_int_equal(a.plan.change_count, 2);
-    a.plan.rows[1].after = 0; /* Make both partitions of topic a change. */
+    /* Also reset partition a-1, so that the request has a topic with two partitions. */
+    a.plan.rows[1].after = 0;
     a.plan.change_count++;
     admin_send_offsets(r, NULL, "readers", &a.plan, save_response, &last_response);
     action_free(&a);
@@ -410,12 +425,14 @@ static void test_request_and_responses(void **state)
     respond_with(KAFKA_NONE, KAFKA_COORDINATOR_NOT_AVAILABLE, 0);
     assert_true(action_error_is_ambiguous(last_response.code));
     send(&r);
-    respond_with(KAFKA_NONE, KAFKA_NONE, 1); /* A missing result is not a success. */
+    /* A response that omits a requested partition must be treated as an error. */
+    respond_with(KAFKA_NONE, KAFKA_NONE, 1);
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
     send(&r);
     sent.done(sent.ctx, &(struct client_result){.error = ERR_BUSY,
                                                 .kafka_error = KAFKA_COORDINATOR_NOT_AVAILABLE});
-    /* A failed coordinator lookup is a definite rejection. */
+    /* If FindCoordinator fails, the result must carry its Kafka error code rather than a network
+     * error. */
     assert_int_equal(last_response.error, ERR_NONE);
     assert_int_equal(last_response.code, KAFKA_COORDINATOR_NOT_AVAILABLE);
     send(&r);

@@ -25,7 +25,8 @@ static void test_reset_to_timestamp(void **state)
     assert_true(panel_contains(&a, "Waiting for the log start and end"));
     assert_false(a.plan.possible);
     action_mark_drawn(&a, true, a.plan.row_count);
-    s.found_for_ms = 5; /* This result is for a different timestamp. */
+    /* A ListOffsets result for a different timestamp must not be used for the reset. */
+    s.found_for_ms = 5;
     deliver_snapshot(&a, s);
     assert_false(a.plan.possible);
     s.found_for_ms = NOW_MS - TWO_HOURS_MS;
@@ -33,7 +34,7 @@ static void test_reset_to_timestamp(void **state)
     assert_true(a.plan.possible);
     assert_false(a.drawn);
     assert_true(panel_contains(&a, "a-0  offset 50 -> 60, new lag 40"));
-    /* No record is newer than the timestamp. */
+    /* Partition a-1 has no record after the timestamp, so it is reset to its high watermark. */
     assert_true(panel_contains(&a, "a-1  offset 51 -> 101, new lag 0"));
     confirm(&a);
     s.read_ms = AFTER_MS;
@@ -59,8 +60,9 @@ static void test_reset_from_file(void **state)
     assert_int_equal(a.plan.row_count, 2);
     assert_false(panel_contains(&a, "all committed offsets"));
     assert_true(panel_contains(&a, "a-1  offset 51 -> 20, new lag 81"));
-    assert_true(panel_contains(
-        &a, "b-0  offset 50 -> 100, new lag 0")); /* Clamped to the high watermark. */
+    /* The file's offset for b-0 is past the end of the log, so it is clamped to the high
+     * watermark. */
+    assert_true(panel_contains(&a, "b-0  offset 50 -> 100, new lag 0"));
     char *text = NULL;
     size_t size = 0;
     to = open_memstream(&text, &size);
@@ -122,7 +124,8 @@ static void test_reset_cannot_be_resumed(void **state)
     journal_entry_free(r);
 }
 
-/* An undo keeps offsets that the reset created, and warns about them. */
+/* If a partition had no committed offset before a reset, undoing the reset leaves its new offset in
+ * place and warns the user. */
 static void test_undo_keeps_created_offsets(void **state)
 {
     (void)state;
@@ -143,7 +146,7 @@ static void test_undo_keeps_created_offsets(void **state)
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
     assert_non_null(strstr(why.text, "another cluster"));
     r->cluster_id = m->cluster_id;
-    /* The entry refers to a deleted topic of the same name. */
+    /* Undo must fail if the saved topic id differs, which means that the topic was recreated. */
     r->rows[0].topic_id = uuid_from_number(9);
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
     assert_non_null(strstr(why.text, "deleted and recreated"));

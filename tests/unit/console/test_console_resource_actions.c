@@ -169,7 +169,9 @@ static void test_previews(void **state)
     static const struct {
         const char *typed;
         const char *words[2];
-        const char *name; /* The confirmation name; NULL if the plan is impossible. */
+        /* The name that the user must type to confirm: "" if none is needed, or NULL if the command
+         * must be rejected. */
+        const char *name;
     } cases[] = {
         {"topic create shop 3 2", {"Create topic shop", "2 per partition"}, ""},
         {"topic create shop 3", {"the cluster's default.replication.factor", "y: create"}, ""},
@@ -241,8 +243,9 @@ static void test_missing_or_unread_resources(void **state)
     s.settings_unread = true;
     assert_int_equal(open_command(s, "config topic orders retention.ms=5"), ERR_NONE);
     assert_true(panel_contains(&action, "Waiting for the configs of the topic."));
-    deliver_snapshot(
-        defaults); /* The configs arrive, and the rebuilt preview must be drawn again. */
+    /* Once the topic's configs arrive, the preview is rebuilt and must be displayed again
+     * before it can be confirmed. */
+    deliver_snapshot(defaults);
     assert_true(panel_contains(&action, "retention.ms"));
     assert_true(action.plan.possible);
     assert_false(action.drawn);
@@ -274,7 +277,8 @@ static void test_changed_plan_needs_confirmation(void **state)
     assert_true(panel_contains(&action, "y: apply   Any"));
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     struct cluster_state s = defaults;
-    s.read_ms = AFTER_MS; /* The configs are still stale. */
+    /* Only the metadata is refreshed, so the action must keep waiting for fresh configs. */
+    s.read_ms = AFTER_MS;
     const struct model *m = model_of(s);
     action_on_snapshot(&action, m);
     assert_int_equal(action.state, ACTION_CHECKING);
@@ -316,8 +320,8 @@ static void test_kafka_cli_equivalents(void **state)
     assert_true(panel_contains(&action, "--bootstrap-server 127.0.0.1:9092 --command-config "
                                         "/etc/kafka/client.properties --id 4"));
     assert_int_equal(open_command(defaults, "topic grow orders 2"), ERR_NONE);
-    assert_false(
-        panel_contains(&action, "kafka-topics.sh")); /* An impossible plan shows no command. */
+    /* The dialog shows no equivalent Kafka CLI command for a change that it rejects. */
+    assert_false(panel_contains(&action, "kafka-topics.sh"));
 }
 
 static struct admin_request request;
@@ -360,7 +364,8 @@ static void test_topic_requests(void **state)
     assert_int_equal(sent.api_key, WIRE_CREATE_PARTITIONS);
     assert_int_equal(g->topics.items[0].count, 5);
     assert_int_equal(g->topics.items[0].assignments.count, -1);
-    reply(&(struct create_partitions_response){0}); /* A missing result is not a success. */
+    /* A response that omits the requested topic must be treated as an error. */
+    reply(&(struct create_partitions_response){0});
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
 
     send_command("topic delete orders", "orders");
@@ -434,10 +439,12 @@ static void test_throttle_previews(void **state)
     assert_true(panel_contains(&action, "Nothing to do: the throttles already match."));
     struct cluster_state s = defaults;
     s.settings_unread = true;
-    open_throttle(s, "off"); /* The current throttles are unknown. */
+    /* Until the broker configs are fetched, the console cannot know which throttles to remove. */
+    open_throttle(s, "off");
     assert_true(panel_contains(&action, "Waiting for the configs of broker 1."));
     assert_false(action.plan.possible);
-    deliver_snapshot(s); /* This snapshot still lacks the configs. */
+    /* Another poll without the configs must not be reported as a cluster change. */
+    deliver_snapshot(s);
     assert_false(panel_contains(&action, "The cluster has changed"));
     deliver_snapshot(defaults);
     assert_true(panel_contains(&action, "Nothing to do: the throttles already match."));
@@ -447,10 +454,12 @@ static void test_throttle_previews(void **state)
     s = defaults;
     s.rate = "2048";
     s.throttled = true;
-    open_throttle(s, "off"); /* Remove a leftover throttle. */
+    /* With throttles set, `throttle off` must remove them from both brokers and topics. */
+    open_throttle(s, "off");
     assert_true(panel_contains(&action, "2  broker: 2048 -> not throttled"));
     assert_true(panel_contains(&action, "orders  topic: * -> not throttled"));
-    assert_int_equal(action.plan.row_count, 3); /* __consumer_offsets is not throttled. */
+    /* Two brokers and topic orders change; __consumer_offsets has no throttle to remove. */
+    assert_int_equal(action.plan.row_count, 3);
 }
 
 /* A broker that is down will still have its throttle when it restarts. */
@@ -465,7 +474,8 @@ static void test_down_broker_keeps_throttle(void **state)
     assert_true(panel_contains(&action, "Brokers that are down keep their current throttle: 3,4."));
 }
 
-/* One of three requests is not sent and the others fail with `code`: something was sent. */
+/* Fails the first of three config requests before it is sent, and the other two with error `code`.
+ * Checks that the combined result is the error `expected`. */
 static void check_unsent_part(int16_t code, int16_t expected)
 {
     struct incremental_alter_configs_response_response failed = {.error_code = code};
@@ -487,7 +497,8 @@ static void reply_success(int count)
     }
 }
 
-/* The batch completes when all parallel requests have, and reports the first error. */
+/* A throttle change sends several IncrementalAlterConfigs requests in parallel. It completes when
+ * all have finished, and reports the first error. */
 static void test_throttle_requests(void **state)
 {
     (void)state;
@@ -510,7 +521,8 @@ static void test_throttle_requests(void **state)
                                                                 .error_message = wire_str("no")};
     last_response.code = -2;
     reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
-    assert_int_equal(last_response.code, -2); /* The callback waits for all responses. */
+    /* The placeholder -2 is unchanged, because the callback runs only after all three responses. */
+    assert_int_equal(last_response.code, -2);
     reply(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
     sent = last;
     reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
@@ -521,21 +533,22 @@ static void test_throttle_requests(void **state)
     reply_success(2);
     sent.done(sent.ctx, &(struct client_result){
                             .error = ERR_UNREACHABLE, .error_message = "far", .not_sent = true});
-    assert_int_equal(last_response.error, ERR_NONE); /* The change was partly applied. */
+    /* Two requests succeeded, so this is a partial failure rather than a connection error. */
+    assert_int_equal(last_response.error, ERR_NONE);
     assert_int_equal(last_response.code, KAFKA_BROKER_NOT_AVAILABLE);
     assert_int_equal(last_response.done, 2);
     send_plan();
     reply_success(2);
     sent.done(sent.ctx, &(struct client_result){.error = ERR_TIMEOUT, .error_message = "late"});
-    /* The broker may have applied the change. */
+    /* A timeout must be reported as such, because the broker may still have applied the change. */
     assert_int_equal(last_response.code, KAFKA_REQUEST_TIMED_OUT);
     send_plan();
     sent.done(sent.ctx, &(struct client_result){
                             .error = ERR_REFUSED, .error_message = "down", .not_sent = true});
     reply(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
     sent.done(sent.ctx, &(struct client_result){.error = ERR_TIMEOUT, .error_message = "late"});
-    assert_int_equal(last_response.error,
-                     ERR_TIMEOUT); /* An unknown outcome overrides definite errors. */
+    /* The timeout outranks the other two errors, because it leaves the outcome unknown. */
+    assert_int_equal(last_response.error, ERR_TIMEOUT);
     check_unsent_part(KAFKA_INVALID_CONFIG, KAFKA_BROKER_NOT_AVAILABLE);
     check_unsent_part(KAFKA_REQUEST_TIMED_OUT, KAFKA_REQUEST_TIMED_OUT);
     send_plan();
@@ -547,7 +560,8 @@ static void test_throttle_requests(void **state)
     reply_success(3);
     assert_int_equal(last_response.code, KAFKA_NONE);
     assert_int_equal(last_response.error, ERR_NONE);
-    s.throttled = false; /* Only the per-broker requests remain. */
+    /* With no throttled topic, only the requests for broker configs are sent. */
+    s.throttled = false;
     open_throttle(s, "off");
     send_plan();
     assert_int_equal(sent_to.kind, CLUSTER_BROKER);

@@ -185,7 +185,9 @@ static void test_isr_membership_bounds_lag(void **state)
     const struct model_partition *p = model_find_partition(m, "orders", 0);
     struct model_lag lag = model_lag_of(p, model_find_replica(p, 2));
     assert_int_equal(lag.records, 510);
-    assert_int_equal(lag.noise, 510); /* The lag is only an upper bound. */
+    /* Broker 2's offset was inferred rather than read, so the margin of error equals the whole
+     * lag. */
+    assert_int_equal(lag.noise, 510);
     apply_offsets(m, OFFSET_REPLICA_END, 2, KAFKA_NONE, 995);
     lag = model_lag_of(p, model_find_replica(p, 2));
     assert_int_equal(lag.records, 505);
@@ -271,7 +273,8 @@ static void describe(struct model *m, const char *group, const void *assignment,
     apply_classic_groups(m, &r, 7);
 }
 
-/* Describes a member that owns `owned` of the two partitions in its target assignment. */
+/* Applies a ConsumerGroupDescribe response whose member owns `owned` of the two partitions in its
+ * target assignment. */
 static void describe_consumers(struct model *m, const char *group, int32_t epoch, int32_t owned)
 {
     int32_t numbers[] = {0, 1};
@@ -330,7 +333,7 @@ static void test_groups(void **state)
     describe(m, "a", assignment, sizeof assignment);
     commit(m, "a", KAFKA_NONE, 30);
     apply_offsets(m, OFFSET_HIGH_WATERMARK, 1, KAFKA_NONE, 45);
-    /* Only broker 1 responds in the next round, so broker 2's groups are kept. */
+    /* Only broker 1 responds in the next poll, so broker 2's groups are kept. */
     list(&l, 1, "a");
     apply_group_listing(m, &l, only_broker_1_responded, NULL, 2000);
     assert_int_equal(m->group_count, 2);
@@ -381,7 +384,9 @@ static void test_unknown_lag_is_not_zero(void **state)
     offsets[1].lag = MODEL_NONE; /* Partition 1 has no committed offset. */
     assert_int_equal(model_group_lag(&g), 0);
     offsets[1].lag = MODEL_UNKNOWN;
-    offsets[0].lag = 5; /* A positive partial sum is reported as a lower bound. */
+    /* If one partition's lag is unknown but another's is positive, the group's lag is the sum of
+     * the known values. */
+    offsets[0].lag = 5;
     assert_int_equal(model_group_lag(&g), 5);
 }
 
@@ -408,7 +413,8 @@ static void list_reassignments(struct model *m, int32_t adding)
     apply_reassignments(m, &r, 9);
 }
 
-/* A reassignment can complete between the Metadata and ListPartitionReassignments responses. */
+/* A reassignment can complete between the Metadata and ListPartitionReassignments responses. Its
+ * new replica, still missing from the fetched ISR, must not count as out of sync. */
 static void test_completed_reassignment_is_not_under_replicated(void **state)
 {
     (void)state;
@@ -423,7 +429,9 @@ static void test_completed_reassignment_is_not_under_replicated(void **state)
     assert_false(model_under_replicated(p));
     list_reassignments(m, -1);
     assert_false(model_under_replicated(p));
-    list_reassignments(m, -1); /* One poll later, the replica does count as out of sync. */
+    /* If the new replica is still outside the ISR one poll later, the partition is
+     * under-replicated. */
+    list_reassignments(m, -1);
     assert_true(model_under_replicated(p));
     model_unref(m);
 }
@@ -436,7 +444,8 @@ static void test_consumer_protocol_groups(void **state)
     list(&l, 1, "a");
     apply_group_listing(m, &l, all_responded, NULL, 1000);
     commit(m, "a", KAFKA_NONE, 30);
-    describe_consumers(m, "a", 5, 1); /* Another member still owns partition 1. */
+    /* The member owns only one of its two target partitions, so it is still reconciling. */
+    describe_consumers(m, "a", 5, 1);
     const struct model_group *g = model_find_group(m, "a");
     assert_int_equal(g->members_behind, 1);
     describe_consumers(m, "a", 4, 2); /* The member is still on the previous epoch. */
@@ -554,7 +563,8 @@ static void test_record_at_committed_offset(void **state)
     struct fetch_response r = {0};
     r.responses.items = &fetched_topic;
     r.responses.count = 1;
-    apply_committed_records(m, &q, &r); /* The response contains no records. */
+    /* An empty Fetch response leaves the record at the committed offset unknown. */
+    apply_committed_records(m, &q, &r);
     const struct model_offset *o = &model_find_group(m, "a")->offsets[0];
     assert_int_equal(o->record_offset, MODEL_UNKNOWN);
     put_batch(&data, 30, 555, BATCH_CONTROL | BATCH_TRANSACTIONAL);
@@ -563,7 +573,8 @@ static void test_record_at_committed_offset(void **state)
     assert_int_equal(o->record_offset, 30);
     assert_int_equal(o->record_ms, 555);
     assert_true(o->record_marker);
-    commit(m, "a", KAFKA_NONE, 31); /* The record at the new offset is not fetched yet. */
+    /* After a new commit, the record fetched for offset 30 must not be attributed to offset 31. */
+    commit(m, "a", KAFKA_NONE, 31);
     assert_int_not_equal(model_find_group(m, "a")->offsets[0].record_offset, 31);
     model_unref(m);
     bytes_free(&data);

@@ -12,7 +12,8 @@
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 
-static const char fake_cluster_id[] = "5L6g3nShT-eMCtK--X86sw"; /* The fake cluster's id. */
+/* The cluster id that bulk_snapshot() reports. */
+static const char fake_cluster_id[] = "5L6g3nShT-eMCtK--X86sw";
 static const struct action_response success = {.why = ""};
 static struct cluster_state cluster;
 static struct action action;
@@ -110,7 +111,7 @@ static void test_failed_resume_stays_resumable(void **state)
     journal_entry_free(r);
 }
 
-/* Evacuates, undoes, resumes the original entry, and undoes again. */
+/* An evacuation that was undone and then run again can be undone a second time. */
 static void test_undo_after_redo(void **state)
 {
     char id[ACTION_ENTRY_ID_BYTES];
@@ -131,7 +132,8 @@ static void test_undo_after_redo(void **state)
     assert_int_equal(cluster.p[0].leader, 1);
 }
 
-/* The action and its undo would otherwise run concurrently. */
+/* A second console must not undo an action that the first is still running, or their requests would
+ * conflict. */
 static void test_running_action_cannot_be_undone(void **state)
 {
     char id[ACTION_ENTRY_ID_BYTES];
@@ -164,7 +166,8 @@ static void press_evacuate(struct ui *ui)
     journal_lookup_run(ui, journal);
 }
 
-/* The evacuate key undoes an earlier evacuation, or starts a new one if that undo is obsolete. */
+/* Pressing E on a broker whose leaders were moved away offers to move them back. If the topic has
+ * been recreated since, E starts a new evacuation instead. */
 static void test_obsolete_evacuation_is_ignored(void **state)
 {
     struct ui ui;
@@ -185,7 +188,8 @@ static void test_obsolete_evacuation_is_ignored(void **state)
     ui_free(&ui);
 }
 
-/* Undoing a completed reassignment copies data, unlike the cancellation that was previewed. */
+/* The user confirms an undo that would only cancel a reassignment, but the reassignment completes
+ * first. Undoing it now copies data, so the user must confirm again. */
 static void test_completed_reassignment_changes_undo_plan(void **state)
 {
     struct journal_entry *entry = NULL;
@@ -234,7 +238,8 @@ static void test_each_action_gets_own_entry(void **state)
     journal_entry_free(r);
 }
 
-/* Another client may since have changed a config that the action skipped. */
+/* Undo must not touch a config that the original action left unchanged, because another client may
+ * have set it since. */
 static void test_undo_skips_unchanged_configs(void **state)
 {
     struct journal_entry *entry = journal_entry_new();
@@ -253,7 +258,8 @@ static void test_undo_skips_unchanged_configs(void **state)
     journal_entry_free(entry);
 }
 
-/* A static or cluster-wide value must not be journaled as the broker's own override. */
+/* A broker config inherited from the properties file must be saved as "not set". Otherwise undo
+ * would create a dynamic override with that value. */
 static void test_inherited_config_is_not_an_override(void **state)
 {
     struct model *m = model_new();
@@ -274,7 +280,7 @@ static void test_inherited_config_is_not_an_override(void **state)
     model_unref(m);
 }
 
-/* A resumed drain uses the same small batches as the original. */
+/* A resumed drain must reassign as few partitions at a time as the original drain did. */
 static void test_resume_keeps_batch_size(void **state)
 {
     struct action_spec spec;
@@ -292,7 +298,8 @@ static void test_resume_keeps_batch_size(void **state)
     assert_int_equal(action.batch.to, batch_size);
 }
 
-/* Repeating a failed `undo last` must target the same action. */
+/* If `undo last` fails before sending anything, "last" must still mean the original action rather
+ * than the failed undo. */
 static void test_last_skips_unsent_actions(void **state)
 {
     static const struct action_response refused = {
@@ -313,7 +320,8 @@ static void test_last_skips_unsent_actions(void **state)
     journal_entry_free(r);
 }
 
-/* The group may have progressed since, so undoing a rejected reset would rewind it. */
+/* An offset reset that the broker rejected cannot be undone: restoring the saved offsets would
+ * rewind a group that has consumed more since. */
 static void test_rejected_reset_cannot_be_undone(void **state)
 {
     struct journal_entry *entry = journal_entry_new();

@@ -13,7 +13,8 @@
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
-/* Completes the journal lookup as the application would if the broker has not been evacuated. */
+/* The evacuate key first checks the journal for a previous evacuation to undo. This simulates
+ * finding none, which opens the dialog for a new evacuation. */
 static void complete_journal_lookup(void)
 {
     assert_int_equal(ui.lookup, UI_LOOKUP_EVACUATE);
@@ -50,7 +51,7 @@ static void test_golden(void **state)
     check("brokers");
     keys("3");
     check("topics");
-    keys("2gje"); /* Elect on all partitions whose preferred leader is broker 2. */
+    keys("2gje"); /* Preview an election for all partitions that prefer broker 2 as leader. */
     check("elect-many");
     keys("n");
     keys("2gE");
@@ -62,11 +63,12 @@ static void test_golden(void **state)
     keys("n3");
     keys("4");
     check("partitions");
-    keys("je"); /* orders-1: its preferred leader is alive and in the ISR */
+    /* Preview an election for orders-1, whose preferred leader is alive and in the ISR. */
+    keys("je");
     check("elect");
     keys("n");
     check("elect-declined");
-    keys("je"); /* orders-2 is offline, and its preferred leader is down */
+    keys("je"); /* Try an election for orders-2, whose preferred leader is down. */
     check("elect-impossible");
     keys("n");
     keys("gjm"); /* The prompt is prefilled with the current replicas. */
@@ -135,7 +137,8 @@ static void test_a_sort_mark_leaves_the_title_whole(void **state)
     ui_show(&ui, model);
     keys("4");
     const struct table *t = &ui_view(&ui)->table;
-    assert_true(shows("follower lag")); /* Drawing also computes the column widths. */
+    /* shows() draws the screen, which computes the column widths that the loop below reads. */
+    assert_true(shows("follower lag"));
     for (int c = 0; c < t->column_count; c++) {
         if (t->widths[c] > 0) { /* Sorting skips hidden columns. */
             char title[TEXT_MAX];
@@ -164,12 +167,14 @@ static void test_amounts_are_sorted_from_the_largest(void **state)
         keys("s");
     }
     assert_true(t->sort_descending);
-    assert_int_equal(t->rows[t->shown[0]].id.number, 1); /* Its lag is 60. */
-    assert_int_equal(t->rows[t->shown[3]].id.number, 2); /* Its lag is unknown. */
+    /* Partition 1 has the largest lag (60), so it comes first. */
+    assert_int_equal(t->rows[t->shown[0]].id.number, 1);
+    /* Partition 2 has an unknown lag, so it comes last. */
+    assert_int_equal(t->rows[t->shown[3]].id.number, 2);
 }
 
-/* Columns never shrink, so the advice must fit in 80 columns even beside the longest problem
- * names. */
+/* On an 80-column overview screen, the suggested remedy for each health problem must be shown in
+ * full, even beside the longest problem name. */
 static void test_advice_is_not_truncated(void **state)
 {
     (void)state;
@@ -196,7 +201,8 @@ static void test_advice_is_not_truncated(void **state)
     assert_true(shows("unknown  settings not read yet"));
 }
 
-/* With a single snapshot, as under --once, "nothing has changed" would be misleading. */
+/* After only one poll, as with --once, the events screen has nothing to compare, so it must not
+ * claim that nothing has changed. */
 static void test_events_need_two_snapshots(void **state)
 {
     (void)state;
@@ -229,7 +235,8 @@ static void test_too_small(void **state)
     check("small");
     assert_int_equal(mismatches, 0);
     assert_true(shows("barnabas needs 60x15"));
-    keys("4je"); /* Simulate a preview that was drawn before the window shrank. */
+    /* Pretend that the confirmation dialog was displayed before the window became too small. */
+    keys("4je");
     ui.action.drawn = true;
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     assert_true(shows("barnabas needs 60x15"));
@@ -237,7 +244,7 @@ static void test_too_small(void **state)
     assert_int_equal(ui.action.state, ACTION_CLOSED);
 }
 
-/* During playback, every view shows the recorded snapshot and actions are rejected. */
+/* During playback, every view shows the recorded cluster snapshot and actions are rejected. */
 static void test_playback(void **state)
 {
     (void)state;
@@ -255,7 +262,7 @@ static void test_playback(void **state)
     ui_show_recorded(&ui, old, 12, 1800);
     check("playback");
     assert_true(shows("Esc go live"));
-    ui_show(&ui, model); /* A new live snapshot does not end playback. */
+    ui_show(&ui, model); /* A new live cluster snapshot does not end playback. */
     assert_ptr_equal(ui_view(&ui)->model, old);
     keys("5G\n");
     assert_ptr_equal(ui_view(&ui)->model, old);
@@ -290,14 +297,15 @@ static void test_bell_rings_when_health_degrades(void **state)
     }
     model_freeze(healthy);
     assert_int_equal(model_evaluate_health(healthy), MODEL_HEALTH_OK);
-    ui_show(&ui, model); /* The first snapshot never rings the bell. */
+    /* The first poll must not ring the terminal bell, even if the cluster is unhealthy. */
+    ui_show(&ui, model);
     assert_false(ui.bell);
     ui_show(&ui, healthy);
     assert_false(ui.bell);
     ui_show(&ui, model);
     assert_true(ui.bell);
     ui.bell = false;
-    ui_show(&ui, model); /* Health is unchanged. */
+    ui_show(&ui, model); /* The bell must not ring again while the health stays the same. */
     assert_false(ui.bell);
     model_unref(healthy);
 }
@@ -318,7 +326,9 @@ static void test_unreachable_cluster_is_not_shown_healthy(void **state)
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     free(dump());
     keys("y");
-    ui_show(&ui, unreachable); /* A stale snapshot cannot validate the plan. */
+    /* While the cluster is unreachable, the confirmed election must keep waiting for fresh
+     * metadata. */
+    ui_show(&ui, unreachable);
     assert_int_equal(ui.action.state, ACTION_CHECKING);
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
     keys("2");
@@ -341,7 +351,7 @@ static void test_cursor_stays_on_its_object(void **state)
     row = table_selected(&ui_view(&ui)->table);
     assert_int_equal(row->id.number, 2);
     assert_int_equal(ui_view(&ui)->table.selected, 0);
-    /* Show a new snapshot with an extra topic that sorts before the selected one. */
+    /* Show a new cluster snapshot with an extra topic that sorts before the selected one. */
     struct model *more = model_copy(model);
     struct model_topic *t = model_set_topics(more, 2);
     t[0].name = "aaa";
@@ -402,7 +412,8 @@ static void test_overview_opens_affected_objects(void **state)
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
     assert_true(shows("offline partitions"));
     keys("-");
-    for (int i = 0; i < count; i++) { /* Each problem opens exactly the rows that it counts. */
+    /* Pressing Enter on a health problem must list as many items as the overview counted for it. */
+    for (int i = 0; i < count; i++) {
         keys("\n");
         assert_int_equal(ui_view(&ui)->scope.reason, reasons[i].id);
         assert_int_equal(ui_view(&ui)->table.row_count, reasons[i].count);
@@ -420,7 +431,8 @@ static void test_overview_opens_affected_objects(void **state)
     assert_true(ui.quit);
 }
 
-/* The resume dialog accepts a choice only after it has been drawn; an earlier key postpones it. */
+/* The dialog that offers to resume an interrupted change accepts a choice only once it is on
+ * screen. A key typed before that dismisses it. */
 static void test_interrupted_change_is_offered(void **state)
 {
     (void)state;
@@ -437,7 +449,8 @@ static void test_interrupted_change_is_offered(void **state)
     ui.lookup = UI_LOOKUP_NOTHING;
     offer_resume();
     free(dump());
-    keys("r"); /* The entry belongs to a different cluster. */
+    /* Resuming (r) must fail, because the interrupted change was made on a different cluster. */
+    keys("r");
     assert_true(shows("20261123-065131-00 was run on another cluster"));
     keys(":undo 20261123-065131-00\n");
     assert_int_equal(ui.lookup, UI_LOOKUP_UNDO);
@@ -468,7 +481,8 @@ static void test_a_read_only_console_changes_nothing(void **state)
     }
 }
 
-/* Typing ahead `e` and `y` changes nothing, because the preview has not been drawn. */
+/* Typing `e` (elect) and `y` (confirm) at once must not start an election, because the user has not
+ * seen the preview. */
 static void test_undrawn_preview_cannot_be_confirmed(void **state)
 {
     (void)state;
@@ -490,7 +504,8 @@ static void test_undrawn_preview_cannot_be_confirmed(void **state)
     assert_true(shows("to elect leaders, select a row in the overview"));
 }
 
-/* A scroll position left over from a smaller window must not hide any change. */
+/* If all planned partition changes fit in the dialog, all must be shown, even if the list was
+ * scrolled while the window was smaller. */
 static void test_all_changes_are_shown_if_they_fit(void **state)
 {
     (void)state;
@@ -505,7 +520,7 @@ static void test_all_changes_are_shown_if_they_fit(void **state)
 static void test_oversized_preview_cannot_be_confirmed(void **state)
 {
     (void)state;
-    /* Static, because the UI holds the snapshot until teardown. */
+    /* The name is static because the UI keeps a pointer to it until teardown. */
     static char name[ACTION_TOPIC_BYTES];
     memset(name, 'x', sizeof name - 1);
     name[sizeof name - 1] = '\0';
@@ -518,7 +533,8 @@ static void test_oversized_preview_cannot_be_confirmed(void **state)
     keys("4gje");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     bool fits = screen_rows(screen) >= 24;
-    ui.action.drawn = true; /* Simulate a preview that was drawn before the window shrank. */
+    /* Pretend that the confirmation dialog was displayed before the window became too small. */
+    ui.action.drawn = true;
     assert_true(shows("y: elect") == fits);
     assert_true(shows("Enlarge the window, or press Esc.") == !fits);
     assert_true(ui.action.drawn == fits);
@@ -534,7 +550,8 @@ static void test_background_result_appears_in_message_line(void **state)
     keys("4je");
     assert_true(shows("y: elect"));
     keys("y");
-    /* ui.now_ms is 0, so the snapshot counts as newer than the confirmation. */
+    /* Deliver the fresh metadata that the election waits for. It counts as fresh because the user
+     * confirmed at time 0. */
     ui_show(&ui, model);
     assert_int_equal(ui.action.state, ACTION_READY);
     action_sent(&ui.action);
@@ -543,7 +560,8 @@ static void test_background_result_appears_in_message_line(void **state)
     keys("e");
     assert_true(shows("still running: Elect the preferred leader of orders-1"));
     ui_deliver_response(&ui, &(struct action_response){.why = ""});
-    keys("j"); /* An immediate key press must not clear the result. */
+    /* A key pressed right after the election completes must not clear its result message. */
+    keys("j");
     assert_true(shows("Elected: broker 2 leads orders-1."));
     assert_true(ui.refresh);
     ui.now_ms += 10000;

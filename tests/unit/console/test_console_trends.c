@@ -1,4 +1,5 @@
-/* Tests time series, rates, time lag, group status and change events over simulated snapshots. */
+/* Tests time series, rates, time lag, group status and change events over simulated cluster
+ * snapshots. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -45,13 +46,15 @@ static void test_series_rate(void **state)
                     TIME_SERIES_MAX_POINTS); /* 400 ms is too short to compute a rate. */
     assert_int_equal(time_series_rate_milli(&t, 10000), MODEL_UNKNOWN);
     time_series_add(&t, 3000, 300, TIME_SERIES_MAX_POINTS);
-    assert_int_equal(time_series_rate_milli(&t, 10000), 100000); /* 200 records in 2 s. */
+    /* 200 records in 2 s is 100 per second, or 100000 in thousandths. */
+    assert_int_equal(time_series_rate_milli(&t, 10000), 100000);
     for (int i = 1; i <= 10; i++) {
-        time_series_add(&t, 3000 + i * 2000, 300,
-                        TIME_SERIES_MAX_POINTS); /* The offset stops advancing. */
+        /* While the offset stays constant, the rate must fall to 0. */
+        time_series_add(&t, 3000 + i * 2000, 300, TIME_SERIES_MAX_POINTS);
     }
     assert_int_equal(time_series_rate_milli(&t, 10000), 0);
-    time_series_add(&t, 30000, 5, TIME_SERIES_MAX_POINTS); /* The offset moves backwards. */
+    /* An offset that moves backwards makes the rate unknown. */
+    time_series_add(&t, 30000, 5, TIME_SERIES_MAX_POINTS);
     assert_int_equal(time_series_rate_milli(&t, 10000), MODEL_UNKNOWN);
     time_series_free(&t);
 }
@@ -64,11 +67,14 @@ static void test_series_interpolation(void **state)
     time_series_add(&t, 1000, 100, TIME_SERIES_MAX_POINTS);
     time_series_add(&t, 2000, 100, TIME_SERIES_MAX_POINTS);
     time_series_add(&t, 4000, 300, TIME_SERIES_MAX_POINTS);
-    assert_int_equal(time_series_time_of(&t, 99), MODEL_UNKNOWN); /* Below the first sample. */
-    assert_int_equal(time_series_time_of(&t, 100), 2000); /* The latest time with this value. */
+    /* A value below the first sample cannot be interpolated. */
+    assert_int_equal(time_series_time_of(&t, 99), MODEL_UNKNOWN);
+    /* If several samples have the value, the time of the latest is returned. */
+    assert_int_equal(time_series_time_of(&t, 100), 2000);
     assert_int_equal(time_series_time_of(&t, 200), 3000);
     assert_int_equal(time_series_time_of(&t, 300), 4000);
-    assert_int_equal(time_series_time_of(&t, 301), MODEL_UNKNOWN); /* Above the last sample. */
+    /* A value above the last sample cannot be interpolated. */
+    assert_int_equal(time_series_time_of(&t, 301), MODEL_UNKNOWN);
     time_series_free(&t);
 }
 
@@ -79,7 +85,7 @@ struct fixture {
     int64_t now_ms;
     int64_t end;
     int64_t follower;       /* The follower's log end offset. */
-    int64_t follower_early; /* How many ms before the leader the follower is sampled. */
+    int64_t follower_early; /* The follower's offset is read this many ms before the leader's. */
     int64_t committed;
     int32_t leader;
     int members;
@@ -90,7 +96,7 @@ struct fixture {
     int64_t arrived;   /* If nonzero, the follower is being added and has this many bytes. */
     int64_t stable;    /* The last stable offset, or 0 if unknown. */
     int64_t record_ms; /* Timestamp of the record at the committed offset, or 0. */
-    bool marker;       /* That record is a transaction marker. */
+    bool marker;       /* True if the record at the committed offset is a transaction marker. */
 };
 
 static void add_group(struct model *m, const struct fixture *s)
@@ -281,7 +287,9 @@ static void test_lag_error_margin(void **state)
     struct fixture s = begin();
     s.follower_early = 500;
     for (int i = 0; i < 5; i++) {
-        step(&s, 100, 100, 100); /* 50 records per second. */
+        /* At 50 records/s, reading the follower's offset 500 ms early gives a margin of error of 25
+         * records. */
+        step(&s, 100, 100, 100);
     }
     assert_int_equal(lag(&s).records, 0);
     assert_int_equal(lag(&s).noise, 25);
@@ -295,7 +303,9 @@ static void test_unresponsive_follower_has_no_margin(void **state)
     struct fixture s = begin();
     s.follower_early = MODEL_UNRESPONSIVE_MS + 1000;
     for (int i = 0; i < 5; i++) {
-        step(&s, 100, i == 0 ? 100 : 0, 100); /* 250 records are written between the two samples. */
+        /* The follower stops fetching after the first step. Since it is unresponsive, none of its
+         * lag may be excused as measurement error. */
+        step(&s, 100, i == 0 ? 100 : 0, 100);
     }
     assert_int_equal(lag(&s).records, 400);
     assert_int_equal(lag(&s).noise, 0);
@@ -401,7 +411,7 @@ static void test_group_time_lag_and_eta(void **state)
 {
     (void)state;
     struct fixture s = begin();
-    steps(&s, 10, 100, 0); /* The lag grows to 1000 records, or 20 s. */
+    steps(&s, 10, 100, 0); /* Produce 1000 records over 20 s while the group consumes nothing. */
     assert_int_equal(group(&s)->lag_ms, 10 * TICK_MS);
     assert_int_equal(group(&s)->lag_trend, MODEL_GROWING);
     assert_int_equal(group(&s)->eta_ms, MODEL_UNKNOWN);
@@ -426,7 +436,9 @@ static void test_time_lag_from_record_timestamp(void **state)
     step(&s, 10, 10, 0);
     assert_int_equal(offset(&s)->lag_ms, 60000 + TICK_MS);
     assert_true(offset(&s)->lag_read);
-    step(&s, 10, 10, 505); /* The committed offset enters the sampled range. */
+    /* Once the committed offset is within the history of high watermarks, the time lag is
+     * interpolated instead. */
+    step(&s, 10, 10, 505);
     assert_false(offset(&s)->lag_read);
     assert_true(offset(&s)->lag_ms < 10000);
     end(&s);
@@ -507,7 +519,7 @@ static void test_one_event_per_change(void **state)
     assert_true(has_event(&s, "broker 2", "up -> missing"));
     assert_true(has_event(&s, "orders/0", "ISR 1,2 -> 1"));
     assert_int_equal(s.last->event_count, 2);
-    /* The cause is listed before its effect. */
+    /* The broker failure must be listed before the ISR shrink that it caused. */
     assert_string_equal(last_event(&s)->object, "broker 2");
     step(&s, 1, 0, 1);
     assert_int_equal(s.last->event_count, 2); /* An unchanged state adds no events. */
@@ -557,7 +569,7 @@ static void test_mass_changes_are_summarized(void **state)
     assert_string_equal(after->events[0].object, "orders/0");
     assert_string_equal(after->events[0].what, "leader 1 -> none");
     assert_int_equal(after->events[0].severity, MODEL_HEALTH_CRITICAL);
-    assert_string_equal(after->events[8].what, "992 more changed leader at the same time");
+    assert_string_equal(after->events[8].what, "992 more partitions changed their leader");
     assert_int_equal(after->events[8].severity, MODEL_HEALTH_CRITICAL);
     model_unref(after);
     model_unref(before);
