@@ -41,7 +41,7 @@ static const struct {
                               "replicas are assigned to a broker that is not in the cluster",
                               "start the missing brokers"},
     [MODEL_REASON_FENCED] = {"fenced", MODEL_HEALTH_WARNING, "brokers fenced",
-                             "the controller is not receiving broker heartbeats",
+                             "the controller gets no heartbeats from these brokers",
                              "start brokers or check logs"},
     [MODEL_REASON_UNRESPONSIVE] = {"unresponsive", MODEL_HEALTH_WARNING, "brokers unresponsive",
                                    "a registered broker is not responding to this console",
