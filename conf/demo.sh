@@ -108,7 +108,7 @@ restart_broker() {
     pid=$(broker_pid "$1")
     [ -z "$pid" ] || die "Broker $1 is already running (pid $pid)."
     launch_broker "$1"
-    # If the demo has just exited, its cleanup may have missed the new broker.
+    # If the demo exited while this broker was starting, nothing else will stop the broker, so kill it here.
     [ -f "$WORK/running" ] || { kill "$!"; die 'The demo is no longer running.'; }
     await_broker "$1" 15 ||
         die "Broker $1 (pid $(broker_pid "$1")) is waiting for a quorum. At least two brokers must be running."

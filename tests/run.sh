@@ -29,8 +29,8 @@ build() {
     cmake --build --preset "$1" || exit 1
 }
 
+# Runs ctest with several tests per core, because tests with real brokers mostly wait.
 # Usage: run_ctest PRESET JOBS_PER_CORE [CTEST_ARG...]
-# Several tests can share a core, because tests that start real brokers spend most of their time waiting.
 run_ctest() {
     local name result status
     UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1} \

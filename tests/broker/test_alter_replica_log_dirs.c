@@ -68,7 +68,8 @@ static void test_new_replica_uses_requested_dir(void **state)
     }
     reassign(t, "moved", ids, 2);
     assert_int_equal(alter_log_dir(t, "/data/a", "moved"), KAFKA_REPLICA_NOT_AVAILABLE);
-    brokers_delete_topic(t, "moved"); /* Deleting the topic also drops the directory preference. */
+    /* Delete the topic while the broker still holds a requested log directory for its replica. */
+    brokers_delete_topic(t, "moved");
     three_brokers_free(t);
 }
 

@@ -12,7 +12,7 @@ static void test_every_version(void **state)
     const struct api_row *rows = api_table(&count);
     for (int i = 0; i < count; i++) {
         if ((rows[i].listeners & API_BROKER) == 0) {
-            continue; /* A controller-only API would close the connection. */
+            continue; /* Skip controller-only APIs, which a client listener does not serve. */
         }
         const struct wire_api *api = wire_api_of(rows[i].key);
         for (int16_t v = wire_message_min(api->request); v <= wire_message_max(api->request); v++) {
@@ -258,7 +258,8 @@ static void test_produce(void **state)
                      KAFKA_INVALID_REQUIRED_ACKS);
     sim_disk_latency(b->node, SIM_SYNC, (struct sim_latency){.min_us = 2000000, .max_us = 2000000});
     for (int16_t acks = -1; acks <= 1; acks = (int16_t)(acks + 2)) {
-        /* The timeout limits only the wait for followers, not the local fsync. */
+        /* Each fsync now takes 2 s. Produce must succeed despite a shorter timeout_ms, because that
+         * timeout covers only the wait for followers. */
         r = new_produce_request(&arena, acks, 10);
         r->timeout_ms = acks < 0 ? 100 : 0;
         out = raw_conn_call(c, WIRE_PRODUCE, 9, r, &arena);

@@ -141,7 +141,8 @@ static void check_too_many_keys(struct raw_conn *c)
     arena_free(&arena);
 }
 
-/* Topic defaults are computed once per request. One topic's override must not leak to the next. */
+/* When one DescribeConfigs request covers several topics, one topic's config override must not
+ * appear in the results for the others. */
 void test_configs_of_several_topics(void **state)
 {
     (void)state;

@@ -227,7 +227,8 @@ void test_fetch_with_unknown_topic(void **state)
     one_broker_run(b, 100);
     assert_int_equal(c->received, c->consumed + 1);
     r = raw_conn_receive(c, WIRE_FETCH, 12, id, &arena);
-    /* An incremental fetch waits, because the session has already reported the errors. */
+    /* The first response of the fetch session reported the unknown topics. The next fetch has
+     * nothing new to report, so it must wait for max_wait_ms. */
     f->session_id = r->session_id;
     f->session_epoch = 1;
     f->topics.count = 0;
@@ -349,8 +350,8 @@ static struct list_offsets_request *build_list_offsets(struct arena *arena, int6
     return r;
 }
 
-/* Responses queued behind a delayed request use memory, so the broker stops reading requests when
- * they grow too large. */
+/* Responses are sent in order, so they pile up in memory behind a delayed fetch. The broker must
+ * stop reading from the connection when their total size reaches a limit. */
 void test_queued_response_limit(void **state)
 {
     (void)state;
@@ -482,7 +483,7 @@ void test_list_offsets(void **state)
     static const struct {
         int64_t time;
         int64_t offset;
-        int16_t since; /* The first API version that supports this special timestamp. */
+        int16_t since; /* The first ListOffsets version that accepts this value of `time`. */
         int64_t timestamp;
     } rows[] = {{-1, 2, 1, -1},  {-2, 0, 1, -1},     {-3, 0, 7, 1000}, {-4, 0, 8, -1},
                 {-5, -1, 9, -1}, {-6, -1, 11, -1},   {-7, -1, 12, -1}, {-99, -1, 12, -1},

@@ -127,7 +127,7 @@ static void test_controlled_shutdown_disabled(void **state)
         broker_settings_set(s->server->settings, "controlled.shutdown.enable=false", NULL),
         ERR_NONE);
     broker_stop(s->server->broker);
-    /* The broker skips the controlled shutdown phase. */
+    /* With controlled.shutdown.enable=false, the broker must begin stopping immediately. */
     assert_int_equal(s->server->broker->phase, BROKER_STOPPING);
     one_broker_run(s->server, 500);
     assert_true(s->server->stopped);
@@ -140,7 +140,9 @@ static void test_shutdown_with_live_peer(void **state)
     struct fixture *s = fixture_new(7);
     broker_stop(s->server->broker);
     assert_false(s->server->stopped);
-    send_heartbeat(s, false); /* Broker 2 confirms that it has seen the leader changes. */
+    /* Node 1's shutdown waits for this heartbeat, which shows that broker 2 has seen the leader
+     * changes. */
+    send_heartbeat(s, false);
     one_broker_run(s->server, 500);
     assert_true(s->server->stopped);
     fixture_free(s);
@@ -188,7 +190,9 @@ static void test_controller_grace_period(void **state)
     (void)state;
     struct fixture *s = fixture_new(13);
     broker_stop(s->server->broker);
-    assert_false(heartbeat(s, false)); /* Broker 2 confirms that it has seen the leader changes. */
+    /* Node 1's shutdown waits for this heartbeat, which shows that broker 2 has seen the leader
+     * changes. */
+    assert_false(heartbeat(s, false));
     one_broker_run(s->server, 60);
     assert_false(s->server->stopped);
     /* Broker 2 asks to shut down, but may not yet because it still leads a partition. */

@@ -8,8 +8,9 @@ enum { SHORT_MS = 200, CLIENT_CORRELATION = 4711 };
 
 struct operation {
     struct api_call call;
-    struct arena arena; /* Must own all memory that the response points to. */
-    bool submitting;    /* Set during submit(), when the callback must not run. */
+    struct arena arena; /* Holds the strings and arrays of the decoded response. */
+    /* True during submit(), to check that the callback never runs synchronously. */
+    bool submitting;
     int done;
     int64_t done_at_ms;
     struct fake_voters *fixture;
@@ -320,7 +321,8 @@ static void test_not_controller(void **state)
     fake_voters_free(t);
 }
 
-/* NOT_CONTROLLER triggers a retry for every API, wherever its response carries the error code. */
+/* The broker must retry after NOT_CONTROLLER for every API, whether the error code is at the top
+ * level of the response or nested in it. */
 static void test_not_controller_for_every_api(void **state)
 {
     (void)state;

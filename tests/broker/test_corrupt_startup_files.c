@@ -171,9 +171,8 @@ static void open_damaged(struct one_broker *b, const struct file_image *file, st
     } else {
         counts->refused++;
         assert_int_not_equal(process.code, BROKER_EXIT_OK);
-        /* The startup error must name the corrupt file. Some files are validated against each
-         * other, so the broker cannot tell which is wrong; for those, naming the directory is
-         * enough. */
+        /* The startup error must name the corrupt file. Naming its directory is enough when two
+         * files contradict each other, because the broker cannot tell which is corrupt. */
         bool whole = ends_with(file->path, ".log") || ends_with(file->path, "-checkpoint") ||
                      ends_with(file->path, "partition.metadata") ||
                      ends_with(file->path, "meta.properties");

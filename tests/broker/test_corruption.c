@@ -167,8 +167,8 @@ static bool is_loss_reported(void *ctx)
     return known;
 }
 
-/* The follower crashes after reporting the corruption but before replacing its log. It must recover
- * after the restart without any further metadata change. */
+/* A follower reports its corrupt log to the controller and crashes before it can replace the log.
+ * After a restart, it must replace the log and catch up by itself. */
 static void test_crash_after_reporting_corruption(void **state)
 {
     (void)state;
@@ -331,7 +331,8 @@ static void corrupt_last_isr_member(struct three_brokers *t, int32_t *last, int3
     brokers_produce(t, "t", 2);
     brokers_run(t, CHECKPOINT_MS);
     brokers_kill(t, leader);
-    brokers_start(t, away); /* This restores a majority of the metadata quorum. */
+    /* Restart this node so that the metadata quorum has a majority again. */
+    brokers_start(t, away);
     brokers_run(t, 5000);
     flip_segment_bit(t, leader, "t", IN_BODY);
     brokers_start(t, leader);
@@ -422,7 +423,8 @@ static void test_topic_deleted_while_down(void **state)
         assert_int_equal(brokers_stray_files(t, 3, "kept"), 0);
         int strays = brokers_stray_files(t, 3, "t");
         check_fully_replicated(t, "kept", RECORDS);
-        if (recreated) { /* The old topic's checkpoints must not apply to the new topic. */
+        /* The recreated topic must not inherit the deleted topic's checkpointed offsets. */
+        if (recreated) {
             check_fully_replicated(t, "t", 2);
             brokers_kill(t, 3);
             brokers_start(t, 3);

@@ -437,7 +437,8 @@ static void test_failed_directory(void **state)
         assert_null(replica_dir(replica));
         assert_int_equal(replica_check(replica, -1, false), KAFKA_KAFKA_STORAGE_ERROR);
     }
-    /* The broker reports the unassigned offline replica as being in the failed directory. */
+    /* Acknowledge the requests for the healthy partition 1. The next AssignReplicasToDirs request
+     * must assign the offline replica to the failed log directory. */
     while (partitions_in(last_assignment(t)) == 1 && last_assignment(t)
                                                              ->directories.items[0]
                                                              .topics.items[0]

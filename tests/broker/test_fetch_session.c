@@ -154,8 +154,8 @@ static void test_only_changes_are_returned(void **state)
     fixture_free(s);
 }
 
-/* The high watermark is sent again if a Fetch v18 request reports an older one, as a follower may
- * after it restarts fetching a partition. */
+/* A fetch session normally omits unchanged partitions. If a Fetch v18 request carries an outdated
+ * high watermark, the broker must send the current one anyway. */
 static void test_stale_high_watermark_is_resent(void **state)
 {
     (void)state;
@@ -191,7 +191,7 @@ static void test_session_errors(void **state)
     f->session_epoch = 1;
     const struct fetch_response *r = raw_conn_call(s->conn, WIRE_FETCH, 12, f, &s->arena);
     assert_int_equal(r->error_code, KAFKA_FETCH_SESSION_TOPIC_ID_ERROR);
-    /* The rejected requests did not advance the session epoch. */
+    /* Session epoch 1 must still be valid, because rejected requests do not advance the epoch. */
     assert_int_equal(incremental_fetch(s, id, 1)->error_code, KAFKA_NONE);
     /* A new Fetch request in a session makes the session's waiting request fail with
      * INVALID_FETCH_SESSION_EPOCH. */

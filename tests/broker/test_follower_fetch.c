@@ -480,7 +480,8 @@ static void test_session_of_a_follower(void **state)
     assert_true(r->session_id != 0);
     produce(p);
     struct fetch_request_partition *part = r->topics.items[0].partitions.items;
-    /* The record is returned twice because the follower has not advanced its fetch offset. */
+    /* Both fetches must return the same record, because the follower does not advance its fetch
+     * offset. */
     r->topics.count = 0;
     for (r->session_epoch = 1; r->session_epoch < 3; r->session_epoch++) {
         out = raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);

@@ -63,8 +63,8 @@ static void test_full_leader_hands_off(void **state)
     (void)brokers_produce_at(t, last, "b");
     brokers_run(t, 60000);
     assert_int_equal(brokers_produce_at(t, last, "b"), 0);
-    /* The old leader cannot store the metadata of the leader change. It must still turn consumers
-     * away, or they would wait there forever. */
+    /* The old leader's disk is too full to store the metadata record that names the new leader. It
+     * must reject fetches anyway, or its consumers would never move to the new leader. */
     assert_int_equal(brokers_read(t, first, "b", 0), -KAFKA_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(brokers_metadata(t, first, "b", first).leader, -1);
     sim_disk_limit(brokers_get(t, first)->node, INT64_C(1) << 30);
@@ -186,8 +186,8 @@ static void test_full_broker_stays_out_of_isr(void **state)
     three_brokers_free(t);
 }
 
-/* When a full disk first affects a partition, its leadership moves promptly, even if attempts to
- * move another partition's leadership are in a long retry backoff. */
+/* A leader whose disk is full tries to hand its partitions to followers, and backs off if that
+ * fails. The backoff for one partition must not delay the first handoff of another. */
 static void test_new_handoff_skips_backoff(void **state)
 {
     (void)state;
@@ -199,8 +199,8 @@ static void test_new_handoff_skips_backoff(void **state)
     assert_int_equal(brokers_produce_acks(t, 1, led[0], 1), 0);
     sim_disk_fail(brokers_get(t, 1)->node, 1U << SIM_WRITE, second_dir, 1, ERR_NO_SPACE, true);
     assert_int_equal(brokers_produce_acks(t, 1, led[0], 1), KAFKA_KAFKA_STORAGE_ERROR);
-    /* Wait 70 s, so that the leadership handoff is in a long backoff: it was retried at 62 s and is
-     * not due again until 126 s. */
+    /* Let the leadership handoff keep failing for 70 s. Its retry backoff is then so long that the
+     * next attempt is almost a minute away. */
     brokers_run(t, 70000);
     sim_disk_heal(brokers_get(t, 2)->node);
     brokers_run(t, 2000);
@@ -303,8 +303,8 @@ static void test_full_broker_applies_deletions(void **state)
     three_brokers_free(t);
 }
 
-/* The broker keeps some disk space in reserve. When two log directories share a volume, at least
- * half of that reserve must stay free, although each directory tracks only its own writes. */
+/* The broker rejects records before its disk is completely full, to keep some space in reserve.
+ * With two log directories on one volume, at least half of that reserve must still stay free. */
 static void test_reserve_on_shared_volume(void **state)
 {
     (void)state;

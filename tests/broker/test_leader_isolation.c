@@ -132,8 +132,9 @@ static void test_produce_timeout(void **state)
     fixture_free(s);
 }
 
-/* An isolated leader fails pending produce requests early and reports no leader in Metadata. After
- * clients have had time to move, it serves reads and acks=1 writes again. */
+/* A leader that is partitioned from the other brokers fails pending Produce requests and reports no
+ * leader in Metadata, so that clients look elsewhere. After a while, it serves reads and acks=1
+ * writes again. */
 static void test_isolated_leader_redirects_clients(void **state)
 {
     (void)state;
@@ -310,9 +311,12 @@ static int32_t send_session_fetch(struct fixture *s, int32_t id, int32_t epoch)
     return raw_conn_send(s->conn, WIRE_FETCH, 12, r);
 }
 
-/* A connection can close while one of its requests is being handled, and the broker must survive
- * that. Here a new Fetch completes a delayed Fetch, which unblocks a queued Metadata response,
- * after which the isolated leader closes the connection. */
+/* The broker must not crash if it closes a connection while handling a request from that
+ * connection.
+ *
+ * A leader that is partitioned from the cluster disconnects a client after sending it Metadata. The
+ * test queues a Metadata response behind a delayed Fetch, and then sends a second Fetch, which
+ * releases both. */
 static void test_connection_closes_inside_handler(void **state)
 {
     (void)state;

@@ -297,8 +297,8 @@ static bool has_accepted(void *ctx)
     return ((struct fixture *)ctx)->accepted > 0;
 }
 
-/* The broker loses a connection, sends a heartbeat on another, and dies while the first probe is
- * still running. */
+/* Broker 2 reconnects to the controller, and the closed connection starts a liveness probe. If the
+ * broker dies while that probe is running, the controller must still fence it promptly. */
 static void a_broker_that_dies_during_a_probe_is_fenced(void **state)
 {
     (void)state;
@@ -335,7 +335,8 @@ static void a_probe_closed_after_accept_is_retried(void **state)
     fixture_free(f);
 }
 
-/* The kernel resets the connections in a dying process's accept queue, so the probe retries. */
+/* A dying broker may reset the liveness probe's connection instead of refusing it. The controller
+ * must then probe again. */
 static void a_reset_probe_is_retried(void **state)
 {
     (void)state;
@@ -355,7 +356,8 @@ static void a_reset_probe_is_retried(void **state)
     fixture_free(f);
 }
 
-/* If the listener closes every connection immediately, the probe gives up after three attempts. */
+/* If the broker accepts and immediately closes every connection, the controller's liveness probe
+ * gives up after three attempts. */
 static void probe_attempts_are_limited(void **state)
 {
     (void)state;
@@ -419,8 +421,8 @@ static void a_restarted_controller_ignores_refusals_at_unverified_endpoints(void
     }
 }
 
-/* A broker that restarts before the probe can detect its death registers without waiting for its
- * old session to expire, even if the controller restarted too. */
+/* A broker dies and restarts before the controller notices. It must be able to register without
+ * waiting for its old session to expire, even if the controller restarted too. */
 static void a_quick_restart_registers_at_once(void **state)
 {
     (void)state;

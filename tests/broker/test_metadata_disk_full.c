@@ -3,8 +3,8 @@
 #include "broker/replica/replica_internal.h"
 #include "tests/broker/three_broker_fixture.h"
 
-/* A broker that cannot write metadata never learns that it was elected. When the leader restarts or
- * loses its log directory, another in-sync replica must take over. */
+/* A broker whose metadata disk is full would never learn that it had been elected leader. When the
+ * current leader fails, leadership must therefore end up on a different in-sync replica. */
 static void test_stale_broker_does_not_lead(void **state)
 {
     (void)state;
@@ -35,7 +35,8 @@ static void test_stale_broker_does_not_lead(void **state)
     }
 }
 
-/* A leader with stale metadata cannot see the ISR shrink. It must not block acks=all forever. */
+/* A leader whose metadata disk is full never learns that the ISR has shrunk. acks=all requests must
+ * not wait forever for the removed follower. */
 static void test_stale_leader_does_not_block_producers(void **state)
 {
     (void)state;
@@ -119,8 +120,8 @@ static void test_slow_broker_is_not_fenced(void **state)
     three_brokers_free(t);
 }
 
-/* A broker whose disk is full cannot even persist the new controller's epoch, so it fetches no
- * metadata records. The partition must still get a working leader. */
+/* After a controller failover, a broker with a full disk cannot save the new quorum epoch and so
+ * stops receiving metadata. Its partition must still get a working leader. */
 static void test_no_space_for_new_quorum_epoch(void **state)
 {
     (void)state;

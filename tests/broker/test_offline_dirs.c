@@ -164,8 +164,9 @@ static void test_recreate_in_healthy_directory(void **state)
     }
 }
 
-/* The healthy directory still holds a deleted topic of the same name, which a full disk prevents
- * removing. Recreating the partition waits for the removal. */
+/* An unclean election recreates an offline partition in the healthy log directory. If that
+ * directory still holds the files of a deleted topic with the same name, the broker must remove
+ * them first. */
 static void test_recreate_waits_for_deletion(void **state)
 {
     (void)state;
@@ -228,7 +229,9 @@ static void check_corrupt_offline_replica(bool at_start)
     if (at_start) {
         brokers_kill(t, 1);
     } else {
-        brokers_stop(t, 1); /* After a clean shutdown, startup does not validate the log. */
+        /* Stop cleanly, so that the restart skips log recovery and only a fetch finds the
+         * corruption. */
+        brokers_stop(t, 1);
     }
     assert_true(sim_disk_flip(brokers_get(t, 1)->node, path, at_start ? 70 : 16, 0x40));
     brokers_start(t, 1);

@@ -153,8 +153,9 @@ static void test_rejected_batch_is_not_overtaken(void **state)
     one_broker_free(b);
 }
 
-/* If a rejected batch reaches the log by another route, such as a retry at another leader, the
- * producer's next batch is accepted. */
+/* After the broker rejects an idempotent producer's first batch, it also rejects the later ones to
+ * keep them in order. It must accept them again once the first batch is in the log, even if it
+ * arrived by replication. */
 static void test_rejected_batch_arrives_by_replication(void **state)
 {
     (void)state;

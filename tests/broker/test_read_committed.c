@@ -82,7 +82,7 @@ static void test_read_committed(void **state)
     const struct fetch_response_partition *p = fetch(c, 0, 0, &arena);
     assert_int_equal(end_of(p), 5);
     assert_int_equal(p->last_stable_offset, 3);
-    /* Kafka 4.4.0 returns a null list for read_uncommitted. */
+    /* Like Kafka 4.4.0, return a null aborted transactions list (count -1) for read_uncommitted. */
     assert_int_equal(p->aborted_transactions.count, -1);
     p = fetch(c, 0, 1, &arena);
     assert_int_equal(end_of(p), 3);

@@ -208,9 +208,9 @@ static int64_t flush_messages_of_orders(struct fake_voters *t)
         ->flush_messages;
 }
 
-/* A marker file states that all acknowledged records are fsynced. Raising flush.messages takes
- * effect only after that claim is withdrawn on disk, so that a later crash is reported as an
- * unclean shutdown. */
+/* With flush.messages=1 a crash loses no acknowledged records, and the broker notes this in a
+ * marker file. It must clear the marker before applying a higher flush.messages, so that a later
+ * crash counts as an unclean shutdown. */
 static void test_relaxed_flush_clears_previous_epoch(void **state)
 {
     (void)state;
@@ -434,8 +434,9 @@ static void apply_peer_registration(struct fake_voters *t, int64_t epoch, bool s
     fake_voters_run(t, SHORT_MS);
 }
 
-/* A controlled shutdown waits until all brokers have seen it. The broker therefore sends one
- * immediate heartbeat when a peer starts shutting down. */
+/* The controller lets a broker shut down only after the other brokers' heartbeats show that they
+ * have seen the leader changes. To shorten that wait, a broker sends a heartbeat as soon as a peer
+ * starts shutting down. */
 static void test_peer_shutdown_triggers_heartbeat(void **state)
 {
     (void)state;
@@ -482,7 +483,9 @@ static void test_unregistered_combined_node_keeps_running(void **state)
         assert_int_equal(fake_voters_count(t, WIRE_BROKER_REGISTRATION, 0), registrations);
         assert_false(t->stopped);
         broker_stop(t->broker);
-        fake_voters_run(t, 1000); /* An unregistered broker skips controlled shutdown. */
+        /* One second is enough to stop, because an unregistered broker skips controlled shutdown.
+         */
+        fake_voters_run(t, 1000);
         assert_true(t->stopped);
         assert_int_equal(t->code, BROKER_EXIT_OK);
         fake_voters_free(t);

@@ -220,7 +220,7 @@ struct caller {
     struct replica_call call;
     struct fetch_request fetch;
     struct fixture *fixture;
-    bool sending; /* Set during send(), when the callback must not run. */
+    bool sending; /* True while sending, to check that the callback never runs synchronously. */
     int done;
     enum err error;
     int16_t version;

@@ -154,7 +154,8 @@ static void test_last_in_sync_dies(void **state)
     assert_int_equal(part.diverging_epoch.end_offset, COMMON);
     assert_int_equal(part.records.size, 0);
 
-    /* Below the log start offset, OFFSET_OUT_OF_RANGE takes precedence over a diverging epoch. */
+    /* A fetch below the log start offset must get OFFSET_OUT_OF_RANGE, even if its last fetched
+     * epoch also diverges from the leader's log. */
     delete_below(t, COMMON - 1);
     assert_true(now > epoch + 1);
     assert_int_equal(fetch(t, COMMON - 2, now, epoch + 1).error_code, KAFKA_OFFSET_OUT_OF_RANGE);

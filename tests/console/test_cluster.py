@@ -103,7 +103,7 @@ class ThreeBrokers(unittest.TestCase):
             terminal.expect('^y: elect +Any other key: cancel')
             terminal.keys(key)
             terminal.expect('nothing was changed')
-        # A y that arrives together with the e, as in pasted text, must not confirm the election.
+        # If the keys "e" (elect) and "y" (confirm) arrive together, as in pasted text, the election must not run.
         terminal.keys('e', 'y')
         terminal.expect('nothing was changed')
         after = self.row()
@@ -146,7 +146,8 @@ class ThreeBrokers(unittest.TestCase):
         other.expect('^leader +%s' % self.address(preferred))
         other.close()
         epoch = self.row()['leader_epoch']
-        # The first console's preview still shows the old leader, so confirming it must not send a request.
+        # The first console still offers the election that the second console has just run. On confirmation, it
+        # must notice the new leader and send no request.
         terminal.expect('^from +%s, the current leader' % self.address(leader))
         terminal.keys('y')
         terminal.expect('The cluster changed, so nothing was sent')
@@ -258,7 +259,8 @@ class ThreeBrokers(unittest.TestCase):
     def test_session_playback(self):
         terminal = self.terminal
         terminal.expect('^%s +0 +\\d.* 0 ' % TOPIC)
-        time.sleep(1.5)  # Let the console record at least two poll results, so that [ can step back.
+        # Let the console record at least two refreshes, so that the "[" key can step back to an earlier one.
+        time.sleep(1.5)
         terminal.keys('[')
         terminal.expect('PLAYBACK \\d\\d:\\d\\d:\\d\\d, \\d+s ago, \\d+ of \\d+')
         terminal.expect('^%s +0 +\\d' % TOPIC)

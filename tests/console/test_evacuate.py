@@ -206,8 +206,8 @@ class Maintenance(unittest.TestCase):
         changed = self.done('config', 'topic', 'shop', 'retention.ms=600000', '--confirm', 'shop')
         self.assertEqual(changed['now'], 'retention.ms = 600000')
         self.assertEqual(changed['changes'], [{'name': 'retention.ms', 'old': None, 'new': '600000', 'stays': None}])
-        # Kafka does not report the value that retention.ms would inherit without the topic override. Removing the
-        # override might therefore shorten retention, so the undo needs --confirm.
+        # The undo removes the topic's retention.ms override. It needs --confirm because the inherited retention
+        # is unknown and may be shorter, which would delete records.
         self.assertEqual(self.done('undo', changed['id'], '--confirm', 'shop')['now'], 'retention.ms = not set')
         self.assertRegex(self.done('throttle', '20MB')['now'], '^3 brokers and [23] topics')
         self.assertRegex(self.done('throttle', 'off')['now'], '^0 brokers and 0 topics')

@@ -174,7 +174,8 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertEqual([p[0] for p in replicas()], [p[0] for p in before])
                 done = command(mock, folder, 'undo', 'last')
                 self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
-                # The undo changes no leaders, so the equivalent Kafka command must not include an election.
+                # The console prints the Kafka CLI commands that are equivalent to the undo. No leader changes, so
+                # they must not include an election.
                 self.assertNotIn('kafka-leader-election', done.stdout)
                 self.assertEqual(replicas(), before)
 
@@ -433,9 +434,10 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertEqual(command.returncode, 0, message)
 
     def test_election_waits_for_a_controller(self):
-        """Without an active controller the leader metadata may be stale, so `elect` waits for one. The console
-        detects the controller with ListPartitionReassignments, and does not wait if that API is unsupported or
-        denied.
+        """`elect` must wait for an active controller, because leader metadata may be stale without one.
+
+        The console tests for a controller by sending ListPartitionReassignments. If that API is unsupported or
+        not authorized, the console does not wait.
         """
         for fault, status, message in (({'mute': True}, 3, 'Waiting for an active controller'), ({'error': 41}, 3, 'Waiting for an active controller'),
                                     ({'error': 31}, 0, 'Nothing to do'), ({'absent': True}, 0, 'Nothing to do')):
@@ -466,8 +468,8 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertNotEqual(response['said'], '')
 
     def test_kafka_cli_command_is_never_truncated(self):
-        """The equivalent Kafka command is shown in full or not at all, because a truncated command could affect a
-        different topic, or all topics.
+        """The console prints the equivalent Kafka CLI command for each action. It must never truncate that
+        command, which could then affect the wrong topics.
         """
         topic = 'n' * 249
         with Mock(topics=[{'name': topic, 'partitions': 1}], groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
@@ -491,7 +493,7 @@ class ConsoleOnAMock(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             with Mock() as mock:
                 self.assertEqual(command(mock, folder, 'evacuate', '1').returncode, 0)
-            # A second mock cluster starts with the original replica assignments and returns NOT_CONTROLLER (41).
+            # Run `restore` against a mock cluster that has no active controller (error 41 is NOT_CONTROLLER).
             with Mock(faults=[{'api': 'ListPartitionReassignments', 'error': 41}]) as mock:
                 done = command(mock, folder, 'restore', '1', '--timeout', '3')
                 self.assertIn('Waiting for an active controller', done.stderr)

@@ -137,7 +137,8 @@ class ResourceUse(unittest.TestCase):
             console.expect(b'40000')
             console.press(b'2')
             console.expect(b'brokers')
-            os.write(console.fd, b'E')  # Avoid press(), whose Ctrl-L would close the preview.
+            # Write the key directly, because press() also sends Ctrl-L, which would close the confirmation screen.
+            os.write(console.fd, b'E')
             console.expect(b' of 13334; scroll')
             times = []
             for _ in range(9):

@@ -227,7 +227,8 @@ static void put_dir(struct fixture *fx, const struct plan *plan)
     struct bytes named = {0};
     meta_format(&meta, &out);
     put_text(fx, DIR "/meta.properties", &out);
-    /* Without partition.metadata, an empty directory would look like an interrupted deletion. */
+    /* Always write partition.metadata, because recovery treats an empty partition directory as a
+     * half-deleted partition. */
     partition_metadata_format(&topic_id, &named);
     put_text(fx, PART "/partition.metadata", &named);
     put_checkpoint(fx, DIR "/recovery-point-offset-checkpoint", plan->recovery_point);
@@ -310,7 +311,8 @@ static void read_all(struct fixture *fx, bool trusted)
             return;
         }
         if (read.size == 0) {
-            ASSERT(read.next_offset == at); /* The log ends in an offset gap. */
+            /* No batches remain between this offset and the log end offset. */
+            ASSERT(read.next_offset == at);
             return;
         }
         ASSERT(read.next_offset > at && read.bytes != NULL);

@@ -19,7 +19,8 @@ import threading
 import time
 import unittest
 
-os.environ.setdefault('ROUNDS', '1')  # Makes test_network_faults use Kafka's default timeouts.
+# Setting ROUNDS selects the long mode of test_network_faults, which uses Kafka's default timeouts.
+os.environ.setdefault('ROUNDS', '1')
 
 import cluster  # noqa: E402
 import history_checker  # noqa: E402

@@ -100,7 +100,8 @@ class TopicCreator(threading.Thread):
                 continue
             if self.requested % 2:
                 self.retained.add(name)
-            # A failed CreateTopics may still take effect after the network heals, and recreate the topic.
+            # Count the topic as deleted only if none of its requests failed. A timed-out CreateTopics could still
+            # arrive and recreate it.
             elif self.retry(lambda conn: conn.delete_topic(name, timeout_ms=2000), 3) and self.failures == 0:
                 self.deleted.add(name)
 
@@ -118,8 +119,9 @@ class Namespaces(unittest.TestCase):
         with Conn(self.servers.brokers[0].address) as conn:
             self.assertEqual(conn.create_topic('h', PARTITIONS, 3), 0)
         self.servers.wait_in_sync('h', PARTITIONS)
-        # Idempotent producers keep the default 60 s timeout, because librdkafka 2.0 loses track of sequences with
-        # a shorter one. Producer c times out quickly, so it makes progress while a broker hangs.
+        # The idempotent producers a and b keep the default 60 s timeout, because librdkafka 2.0 mishandles
+        # sequence numbers with a shorter one. Producer c has short timeouts, so that it keeps writing while a
+        # broker hangs.
         self.writers = {'a': self.write('a', 'enable.idempotence=true'),
                         'b': self.write('b', 'enable.idempotence=true'),
                         'c': self.write('c', 'message.timeout.ms=3000', 'socket.timeout.ms=3000', 'retries=0')}

@@ -23,8 +23,7 @@ SETTINGS = ['default.replication.factor=3', 'min.insync.replicas=2', 'offsets.to
             'group.initial.rebalance.delay.ms=0']
 SOURCES = {'DYNAMIC_TOPIC_CONFIG': 'topic', 'DYNAMIC_BROKER_CONFIG': 'broker', 'DYNAMIC_DEFAULT_BROKER_CONFIG': 'cluster',
            'STATIC_BROKER_CONFIG': 'file', 'DEFAULT_CONFIG': 'default'}
-# Factors that convert to milliseconds, because the console shows inherited values such as log.retention.hours in
-# that unit.
+# Factors for converting configs such as log.retention.hours to milliseconds, the unit that the console shows.
 UNITS = {('ms', 'hours'): 3600000, ('ms', 'minutes'): 60000}
 NEAR_MS = 5000  # Tolerance for timestamps, which the console and the tools sample at different times.
 
@@ -213,8 +212,8 @@ def compare_overview(same, shown, printed):
         'brokers': states.count('up'), 'brokers_missing': len(states) - states.count('up'),
         'topics': len(printed.topics()), 'partitions': len(described),
         'offline_partitions': len(printed.partitions('--unavailable-partitions')),
-        # kafka-topics also counts partitions whose replication factor is below min.insync.replicas. The console
-        # does not, because they still accept writes.
+        # kafka-topics reports a partition as under min ISR even when all its replicas are in sync, if there are
+        # fewer replicas than min.insync.replicas. The console does not, so leave those partitions out.
         'under_min_isr_partitions': sum(row['leader'] is None or len(row['in_sync']) < len(row['replicas'])
                                         for row in printed.partitions('--under-min-isr-partitions').values()),
         'under_replicated_partitions': len(printed.partitions('--under-replicated-partitions')),
@@ -313,7 +312,7 @@ def populate(servers, tools):
     subprocess.run(reading + ['-G', 'left', '-c', '5', 'orders'], check=True, capture_output=True)
     consumers = [subprocess.Popen(reading + ['-X', 'client.id=' + name, '-G', 'readers', 'orders', 'pairs'], stdout=subprocess.DEVNULL,
                                   stderr=subprocess.DEVNULL) for name in ('one', 'two')]
-    if apache.JARS:  # Auto-commit is off because the Java client commits every 5 s even when idle.
+    if apache.JARS:  # On Apache Kafka, also start a KIP-848 consumer. Auto-commit is off to keep the cluster idle.
         tools('modern', 'consumer.group.ConsumerGroupCommand', *at, '--reset-offsets', '--group', 'modern', '--topic', 'orders', '--to-latest', '--execute')
         consumers.append(java('off', 'org.apache.kafka.tools.consumer.ConsoleConsumer', *at, '--topic', 'orders', '--group', 'modern', '--command-property',
                               'group.protocol=consumer', '--command-property', 'enable.auto.commit=false', stdout=subprocess.DEVNULL))

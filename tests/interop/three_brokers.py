@@ -357,7 +357,7 @@ class Load:
         """Stops the producer, checks that every record is stored once and in order, and returns the record count."""
         end = time.monotonic() + 60
         while len(cluster.read(self.acked.name).split()) <= 2000 and time.monotonic() < end:
-            time.sleep(0.05)  # A fast scenario can finish before enough records are produced.
+            time.sleep(0.05)  # Let the producer reach 2000 acknowledged records before stopping it.
         self.process.send_signal(signal.SIGTERM)
         assert self.process.wait(60) == 0
         numbers = sorted(int(line) for line in self.acked.read().split())

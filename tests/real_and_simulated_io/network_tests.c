@@ -396,8 +396,8 @@ static void send_to_stale_handle_releases_buffers(struct env_fixture *w)
     struct buf *b = buf_copy("abc", 3);
     struct env_send_part pieces[2] = {{.bytes = slice_of(b, 0, 3)},
                                       {.file = file, .at = 0, .size = 10}};
-    /* This passes the last reference to the file; LeakSanitizer reports it if it is not
-     * released. */
+    /* Sending on a closed connection must still release the file and the buffer. LeakSanitizer
+     * detects a leaked file. */
     SUITE_CALL(env_send(w->env, stale, pieces, 2); env_conn_pause(w->env, stale, true);
                env_close(w->env, stale, false));
     assert_int_equal(env_conn_queued(w->env, stale), 0);
@@ -438,7 +438,8 @@ static void a_pause_within_a_burst_holds_the_rest(struct env_fixture *w)
     pair->client.connected = false;
     suite_run_for(w, 30);
     assert_int_equal(pair->server.frame_count, 1);
-    assert_false(pair->server.closed); /* The close is reported only after the earlier frames. */
+    /* The close must not be reported while a frame is still undelivered. */
+    assert_false(pair->server.closed);
     SUITE_CALL(env_conn_pause(w->env, pair->server.conn, false));
     suite_wait(w, &pair->server.closed);
     assert_int_equal(pair->server.frame_count, 2);

@@ -24,8 +24,8 @@ extern const struct suite_test suite_file_tests[];
 extern const struct suite_test suite_net_tests[];
 extern const struct suite_test suite_echo_tests[];
 
-/* Nesting depth of callbacks and env calls. The env must never invoke a callback from inside a
- * call, so SUITE_ENTER fails the test unless the depth is 0. */
+/* The number of I/O layer calls and callbacks that are currently running. Each callback uses
+ * SUITE_ENTER to assert that this is 0, because callbacks must never run synchronously. */
 extern int suite_depth;
 #define SUITE_ENTER() assert_int_equal(suite_depth++, 0)
 #define SUITE_LEAVE() (suite_depth--)
@@ -46,7 +46,8 @@ void suite_wait_for(struct env_fixture *w, bool (*reached)(void *ctx), void *ctx
 /* Runs the event loop for `ms` milliseconds on the env's clock. */
 void suite_run_for(struct env_fixture *w, int64_t ms);
 
-/* A job that stores its first failed check, since cmocka cannot longjmp out of a worker thread. */
+/* A background job for tests. cmocka assertions do not work on worker threads, so the job saves its
+ * first failed check for the main thread to report. */
 struct suite_job {
     struct env_job job;
     void (*body)(struct suite_job *job, struct env_fs *fs);

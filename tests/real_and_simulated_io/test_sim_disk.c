@@ -272,7 +272,8 @@ static void unsynced_names_survive_as_a_prefix(void **state)
         assert_int_equal(sim_disk_exists(s.node, "/data/c/inside"), c);
         count[a + b + c]++;
         struct bytes bytes = {0};
-        if (a) { /* If the directory entry survived, so did the synced content. */
+        /* The file's data was synced, so if the file survived the crash it must be complete. */
+        if (a) {
             assert_true(sim_disk_get(s.node, "/data/a", &bytes));
             assert_int_equal(bytes.size, 10);
         }
@@ -363,7 +364,8 @@ static void a_crash_point_ends_the_job_there(void **state)
         sim_run_for(s.sim, 1000);
         assert_false(sim_node_up(s.node));
         assert_int_equal(sim_disk_ops(s.node) - before, k);
-        assert_true(work.ended); /* The job ran to its end and released its resources. */
+        /* Despite the crash, the job must run to its end to release its resources. */
+        assert_true(work.ended);
         assert_false(work.done); /* The completion callback was not called. */
         assert_int_equal(work.error, ERR_CANCELLED);
         struct bytes b = {0};
@@ -382,7 +384,8 @@ static void injected_faults_take_effect(void **state)
     struct fixture s = open_fixture(1);
     sim_disk_fail(s.node, 1U << SIM_SYNC, "/data/f", 1, ERR_IO, false);
     assert_int_equal(perform(s.sim, s.node, half_synced), ERR_IO);
-    sim_disk_remove(s.node, "/data/f"); /* Syncs of the old file would keep failing. */
+    /* Start with a new file, because after one failed fsync all further fsyncs of a file fail. */
+    sim_disk_remove(s.node, "/data/f");
     assert_int_equal(perform(s.sim, s.node, half_synced), ERR_NONE);
     sim_disk_fail(s.node, 1U << SIM_WRITE, "/data/f", 2, ERR_IO, true);
     assert_int_equal(perform(s.sim, s.node, half_synced), ERR_IO);
@@ -425,7 +428,8 @@ static void failed_sync(struct work *work, struct env_fs *fs)
     sync_dir(work, fs, "/data");
     put(work, fs, file, 'x', 100, 0);
     ASSERT(env_fs_sync_data(fs, file, NULL) == ERR_IO);
-    /* A second fsync must fail too, although Linux reports a write-back error only once. */
+    /* The file API must remember the failure and fail a second fsync too, although Linux itself
+     * reports the error only once. */
     ASSERT(env_fs_sync_data(fs, file, NULL) == ERR_IO);
     env_file_unref(file);
 }

@@ -257,7 +257,8 @@ static void chain_done(struct env_job *env_job)
     SUITE_ENTER();
     chain->wrong_thread += !pthread_equal(pthread_self(), chain->loop_thread);
     chain->done_order[chain->done_count++] = (int)(job - chain->jobs);
-    chain->some_done = chain->done_count >= 3; /* Tells the test to submit more jobs. */
+    /* The test submits more jobs once three have completed. */
+    chain->some_done = chain->done_count >= 3;
     chain->all_done = chain->done_count == CHAIN;
     SUITE_LEAVE();
 }

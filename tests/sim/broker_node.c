@@ -133,12 +133,12 @@ void server_configure(struct server *server, const char *voters)
         set(server, "listeners", text);
         set_number(server, "offsets.topic.replication.factor", 1);
     }
-    if (server->id % 2 == 0) { /* exercise recompression on worker threads on half of the brokers */
+    /* Half of the brokers recompress batches, which exercises the worker threads. */
+    if (server->id % 2 == 0) {
         set(server, "compression.type", "lz4");
     }
     set_snapshots(server);
-    /* Give some nodes a short leader imbalance check interval, so that the frequency of automatic
-     * preferred elections depends on which controller is active. */
+    /* On about half of the nodes, run automatic preferred leader elections every few seconds. */
     if (random_chance(run, 50)) {
         set_number(server, "leader.imbalance.check.interval.seconds", 1 + random_below(run, 5));
     }
@@ -264,8 +264,9 @@ void server_wipe(struct server *server)
     sim_disk_remove(server->node, "/data/b");
 }
 
-/* After a failed fsync, turns a process kill into a reboot, as operators are advised to do: the
- * page cache may hold data that will never reach the disk. */
+/* Returns the kind of crash to simulate. After a failed fsync, a process kill becomes a reboot,
+ * because the page cache may hold data that will never reach the disk. Operators are advised to
+ * reboot in that case too. */
 static enum sim_crash effective_crash_kind(const struct server *server, enum sim_crash how)
 {
     return how == SIM_KILL && server->disk.lost_syncs ? SIM_POWER : how;

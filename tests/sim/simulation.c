@@ -81,8 +81,8 @@ static void slow_some_paths(struct simulation *run)
     }
 }
 
-/* Most runs use 1, 3 or 5 combined nodes. Totals of 2, 4, 6 and 8 mean brokers plus dedicated
- * controllers: 1+1, 3+1, 3+3 and 5+3. */
+/* Picks the number of servers. An odd count (1, 3, 5) means combined broker/controller nodes. An
+ * even count means separate brokers and controllers: 1+1, 3+1, 3+3 or 5+3. */
 static int choose_server_count(struct simulation *run, const struct simulation_options *options)
 {
     static const int counts[] = {1, 1, 3, 3, 3, 3, 3, 5, 5, 6};

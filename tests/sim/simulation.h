@@ -27,10 +27,10 @@ struct simulation;
 struct disk_faults {
     enum fault error;         /* Kind of the scheduled I/O error. */
     bool error_due;           /* The scheduled error has not occurred yet. */
-    bool full_due;            /* The full disk has not rejected an operation yet. */
+    bool full_due;            /* The disk was filled, but no operation has hit ENOSPC yet. */
     int64_t full_us;          /* The disk is full until this time; 0 if it is not full. */
-    bool was_full;            /* The disk has been full since the process started. */
-    bool lost_syncs;          /* The page cache may differ from the disk until a reboot. */
+    bool was_full;            /* The disk was full at some point since the process started. */
+    bool lost_syncs;          /* An fsync failed, so cached data may be missing from the disk. */
     uint64_t failed;          /* Number of I/O errors at the last check. */
     uint64_t refused;         /* Number of out-of-space errors at the last check. */
     uint64_t failed_at_start; /* Number of I/O errors when the process started. */
@@ -51,9 +51,10 @@ struct server {
     bool formatted;     /* Storage needs no formatting before the next start. */
     bool formatting;
     bool ready;
-    bool stopping;    /* A shutdown is in progress. */
-    int64_t stop_us;  /* When the shutdown was requested. */
-    enum fault at_op; /* The fault kind to report when server_crash_at_op triggers. */
+    bool stopping;   /* A shutdown is in progress. */
+    int64_t stop_us; /* When the shutdown was requested. */
+    /* The fault kind under which a scheduled crash is counted in the statistics. */
+    enum fault at_op;
     struct disk_faults disk;
     /* If this server is the active controller: each broker's epoch after the previous simulator
      * event, or -1 if the broker was fenced. Used to detect newly fenced brokers. */
@@ -99,7 +100,8 @@ struct actor {
     char name[16];
 };
 
-/* An actor is a client that runs one workload. Creates its node and schedules its first step. */
+/* Initializes an actor, which is a simulated client that runs one workload. Creates its simulated
+ * machine and schedules its first action. */
 void actor_init(struct actor *actor, const struct actor_ops *ops, struct simulation *run,
                 const char *name);
 void actor_after(struct actor *actor, int64_t ms);
@@ -201,12 +203,15 @@ struct simulation {
     struct server *wiped;           /* The server being wiped or catching up afterwards, or NULL. */
     int64_t wiped_goal;             /* The metadata offset that the wiped server must reach. */
     int64_t leader_faults_until_us; /* New leaders are crashed or isolated until this time. */
-    int leader_faults_log;          /* The log whose leaders are targeted; 0 is the metadata log. */
-    int64_t storm_until_us;         /* End time of the restart storm. */
-    struct server *storm_target;    /* The restart storm's target; NULL for random servers. */
-    bool rolling;                   /* A rolling restart is in progress. */
-    int rolled;                     /* Servers stopped so far in the rolling restart. */
-    bool flipping;                  /* Corrupt one bit on server `wiped` instead of wiping it. */
+    /* The log whose new leaders get faults; 0 is the metadata log. */
+    int leader_faults_log;
+    int64_t storm_until_us; /* Servers are killed soon after each start until this time. */
+    /* The server to kill repeatedly; NULL picks servers at random. */
+    struct server *storm_target;
+    bool rolling; /* A rolling restart is in progress. */
+    int rolled;   /* Servers stopped so far in the rolling restart. */
+    /* The pending data-loss fault is a bit flip, not a disk wipe. */
+    bool flipping;
     struct flipped_bit flip;
     int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
     int wipe_attempts_left;       /* Remaining retries of a disk wipe that is not yet safe. */
@@ -255,10 +260,11 @@ const char *fault_name(enum fault fault);
 bool phase_report(const struct run_stats *t);
 
 void faults_begin(struct simulation *run);
-/* Sometimes schedules an imminent power failure. Call when sending a request whose effect must be
- * durable. */
+/* With some probability, schedules a power failure within the next few milliseconds. Workloads call
+ * this when they send a request, to test that its effect is durable. */
 void faults_on_request(struct simulation *run);
-/* Sometimes schedules an imminent fault. Call when a server starts fetching a metadata snapshot. */
+/* Called when a server starts fetching a metadata snapshot. With some probability, schedules a
+ * fault to interrupt the fetch. */
 void faults_on_snapshot_fetch(struct simulation *run);
 /* Reverts all lasting faults at the start of the recovery phase. */
 void faults_end(struct simulation *run);
@@ -266,8 +272,8 @@ void faults_end(struct simulation *run);
 /* Fills the server's disk for a while or schedules an I/O error. An offline log directory stays
  * offline until the simulated operator restarts the server. */
 void faults_disk(struct simulation *run, struct server *server, enum fault fault);
-/* Call before restarting a server. Usually clears the I/O errors that were injected into its
- * disk. */
+/* Call before restarting a server. Stops injecting I/O errors into its disk, except in a random
+ * minority of restarts. */
 void faults_disk_on_start(struct server *server);
 /* Counts disk faults that took effect and schedules repairs. Call after every event. */
 void faults_disk_watch(struct simulation *run);
@@ -308,8 +314,8 @@ bool faults_flip_resolved(struct simulation *run);
 void faults_flip_end(struct simulation *run);
 /* Returns true if this server's replica of the log was corrupted on purpose. */
 bool faults_is_corrupted(const struct simulation *run, const struct server *server, int tracked);
-/* Returns true if the server must not be given faults because a wiped broker depends on its data.
- * Pass NULL for a fault that affects several servers. */
+/* Returns true if faults must spare this server, because a broker whose disks were wiped still has
+ * to replicate its data. Pass NULL for a fault that affects several servers. */
 bool faults_is_protected(struct simulation *run, const struct server *server);
 
 #endif

@@ -67,7 +67,7 @@ struct run_stats {
     uint64_t leader_changes;
     uint64_t snapshots;         /* Metadata snapshots verified. */
     uint64_t fetched_snapshots; /* Metadata snapshots fetched from a leader and loaded. */
-    uint64_t preferred;         /* Responses to preferred leader elections. */
+    uint64_t preferred;         /* Preferred leader election requests that got a response. */
     uint64_t unclean;           /* Unclean elections requested for empty partitions. */
     uint64_t voter_requests;
     uint64_t voter_changes;
@@ -82,7 +82,8 @@ struct run_stats {
     uint64_t commits;
     uint64_t topics;
     uint64_t rebalances;
-    uint64_t flips_found; /* Bit flips removed by truncating or recreating the replica. */
+    /* Injected bit flips that a broker repaired by truncating or recreating its replica. */
+    uint64_t flips_found;
     uint64_t faults[FAULTS];
     uint64_t faults_by_phase[FAULTS][PHASES];
 };

@@ -40,8 +40,8 @@ struct bench {
     int64_t latency_count;
 };
 
-/* Runs one event-loop iteration. A callback deferred from outside the loop does not wake it, so the
- * loop must not block while one is pending. */
+/* Runs one event-loop iteration. The iteration must not block if a deferred callback is pending,
+ * because that callback would not wake the loop. */
 static void run_loop_once(struct bench *b)
 {
     uv_run(&b->os->loop, env_wait_ms(b->env) == 0 ? UV_RUN_NOWAIT : UV_RUN_ONCE);

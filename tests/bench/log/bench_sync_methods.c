@@ -171,7 +171,8 @@ static void preallocate(struct trial *c, int files, int64_t bytes)
     if (c->method->growth == GROW_PLAIN || c->at + bytes <= c->allocated) {
         return;
     }
-    /* Double the allocation, by a step between STEP_MIN_BYTES and STEP_BYTES. */
+    /* Roughly double the file's preallocated size, growing it by at least STEP_MIN_BYTES and at
+     * most STEP_BYTES. */
     int64_t step = STEP_MIN_BYTES;
     while (step < STEP_BYTES && (step < c->allocated || step < bytes)) {
         step *= 2;

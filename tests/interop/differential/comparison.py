@@ -7,7 +7,7 @@ KEY_FIELDS = ('ApiKey', 'Name', 'Topic', 'TopicName', 'TopicId', 'Partition', 'P
               'MemberId', 'ProducerId', 'ResourceType', 'ResourceName', 'Key', 'Feature')
 ORDERED_ARRAYS = ('.Records', '.Entries', '.Synonyms', '.RecordErrors', 'DescribeTopicPartitions.Topics',
                   'DescribeTopicPartitions.Topics.Partitions')
-# The elements of these arrays have fixed names, such as config names, so a reported difference includes the name.
+# A difference in one of these response arrays is reported with the element's name, such as the config name.
 NAMED_ARRAYS = ('.Configs', '.ApiKeys', 'Features')
 ABSENT = 'absent'
 

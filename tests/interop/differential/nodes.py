@@ -60,7 +60,7 @@ class Connection:
         try:
             self.socket.sendall(len(frame).to_bytes(4, 'big') + frame)
         except ConnectionError:
-            pass  # receive() reports the closed connection.
+            pass  # Ignore the error here; the following receive() reports the closed connection.
 
     def is_readable(self):
         return bool(select.select([self.socket], [], [], 0)[0])
@@ -122,9 +122,7 @@ class Node:
             time.sleep(0.001)
 
     def take_connection(self):
-        """Returns an idle connection, or a new one on which the broker has already served a request. The caller
-        appends it to `idle` when done.
-        """
+        """Returns a ready connection from the pool `idle`, or opens a new one. The caller returns it to the pool."""
         if self.idle:
             return self.idle.pop()
         connection = Connection(self)
@@ -164,8 +162,8 @@ class Node:
 
     def await_groups(self):
         """Waits until the coordinator has handled the requests sent so far on any connection, and sent the responses that are due."""
-        # The first Heartbeat returns once the broker has read all previous requests. The offset commit then
-        # queues behind their writes, and the second Heartbeat queues behind their responses.
+        # The broker handles requests in arrival order, so three dummy requests act as a barrier. They return once
+        # all earlier requests have been read, written to __consumer_offsets and responded to, respectively.
         self.call('Heartbeat', 0, GroupId=BARRIER)
         self.wait('an offset commit', lambda: self._commit_offset(BARRIER))
         self.call('Heartbeat', 0, GroupId=BARRIER)

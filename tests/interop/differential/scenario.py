@@ -73,7 +73,7 @@ class Scenario(random.Random):
         self.topics = []
         self.deleted_topics = []
         self.state = None  # State shared by the request generators, as returned by the scenario's setup function.
-        self.delayed = []  # (exchange, callback) for requests that neither broker has answered
+        self.delayed = []  # The (Exchange, callback) pairs of requests that still await both brokers' responses.
         self.cleanups = []  # Functions that are called with each broker's Node when the scenario ends.
 
     def chance(self, probability):
@@ -91,9 +91,11 @@ class Scenario(random.Random):
         return list({key(item): item for item in [make() for _ in range(count)]}.values())
 
     def send(self, case=None, **body):
-        """Sends this step's request to both brokers, compares the responses and returns Kafka's.
+        """Sends the generated request to both brokers, compares their responses and returns Kafka's response.
 
-        `case` names what is special about the request, for the report and the compatibility table."""
+        `case` is an optional label, such as 'repeated', that identifies the kind of request in reported
+        differences.
+        """
         return self.request(self.api, self.version, body, case)
 
     def request(self, api, version, body, case=None):

@@ -24,8 +24,8 @@ void client_history_free(struct client_history *history);
 /* Registers a partition. Returns its index across all topics, which other calls take as `part`. */
 int history_add_part(struct client_history *history, const char *topic, int32_t partition);
 /* Registers a producer and returns its index. An idempotent producer's records must be stored once
- * and in order. `losable` means that a leader failure may lose acknowledged records (acks=1 in a
- * cluster), so only reads establish their offsets. */
+ * and in order. Set `losable` if a leader failure may lose the producer's acknowledged records, as
+ * with acks=1. */
 int history_add_producer(struct client_history *history, bool idempotent, bool losable);
 int history_partition_count(const struct client_history *history);
 const char *history_part_name(const struct client_history *history, int part); /* e.g. "topic-0" */
@@ -42,9 +42,9 @@ void history_sent(struct client_history *history, int writer, int part, int64_t 
 /* Records an acknowledgement. base_offset is -1 for a duplicate acknowledged without an offset. */
 void history_acked(struct client_history *history, int writer, int part, int64_t first,
                    int32_t count, int64_t base_offset);
-/* Call history_attempted before every produce attempt, and history_rejected if the error guarantees
- * that nothing was written. The log may hold one copy of a record per attempt that was not
- * rejected. */
+/* Call history_attempted before every Produce attempt, and history_rejected if its error proves
+ * that nothing was written. The difference between the two counts limits how many duplicates of a
+ * record the log may hold. */
 void history_attempted(struct client_history *history, int writer, int part, int64_t first,
                        int32_t count);
 void history_rejected(struct client_history *history, int writer, int part, int64_t first,
@@ -68,8 +68,9 @@ void history_commit_ended(struct client_history *history, int part, uint64_t att
                           enum commit_outcome outcome, int64_t now_us);
 /* Call when all servers are down: in-flight commits can no longer take effect. */
 void history_end_pending_commits(struct client_history *history, int64_t now_us);
-/* Checks the offset (-1 for none) returned by an OffsetFetch sent at `sent_us`. `replaced` means
- * that a stale coordinator may have responded, so superseded offsets are accepted too. */
+/* Checks that an OffsetFetch sent at `sent_us` returned the latest committed offset (-1 for none).
+ * If `replaced` is true, a former coordinator may have responded, so older commits are accepted
+ * too. */
 void history_check_fetched_offset(struct client_history *history, int part, int64_t offset,
                                   int64_t sent_us, bool replaced);
 

@@ -25,8 +25,8 @@ static void drop(struct history_part *p, size_t at)
     p->commits[at] = p->commits[--p->commit_count];
 }
 
-/* Marks commits that ended before sent_us as superseded. They are kept for a while because an
- * OffsetFetch that is already in flight may still return them. */
+/* Marks the offset commits that completed before sent_us as overwritten by a newer commit. They are
+ * kept for a while, because an OffsetFetch that is already in flight may still return them. */
 static void supersede(struct history_part *p, int64_t sent_us, int64_t now_us)
 {
     for (size_t i = p->commit_count; i-- > 0;) {

@@ -118,8 +118,9 @@ static void check_quorum(struct checker *checker, struct server *server)
     const struct quorum *quorum = server->broker->quorum;
     struct cursor *cursor = cursor_of(checker, server, 0);
     struct tracked_log *tracked = &checker->logs[0];
-    /* Record a quorum leader only once its election is durable. The only voter of a quorum becomes
-     * leader sooner, and may reuse the epoch after a crash, but no other node can observe that. */
+    /* Check that each quorum epoch has one leader, counting only elections that are saved on disk.
+     * A sole voter that crashes before saving its election may harmlessly win the same epoch
+     * again. */
     if (quorum_role(quorum) == QUORUM_LEADER && quorum_leadership_is_durable(quorum) &&
         cursor->epoch != quorum_epoch(quorum)) {
         cursor->epoch = quorum_epoch(quorum);
@@ -186,8 +187,8 @@ static void check_replica(void *ctx, struct replica *replica)
     tracked_log_verify(tracked, cursor, visit->server, log_dir_path(replica_dir(replica)), high);
 }
 
-/* Once the leader of the latest epoch has established its high watermark, the value must be at
- * least as high as every earlier one. */
+/* Checks that a partition's current leader never exposes a lower high watermark than earlier
+ * leaders did. */
 static void check_leader(void *ctx, struct replica *replica)
 {
     const struct visit *visit = ctx;
@@ -310,7 +311,8 @@ void checker_step(struct checker *checker)
             check_quorum(checker, &run->servers[i]);
         }
         if (run->servers[i].stopping) {
-            /* A stopping server may close its logs in any event, so sample their offsets now. */
+            /* Record the durable end offsets of a stopping server now, before it closes its
+             * logs. */
             note_all_durable(checker, &run->servers[i]);
         }
     }

@@ -43,11 +43,11 @@ bool checker_coordinators_agreed(const struct checker *checker);
 /* Returns true if losing this server's disks loses no data: each of its partitions has other
  * replicas and a full ISR, no metadata is uncommitted, and no log directory has failed. */
 bool checker_can_wipe(struct checker *checker, const struct server *server);
-/* Returns true if every voter has a quorum-state file, so none can mistake the cluster for a new
- * one. */
+/* Returns true if every voter has written its quorum-state file. A voter without that file could
+ * assume that the cluster is new. */
 bool checker_voters_have_state(const struct checker *checker);
-/* These return the metadata end offset applied by one server (-1 if down), and the highest applied
- * by any server. */
+/* checker_delivered returns the offset up to which one server has applied the metadata log, or -1
+ * if it is down. checker_committed returns the highest such offset of any server. */
 int64_t checker_delivered(const struct checker *checker, const struct server *server);
 int64_t checker_committed(const struct checker *checker);
 

@@ -44,7 +44,8 @@ struct cursor {
     int64_t snapshot; /* End offset of the newest snapshot at the last check. */
     bool fetching;    /* A snapshot fetch was in progress at the last check. */
     bool corrupted;   /* A bit was flipped on purpose, so unreadable batches are tolerated. */
-    const struct replica *replica; /* Verification restarts if the replica object changes. */
+    /* The replica being verified. If it is replaced, verification starts over. */
+    const struct replica *replica;
     int32_t
         recreations; /* Times the replica's log was recreated; a change restarts verification. */
 };

@@ -172,8 +172,8 @@ static void script_fire(struct sim_event *event)
 {
     struct sim_script *script = CONTAINER_OF(event, struct sim_script, event);
     list_remove(&script->all);
-    /* A callback that a test scheduled with sim_at belongs to no node. Clear in_event so that it is
-     * allowed to crash and restart nodes. */
+    /* This callback is test code, not node code. Clear in_event, which would otherwise forbid it to
+     * crash or restart nodes. */
     script->sim->in_event = false;
     script->fire(script->ctx);
     mem_free(script);

@@ -186,8 +186,8 @@ void sim_disk_move(struct sim_disk *disk, struct sim_inode *from, const char *fr
     }
 }
 
-/* Makes durable, in order, the unsynced creations, renames and deletions whose `chosen` flag is
- * set. The others stay pending, or are lost if discard_rest is true. */
+/* Makes the pending directory changes (creations, renames, deletions) durable if the caller has set
+ * their `chosen` flag. The other changes stay pending, or are dropped if discard_rest is true. */
 static void persist_changes(struct sim_disk *disk, bool discard_rest)
 {
     size_t left = 0;
@@ -210,8 +210,7 @@ static void persist_changes(struct sim_disk *disk, bool discard_rest)
     disk->rename_count = left;
 }
 
-/* Resets the scratch flag `marked` on every directory with an unsynced change, before a sync or
- * crash decides which changes become durable. */
+/* Clears the temporary `marked` flag of every directory that has an unsynced change. */
 static void clear_marks(struct sim_disk *disk)
 {
     for (size_t i = 0; i < disk->rename_count; i++) {
@@ -225,8 +224,8 @@ static void clear_marks(struct sim_disk *disk)
     }
 }
 
-/* Syncs a directory. A rename between directories is atomic, so syncing it also syncs the earlier
- * changes of the other directory. */
+/* Makes a directory's pending changes durable. If one of them is a rename to or from another
+ * directory, that directory's earlier changes become durable too. */
 void sim_disk_sync_dir(struct sim_disk *disk, struct sim_inode *dir)
 {
     clear_marks(disk);
@@ -279,8 +278,8 @@ void sim_disk_sync_all(struct sim_disk *disk, struct sim_inode *mount, uint64_t 
     }
 }
 
-/* Resets every directory to its durable entries. Holds references, since removing an entry may free
- * a directory. */
+/* Discards the unsynced entries of every directory after a power failure. It first takes a
+ * reference to each directory, so that none is freed during the loop. */
 static void restore_durable_entries(struct sim_disk *disk)
 {
     struct sim_inode **dirs = NULL;
@@ -304,8 +303,8 @@ static void restore_durable_entries(struct sim_disk *disk)
 static void lose_unsynced_entries(struct sim_disk *disk)
 {
     struct sim *sim = disk->sim;
-    /* One crash in four loses all unsynced directory changes and one keeps them all. The others
-     * keep a random prefix per directory. */
+    /* Choose which unsynced directory changes survive: none (25 %), all (25 %), or each directory's
+     * changes up to a random point (50 %). */
     int64_t outcome = sim_between(sim, 0, 3);
     clear_marks(disk);
     for (size_t i = 0; i < disk->rename_count; i++) {

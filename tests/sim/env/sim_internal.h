@@ -87,7 +87,7 @@ struct sim_inode {
     size_t change_capacity;
     int64_t modified_ms;
     bool in_syncfs; /* The syncfs call in progress covers this inode. */
-    bool dropped;   /* The cache holds changes that will never become durable. */
+    bool dropped;   /* A write-back failed, so some cached data will never reach the disk. */
     const struct env_file *locked_by;
     uint64_t number; /* Inode number, never reused. */
     int open_count;  /* Open handles in the running process. */
@@ -137,7 +137,8 @@ struct sim_disk {
     int fault_count;
     struct sim_latency latency[SIM_OPS];
     uint64_t last_inode_number;
-    struct sync_tracker syncs; /* Sync calls and failures of the running process. */
+    /* Tracks the process's fsync calls in progress and their failures. */
+    struct sync_tracker syncs;
 };
 
 struct sim_file {
@@ -220,7 +221,7 @@ struct env_queue {
     bool running;
     bool closed;
     int unfinished;       /* Started jobs whose `done` callback has not run yet. */
-    int64_t last_done_us; /* Time of the latest job completion; later jobs may not precede it. */
+    int64_t last_done_us; /* When the latest job completes; used to keep completions in order. */
 };
 
 struct sim_worker {
@@ -237,7 +238,8 @@ struct sim_task {
     struct env_queue *queue;
     struct env_job *job;
     struct sim_fiber *fiber;
-    struct sim_event event; /* Starts the job, completes a file operation, or calls `done`. */
+    /* The job's next step: its start, the end of a file operation, or its completion callback. */
+    struct sim_event event;
     bool cancelled;
     bool awaits_sync; /* The job is waiting for another job's fsync to finish. */
     uint64_t cancelled_ops;
@@ -334,8 +336,9 @@ struct sim {
     int64_t send_timeout_us;
     int64_t connect_timeout_us;
     struct list links;
-    struct list maybe_unused; /* Connections that may be unused after the current event. */
-    struct bytes segment;     /* Scratch buffer for an outgoing packet. */
+    /* Connections to free after the current event, unless still in use. */
+    struct list maybe_unused;
+    struct bytes segment; /* Scratch buffer for an outgoing packet. */
     uint64_t link_count;
     struct list scripts;
     struct sim_fiber **fibers; /* Pool of idle fibers. */

@@ -246,7 +246,8 @@ void sim_send(struct env *env, env_conn conn, const struct env_send_part *pieces
         chunk->piece = pieces[i];
         if (chunk->piece.file != NULL) {
             chunk->piece.bytes = (struct slice){0};
-        } else if (chunk->piece.bytes.owner == NULL) { /* Borrowed bytes must be copied. */
+        } else if (chunk->piece.bytes.owner == NULL) {
+            /* Copy data that is not reference-counted, since the caller may reuse it. */
             struct buf *copy = buf_copy(pieces[i].bytes.data, size);
             chunk->piece.bytes = slice_of(copy, 0, size);
             buf_unref(copy);
@@ -312,9 +313,9 @@ void sim_net_crash(struct sim_node *node, bool silent)
             if (end->node != node) {
                 continue;
             }
-            /* After a power cut, the peer learns of the failure only by timing out. That applies to
-             * open connections, and also to closed ones whose final packets (such as a TCP reset)
-             * are still in flight, because those packets are dropped. */
+            /* A machine that loses power sends nothing more, so its peer must time out. The peer is
+             * still waiting if the connection is open, or if its closing packets have not arrived
+             * yet. */
             bool awaited = end->owned || !list_empty(&end->wire);
             sim_end_abandon(end, silent);
             struct sim_end *other = sim_other(end);

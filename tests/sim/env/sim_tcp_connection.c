@@ -318,7 +318,7 @@ static void packet_in(struct sim_end *from, const struct sim_packet *packet)
     struct sim *sim = from->link->sim;
     sim_record(sim, end->node, "packet", NULL, (int64_t)packet->kind, (int64_t)packet->size);
     if (packet->kind == PACKET_RESET || packet->kind == PACKET_FIN) {
-        sim_end_drop_output(end); /* The peer has stopped reading. */
+        sim_end_drop_output(end); /* The peer has closed the connection, so discard unsent data. */
         end->flushing = false;
         end->ended = true;
         end->ended_why =
@@ -326,7 +326,8 @@ static void packet_in(struct sim_end *from, const struct sim_packet *packet)
     }
     if (!end->owned) {
         if (packet->kind == PACKET_DATA && !end->flushing) {
-            end->dead = false; /* A host sends a reset even for a connection that it has closed. */
+            /* Allow the closed endpoint to send again, so that it can reply with a TCP reset. */
+            end->dead = false;
             sim_end_queue(end, PACKET_RESET, NULL, 0);
         }
         return;

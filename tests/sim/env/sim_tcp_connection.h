@@ -27,12 +27,14 @@ struct sim_end {
     struct sim_link *link;
     struct sim_node *node;
     bool owned;
-    bool flushing;  /* Closed by the owner; FIN follows the queued output. */
+    /* The application closed the connection; FIN is sent after the queued output. */
+    bool flushing;
     bool connected; /* The handshake is complete, so data may be sent. */
     bool dead;      /* No further packets will be sent. */
     bool paused;
     bool was_high;
-    bool ended; /* FIN or reset arrived; the owner is notified once `in` is consumed. */
+    /* A FIN or reset arrived. It is reported after the remaining input has been read. */
+    bool ended;
     const char *ended_why;
     uint32_t slot;
     const struct env_conn_events *events;
@@ -42,7 +44,7 @@ struct sim_end {
     size_t queued;
     struct list wire; /* In-flight struct sim_packet, in arrival order. */
     size_t on_wire;
-    int64_t blocked_since_us; /* When the first in-flight packet was blocked, or -1. */
+    int64_t blocked_since_us; /* Since when packets have been undeliverable, or -1. */
     struct bytes in;
     size_t in_used;
     struct sim_event send;    /* Turns queued output into an in-flight packet. */
@@ -92,7 +94,8 @@ void sim_end_own(struct sim_end *end);
 void sim_end_disown(struct sim_end *end);
 void sim_end_drop_output(struct sim_end *end);
 void sim_end_queue(struct sim_end *end, enum sim_packet_kind kind, const void *data, size_t size);
-/* These schedule the sending of queued output and the delivery of received input, if any. */
+/* sim_end_kick schedules the sending of an endpoint's queued output. sim_end_deliver schedules the
+ * delivery of its received data to the application. */
 void sim_end_kick(struct sim_end *end);
 void sim_end_deliver(struct sim_end *end);
 /* Closes the endpoint and calls its owner's `closed` callback. */
@@ -100,8 +103,8 @@ void sim_end_close(struct sim_end *end, enum err reason, const char *why);
 /* Frees the connection after the current event if it has no owners and no data in flight. */
 void sim_link_free_if_unused(struct sim_link *link);
 void sim_link_free(struct sim_link *link);
-/* Drops a crashed process's endpoint without callbacks. with_wire also drops its in-flight
- * packets. */
+/* Closes a crashed process's end of a connection without running callbacks. If `with_wire` is true,
+ * the packets that it has in flight are lost too. */
 void sim_end_abandon(struct sim_end *end, bool with_wire);
 /* Discards the endpoint's pending input and output and reports a connection reset to its owner. */
 void sim_end_reset(struct sim_end *end);

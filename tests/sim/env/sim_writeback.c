@@ -71,9 +71,9 @@ struct sync_target sim_sync_target(enum sync_kind kind, const struct sim_inode *
                                     : (struct sync_target){.kind = kind, .inode = inode->number};
 }
 
-/* Completes a simulated sync and returns its result. A failing sync is delayed, so that a
- * concurrent sync has a chance to miss the error. If `must_fail` is set, a write-back error has
- * affected the data, and this asserts that the sync does not report success. */
+/* Completes a simulated sync and returns its result. A failure is reported after an extra delay, to
+ * provoke races with concurrent syncs. `must_fail` means that a write-back error occurred, so a
+ * successful result fails an assertion. */
 static enum err end_sync(struct env_fs *fs, enum sim_op op, struct sync_call *call, enum err result,
                          bool must_fail, const char *path, struct err_text *text)
 {
@@ -140,14 +140,14 @@ enum err sim_sync_all(struct env_fs *fs, struct env_file *base, struct err_text 
     return end_sync(fs, SIM_SYNC_ALL, &call, e, must_fail, file->path, text);
 }
 
-/* Simulates fsync on a directory. The directory is opened for each call, so the kernel would report
- * an error only to the call during which it occurs. */
+/* Simulates fsync on a directory. Each call opens the directory again, so the simulated kernel does
+ * not report errors from earlier calls. */
 enum err sim_sync_dir(struct env_fs *fs, const char *path, struct err_text *text)
 {
     struct sim_disk *disk = &task_of(fs)->node->disk;
     struct sim_inode *dir = NULL;
     enum err e = sim_op_begin_on_dir(fs, SIM_SYNC_DIR, path, &dir, text);
-    dir = sim_disk_find(disk, path); /* An injected fault skips the lookup above. */
+    dir = sim_disk_find(disk, path); /* The call above does not set `dir` if it injects an error. */
     if (e == ERR_CANCELLED || dir == NULL || !dir->is_dir) {
         return e;
     }

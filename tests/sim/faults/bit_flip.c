@@ -99,7 +99,8 @@ void faults_flip_prepare(struct simulation *run, struct server *server)
     snprintf(run->flip.path, sizeof run->flip.path, "%s/%s-%d", log_dir_path(replica_dir(replica)),
              replica_topic(replica), replica_partition(replica));
     if (random_chance(run, 50)) {
-        server_stop(server); /* After a clean shutdown, startup skips log recovery. */
+        /* A clean shutdown skips log recovery, so the restart will not detect the flipped bit. */
+        server_stop(server);
     } else {
         server_crash(server, random_chance(run, 50) ? SIM_KILL : SIM_POWER);
     }

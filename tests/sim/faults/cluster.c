@@ -171,7 +171,8 @@ static void fail_leader(void *ctx)
 void faults_target_leaders(struct simulation *run)
 {
     if (run->quorum_only) {
-        return; /* Controller-only runs already target every new leader. */
+        /* Controller-only simulations already inject faults into new leaders all the time. */
+        return;
     }
     run->leader_faults_until_us =
         sim_now_us(run->sim) +

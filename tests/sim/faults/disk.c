@@ -137,9 +137,9 @@ static void schedule_repair(struct simulation *run, struct server *server)
     if (disk->repair_us == 0) {
         disk->repair_us = now_us + random_below(run, REPAIR_MAX_MS * INT64_C(1000));
     }
-    /* A repair restarts the server, so it is normally postponed while a wiped broker depends on
-     * this server's data. Once fault injection has ended, repair regardless: the wiped broker may
-     * need the offline directory to catch up. */
+    /* Repairing the disk restarts the server. Postpone that while another broker is restoring its
+     * wiped disks from this one, unless fault injection has ended and the cluster must now
+     * recover. */
     if (run->recovering || (now_us >= disk->repair_us && !faults_is_protected(run, server))) {
         sim_at(run->sim, now_us, repair, server);
     }

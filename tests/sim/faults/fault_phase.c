@@ -77,8 +77,8 @@ static const char *phase_name(int phase)
 }
 
 /* Returns false if `fault` can never be injected in this cluster phase, so that the coverage report
- * does not expect it. A bit is flipped only while its broker is down and the rest of the cluster is
- * healthy (see cluster.c). */
+ * does not expect that combination. For example, bits are flipped only while the rest of the
+ * cluster is healthy. */
 static bool possible(enum fault fault, enum phase phase)
 {
     static const unsigned never = 1U << PHASE_QUIET | 1U << PHASE_STARTING | 1U << PHASE_STOPPING |

@@ -7,7 +7,8 @@ enum { AFTER_REQUEST_MAX_US = 15000, FETCHING_MAX_US = 10000 };
 enum { WALL_JUMP_MAX_MS = 59 * 60 * 1000, DRIFT_MAX_PPM = 500, DRIFT_WILD_PPM = 100000 };
 enum { ALL_BUT_ONE_PERCENT = 30 };
 
-/* These faults are counted when they take effect, not when they are scheduled. */
+/* The fault kinds that take effect some time after they are scheduled. The statistics count them
+ * only when they take effect. */
 static const unsigned DEFERRED_FAULTS =
     1U << FAULT_WIPE | 1U << FAULT_FLIP | 1U << FAULT_LEADER | 1U << FAULT_STORM |
     1U << FAULT_ROLLING | 1U << FAULT_AT_OP | 1U << FAULT_FULL | 1U << FAULT_WRITE_ERROR |
@@ -65,8 +66,8 @@ static void stall(struct simulation *run, struct server *server, enum fault faul
     }
 }
 
-/* Pauses all other servers and cuts this one's power, so that the first server to run again has the
- * oldest state. */
+/* Cuts the power of `server` and pauses all other servers. This tests a server that restarts with
+ * stale state while its peers are unresponsive. */
 static void stall_all_but(struct simulation *run, struct server *server)
 {
     for (int i = 0; i < run->server_count; i++) {

@@ -18,13 +18,16 @@ struct managed_topic {
     char name[24];
     int32_t partitions;
     int16_t replicas;
-    const struct topic_plan *plan; /* The config of a producers' topic; NULL if temporary. */
+    /* The settings of a topic that producers write to; NULL for a temporary topic. */
+    const struct topic_plan *plan;
     enum topic_phase phase;
     int64_t since_us; /* When the topic entered its current `phase`. */
-    /* The total number of server starts when a CreateTopics for this topic last went unanswered, or
-     * 0 if none did. Such a request may still take effect until the server restarts. */
+    /* Nonzero if a CreateTopics request for this topic got no response and may still take effect.
+     * The value is the count of server starts at that time, which reveals whether a server has
+     * restarted since. */
     uint64_t unanswered_create_starts;
-    uint64_t delete_starts; /* Total number of server starts when DeleteTopics was sent. */
+    /* The count of server starts when DeleteTopics was sent, to detect later restarts. */
+    uint64_t delete_starts;
     bool delete_repeated;
     struct uuid id; /* The topic ID; zero until a Metadata response reports it. */
 };
@@ -34,7 +37,7 @@ struct admin {
     int16_t create_version;
     int16_t delete_version;
     bool in_flight;
-    bool checked; /* Metadata was correct after the producers had finished. */
+    bool checked; /* The final Metadata check, made after the producers finished, has passed. */
     bool checked_last;
     const struct managed_topic
         *wrong; /* A topic that the last Metadata response got wrong, or NULL. */
@@ -284,7 +287,8 @@ static bool is_changing(const struct managed_topic *managed)
     return managed->phase == TOPIC_CREATING || managed->phase == TOPIC_DELETING;
 }
 
-/* Returns a topic that still has to be created or deleted, starting with the producers' topics. */
+/* Returns a topic that still has to be created or deleted. The topics that producers write to come
+ * before temporary topics. */
 static struct managed_topic *pending(struct admin *a)
 {
     for (int i = 0; i < a->count; i++) {

@@ -41,7 +41,8 @@ struct consumer {
     bool in_flight;
     int64_t position[PARTS_MAX];
     int64_t goal[PARTS_MAX]; /* The end offsets that a full reread from offset 0 must reach. */
-    int64_t high[PARTS_MAX]; /* Known committed end offsets when the current fetch was sent. */
+    /* Each partition's highest acknowledged or consumed end offset when the fetch was sent. */
+    int64_t high[PARTS_MAX];
     struct watermarks watermarks[PARTS_MAX];
     int32_t epochs[PARTS_MAX];       /* Leader epochs sent in the current fetch. */
     struct seen seen[PARTS_MAX];     /* The last record read from each partition. */
@@ -50,9 +51,12 @@ struct consumer {
     char rack[8];                    /* Empty if the consumer has no rack. */
     int32_t read_replica[PARTS_MAX]; /* Preferred read replicas; NO_REPLICA selects the leader. */
     int32_t broker_id;               /* The broker that the current fetch was sent to. */
-    uint64_t audited_starts;         /* Number of server starts when the full reread began. */
-    bool audit_written;              /* The full reread began after the producers had finished. */
-    bool audit_last;                 /* The full reread began after the final cluster-wide crash. */
+    /* The count of server starts when the reread from offset 0 began, to detect later restarts. */
+    uint64_t audited_starts;
+    /* The reread from offset 0 began after the producers had finished. */
+    bool audit_written;
+    /* The reread from offset 0 began after the final crash of all servers. */
+    bool audit_last;
     bool audit_done;
 };
 
@@ -293,8 +297,8 @@ static void add_part(struct consumer *consumer, struct call *call, int part,
     consumer->high[part] = history_end_offset(consumer->actor.simulation->history, part);
 }
 
-/* Returns true if the partition needs no more fetches. Skipping it avoids long-polling one leader
- * while another still has unread records. */
+/* Returns true if the consumer has read all that it needs from the partition. Further fetches would
+ * only wait for new records and delay the other partitions. */
 static bool seen_enough(const struct consumer *consumer, int part)
 {
     const struct simulation *run = consumer->actor.simulation;

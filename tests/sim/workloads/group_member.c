@@ -34,7 +34,8 @@ struct member {
     int64_t position[PARTS_MAX];  /* The consumer's position in each partition. */
     int64_t committed[PARTS_MAX]; /* The offsets last committed or fetched. */
     int64_t heartbeat_us;         /* Time of the last successful heartbeat. */
-    int fetched_stage;            /* The simulation stage (see stage()) of the last OffsetFetch. */
+    /* How far the simulation had progressed at the last OffsetFetch; see stage(). */
+    int fetched_stage;
 };
 
 /* The state of the simulation when an OffsetFetch was sent, used to validate its response. */
@@ -491,7 +492,7 @@ static void step_stable(struct member *m)
     if (!run->recovering && random_chance(run, 2)) {
         leave_group(m);
     } else if (!run->recovering && random_chance(run, 1)) {
-        /* Pause until the session expires. */
+        /* Simulate a hung consumer: send nothing until the group session has expired. */
         actor_after(&m->actor, SESSION_MS + random_below(run, SESSION_MS));
     } else if (m->fetched_stage != stage(run)) {
         fetch_offsets(m);

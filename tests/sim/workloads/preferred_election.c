@@ -16,7 +16,8 @@ struct election_workload {
     struct actor actor;
     int16_t version;
     bool in_flight;
-    bool producers_done; /* The last request was sent after the producers had finished. */
+    /* The last ElectLeaders request was sent after the producers had finished. */
+    bool producers_done;
     bool finished;
     int16_t error;             /* An error from the last response, if any. */
     int64_t recovery_start_us; /* Start time of the recovery phase, or 0. */

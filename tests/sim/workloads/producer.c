@@ -274,8 +274,8 @@ static struct call *new_request(struct producer *p)
     return call;
 }
 
-/* Sends one leader the next batch of each of its partitions. Returns false if no batch was
- * ready. */
+/* Sends a Produce request to one broker, with the next batch of each partition that it leads.
+ * Returns false if no batch was ready. */
 static bool send_round(struct producer *p)
 {
     struct call *call = NULL;

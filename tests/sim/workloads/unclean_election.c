@@ -20,7 +20,8 @@ struct unclean_workload {
     struct actor actor;
     bool in_flight;
     bool created;
-    int32_t partitions;   /* Confirmed partition count; the actual count may be higher. */
+    /* The last known partition count; a lost CreatePartitions response can leave it too low. */
+    int32_t partitions;
     bool all_have_leader; /* The last election found that every partition had a leader. */
     int64_t sent;         /* Records produced so far. */
 };

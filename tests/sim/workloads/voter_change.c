@@ -251,8 +251,8 @@ static bool all_have_state(const struct simulation *run, const struct quorum_vot
     return proven == set->count;
 }
 
-/* A disk can be wiped if every node has stored the latest voter set and that set has at least three
- * voters, all intact. */
+/* Returns true if the server's disk can be wiped without endangering the quorum. Every node must
+ * have stored the latest voter set, which must have at least three voters with intact disks. */
 static bool can_wipe(const struct simulation *run, const struct server *server)
 {
     const struct quorum_voter_set *last = NULL;

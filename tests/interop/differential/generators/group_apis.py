@@ -82,7 +82,7 @@ def refresh(s, group, joining=None):
     gone = [member for member in group.members if member.id not in current]
     for member_id in current.keys() - {member.id for member in group.members}:
         joining.id, joining.instance_id = member_id, current[member_id]
-        # A static member takes the position of the member that it replaces.
+        # Keep the members in join order. A restarted static member keeps the position of its previous member id.
         group.members.insert(group.members.index(gone[0]) if gone else len(group.members), joining)
     group.former += gone
     group.members = [member for member in group.members if member.id in current]

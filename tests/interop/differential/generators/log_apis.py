@@ -19,7 +19,7 @@ class LogState:
         self.misnumbered = set()  # The partitions that accepted a batch in which a record has a wrong offset delta.
         self.trimmed = set()  # The partitions for which a DeleteRecords request was sent.
         self.producers = []
-        self.sessions = {}  # The open fetch sessions as (session id, next epoch), keyed by whether they use topic ids.
+        self.sessions = {}  # The open fetch sessions: {uses topic ids: (session id, next epoch)}.
 
 
 @family

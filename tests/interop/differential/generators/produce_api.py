@@ -84,7 +84,8 @@ def record_result(s, producer, topic, records, result):
         s.state.end_offsets[key] = result['BaseOffset'] + records[0]['RecordCount']
         if records[0]['Entries'][-1]['OffsetDelta'] != records[0]['LastOffsetDelta']:
             s.state.misnumbered.add(key)
-            # Correct the offset delta in the saved batch, so that a later retry of that batch is valid.
+            # This batch was sent with a deliberately wrong offset delta. Correct the saved copy, which may be
+            # resent later.
             records[0]['Entries'][-1] = dict(records[0]['Entries'][-1], OffsetDelta=records[0]['LastOffsetDelta'])
         if producer:
             producer.accepted.setdefault(key, []).append(records[0])
