@@ -225,7 +225,8 @@ struct env_conn_events {
 enum { ENV_QUEUE_HIGH = 1 << 20 };
 
 struct env_listener {
-    /* The caller keeps the listener and its events at the same address until env_unlisten(). */
+    /* The callbacks for accepted connections. They and this listener must not be moved or freed
+     * until env_unlisten(). */
     const struct env_conn_events *events;
     uint32_t max_frame_bytes;
     /* Called for each accepted connection. Returns the `ctx` pointer to pass to that connection's
@@ -244,8 +245,8 @@ enum err env_listen(struct env *env, struct env_listener *listener, const char *
 void env_unlisten(struct env *env, struct env_listener *listener);
 
 /* Starts an outbound connection; the `connected` or `closed` callback runs later. ERR_REFUSED means
- * that nothing listens at the address. This shows that the peer process has exited only if the same
- * address previously reached that process. */
+ * that nothing listens at the address. If the address has worked before, the peer process has
+ * exited; otherwise the address may simply be wrong. */
 env_conn env_connect(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
                      const struct env_conn_events *events, void *ctx);
 

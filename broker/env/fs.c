@@ -159,7 +159,8 @@ enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, s
     if (e == ERR_NONE) {
         e = env_fs_rename(fs, tmp, path, text);
     }
-    if (e == ERR_NO_SPACE && file != NULL) { /* release the space used by the partial file */
+    /* The disk is full, so free the space that the partly written temporary file uses. */
+    if (e == ERR_NO_SPACE && file != NULL) {
         (void)env_fs_truncate(fs, file, 0, NULL);
     }
     env_file_unref(file);

@@ -46,9 +46,9 @@ static struct sync_failure *find_failure(struct sync_tracker *tracker, struct sy
 
 static void record_failure(struct sync_tracker *tracker, struct sync_target target, enum err error)
 {
-    /* A directory fsync that fails because the disk is full loses nothing, since directory blocks
-     * are allocated when an entry is added. It must remain retriable, so that a partition can be
-     * deleted to free space. */
+    /* A directory fsync that fails because the disk is full loses no data, so the failure is not
+     * recorded. Later fsyncs must be able to succeed, or no partition could be deleted to free
+     * space. */
     bool retriable = target.kind == SYNC_DIRECTORY && error == ERR_NO_SPACE;
     if (!retriable && find_failure(tracker, target) == NULL) {
         struct sync_failure *failure = mem_alloc(sizeof *failure);
@@ -78,8 +78,8 @@ void sync_tracker_begin(struct sync_tracker *tracker, struct env_fs *fs, struct 
     tracker->monitor->notify_and_unlock(fs);
 }
 
-/* Waits for all fsync calls on `target` whose sequence number is below `sequence`. Returns the
- * first fsync error recorded for `target`, or ERR_NONE. */
+/* Waits for the fsync calls on `target` that started earlier (those numbered below `sequence`).
+ * Returns the first fsync error recorded for `target`, or ERR_NONE. */
 static enum err await_calls(struct sync_tracker *tracker, struct env_fs *fs,
                             struct sync_target target, uint64_t sequence)
 {
@@ -102,9 +102,9 @@ enum err sync_tracker_end(struct sync_tracker *tracker, struct env_fs *fs, struc
     if (result != ERR_NONE) {
         record_failure(tracker, call->target, result);
     }
-    /* The kernel reports a write-back error to only one fsync caller, which may be any call that
-     * overlapped this one. Wait for all calls that have started so far; later calls cannot have
-     * hidden an error from this one. */
+    /* The kernel reports a write error to only one fsync caller, so a concurrent fsync may have
+     * received the error for our data. Note which fsync calls have started so far, and wait for
+     * their results before reporting success. */
     uint64_t overlap_end = tracker->next_sequence;
     tracker->monitor->notify_and_unlock(fs);
     if (result != ERR_NONE) {

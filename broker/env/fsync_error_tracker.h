@@ -60,9 +60,9 @@ void sync_tracker_begin(struct sync_tracker *tracker, struct env_fs *fs, struct 
  * that file has failed. `path` is used for the error message in `text`. */
 enum err sync_tracker_end(struct sync_tracker *tracker, struct env_fs *fs, struct sync_call *call,
                           enum err result, const char *path, struct err_text *text);
-/* Clears the recorded fsync failure of a file or directory that has just been created or truncated
- * to zero. It cannot be missing any data, and its inode number may have been reused from a deleted
- * file. */
+/* Clears any fsync failure recorded for a file or directory that has just been created or emptied.
+ * An empty file has no data to lose. The failure may also belong to a deleted file that had the
+ * same inode number. */
 void sync_tracker_forget(struct sync_tracker *tracker, struct env_fs *fs,
                          struct sync_target target);
 

@@ -13,11 +13,12 @@ struct env_task {
     const struct env_task_ops *ops;
 };
 
-/* Each callback receives the pointer that env_task_new() returned. */
+/* The callbacks of a worker task. Each receives the task pointer that env_task_new() returned. */
 struct env_task_ops {
     /* Runs on a worker thread. */
     void (*run)(void *task, struct env_fs *fs);
-    /* Runs on the event loop, after the task has left its owner's list. */
+    /* Runs on the event loop after `run` has completed. The task is no longer in the list of
+     * unfinished tasks. */
     void (*finished)(void *task);
     /* Frees what the task holds, whether or not it ran. */
     void (*release)(void *task);

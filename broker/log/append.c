@@ -42,8 +42,8 @@ bool log_has_producer(const struct log *log, int64_t producer_id)
     return !log->producers_loaded || producers_contain(&log->producers, producer_id);
 }
 
-/* Checks all batches before any is appended. Consecutive batches of one producer are checked
- * against each other, because the producer state does not include them yet. */
+/* Checks the size and producer sequence of every batch before any is appended. If a producer has
+ * several batches here, each must continue the sequence of the one before it. */
 static struct rejection check_batches(const struct log *log, const uint8_t *data, size_t size,
                                       const struct producer_batch **duplicate, int *count)
 {
@@ -158,8 +158,8 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
     ASSERT(result->last_offset >= result->base_offset);
 }
 
-/* Offset gaps are accepted under any cleanup.policy, because the topic may once have been
- * compacted. */
+/* Validates a batch that a follower has fetched from the leader. Offset gaps are accepted under any
+ * cleanup.policy, because the topic may once have been compacted. */
 static enum err check_follower_batch(const struct log *log, const uint8_t *data,
                                      const struct batch *batch, int64_t expected,
                                      struct err_text *text)
@@ -205,8 +205,9 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
         if (e == ERR_NONE) {
             if (!batch_derive_max_timestamp(buf->data + at, &batch, INLINE_DECOMPRESS_MAX_BYTES) &&
                 batch.max_timestamp < env_wall_ms(log->env)) {
-                /* The header has no maximum timestamp, and the records could not all be decoded to
-                 * find it. Use the current time: an overestimate only delays retention. */
+                /* The batch header has no maximum timestamp, and decoding the records to find it
+                 * failed or was too expensive. Use the current time instead. A timestamp that is
+                 * too high only delays retention. */
                 batch.max_timestamp = env_wall_ms(log->env);
             }
             append_batch(log, buf, at, &batch);

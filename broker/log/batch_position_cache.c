@@ -20,7 +20,8 @@ void position_cache_push(struct position_cache *r, const struct batch_position *
             r->first = (r->first + 1) % r->capacity;
             r->count--;
         } else {
-            /* The ring does not wrap until it has reached its maximum size. */
+            /* Grow the ring buffer. A plain realloc is safe, because entries wrap around only after
+             * the buffer has reached its maximum size. */
             ASSERT(r->first == 0);
             r->capacity = r->capacity == 0 ? 8 : r->capacity * 2;
             r->ring = mem_realloc(r->ring, r->capacity * sizeof *r->ring);
@@ -70,7 +71,8 @@ void position_cache_drop_before(struct position_cache *r, int64_t offset)
         if (r->capacity == POSITION_CACHE_MAX) {
             r->first = (r->first + 1) % r->capacity;
         } else {
-            /* A ring that can still grow must keep its first entry at index 0. */
+            /* Shift the entries down instead of advancing the head. Growing the buffer with realloc
+             * requires the oldest entry to be at index 0. */
             memmove(r->ring, r->ring + 1, (r->count - 1) * sizeof *r->ring);
         }
         r->count--;

@@ -117,9 +117,9 @@ static enum err check_records(const uint8_t *data, const struct batch *batch,
         }
         summary->needs_rewrite |= record.offset != index;
     }
-    /* If no record has a timestamp, rewrite the batch to clear its base timestamp too. Otherwise it
-     * would look as if the producer had omitted the maximum timestamp, and the batch would be
-     * decompressed every time it is indexed. */
+    /* If no record has a timestamp but the header has a base timestamp, rewrite the batch to clear
+     * it. The log would otherwise assume that the header's maximum timestamp is missing, and would
+     * decompress the batch to look for it. */
     summary->needs_rewrite |= summary->max_timestamp < 0 && batch->base_timestamp >= 0;
     summary->decompressed_bytes = (size_t)walk.decompressed_bytes;
     record_iterator_free(&walk);
@@ -183,8 +183,9 @@ bool validate_batch(uint8_t *data, size_t size, const struct log_config *config,
     bool compressed = batch_codec(&batch) != BATCH_NONE;
     bool recompress = target_codec(&batch, config) != batch_codec(&batch);
     bool may_rewrite = budget == VALIDATION_UNLIMITED;
-    /* Estimate the CPU cost, assuming that compressed data expands eightfold. A batch that will
-     * probably exceed `budget` is then deferred now, instead of being decompressed twice. */
+    /* Estimate the CPU cost of validation, assuming that compressed data expands eightfold. If the
+     * estimate exceeds `budget`, give up before decompressing anything, so that the caller can
+     * retry on a worker thread. */
     size_t cost =
         compressed ? DECOMPRESSOR_SETUP_COST + 8 * size : size / UNCOMPRESSED_BYTES_PER_COST;
     *result = (struct validation_result){0};

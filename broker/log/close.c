@@ -21,8 +21,9 @@ struct flush_task {
     /* True to fsync each file. If false, one syncfs covers all logs when the log directory
      * closes. */
     bool sync;
-    /* True if the partition directory has new files. It is then synced immediately, because the
-     * recovery point may be checkpointed before the final syncfs. */
+    /* True if files were created in the partition directory since its last fsync. The directory is
+     * then fsynced at once, so that the checkpointed recovery point never covers a file that a
+     * crash could lose. */
     bool names;
 };
 
@@ -83,7 +84,8 @@ static void flush_finished(struct task *task)
     log->entry->clean = true;
     log->closing.state = CLOSING_FLUSHED;
     for (size_t i = 0; i < log->segment_count; i++) {
-        log->segments[i]->flushed = true; /* The recovery point may now pass this segment. */
+        /* Mark the segment as flushed, so that the recovery point can advance past it. */
+        log->segments[i]->flushed = true;
     }
 }
 
@@ -137,7 +139,8 @@ static void finish_close(struct log *log)
         manifest_record_log(entry, log);
     } else if (log_is_truncating(log) &&
                log->dir->checkpoints.completed < log->truncation.checkpoint) {
-        /* The truncation never started, so the checkpoints on disk still describe the files. */
+        /* The log is closing before a pending truncation has changed any file. Keep the recovery
+         * point and high watermark that are already checkpointed. */
         entry->recovery_point = entry->checkpointed_recovery_point;
         entry->high_watermark = entry->checkpointed_high_watermark;
     }
@@ -203,7 +206,8 @@ struct delete_task {
     char *from;
     char *to;
     bool renamed; /* the partition directory was renamed or removed, but maybe not durably */
-    bool gone;    /* true if no -delete directory needs to be scheduled for removal */
+    /* True if the partition directory no longer exists, so no delayed deletion is needed. */
+    bool gone;
 };
 
 static void delete_release(struct task *task)
@@ -219,7 +223,8 @@ static void delete_run(struct task *task, struct env_fs *fs)
     if (!t->renamed) {
         task->error = env_fs_rename(fs, t->from, t->to, &task->text);
         if (task->error == ERR_NO_SPACE) {
-            /* There is no space even for a rename, so delete immediately. */
+            /* The disk is too full even for a rename, so skip file.delete.delay.ms and delete at
+             * once. */
             task->error = dir_remove_tree(fs, t->from, true, &task->text);
             t->gone = true;
         }
@@ -264,7 +269,7 @@ static void delete_finished(struct task *task)
         dir_entry_drop(dir, entry);
         dir_purge_checkpoints(dir);
     }
-    /* The task is already unlinked from the log, so the log can be freed first. */
+    /* Destroying the log does not free this finished task, so task->error stays valid below. */
     log_destroy(log);
     deleted(ctx, task->error);
 }
@@ -277,7 +282,8 @@ static void delete_submit(struct log *log)
     task->to = dir_unique_path(log->dir, log->entry->topic, log->entry->partition, "-delete");
     task->renamed = log->closing.renamed;
     task->gone = log->closing.renamed;
-    log->state = LOG_BROKEN; /* Leaving LOG_DELETING prevents a second deletion job. */
+    /* Change the state, so that the deletion job is not submitted a second time. */
+    log->state = LOG_BROKEN;
     cleaner_discard(log);
     task_submit(&task->task, log->jobs.bulk_queue);
 }

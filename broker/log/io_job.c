@@ -11,9 +11,9 @@ static void task_release(void *self)
     }
 }
 
-/* Creates .barnabas-write-failed, which warns the next broker process that data in the page cache
- * may not be on disk. If the file cannot be created, the file system needs a remount, which drops
- * the page cache anyway. */
+/* Creates the .barnabas-write-failed marker, which warns the next broker process that data in the
+ * page cache may not be on disk. Errors are ignored. A file system that cannot create the marker
+ * must be remounted, and that drops the page cache anyway. */
 static void mark_write_failure(struct env_fs *fs, const char *dir_path)
 {
     struct env_file *file = NULL;

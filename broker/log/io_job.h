@@ -7,7 +7,8 @@
 struct task {
     struct env_task base;
     const struct task_ops *ops;
-    struct list delay_node; /* links a read into dir_cleaner.delayed_reads during a segment swap */
+    /* List entry for a read that is waiting while compaction replaces its segment. */
+    struct list delay_node;
     struct log_dir *dir;
     struct log *log;  /* NULL if the directory owns the task */
     const char *path; /* the partition or log directory; worker threads may read it */

@@ -60,7 +60,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
         *MEM_PUSH(load->swaps, load->swap_count, load->swap_capacity) = mem_strdup(name);
     } else if (ends_with(name, ".deleted") || ends_with(name, ".cleaned") ||
                ends_with(name, ".tmp") || ends_with(name, ".swap")) {
-        /* A .swap index or snapshot can be discarded, because missing ones are rebuilt. */
+        /* Delete index and producer snapshot files with the .swap suffix. Recovery rebuilds
+         * them. */
         *MEM_PUSH(load->leftovers, load->leftover_count, load->leftover_capacity) =
             mem_strdup(name);
     }
@@ -100,8 +101,8 @@ static enum err write_metadata(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* Syncs the parent directory before writing partition.metadata, so that the file's presence implies
- * a durable directory entry. After a crash in between, the next open repeats both steps. */
+/* Fsyncs the log directory, and then writes the partition's partition.metadata. In this order, the
+ * presence of that file proves that the partition directory will survive a crash. */
 static enum err init_directory(struct load *load, struct env_fs *fs)
 {
     enum err e = env_fs_sync_dir(fs, load->task.dir->path, &load->task.text);
@@ -213,7 +214,7 @@ void load_run(struct task *task, struct env_fs *fs)
 {
     struct load *load = CONTAINER_OF(task, struct load, task);
     if (task->error != ERR_NONE) {
-        return; /* The open failed before the job was submitted. */
+        return; /* Opening the log had already failed. This job runs only to report the error. */
     }
     if (load->fresh) {
         load->opened.created = true;

@@ -42,8 +42,9 @@ struct log_dir_open_result {
     struct log_dir_meta meta;
     bool clean_shutdown;                 /* .kafka_cleanshutdown existed; opening removes it */
     int64_t clean_shutdown_broker_epoch; /* -1 if there was no clean shutdown */
-    /* The previous broker epoch, if that run lost no acknowledged records: it shut down cleanly or
-     * synced before every acknowledgement (log_dir_mark_synced). -1 if records may be missing. */
+    /* The broker epoch of the previous run, or -1 if that run may have lost acknowledged records.
+     * No records are lost if the broker shut down cleanly, or if it fsynced before every
+     * acknowledgement (log_dir_mark_synced). */
     int64_t intact_broker_epoch;
 };
 
@@ -181,7 +182,7 @@ struct log_open_result {
     int64_t recovered_bytes; /* bytes whose CRC was checked during recovery */
     int64_t truncated_bytes; /* bytes of incomplete writes that recovery removed */
     int64_t start_offset;
-    int64_t end_offset; /* all records below it are durable */
+    int64_t end_offset; /* The log end offset after recovery. All records below it are on disk. */
 };
 
 /* Opens the log in the directory TOPIC-PARTITION and recovers it if necessary. A missing directory
@@ -209,8 +210,8 @@ void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *
 /* Frees the log without touching its files: after log_close, a failed open or a simulated crash. */
 void log_free(struct log *log);
 void log_configure(struct log *log, const struct log_config *config);
-/* Moves the log's syncs to a separate group commit, so that they do not delay other logs. The
- * default is false. */
+/* If `separate` is true, the log is fsynced in a different batch from ordinary partitions, so that
+ * its fsyncs do not delay them. The default is false. */
 void log_set_separate_commit(struct log *log, bool separate);
 const struct log_config *log_configuration(const struct log *log);
 
@@ -265,10 +266,11 @@ struct log_read {
     uint32_t max_bytes;
     bool min_one_batch; /* return the first batch even if it exceeds max_bytes */
     bool want_bytes;    /* return a copy in `bytes` instead of a file range */
-    /* The maximum number of bytes that the log may copy into memory instead of returning a file
-     * range for sendfile. The log copies a small result that it had to read from disk anyway. If
-     * fetch responses hold too many files open, it also shortens a larger result to this size and
-     * copies it. 0 disables copying, unless want_bytes is set. */
+    /* The largest result, in bytes, that the log may return as a copy in memory instead of as a
+     * file range for sendfile. 0 disables copying, unless want_bytes is set.
+     *
+     * The log copies when it had to read the data from disk anyway, or when too many files are
+     * open. In the second case it shortens the result to this size. */
     uint32_t copy_max_bytes;
     void (*done)(struct log_read *read);
     void *ctx;
@@ -283,7 +285,7 @@ struct log_read {
     uint32_t size;       /* size of the result in bytes: whole batches from one segment */
     struct buf *bytes;   /* a copy of the batches if `file` is NULL; the caller owns it */
     int64_t next_offset; /* the offset to read next; equals `offset` if size is 0 */
-    bool more_segments;  /* true if a later segment also starts below limit_offset */
+    bool more_segments;  /* True if later segments hold more of the requested offset range. */
     struct err_text text;
     /* The remaining fields are private to the log. */
     void *log_task;

@@ -54,7 +54,8 @@ struct log_writer {
     /* Links the log into file_cache.waiting_logs while it waits to open a segment file. */
     struct list file_wait_node;
     bool file_reserved; /* the running write has reserved a slot in the open file cache */
-    bool file_granted;  /* the log has waited for the open file cache and may write next */
+    /* True if the log was waiting to open a segment file and has reached the front of the queue. */
+    bool file_granted;
 };
 
 /* The log's background disk jobs, which may run at the same time as its writes. */
@@ -84,7 +85,7 @@ struct log_truncation {
 /* The log's group commit state. */
 struct log_commit {
     struct sync_member sync;
-    enum env_worker worker;       /* the kind of worker thread whose group commit syncs this log */
+    enum env_worker worker;       /* The thread pool that fsyncs this log. */
     int64_t end_offset;           /* the log end offset when the running sync started */
     int64_t unsynced_since_ms;    /* time of the oldest unsynced write, or -1 */
     struct env_timer flush_timer; /* enforces flush.ms */
@@ -107,7 +108,8 @@ struct log_retention {
     /* Sequence number of the log start offset checkpoint that must be written before segments are
      * deleted, or 0 if no deletion is pending. */
     uint64_t checkpoint;
-    bool checking_timestamps; /* a job is verifying the age of a segment that looks expired */
+    /* A job is verifying a segment's largest timestamp before retention.ms deletes it. */
+    bool checking_timestamps;
 };
 
 enum cleaning_state {
@@ -218,7 +220,8 @@ void log_add_segment(struct log *log, struct segment *segment);
 /* Returns true if a read must be repeated because it was cancelled or raced with a truncation or
  * compaction. `generation` and `layout` are the log's counters from when the read started. */
 bool log_read_is_stale(const struct log *log, uint32_t generation, uint32_t layout, enum err error);
-/* Returns true if a read failed while a truncation is running, so an immediate retry is useless. */
+/* Returns true if a read failed while the log is being truncated. The read should then be retried
+ * only after the truncation has finished. */
 bool log_read_hit_truncation(const struct log *log, enum err error);
 /* Delays a read task until the running write or truncation has finished. The task then completes
  * with ERR_CANCELLED, which makes the reader retry. */
@@ -242,12 +245,13 @@ void write_queue_add_deferred(struct log *log);
 /* Flushes a sealed, completely written segment in the background. */
 void roll_submit(struct log *log, struct segment *segment);
 
-/* Schedules a write of leader-epoch-checkpoint if a change affects written records. */
+/* Schedules a write of leader-epoch-checkpoint if the file is out of date. A new epoch is not
+ * written until it has a record. */
 void epoch_checkpoint_schedule(struct log *log);
 /* Returns true if an epoch that starts below `offset` is missing from leader-epoch-checkpoint. */
 bool log_has_unsaved_epoch(const struct log *log, int64_t offset);
-/* Removes the epochs that start at or above `offset`. The checkpoint file is then stale, because
- * batches of an older epoch may be appended at those offsets. */
+/* Removes the leader epochs that start at or above `offset`, and marks leader-epoch-checkpoint for
+ * rewriting if any were removed. */
 void epoch_checkpoint_truncate(struct log *log, int64_t offset);
 
 /* Submits the pending truncation if nothing blocks it. Returns true while there is a truncation. */

@@ -130,8 +130,9 @@ static int64_t largest_in_range(const struct lookup_task *t, const struct scanne
     return largest;
 }
 
-/* Finds the batch with the largest timestamp; *largest is -1 if there is none. *largest_empty is
- * the largest header timestamp among batches that compaction has emptied. */
+/* Scans the segment for the batch with the largest timestamp. Stores the batch in *best and its
+ * timestamp in *largest (-1 if there is none). Batches that compaction has emptied are skipped, and
+ * their largest timestamp is stored in *largest_empty. */
 static enum err scan_largest(struct lookup_task *t, struct batch_scanner *scan,
                              struct scanned_batch *best, int64_t *largest, int64_t *largest_empty)
 {
@@ -307,7 +308,8 @@ static bool may_improve_result(const struct log_lookup *lookup, const struct seg
  * [start, limit). */
 static int64_t largest_floor(const struct segment *segment, int64_t start, int64_t limit)
 {
-    /* The in-memory index is empty once a rolled segment has been flushed. */
+    /* This index may be empty, because a rolled segment keeps its index only on disk once it is
+     * flushed. */
     const struct segment_index *index = &segment->index;
     if (segment->base_offset < start) {
         return start;

@@ -13,8 +13,8 @@ static void apply_load(struct log *log, struct load *load)
         segment->age_unconfirmed = segment->size > 0;
         segment->sealed = i + 1 < load->segment_count;
         if (segment->sealed && segment->size == 0) {
-            /* Segments are looked up by their end offset, so extend an empty segment to the next
-             * segment's base offset. */
+            /* Make this empty segment end where the next one starts, because the search for an
+             * offset's segment compares end offsets. */
             segment->end_offset = load->segments[i + 1].base_offset;
         }
         log_add_segment(log, segment);
@@ -41,7 +41,8 @@ static void apply_load(struct log *log, struct load *load)
     log->entry->on_disk = log->creation.done;
     log->entry->topic_id = log->topic_id;
     if (log_first_unflushed(log) + 1 < log->segment_count) {
-        /* Retry writing the indexes of rolled segments, for which recovery had no disk space. */
+        /* If the disk was full during recovery, some rolled segments have no index files yet. The
+         * write queue writes them. */
         write_queue_schedule(log);
     }
 }
@@ -215,8 +216,8 @@ void log_open_step(struct log *log)
         return;
     }
     log->opening.load = NULL;
-    /* Fail the open, because the offline directory's checkpoints may still hold the offsets of a
-     * deleted partition with this name. */
+    /* A log cannot be opened in an offline log directory, even if it is new. It could inherit the
+     * checkpointed offsets of a deleted partition with the same name. */
     if (dir->failed) {
         load->task.error = dir->error;
         load->task.text = dir->text;

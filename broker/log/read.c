@@ -49,9 +49,10 @@ static void read_release(struct task *task)
     buf_unref(t->bytes);
 }
 
-/* Reads the next batch and checks its CRC. The CRC does not cover the base offset, so the offsets
- * are also compared with the neighbouring batches. *next is the end offset of the previous batch,
- * or -1 if unknown. A batch at or past the limit may be partly written; only its header is read. */
+/* Reads the next batch and validates its CRC and offsets. The CRC does not cover the base offset,
+ * so that is checked against the neighbouring batches. *next is the end offset of the previous
+ * batch, or -1 if unknown. For a batch at or past limit_offset, which may be partly written, only
+ * the header is read. */
 static enum err check_next(const struct read_task *t, struct batch_scanner *scan, int64_t *next,
                            struct scanned_batch *found, struct err_text *text)
 {
@@ -100,7 +101,8 @@ static enum err locate(struct read_task *t, struct env_fs *fs)
     t->at = -1;
     t->size = 0;
     t->next_offset = t->offset;
-    while (t->next_offset < t->limit_offset && /* Later batches may be partly written. */
+    /* Stop at limit_offset, because batches beyond it may be only partly written. */
+    while (t->next_offset < t->limit_offset &&
            (e = check_next(t, &scan, &next, &found, &t->task.text)) == ERR_NONE) {
         if (next <= t->offset) {
             continue;
@@ -375,8 +377,8 @@ static bool read_segment(struct log *log, struct log_read *read, struct segment 
     return completed;
 }
 
-/* Returns false if segment `i` is still waiting for its first write. A base offset below the log
- * end offset does not prove that it has data, because the segment may start with an offset gap. */
+/* Returns false if segment `i` is still waiting for its first write, so that there is no data to
+ * read yet. */
 static bool is_readable(const struct log *log, size_t i)
 {
     const struct segment *segment = log->segments[i];

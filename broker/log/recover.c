@@ -27,9 +27,12 @@ static bool begins_segment(const struct load *load, int64_t offset)
     return false;
 }
 
-/* Loads the newest valid producer snapshot within the log's offset range and replays the batches
- * after it. An older snapshot would miss deleted batches and cause permanent sequence errors.
- * Removes snapshots above the log end, and older ones that are not at a segment boundary. */
+/* Rebuilds the producer state: loads the newest valid producer snapshot and replays the batches
+ * after it. A snapshot from before the first segment is not used, because some batches after it
+ * have been deleted.
+ *
+ * Also deletes the snapshots above the log end offset, and old ones that are not at a segment
+ * boundary. */
 static enum err load_producers(struct load *load, struct env_fs *fs, int64_t end_offset)
 {
     enum err e = ERR_NONE;
@@ -94,8 +97,8 @@ static enum err load_index(struct load *load, struct env_fs *fs, int64_t base, i
         e = index_decode(index, &offsets, &times, base, size, &load->task.text);
     }
     if (e == ERR_NONE && size > 0 && index->time_count == 0) {
-        /* Have the index rebuilt: a cleanly closed segment whose records have timestamps always has
-         * a time index entry. */
+        /* The segment has data but its time index is empty. Report the index as missing, so that
+         * the caller rebuilds it. */
         e = ERR_NOT_FOUND;
     }
     bytes_free(&offsets);
@@ -253,9 +256,9 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
     return e;
 }
 
-/* Returns true if an offset gap before segment `i` means that the previous segment lost its tail. A
- * gap is legitimate below the log start offset. It is also legitimate below the checkpointed
- * offsets if the log was compacted, or if the gap is too wide for one segment to span. */
+/* Returns true if an offset gap before segment `i` indicates lost records. A gap below the log
+ * start offset is normal. So is a gap that starts below the checkpointed recovery point or high
+ * watermark, if the log was compacted or the two base offsets are at least 2^31 apart. */
 static bool has_lost_tail(const struct load *load, size_t i)
 {
     if (i == 0 || load->segment_count == 0 || load->bases[i] <= load->start_offset ||
@@ -280,8 +283,9 @@ static enum err check_gap(struct load *load, size_t i)
     return ERR_CORRUPT;
 }
 
-/* A crash cannot make segments overlap, so an overlap is corruption. Above the checkpointed offsets
- * it is tolerated, and the later segment is removed. */
+/* Returns ERR_CORRUPT if the offsets of segment `i` overlap those of the previous segment. During
+ * crash recovery, an overlap above the checkpointed recovery point and high watermark is not an
+ * error; the later segment is removed instead. */
 static enum err check_overlap(struct load *load, size_t i, bool trusted)
 {
     int64_t end = i > 0 ? load->segments[i - 1].end_offset : load->bases[i];
@@ -346,8 +350,9 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     if (e == ERR_NONE && check && (last || !*intact)) {
         e = segment_remove_indexes(fs, load->task.path, base, &load->task.text);
     }
-    /* On a full disk the index stays in memory until it can be written. So do the indexes of all
-     * later segments, because segments are flushed in order. */
+    /* If the disk is full, a rebuilt index stays in memory and is written later. Indexes are
+     * written in segment order, so if the previous segment's index is waiting, this one must wait
+     * too. */
     bool disk_full = load->segment_count > 1 && !load->segments[load->segment_count - 2].flushed;
     if (e == ERR_NONE && rebuild_index && !last && *intact && !disk_full) {
         e = write_index(load, fs, summary);
@@ -378,9 +383,9 @@ static enum err load_epochs(struct load *load, struct env_fs *fs)
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-/* Returns the index of the first segment to recover. A segment that ends exactly at the recovery
- * point is included, because it may have been active then. If the leader epochs are missing, all
- * segments are read to rebuild them, since followers need them to find where their logs diverge. */
+/* Returns the index of the first segment to recover, normally the first that ends at or above the
+ * recovery point. If leader-epoch-checkpoint is missing, all segments are recovered in order to
+ * rebuild it. */
 static size_t first_to_check(const struct load *load)
 {
     size_t i = load->base_count;
@@ -408,7 +413,8 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
         }
         if (e == ERR_NONE && i >= check_from && load->task.dir->shutting_down) {
             err_set(&load->task.text, "the broker is shutting down");
-            e = ERR_CANCELLED; /* The next start repeats the recovery. */
+            /* The broker is shutting down. Abandon the recovery; the next start repeats it. */
+            e = ERR_CANCELLED;
         }
         e = e == ERR_NONE ? load_segment(load, fs, i, i >= check_from, &intact) : e;
         if (e == ERR_NONE && !intact && i + 1 < load->base_count) {
@@ -473,8 +479,9 @@ static enum err check_end(struct load *load)
     return ERR_CORRUPT;
 }
 
-/* Writes the aborted transactions found by replay to .txnindex files. This must precede a newer
- * producer snapshot, after which their markers are no longer replayed. */
+/* Writes the aborted transactions that recovery found to .txnindex files. Call this before writing
+ * a new producer snapshot, because the next recovery does not look for abort markers below that
+ * snapshot. */
 static enum err save_txns(struct load *load, struct env_fs *fs)
 {
     enum err e = ERR_NONE;
@@ -492,8 +499,9 @@ static enum err save_txns(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* Writes a producer snapshot if the newest one is older than the last segment, because retention
- * could delete the batches needed to replay from it. Sets *disk_full if there is no space. */
+/* Writes a new producer snapshot if the newest one predates the active segment. Otherwise retention
+ * could delete batches that are needed to rebuild the producer state. Sets *disk_full if there is
+ * no space. */
 static enum err renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_full)
 {
     const struct segment_summary *last = &load->segments[load->segment_count - 1];
@@ -583,8 +591,8 @@ static bool load_from_manifest(struct load *load, struct env_fs *fs)
     struct segment_index index = {0};
     const struct manifest_entry *last = &load->manifest[count - 1];
     if (last->unindexed_bytes == last->size && (last->size == 0 || last->max_timestamp >= 0)) {
-        /* The segment is too small to have index entries other than the final timestamp, so its
-         * index files need not be read. */
+        /* The active segment is too small to have any offset index entries. Build its single time
+         * index entry from the manifest instead of reading the index files. */
         index_add_time(&index, last->base_offset, last->max_timestamp, last->max_timestamp_offset);
     } else if (load_index(load, fs, last->base_offset, last->size, &index) != ERR_NONE ||
                !index_matches_manifest(&index, last)) {
@@ -665,7 +673,8 @@ enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
         if (strcmp(segment_suffixes[i], ".snapshot") == 0 ||
             (keep_txns && strcmp(segment_suffixes[i], ".txnindex") == 0)) {
-            /* The producer snapshot, and a .txnindex that compaction rewrote, are still needed. */
+            /* Keep the producer snapshot. Also keep the .txnindex if it already belongs to the
+             * compacted segment. */
             continue;
         }
         e = segment_remove_file(fs, load->task.path, base_offset, segment_suffixes[i],

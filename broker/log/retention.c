@@ -13,8 +13,10 @@ struct drop_task {
     int64_t *bases;
     size_t base_count;
     size_t base_capacity;
-    int64_t active_base; /* base offset of an empty segment to create first, or -1 */
-    bool checkpointed;   /* the new log start offset is already checkpointed */
+    /* If every segment is being deleted, the base offset of the empty segment that replaces them;
+     * otherwise -1. */
+    int64_t active_base;
+    bool checkpointed; /* the new log start offset is already checkpointed */
 };
 
 static void drop_release(struct task *task)
@@ -36,7 +38,8 @@ static enum err rename_to_deleted(struct drop_task *t, struct env_fs *fs, int64_
         char *to = segment_path(t->task.path, base_offset, suffix);
         e = env_fs_rename(fs, from, to, &t->task.text);
         if (e == ERR_NO_SPACE) {
-            /* There is no space even for a rename, so delete immediately. */
+            /* The disk is too full even for a rename, so skip file.delete.delay.ms and delete at
+             * once. */
             e = env_fs_unlink(fs, from, &t->task.text);
         }
         e = e == ERR_NOT_FOUND ? ERR_NONE : e;
@@ -103,8 +106,8 @@ static void drop_finished(struct task *task)
         memmove(log->segments, log->segments + 1, log->segment_count * sizeof *log->segments);
     }
     txns_keep(&log->producers.aborted, log->segments[0]->base_offset, INT64_MAX);
-    /* Record that the job created the empty active segment's file, unless an append has replaced
-     * that segment meanwhile. */
+    /* If the job deleted every segment, it also created the file of a new, empty active segment.
+     * Record that this file exists. */
     if (log->segments[0]->base_offset == t->active_base) {
         log->segments[0]->exists = true;
     }
@@ -116,8 +119,9 @@ static bool below_start(const struct log *log, size_t i)
     return i + 1 < log->segment_count && log->segments[i + 1]->base_offset <= log->start;
 }
 
-/* A segment must be flushed before it is deleted, so that a snapshot covers its producers. A full
- * disk is the exception, because flushing needs the space that the deletion would free. */
+/* Returns true if retention may delete the segment now. Normally it must be flushed first, which
+ * saves its producer state in a snapshot. On a full disk this is not required, because the flush
+ * itself needs space. */
 static bool is_deletable(const struct log *log, const struct segment *segment)
 {
     return !segment->busy &&
@@ -131,8 +135,9 @@ void retention_step(struct log *log)
         log->state != LOG_OPEN) {
         return;
     }
-    /* On a full disk the deletion cannot wait for the checkpoint, which needs space. A crash may
-     * then move the log start offset back to the first remaining record. */
+    /* Normally the new log start offset is checkpointed before segments are deleted. A full disk
+     * may have no space for the checkpoint, so delete first. After a crash, the log then starts at
+     * its first remaining record. */
     bool checkpointed = log->dir->checkpoints.completed >= log->retention.checkpoint;
     if (!checkpointed && !log->dir->space.full) {
         return;
@@ -167,8 +172,8 @@ static void delete_below_start(struct log *log)
 {
     if (below_start(log, 0)) {
         log->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
-        /* Try the deletion now as well, because on a full disk it must not wait for the
-         * checkpoint. */
+        /* Segment deletion normally starts after the log start offset is checkpointed. Schedule it
+         * now too, because on a full disk it runs without the checkpoint. */
         write_queue_schedule(log);
     }
 }
@@ -189,9 +194,9 @@ void log_advance_start(struct log *log, int64_t offset)
     delete_below_start(log);
 }
 
-/* Rolls the active segment of an idle log after segment.ms, so that its records can be compacted;
- * Kafka rolls only on append. The segment's age counts from its first record timestamp, or from its
- * creation time if that timestamp is older or in the future. */
+/* Rolls the active segment of an idle log after segment.ms, so that its records can be compacted.
+ * (Kafka rolls only on append.) The segment's age counts from its creation or from its first
+ * record's timestamp, whichever is later. Timestamps in the future are ignored. */
 static void roll_by_age(struct log *log)
 {
     const struct segment *active = log_active_segment(log);

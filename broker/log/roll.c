@@ -72,8 +72,8 @@ static void roll_finished(struct task *task)
         return;
     }
     if (at > 0 && !log->segments[at - 1]->flushed) {
-        /* The previous segment ran out of disk space. Segments are flushed in order, so this one
-         * will be flushed again. */
+        /* Flushing the previous segment failed because the disk was full. Segments must be marked
+         * as flushed in order, so leave this one to be flushed again later. */
         return;
     }
     segment->flushed = true;

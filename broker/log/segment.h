@@ -15,11 +15,13 @@ struct segment {
     int64_t created_ms;      /* Unix time */
     /* Unix time of the last write. Retention uses it if the records have no timestamps. */
     int64_t modified_ms;
-    /* The largest timestamp as verified before time-based deletion, or 0 if not verified. */
+    /* The segment's largest timestamp, as rechecked on disk before retention.ms deletes the segment
+     * (timestamp_check.c). 0 until that check has run. */
     int64_t confirmed_timestamp;
     int64_t jitter_ms;       /* random share of segment.jitter.ms, subtracted from segment.ms */
     int32_t unindexed_bytes; /* bytes appended since the last index entry */
-    /* max_timestamp was loaded from disk and may be too low, so retention must verify it. */
+    /* True if max_timestamp was loaded at startup. Older broker versions could store a value that
+     * is too low, so retention rechecks it before deleting the segment. */
     bool age_unconfirmed;
     bool exists;     /* the .log file has been created */
     bool dirty;      /* written since the last sync began */
@@ -27,7 +29,9 @@ struct segment {
     bool sealed;     /* the segment was rolled and accepts no more batches */
     bool flushed;    /* the segment is rolled and synced; its indexes are only on disk */
     bool busy;       /* a roll, deletion or compaction job is using it */
-    bool idle;       /* the file is closed if it stays unused until the next idle check */
+    /* True if the file has not been used since the last periodic check for idle files. The next
+     * check closes it. */
+    bool idle;
     struct segment_index index;
     struct bytes snapshot; /* producer snapshot to write once the segment is rolled; may be empty */
     struct env_file *file; /* NULL while the file is closed */

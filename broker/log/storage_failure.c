@@ -66,8 +66,7 @@ void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)
             log_open_step(log);
             log_fail(log, error, text);
             log_unblock_delete(log);
-            env_post(dir->env,
-                     &log->closing.post); /* A pending close or deletion can now complete. */
+            env_post(dir->env, &log->closing.post); /* Resume any pending close or deletion. */
         }
     }
 }

@@ -56,8 +56,8 @@ static void check_finished(struct task *task)
         if (segment->base_offset != t->base_offset) {
             continue;
         }
-        /* Keep the segment if its file could not be read. The exception is a missing file that no
-         * other job is replacing, since it has no records to lose. */
+        /* The segment could not be read, so its age is unknown and retention must keep it. If its
+         * file is permanently missing, there is nothing to lose and the segment may expire. */
         if (task->error != ERR_NONE && (task->error != ERR_NOT_FOUND || segment->busy)) {
             logger_warn(env_logger(log->env),
                         "retention cannot determine the age of a segment of %s and will retry: %s",

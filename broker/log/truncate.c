@@ -62,13 +62,12 @@ static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, int64
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
         if (strcmp(segment_suffixes[i], ".snapshot") == 0) {
-            /* remove_snapshots deletes the producer snapshots, except one at the truncation
-             * offset. */
+            /* Skip the producer snapshot; remove_snapshots() handles those. */
             continue;
         }
         if (strcmp(segment_suffixes[i], ".log") == 0 && base_offset == t->summary.base_offset) {
-            /* Keep this .log file and empty it later, because its name records the log end
-             * offset. */
+            /* This segment becomes the empty active segment. Keep its .log file, whose name records
+             * the log end offset; it is emptied later. */
             continue;
         }
         e = segment_remove_file(fs, t->task.path, base_offset, segment_suffixes[i], &t->task.text);
@@ -152,7 +151,8 @@ static enum err truncate_txn_index(struct truncate_task *t, struct env_fs *fs)
 
 static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
 {
-    /* A snapshot below the first segment is unusable, as the batches after it have been deleted. */
+    /* A producer snapshot from before the first segment is unusable, because some of the batches to
+     * replay after it have been deleted. */
     int64_t first = t->kept_count > 0 ? t->kept_bases[0] : t->offset;
     int64_t best = t->best_snapshot >= first ? t->best_snapshot : -1;
     enum err e =
@@ -173,8 +173,9 @@ static void truncate_run(struct task *task, struct env_fs *fs)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     enum err e = ERR_NONE;
-    /* Remove the producer snapshots before the segments. If a crash left a snapshot that lists
-     * truncated batches, their retries would be dropped as duplicates. */
+    /* Remove the producer snapshots before the segments. Otherwise a crash could leave a snapshot
+     * that lists truncated batches, and a producer that resent them would have them dropped as
+     * duplicates. */
     e = remove_snapshots(t, fs);
     for (size_t i = t->base_count; e == ERR_NONE && i > 0; i--) {
         e = remove_segment(t, fs, t->bases[i - 1]);
@@ -255,7 +256,8 @@ static void truncate_finished(struct task *task)
     }
     log->truncation.state = TRUNCATION_NONE;
     if (t->fully && log->entry->first_dirty_offset == 0) {
-        log->entry->first_dirty_offset = -1; /* No compacted segments remain. */
+        /* The log is now empty, so mark it as never compacted. */
+        log->entry->first_dirty_offset = -1;
         dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     log->truncation.file_end_offset = segment->end_offset;
@@ -370,8 +372,8 @@ static int64_t min_end_after_truncation(const struct log *log, int64_t offset)
     while (i > 0 && log->segments[i - 1]->base_offset >= offset) {
         i--;
     }
-    /* If the truncation removes every segment, a crash could leave no segment file, so the bound is
-     * 0. */
+    /* The log cannot end below the base offset of its last remaining segment. If no segment
+     * remains, a crash could leave no files at all, so return 0. */
     return i > 0 ? log->segments[i - 1]->base_offset : 0;
 }
 
@@ -386,7 +388,8 @@ int64_t log_recoverable_end(const struct log *log)
     if (!ends_at_truncation(log)) {
         return log->durable;
     }
-    /* A truncation syncs only the last segment. Earlier ones may still be waiting to be flushed. */
+    /* Truncation fsyncs only the last segment. If an earlier segment has not been flushed yet, only
+     * the records before that segment are certain to survive a crash. */
     int64_t end = min_i64(log->durable, log->truncation.file_end_offset);
     size_t i = log_first_unflushed(log);
     return log->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
@@ -403,14 +406,16 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
     cleaner_cancel(log);
     if (log->entry->first_dirty_offset > offset || (fully && log->entry->first_dirty_offset >= 0)) {
-        /* A full truncation resets the first dirty offset to 0, not to -1 (never compacted),
-         * because recovery must accept offset gaps until the old segments are removed. */
+        /* Move the cleaner's first dirty offset back to the truncation offset. If the whole log is
+         * being discarded, use 0 rather than -1 (never compacted). Until the old segments are gone,
+         * crash recovery must still expect compaction gaps in them. */
         log->entry->first_dirty_offset = fully ? 0 : offset;
         dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     write_queue_drop(log, fully ? -1 : offset);
     if (log->truncation.state == TRUNCATION_FULL) {
-        /* A full truncation is already pending, so only its restart offset can change. */
+        /* The whole log is already about to be discarded, so just update the offset at which it
+         * will restart. */
         log->truncation.offset =
             fully || offset < log->truncation.offset ? offset : log->truncation.offset;
     } else {
@@ -442,8 +447,8 @@ void log_truncate(struct log *log, int64_t offset)
         return;
     }
     if (offset >= log->assigned) {
-        /* Drop any empty epoch that starts here, since the new leader does not have it
-         * (KIP-101). */
+        /* There are no records to remove. Still drop any leader epoch that starts at this offset
+         * and has no records, because the new leader does not have it (KIP-101). */
         epoch_checkpoint_truncate(log, offset);
         return;
     }

@@ -72,9 +72,9 @@ void write_queue_roll(struct log *log, int64_t base_offset)
         ASSERT(base_offset >= active->end_offset);
         segment_finish_time_index(active);
         active->sealed = true;
-        /* Take a producer snapshot only if the producer state ends exactly at the end of this
-         * segment. If the snapshot included later batches and a crash lost them, their retries
-         * would be dropped as duplicates. */
+        /* Snapshot the producer state for the rolled segment, unless that state already includes
+         * later batches. A crash could lose those batches, and the snapshot would then cause the
+         * producer's retries to be dropped as duplicates. */
         if (log->producers_loaded && list_empty(&log->truncation.deferred)) {
             producers_snapshot(&log->producers, &active->snapshot);
         }
@@ -82,8 +82,9 @@ void write_queue_roll(struct log *log, int64_t base_offset)
     log_add_segment(log, segment_new(base_offset, env_wall_ms(log->env)));
 }
 
-/* Returns the base offset for the next segment. It continues the previous segment even if the next
- * batch follows a compaction gap, because recovery treats a gap between segments as data loss. */
+/* Returns the base offset for a new segment, which is the end offset of the previous one. This
+ * holds even if compaction left a gap before the next batch, because recovery treats a gap between
+ * segments as data loss. */
 static int64_t next_base(const struct log *log)
 {
     const struct segment *active = log_active_segment(log);
@@ -104,8 +105,8 @@ static void roll_over_wide_gap(struct log *log, const struct batch *batch)
     }
     if (active->exists) {
         active->sealed = true;
-        /* Segments are looked up by their end offset, so extend the empty segment to the next
-         * segment's base offset. */
+        /* Make this empty segment end where the next one starts, because the search for an offset's
+         * segment compares end offsets. */
         active->end_offset = batch->base_offset;
     } else {
         segment_free(active);
@@ -161,8 +162,9 @@ void write_queue_add_deferred(struct log *log)
 {
     ASSERT(!log_is_truncating(log));
     while (!list_empty(&log->truncation.deferred)) {
-        /* A placeholder node keeps the deferred list non-empty. This stops a segment roll from
-         * taking a producer snapshot, which would already include this unwritten batch. */
+        /* Queuing this batch may roll the segment. That roll must not take a producer snapshot,
+         * because the producer state already includes the unwritten batch. A roll skips the
+         * snapshot while the deferred list is non-empty, so keep a dummy node in the list. */
         struct pending_batch *pending =
             CONTAINER_OF(log->truncation.deferred.next, struct pending_batch, node);
         struct list marker;
@@ -187,8 +189,8 @@ static void write_release(struct task *task)
     mem_free(t->runs);
 }
 
-/* Undoes a partial write, because the metadata log needs the last free bytes to record topic
- * deletions. A failure is harmless: the retry writes to the same position. */
+/* Truncates away a partial write after the disk filled up, to leave that space for the metadata
+ * log. Errors are ignored, because the retried write overwrites the same bytes. */
 static void undo_partial_write(struct write_task *t, struct env_fs *fs)
 {
     for (size_t i = 0; i < t->run_count && t->runs[i].file != NULL; i++) {

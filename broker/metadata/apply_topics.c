@@ -76,10 +76,9 @@ static bool all_migrating(const struct uuid *directories, int32_t count)
     return true;
 }
 
-/* Returns one log directory id for each of `count` replicas, normally the record's own list,
- * `given`. If that list has the wrong length but is empty or contains only the placeholder
- * DIRECTORY_MIGRATING (KIP-858), every replica gets that placeholder. Any other length mismatch
- * returns NULL. */
+/* Returns the log directory ids for a partition's `count` replicas (KIP-858). This is the record's
+ * list, `given`, if it has one id per replica. If the record assigns no real directories, every
+ * replica gets DIRECTORY_MIGRATING. Otherwise the record is invalid, and the result is NULL. */
 static const struct uuid *directories_for(const struct apply_ctx *ctx, const struct uuid *given,
                                           int32_t given_count, int32_t count)
 {
@@ -220,7 +219,8 @@ static enum err clear_elr(struct apply_ctx *ctx, const struct image_topic *topic
         partition.last_known_elr.count = 0;
         struct topic_node *writable = topic_unshare(ctx->image, &topic->id);
         ASSERT(writable != NULL);
-        /* topic_unshare() may have copied the topic, so continue with the copy. */
+        /* The topic is copy-on-write and may just have been copied, so continue with the writable
+         * version. */
         topic = &writable->pub;
         topic_set_partition(ctx->image, writable, partition_new(&partition));
         delta_partition(ctx->delta, &topic->id, topic->name, i);

@@ -138,7 +138,8 @@ bool image_has_directory(const struct image_broker *broker, const struct uuid *d
     struct uuid unassigned = uuid_from_number(DIRECTORY_UNASSIGNED);
     struct uuid lost = uuid_from_number(DIRECTORY_LOST);
     bool placed = !uuid_equal(directory, &migrating) && !uuid_equal(directory, &unassigned);
-    bool is_legacy = broker->log_dir_count == 0; /* The registration predates KIP-858. */
+    /* A broker that registered before JBOD support (KIP-858) lists no log directories. */
+    bool is_legacy = broker->log_dir_count == 0;
     return !placed || (is_legacy && !uuid_equal(directory, &lost));
 }
 

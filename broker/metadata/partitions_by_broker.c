@@ -97,9 +97,10 @@ static void update_entry(struct image *image, int32_t broker_id, const struct uu
     }
 }
 
-/* Returns the negative key under which the index stores the partitions that have this broker in
- * their ELR. (The broker id itself is the key for its ISR partitions.) The four highest possible
- * broker ids are not indexed, because they would map to the reserved keys -4 to -1. */
+/* Returns the index key for the partitions that have this broker as an eligible leader replica
+ * (ELR). The key is negative, because the broker id itself is the key for its ISR partitions. The
+ * four highest broker ids are not indexed, because their keys would collide with the reserved keys
+ * -4 to -1. */
 static int32_t elr_pseudo_id(int32_t broker_id)
 {
     ASSERT(broker_id >= 0);

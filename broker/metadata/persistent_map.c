@@ -158,8 +158,8 @@ static struct pmap_node *insert(struct pmap_node *node, struct pmap_key key,
     return balance(node);
 }
 
-/* Detaches the leftmost node into *first, unshared and without children. Returns the remaining
- * subtree. */
+/* Removes the node with the smallest key from the subtree, and returns the new subtree root. The
+ * removed node is stored in *first and is safe to modify. */
 static struct pmap_node *detach_first(struct pmap_node *node, struct pmap_node **first)
 {
     node = node_unshare(node);

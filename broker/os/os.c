@@ -161,9 +161,9 @@ static void on_trim_due(struct env_timer *timer)
     env_timer_after(&os->env, timer, OS_TRIM_EVERY_MS);
 }
 
-/* Limits malloc arenas, since workers allocate little. The high thresholds stop malloc from
- * returning each request buffer to the kernel and faulting it back in; on_trim_due() releases
- * memory instead. */
+/* Tunes glibc malloc. Few arenas are needed, because worker threads allocate little. High trim and
+ * mmap thresholds let request buffers be reused without page faults. on_trim_due() returns unused
+ * memory to the kernel instead. */
 static void tune_malloc(void)
 {
     mallopt(M_ARENA_MAX, 2);
@@ -204,9 +204,9 @@ struct os *os_open(struct logger *logger, struct err_text *text)
     os->env.open_files_max = os_raise_open_files(logger);
     init_handles(os);
     os->net = net_new(&os->loop, logger);
-    /* libuv runs the most recently started prepare handle first. Start this one after net_new() has
-     * started its own, so that output queued by our callbacks is flushed in the same loop
-     * iteration. */
+    /* Start this handle after net_new(), because libuv runs prepare handles in reverse start order.
+     * Our callbacks then run before the network layer flushes, so their output is sent in the same
+     * loop iteration. */
     uv_prepare_start(&os->prepare, on_prepare);
     os_workers_init(os);
     os_update_clock(os);
@@ -241,7 +241,8 @@ void os_stop(struct os *os, int code)
     }
     os->stopping = true;
     os->code = code;
-    uv_idle_start(&os->idle, on_idle); /* Keep the loop from blocking. */
+    /* An active idle handle stops libuv from blocking in poll, so that shutdown proceeds. */
+    uv_idle_start(&os->idle, on_idle);
 }
 
 static void close_each(uv_handle_t *handle, void *ctx)

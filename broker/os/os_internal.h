@@ -31,8 +31,7 @@ struct os_thread_pool {
     pthread_cond_t work;
     struct list ready_queues; /* Queues that have a waiting job and no running job. */
     unsigned idle_count;      /* The number of threads waiting for work. */
-    unsigned signalled_count; /* The number of idle threads that were signalled but have not woken
-                                 yet. */
+    unsigned signalled_count; /* Idle threads that were signalled but have not woken yet. */
     bool stopping;
 };
 

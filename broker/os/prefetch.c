@@ -114,7 +114,8 @@ static void prefetch_run(struct env_job *job, struct env_fs *fs)
         if (env_fs_read(fs, prefetch->file, &byte, 1, from + (int64_t)i * page, &got, NULL) !=
                 ERR_NONE ||
             got == 0) {
-            break; /* sendfile will report the error. */
+            /* Stop prefetching. The later sendfile call will hit the same error and report it. */
+            break;
         }
     }
 }

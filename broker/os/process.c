@@ -54,7 +54,8 @@ static void to_journal(void *ctx, enum logger_level level, const char *line)
     put_line(heads[level], line);
 }
 
-/* JOURNAL_STREAM holds the journal's "device:inode". stderr may since have been redirected. */
+/* Returns true if stderr goes to the systemd journal. systemd sets JOURNAL_STREAM to the journal's
+ * "device:inode". It is compared with stderr, which may have been redirected since. */
 static bool stderr_is_journal(void)
 {
     const char *stream = getenv("JOURNAL_STREAM");

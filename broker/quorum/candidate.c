@@ -72,9 +72,9 @@ static void on_election_lost(struct quorum *quorum)
 /* Handles winning a majority of pre-votes, which normally makes this node a candidate. In a new
  * cluster, the node first waits up to one election timeout for the remaining voters.
  *
- * A voter with an empty disk does not vote until it has learned that the cluster is new or has
- * caught up with a leader. The wait gives every voter time to learn this, so that another election
- * is possible if the first leader dies immediately (see "Wiped disks" in quorum.h). */
+ * A voter with an empty disk may not vote until it has seen that all other voters are empty too, or
+ * has caught up with a leader. The wait lets every voter become able to vote, so that the cluster
+ * can replace its first leader if that dies immediately (see "Wiped disks" in quorum.h). */
 static void on_pre_vote_majority(struct quorum *quorum, int32_t known, int32_t denied)
 {
     if (quorum->state_file.disk_full) {
@@ -105,8 +105,9 @@ void quorum_count_votes(struct quorum *quorum)
     if (quorum->candidate.state != CANDIDATE_UNDECIDED) {
         return;
     }
-    /* When the leader of three voters dies, the other two may split the vote. Counting the
-     * unreachable voter as a rejection avoids waiting for the election timeout. */
+    /* Once any voter has rejected this candidate, count unreachable voters as rejections too. A
+     * split vote after the leader's death is then retried without waiting for the election
+     * timeout. */
     if (quorum->role == QUORUM_CANDIDATE && denied > 0) {
         denied += offline;
     }

@@ -30,9 +30,9 @@ void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
     struct fetch_request request;
     wire_defaults(&wire_fetch_request, &request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
-    /* A node whose disk may have been wiped fetches with replica ID -1 until it is allowed to vote,
-     * so that the leader does not count it toward the high watermark. The node may have forgotten a
-     * vote that it cast in a later epoch. */
+    /* A node that started with an empty disk may have forgotten its earlier votes, so the leader
+     * must not count it toward the high watermark. It fetches with replica ID -1 until it is
+     * allowed to vote again. */
     request.replica_state.replica_id = quorum->voting_enabled ? quorum->config.node_id : -1;
     /* Limit the long poll to half the fetch timeout, so that an idle leader responds before this
      * follower considers it dead. */
@@ -208,7 +208,8 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
         int64_t before = log_assigned_end(quorum->log);
         truncate_diverged_log(quorum, partition->diverging_epoch.epoch,
                               partition->diverging_epoch.end_offset);
-        /* Back off if nothing was truncated, since the same Fetch would get the same response. */
+        /* Fetch again at once if the diverging log was truncated. Otherwise keep the retry backoff,
+         * because the same Fetch would get the same response. */
         bool truncated = log_assigned_end(quorum->log) < before;
         peer->retry_at_ms = truncated ? 0 : peer->retry_at_ms;
         return;
@@ -286,8 +287,8 @@ void quorum_probe_voter_epochs(struct quorum *quorum)
     FOR_EACH_VOTER(quorum, i) {
         struct quorum_peer *peer = &quorum->peers[i];
         if (!peer->epoch_known && quorum_may_send(quorum, peer)) {
-            /* Even a voter that is not the leader reports its current epoch in the Fetch
-             * response. */
+            /* Send a Fetch only to learn this voter's epoch, which it reports even if it is not the
+             * leader. */
             quorum_send_fetch(quorum, peer);
         }
     }
@@ -303,8 +304,8 @@ void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enu
                     "quorum: node %" PRId32 " requests pre-votes: leader %" PRId32
                     " refused the connection",
                     quorum->config.node_id, peer->voter.id);
-        /* Start such an immediate election only once. The next one waits for the fetch
-         * timeout. */
+        /* A refused connection suggests that the leader is dead, so start an election without
+         * waiting for the fetch timeout. Do this only once until a Fetch succeeds again. */
         quorum->follower.tried_fast_election = true;
         quorum_become_prospective(quorum);
     } else if (error != ERR_NONE && quorum->role == QUORUM_FOLLOWER) {

@@ -100,7 +100,8 @@ static bool may_grant(const struct quorum *quorum, const struct vote_request_par
     int64_t end = quorum_log_end(quorum, &last_epoch);
     bool up_to_date = candidate->last_offset_epoch > last_epoch ||
                       (candidate->last_offset_epoch == last_epoch && candidate->last_offset >= end);
-    /* A node that cannot vote also rejects pre-votes, to avoid useless epoch bumps. */
+    /* A node that could not grant the real vote also rejects the pre-vote. Otherwise the candidate
+     * would bump the epoch for an election that it may be unable to win. */
     bool can_vote = quorum_self_is_voter(quorum) || quorum_kraft_version(quorum) > 0 ||
                     quorum->voter_count == 0;
     if (!up_to_date || !quorum->voting_enabled || !can_vote) {
@@ -267,7 +268,8 @@ static int16_t process_end_epoch(struct quorum *quorum, int16_t version,
             backoff_ms = quorum->config.election_backoff_max_ms;
         }
         quorum->deadline_ms = env_now_ms(quorum->env) + backoff_ms;
-        /* A follower grants pre-votes only when it no longer considers its leader alive. */
+        /* The leader has resigned. Mark it as not alive, so that this follower starts granting
+         * pre-votes. */
         quorum->follower.leader_alive = false;
         quorum->follower.leader_resigned = true;
     }

@@ -36,8 +36,9 @@ static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
     return ERR_NONE;
 }
 
-/* Returns the voter set to append with the LeaderChange record, or NULL. One is needed if the
- * voters came from the bootstrap snapshot or this node's entry is stale. The caller frees it. */
+/* Returns the voter set that a new leader must append after its LeaderChange record, or NULL if
+ * none is needed. It is needed if the voters are so far only in the bootstrap snapshot, or if this
+ * node's own voter entry is out of date. The caller frees the set. */
 static struct quorum_voter_set *voters_at_start(const struct quorum *quorum)
 {
     const struct quorum_voters_entry *entry = quorum_history_at(&quorum->history, INT64_MAX);
@@ -221,8 +222,8 @@ static void update_check_quorum(struct quorum *quorum)
 {
     int32_t fetched = quorum_self_is_voter(quorum) ? 1 : 0; /* the leader counts itself */
     if (quorum_disk_is_full(quorum)) {
-        /* Let the check-quorum timeout expire, so that this leader resigns and a node with free
-         * disk space takes over. */
+        /* The disk is full, so do not extend the check-quorum deadline. When it expires, this
+         * leader resigns and a node with free space can take over. */
         return;
     }
     FOR_EACH_VOTER(quorum, i) {

@@ -15,8 +15,8 @@ static void log_written(void *ctx, struct log *log)
     struct quorum *quorum = ctx;
     ASSERT(log == quorum->log);
     if (!quorum->closing) {
-        /* Drop any voter sets beyond the log end offset, because a log truncation may have removed
-         * more records than requested. */
+        /* A truncation removes whole batches, so the log may end earlier than requested. Forget any
+         * voter sets whose VotersRecord is no longer in the log. */
         quorum_history_truncate(quorum, log_assigned_end(log));
         quorum_poll_delayed_fetches(quorum);
     }

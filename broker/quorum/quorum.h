@@ -175,8 +175,8 @@ struct quorum_snapshot_chunk {
     bool first;
     bool last;
     int64_t last_offset;
-    int32_t epoch;        /* This value is that of the last log record that the snapshot covers. */
-    int64_t timestamp_ms; /* This value is that of the last log record that the snapshot covers. */
+    int32_t epoch;        /* leader epoch of the last log record that the snapshot covers */
+    int64_t timestamp_ms; /* timestamp of the last log record that the snapshot covers */
 };
 
 /* Callbacks from the quorum to the server (Kafka's RaftClient.Listener). They may call

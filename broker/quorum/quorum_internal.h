@@ -149,7 +149,8 @@ void quorum_abandon_outbound(struct quorum *quorum);
  * because the response is stale or inconsistent, or changed this node's role. */
 bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32_t leader_id,
                                int32_t epoch, const struct quorum_endpoint *at);
-/* Gives a message's array one zeroed element, and evaluates to a pointer to that element. */
+/* Allocates a one-element, zeroed array for a field of a Kafka message, such as its topic list.
+ * Evaluates to a pointer to the element. */
 #define QUORUM_NEW_SINGLETON(array, arena)                                                         \
     ((array).count = 1, (array).items = arena_alloc((arena), sizeof *(array).items))
 /* Copies the leader's address from a NodeEndpoints array to `out`. Evaluates to `out`, or to NULL
@@ -184,7 +185,7 @@ void quorum_requests_init(struct quorum *quorum);
 void quorum_requests_free(struct quorum *quorum);
 /* Queues a completed response for delivery. */
 void quorum_respond(struct quorum_pending *pending);
-/* Queues a completed response once the current election state is durable. */
+/* Sends the response once the current epoch and vote have been fsynced to the quorum-state file. */
 void quorum_respond_when_durable(struct quorum_pending *pending);
 void quorum_send_durable_votes(struct quorum *quorum);
 /* Responds with vote_granted=false to the Vote requests that are still waiting for the vote to be
@@ -216,7 +217,8 @@ void quorum_on_voter_fetch(struct quorum *quorum, struct quorum_peer *peer, int6
                            const struct uuid *directory_id);
 /* A leader resigns if no majority fetches for this long (Kafka's check-quorum timeout). */
 int64_t quorum_majority_timeout_ms(const struct quorum *quorum);
-/* Counts a voter's request toward the leader's check-quorum majority. */
+/* Records that the leader has received a request from this voter. The leader resigns unless a
+ * majority of voters contact it within the check-quorum timeout. */
 void quorum_mark_voter_alive(struct quorum *quorum, struct quorum_peer *peer);
 
 extern const struct quorum_progress quorum_unknown_progress;

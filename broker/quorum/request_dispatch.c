@@ -150,7 +150,8 @@ void quorum_cancel(struct quorum *quorum, struct api_call *call)
     call->waiting = NULL;
     quorum_cancel_fetch_snapshot(pending);
     if (quorum->leader.change.pending == pending) {
-        quorum->leader.change.pending = NULL; /* the voter change itself continues */
+        /* Only the response is cancelled. The voter is still added or removed. */
+        quorum->leader.change.pending = NULL;
     }
     if (pending->reading) {
         log_read_cancel(&pending->read);

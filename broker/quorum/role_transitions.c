@@ -105,7 +105,7 @@ void quorum_on_voters_changed(struct quorum *quorum, bool was_voter)
     }
     switch (quorum->role) {
     case QUORUM_LEADER:
-        /* The majority has changed, so restart the check-quorum timer. */
+        /* The voter set has changed, so restart the leader's check-quorum timer. */
         quorum->deadline_ms = quorum_has_remote_voters(quorum)
                                   ? env_now_ms(quorum->env) + quorum_majority_timeout_ms(quorum)
                                   : INT64_MAX;
@@ -118,8 +118,8 @@ void quorum_on_voters_changed(struct quorum *quorum, bool was_voter)
     case QUORUM_VOTED:
     case QUORUM_PROSPECTIVE:
     case QUORUM_CANDIDATE:
-        /* Without a leader, the voter set can change only when a snapshot download finishes late.
-         * Abandon any election, because it was started with the old voters. */
+        /* Abandon any election in progress, because it was started with the old voter set. This
+         * happens only if a snapshot download completes after the node has lost its leader. */
         quorum_become_unattached(quorum, quorum->election.epoch);
         break;
     }
@@ -303,8 +303,9 @@ static void enter_initial_role(struct quorum *quorum)
                     " has no quorum-state file; it will not vote until all other voters report "
                     "empty logs or it has replicated all committed records",
                     quorum->config.node_id);
-        /* Start a pre-vote early. Its Vote requests show the other voters that this node's log is
-         * empty, which they must know before a new cluster can hold its first election. */
+        /* This node has an empty disk, so start a pre-vote early. A new cluster can elect a leader
+         * only after the voters have learned, from each other's Vote requests, that all their logs
+         * are empty. */
         int64_t now_ms = env_now_ms(quorum->env);
         quorum->deadline_ms =
             now_ms + quorum_random_ms(quorum, 1, quorum->config.election_timeout_ms / 4);
@@ -382,7 +383,9 @@ bool quorum_maybe_transition(struct quorum *quorum, int32_t epoch, int32_t leade
     bool can_follow = leader_id >= 0 && leader_id != quorum->config.node_id;
     bool leads = quorum->role == QUORUM_LEADER && epoch == quorum->election.epoch;
     if (can_follow && (leads || quorum_add_peer(quorum, leader_id, at) == NULL)) {
-        can_follow = false; /* the leader's address is unknown, or this node leads the epoch */
+        /* Do not follow the reported leader: either its address is unknown, or this node is itself
+         * the leader of that epoch. */
+        can_follow = false;
     }
     if (epoch > quorum->election.epoch) {
         if (can_follow) {

@@ -15,7 +15,8 @@ enum { DROPPED_RETRY_MS = 1000 };
 
 struct chunk_job {
     struct quorum_task task;
-    /* the snapshot being downloaded; its size_bytes is -1 unless this job writes the last chunk */
+    /* The snapshot being downloaded. Its size_bytes is set only for the last chunk, and is -1
+     * otherwise. */
     struct quorum_snapshot snapshot;
     struct snapshot_path path;
     struct snapshot_path part;

@@ -91,7 +91,9 @@ void quorum_end_of_epoch(const struct quorum *quorum, int32_t epoch, int32_t *fo
     log_end_of_epoch(quorum->log, epoch, found_epoch, end_offset);
     int64_t start = log_start(quorum->log);
     if (start > 0 && *end_offset == start && *found_epoch == epoch) {
-        *found_epoch = epoch_below_start(quorum); /* the epoch predates the log start offset */
+        /* The requested epoch ended at or before the log start offset, so use the epoch of the
+         * snapshot that ends there. */
+        *found_epoch = epoch_below_start(quorum);
     } else if (*found_epoch < 0) {
         *found_epoch = quorum_last_epoch(quorum);
         *end_offset = log_end(quorum->log);
@@ -265,7 +267,8 @@ static void truncate_to_snapshot(struct quorum *quorum, struct quorum_snapshot_i
 void quorum_snapshot_add(struct quorum *quorum, const struct quorum_snapshot *snapshot)
 {
     insert_snapshot(quorum, snapshot);
-    /* The log start offset may have passed the snapshot while it was being written. */
+    /* Delete the snapshots that end below the log start offset. This can include the new one, if
+     * the offset advanced while it was being written. */
     remove_oldest(quorum, count_snapshots_below(quorum, log_start(quorum->log)));
     apply_retention(quorum);
 }

@@ -22,8 +22,8 @@ struct write_job {
     struct quorum_task task;
     struct snapshot_content content;
     struct quorum_snapshot snapshot;
-    /* The number of log bytes committed since the previous snapshot. If the disk is full, they are
-     * counted toward the next snapshot again. */
+    /* The number of log bytes committed since the previous snapshot. If this write fails on a full
+     * disk, the count is restored so that a snapshot is still due. */
     int64_t new_bytes;
     struct snapshot_path path;
     struct snapshot_path part;

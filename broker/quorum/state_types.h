@@ -243,8 +243,9 @@ struct quorum_follower {
 
 enum state_file_io { STATE_FILE_IDLE, STATE_FILE_READING, STATE_FILE_WRITING };
 
-/* The quorum-state file. One write runs at a time. Each change gets a sequence number, so that a
- * vote can wait until its own change is durable. */
+/* The I/O state of the quorum-state file. One write runs at a time. Each update gets a sequence
+ * number, so that a Vote response can wait until the update that records the vote has been
+ * fsynced. */
 struct quorum_state_file {
     enum state_file_io io;
     bool loaded;
@@ -281,8 +282,9 @@ struct quorum_listener {
     /* the leader and epoch that were last passed to the leader_changed callback */
     int32_t leader_id;
     int32_t epoch;
-    int32_t active_epoch; /* the epoch passed to `activated`; -1 while inactive */
-    int64_t next_offset;  /* the next offset to deliver */
+    /* The epoch in which the server was told that this node is the active leader, or -1. */
+    int32_t active_epoch;
+    int64_t next_offset; /* the next offset to deliver */
     /* batches that this leader appended and has not delivered yet (struct quorum_cached_batch), in
      * offset order */
     struct list cache;

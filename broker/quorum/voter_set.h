@@ -84,8 +84,8 @@ bool quorum_is_voter(const struct quorum *quorum, int32_t id);
 struct quorum_peer *quorum_find_voter_by_key(struct quorum *quorum, int32_t id,
                                              const struct uuid *directory_id);
 bool quorum_self_is_voter(const struct quorum *quorum);
-/* Returns true if this node is a voter, or if its removal is not known to be committed. In the
- * latter case it may have the only up-to-date log, so it can be elected by the other voters. */
+/* Returns true if this node may stand for election. A voter may, and so may a removed voter whose
+ * removal is not known to be committed, because it might have the only up-to-date log. */
 bool quorum_can_be_candidate(const struct quorum *quorum);
 void quorum_peers_init(struct quorum *quorum);
 void quorum_peers_set_voters(struct quorum *quorum, const struct quorum_voter_set *set);
@@ -97,7 +97,8 @@ struct quorum_peer *quorum_add_peer(struct quorum *quorum, int32_t id,
 void quorum_handle_add_voter(struct quorum *quorum, struct quorum_pending *pending);
 void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pending);
 void quorum_handle_update_voter(struct quorum *quorum, struct quorum_pending *pending);
-/* Times out the pending voter change, or sends its ApiVersions request. */
+/* Fails the pending voter change if it has timed out, or sends ApiVersions to the voter being
+ * added. Also makes the leader resign once its own removal has committed. */
 void quorum_change_poll(struct quorum *quorum);
 /* Completes the pending voter change if the high watermark has passed its record. */
 void quorum_change_committed(struct quorum *quorum);
@@ -111,8 +112,8 @@ bool quorum_join_poll(struct quorum *quorum, struct quorum_peer *leader);
 void quorum_on_join_response(struct quorum *quorum, struct quorum_peer *peer, const void *response);
 void quorum_on_join_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error);
 
-/* At kraft.version 0, a leader collects the voters' directory IDs and listeners between these two
- * calls, in preparation for an upgrade. */
+/* These start and stop the leader's collection of the voters' directory IDs and listeners. The
+ * leader needs them to upgrade kraft.version from 0 to 1. */
 void quorum_upgrade_begin(struct quorum *quorum);
 void quorum_upgrade_end(struct quorum *quorum);
 

@@ -59,9 +59,9 @@ static bool is_compactable(const struct batch *batch)
     return (batch->attributes & (BATCH_CONTROL | BATCH_TRANSACTIONAL)) == 0;
 }
 
-/* Starts iterating over a batch's records and keys. max.decompressed.message.bytes is not enforced
- * here: values are streamed, and a batch that was skipped for its size would be missing from the
- * offset map if the limit were raised later. */
+/* Starts iterating over a batch's records for compaction. The cleaner must see every key, so it
+ * does not enforce max.decompressed.message.bytes. Record values are streamed, so large ones need
+ * no extra memory. */
 static void begin_records(struct record_iterator *walk, const struct scanned_batch *found)
 {
     record_iterator_stream(walk, found->bytes, &found->batch,
@@ -240,8 +240,9 @@ static bool count_retained(struct batch_filter *filter, const struct scanned_bat
     return true;
 }
 
-/* Returns true if the batch must be kept even when it is empty. A producer's last batch preserves
- * its sequence number, and the last cleanable batch lets followers reach the end offset. */
+/* Returns true if the batch header must be kept even when compaction removes all its records. A
+ * producer's last batch is kept for its sequence number. The last batch of the compacted range is
+ * kept so that followers can advance to the end of that range. */
 static bool must_keep_header(const struct compaction *c, const struct batch *batch)
 {
     size_t low = 0;
@@ -278,7 +279,8 @@ static enum err write_pending(struct compaction *c, struct env_fs *fs, struct er
     return e;
 }
 
-/* Adds the batch at the end of the output buffer to the new segment's indexes. */
+/* Updates the compacted segment's indexes for the batch that was just added to the output buffer at
+ * byte `start`. */
 static void index_output_batch(struct compaction *c, size_t start)
 {
     struct batch batch;
@@ -489,9 +491,9 @@ static bool has_snapshot(const struct compaction *c, struct env_fs *fs, int64_t 
     return has;
 }
 
-/* Removes a segment that was merged into an earlier one. Its producer snapshot is removed only if a
- * later one exists. The files are not renamed to .deleted first, because a rename can fail on a
- * full disk and would keep readers waiting. */
+/* Removes the files of a segment that compaction has merged into another. Its producer snapshot is
+ * removed only if `with_snapshot` is set. The usual rename to .deleted is skipped, because a rename
+ * can fail on a full disk. */
 static enum err drop_source(struct compaction *c, struct env_fs *fs, int64_t base_offset,
                             bool with_snapshot, struct err_text *text)
 {

@@ -26,7 +26,8 @@ enum compaction_phase {
     COMPACTION_DONE
 };
 
-/* One compaction pass over a log. A worker owns it during a step, and the event loop in between. */
+/* The state of one compaction pass over a log. The pass runs as a series of short jobs (steps). A
+ * worker thread owns this struct during a step, and the event loop owns it between steps. */
 struct compaction {
     /* Inputs, copied from the log and its config when the compaction starts. */
     char *path;
@@ -51,8 +52,8 @@ struct compaction {
     size_t group;
     size_t group_end;
     int64_t position; /* file position in the current source segment */
-    /* True once a transactional batch has been copied. Later tombstones are then kept, because
-     * compaction never removes the transactional records that they delete. */
+    /* True once this compaction has seen a transactional batch. Transactional records are never
+     * compacted away, so all later tombstones must be kept too, or a deleted key could reappear. */
     bool passed_transaction;
     struct env_file *from;
     struct env_file *to;
@@ -60,7 +61,9 @@ struct compaction {
     int64_t to_size;
     struct segment_summary summary; /* describes the output segment */
     bool swap_committed;            /* the .swap file exists, so the swap must be completed */
-    bool swap_retried;              /* the swap ran out of disk space and is being retried */
+    /* Replacing the old segments with the compacted one ran out of disk space and is being
+     * retried. */
+    bool swap_retried;
     /* Counters for I/O throttling and for the log message at the end of the compaction. */
     int64_t step_bytes; /* bytes read and written by the last step */
     int64_t read_bytes;

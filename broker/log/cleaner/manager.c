@@ -86,7 +86,8 @@ static void resume_reads(struct env_post *post)
 
 struct compaction_task {
     struct task task;
-    /* The log owns the compaction state, except in the task that removes its temporary files. */
+    /* The compaction that this job works on. It is borrowed from the log, except that the final
+     * cleanup job owns and frees it. */
     struct compaction *clean;
 };
 
@@ -121,8 +122,8 @@ static void remove_release(struct task *task)
     compaction_free(CONTAINER_OF(task, struct compaction_task, task)->clean);
 }
 
-/* Ends the compaction. Its temporary files are removed on the cleaner's queue, so they are gone
- * before the next compaction starts. */
+/* Ends the compaction and schedules the removal of its temporary files. The cleaner runs its jobs
+ * in order, so the files are gone before the next compaction starts. */
 static void end_compaction(struct log *log)
 {
     static const struct task_ops task_ops = {remove_run, remove_finished, remove_release};
@@ -273,7 +274,8 @@ static void abort_swap(struct log *log)
     log->jobs.segment_changes--;
     log->cleaning.state = CLEANING_PAUSED;
     env_post(log->env, &log->dir->cleaner.resume_post);
-    write_queue_schedule(log); /* A truncation or deletion may be waiting for the swap. */
+    /* Resume any truncation or deletion that was waiting for compaction to replace the segments. */
+    write_queue_schedule(log);
 }
 
 static void end_swap(struct log *log)
@@ -302,7 +304,8 @@ static void end_swap(struct log *log)
     log->jobs.segment_changes--;
     log->cleaning.state = CLEANING_PAUSED;
     env_post(log->env, &log->dir->cleaner.resume_post);
-    write_queue_schedule(log); /* A truncation or deletion may be waiting for the swap. */
+    /* Resume any truncation or deletion that was waiting for compaction to replace the segments. */
+    write_queue_schedule(log);
 }
 
 static void finish_compaction(struct log *log)
@@ -485,8 +488,9 @@ void cleaner_on_checkpoint(struct log_dir *dir)
         return;
     }
     dir->cleaner.checkpoint = 0;
-    /* Compact only up to the recovery point that was just checkpointed. Waiting for a checkpoint
-     * that covers newer segments too could postpone a busy log's compaction forever. */
+    /* The cleaner may compact only below the checkpointed recovery point, which has just been
+     * written. Start now, even if newer segments exist. A busy log always has newer segments, so
+     * waiting for another checkpoint could postpone its compaction forever. */
     struct cleanable_range d = {0};
     struct log *log = env_timer_armed(&dir->cleaner.timer) ? select_log(dir, true, &d) : NULL;
     if (log != NULL) {

@@ -10,7 +10,7 @@ enum { FIRST_SLOTS = 1024 };
 
 void siphash128(const uint64_t secret[2], const void *data, size_t size, uint64_t out[2])
 {
-    /* This primitive has no global state, so it does not need sodium_init. */
+    /* libsodium's SipHash has no global state, so sodium_init() is not needed. */
     crypto_shorthash_siphashx24((uint8_t *)out, data, size, (const uint8_t *)secret);
 }
 

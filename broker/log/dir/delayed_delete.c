@@ -66,7 +66,8 @@ static enum err remove_segment(struct env_fs *fs, const char *path, struct err_t
     if (e != ERR_NONE) {
         return e;
     }
-    /* The space is not released until the removal is durable. */
+    /* Fsync the parent directory. The file system frees the disk space only once the deletion is
+     * durable. */
     char *dir = mem_strdup(path);
     *strrchr(dir, '/') = '\0';
     e = env_fs_sync_dir(fs, dir, text);

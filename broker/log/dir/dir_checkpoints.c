@@ -42,9 +42,10 @@ void dir_entry_refresh(struct dir_entry *entry)
         return;
     }
     if (log->truncation.state == TRUNCATION_FULL) {
-        /* During a full truncation the new offsets may be above everything on disk, so checkpoint 0
-         * until the old files are gone. The log start offset must not exceed the restart offset, or
-         * the next open would treat new records as deleted. */
+        /* The whole log is being discarded and restarted at a new offset. Until the old segments
+         * are gone, checkpoint a recovery point and high watermark of 0, which are valid after any
+         * crash. Checkpoint the lower of the old and new log start offsets, so that recovery does
+         * not treat new records as deleted. */
         entry->recovery_point = 0;
         entry->high_watermark = 0;
         entry->start = log->start < entry->start ? log->start : entry->start;

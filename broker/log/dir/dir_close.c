@@ -76,8 +76,9 @@ static void close_start(struct log_dir *dir)
     task_submit(&task->task, dir->checkpoint_queue);
 }
 
-/* Runs whenever a job of a closing directory finishes. Once none is left, it writes the final
- * checkpoints and the marker (unless the directory is offline), and then notifies the caller. */
+/* Continues closing a log directory; called whenever one of its disk jobs finishes. After the last
+ * job, writes the checkpoints and the clean shutdown marker, unless the directory is offline. Then
+ * notifies the caller. */
 void dir_close_step(struct env_post *post)
 {
     struct log_dir *dir = CONTAINER_OF(post, struct log_dir, close.post);
@@ -105,7 +106,8 @@ void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
     dir_stop_checkpoints(dir);
     disk_space_stop_polling(dir);
     cleaner_stop(dir);
-    dir_drop_deletions(dir); /* The next start removes these files. */
+    /* Cancel the delayed file deletions. The next broker start removes those files. */
+    dir_drop_deletions(dir);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         ASSERT(entry->log == NULL);
     }

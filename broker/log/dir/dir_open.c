@@ -67,9 +67,9 @@ static enum err sync_parent(struct env_fs *fs, char *path, struct err_text *text
     return e;
 }
 
-/* Returns true if the directory has a meta.properties file, which implies that its parent
- * directories were synced. Without the file, an earlier process may have been killed before that
- * sync. */
+/* Returns true if the log directory has a meta.properties file. If it has none, its parent
+ * directories must be fsynced, because an earlier process may have created them and died before
+ * syncing. */
 static bool is_formatted(struct env_fs *fs, const char *path)
 {
     struct env_file *file = NULL;
@@ -167,8 +167,9 @@ static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-/* Reads .barnabas-synced, which names a broker epoch in which every record was synced before it was
- * acknowledged. The file can stay, because it does not apply to later epochs. */
+/* Reads the .barnabas-synced marker file. It holds a broker epoch during which every record was
+ * fsynced before it was acknowledged. The file need not be removed, because it says nothing about
+ * later epochs. */
 static enum err read_durability_marker(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->task.path, DIR_SYNCED_FILE);

@@ -12,8 +12,8 @@ enum {
     POLL_INTERVAL_MS = 1000,
     LOG_INTERVAL_MS = 60000,
     RESERVED_BYTES = 16 << 20,
-    /* Every write measures the free space once it is below this multiple of the reserved
-     * space. */
+    /* When free space falls below this multiple of the space reserved for the metadata log, it is
+     * checked before every write. */
     LOW_SPACE_FACTOR = 4
 };
 
@@ -24,8 +24,8 @@ int64_t log_reserved_bytes(int64_t total_bytes)
     return total_bytes / 16 < RESERVED_BYTES ? total_bytes / 16 : RESERVED_BYTES;
 }
 
-/* Two kinds of log may use the reserved disk space and skip the free space check: the metadata log,
- * and a closing log, which needs it for a clean shutdown. */
+/* The metadata log skips the free space check, because the reserved disk space is meant for it. A
+ * log that is closing also skips the check, so that it can shut down cleanly. */
 bool disk_space_charge(struct log *log, int64_t bytes)
 {
     struct log_dir *dir = log->dir;
@@ -37,7 +37,8 @@ bool disk_space_charge(struct log *log, int64_t bytes)
          dir->space.free_bytes >= LOW_SPACE_FACTOR * log_reserved_bytes(dir->space.total_bytes))) {
         return false;
     }
-    /* This write will measure the free space, so concurrent writes need not. */
+    /* The caller's write will query the free disk space. Update the timestamp now, so that other
+     * logs do not repeat the query. */
     dir->space.sampled_ms = now;
     return true;
 }
@@ -131,7 +132,8 @@ static void retry_urgent_work(struct log_dir *dir)
             continue;
         }
         write_queue_schedule(log);
-        /* A truncation of the metadata log may be waiting for a checkpoint. */
+        /* Truncating the metadata log may require a checkpoint write first, so attempt that write
+         * even though the disk is full. */
         if (log->owner.events.full == NULL && log_is_truncating(log)) {
             dir->checkpoints.urgent = true;
             env_post(dir->env, &dir->checkpoints.post);
@@ -181,7 +183,8 @@ void disk_space_notify_blocked(struct log *log)
     }
 }
 
-/* Resumes the log's operations that must not wait for disk space, and notifies its owner. */
+/* Called for each log when the disk fills up. Resumes a pending close or segment deletion, cancels
+ * a pending open during shutdown, and reports blocked appends to the log's owner. */
 static void on_disk_full(struct log *log)
 {
     if (log->state == LOG_CLOSING) {

@@ -19,7 +19,9 @@ static enum err save_each(struct sync_round *round, struct env_fs *fs, struct er
     return e;
 }
 
-/* Writes all temporary files, or renames them if `rename` is set, and then calls syncfs. */
+/* Runs one of the two passes that replace the leader-epoch-checkpoint files of many logs. The first
+ * pass writes the .tmp files; the second (`rename`) renames them into place. Each pass ends with
+ * one syncfs. */
 static enum err put_each(struct sync_round *round, struct env_fs *fs, bool rename,
                          struct err_text *text)
 {
@@ -36,7 +38,8 @@ static enum err put_each(struct sync_round *round, struct env_fs *fs, bool renam
     return e == ERR_NONE ? sync_all(fs, round->lock, text) : e;
 }
 
-/* Removes the temporary files, because the metadata log may need their blocks on a full disk. */
+/* Removes the .tmp checkpoint files when the disk is full, to leave as much space as possible for
+ * the metadata log. */
 static void remove_temp_files(const struct sync_round *round, struct env_fs *fs)
 {
     for (size_t i = 0; i < round->item_count; i++) {
@@ -64,13 +67,13 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
 
 static void finish_item(struct log *log, const struct sync_item *item, enum err error)
 {
-    /* If the log was truncated during the write, leader-epoch-checkpoint may be stale. It must then
-     * be written again, or the recovery point could not advance until the next leader epoch. */
+    /* If the log was truncated while leader-epoch-checkpoint was being written, the file may be
+     * stale and must be written again. */
     bool up_to_date = error == ERR_NONE && item->generation == log->generation;
     if (up_to_date && !log->epoch_file.dirty) {
         log->epoch_file.end_offset = item->end_offset;
-        /* If the latest epoch has no records yet, the file is written again when it gets its first
-         * record. */
+        /* If the latest leader epoch has no records yet, keep leader-epoch-checkpoint marked as
+         * dirty. It is rewritten after that epoch's first record. */
         up_to_date = log->epochs.count == 0 ||
                      log->epochs.entries[log->epochs.count - 1].start_offset < item->end_offset;
     }
@@ -80,7 +83,8 @@ static void finish_item(struct log *log, const struct sync_item *item, enum err 
     }
     if (!log->failed) {
         epoch_checkpoint_schedule(log);
-        write_queue_schedule(log); /* A truncation may be waiting for this write. */
+        /* Resume any truncation that was waiting for leader-epoch-checkpoint to be written. */
+        write_queue_schedule(log);
     }
 }
 
@@ -103,7 +107,7 @@ void epoch_checkpoint_truncate(struct log *log, int64_t offset)
         log->epoch_file.dirty = true;
         log->epoch_file.end_offset = in_file ? 0 : log->epoch_file.end_offset;
     }
-    /* Epochs that start after the truncation offset will have to be written to the file. */
+    /* leader-epoch-checkpoint is now valid only up to the truncation offset. */
     if (log->epoch_file.end_offset > offset) {
         log->epoch_file.end_offset = offset;
     }

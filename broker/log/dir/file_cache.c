@@ -81,7 +81,9 @@ static bool close_oldest(struct log_dir *dir)
 static void mark_idle(struct log_dir *dir, struct segment *segment)
 {
     if (!list_empty(&segment->pin_node)) {
-        return; /* Evicting a pinned file would not release its descriptor. */
+        /* A fetch response is still sending this file, so evicting it would not free a file
+         * descriptor. */
+        return;
     }
     file_cache_mark_busy(segment);
     list_push(&dir->files.idle, &segment->lru);
@@ -173,9 +175,9 @@ bool file_cache_reserve(struct log *log)
     bool granted = log->writer.file_granted;
     log->writer.file_granted = false;
     bool opens = needs_open(log);
-    /* If other logs are waiting for a cache slot, this log waits behind them even if its own file
-     * is open, so that busy logs cannot starve them. A closing log is exempt, because it is not
-     * synced before its last write. */
+    /* If other logs are waiting to open a file, queue behind them even if this log's file is
+     * already open. Otherwise busy logs would never give up their files. A log that is closing does
+     * not queue. */
     if (!granted && log->state == LOG_OPEN && !list_empty(&dir->files.waiting_logs)) {
         return wait_for_slot(log);
     }

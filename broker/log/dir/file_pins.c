@@ -49,7 +49,8 @@ bool file_pins_available(struct log_dir *dir)
         return true;
     }
     if (dir->files.pins_swept_ms == env_now_ms(dir->env)) {
-        return false; /* Scan for released files at most once per millisecond. */
+        /* Limit the search for files that fetch responses have released to once per millisecond. */
+        return false;
     }
     file_pins_sweep(dir);
     return pinned_total(dir) < dir->files.limit / 2;

@@ -10,7 +10,8 @@
 #include "common/base/buf.h"
 
 enum {
-    SYNCFS_MIN_FILES = 4,      /* one syncfs call replaces this many fsync calls or more */
+    /* If at least this many files need an fsync, a single syncfs call is used instead. */
+    SYNCFS_MIN_FILES = 4,
     SYNC_ROUND_MAX_LOGS = 1024 /* maximum number of logs for which one job creates files */
 };
 
@@ -26,11 +27,13 @@ struct sync_member {
 /* One log's share of a batched sync job. The job owns `path`, `content` and `files`. */
 struct sync_item {
     struct sync_member *member; /* must not be accessed from the worker thread */
-    uint32_t generation;        /* the log's truncation counter when the job started */
-    int64_t end_offset;         /* the job makes the log's data below this offset durable */
-    char *path;                 /* the file or directory to create or sync; may be NULL */
-    struct bytes content;       /* the content of the file to create */
-    struct env_file **files;    /* open files to sync */
+    /* log->generation when the job started. If it differs afterwards, the log was truncated
+     * meanwhile. */
+    uint32_t generation;
+    int64_t end_offset;      /* the job makes the log's data below this offset durable */
+    char *path;              /* the file or directory to create or sync; may be NULL */
+    struct bytes content;    /* the content of the file to create */
+    struct env_file **files; /* open files to sync */
     size_t file_count;
     size_t file_capacity;
     bool has_segments; /* set by the job if the new partition's directory already has segments */

@@ -118,7 +118,7 @@ static void flush_due(struct env_timer *timer)
     }
 }
 
-/* flush.ms counts from the oldest unsynced write, even if the config has changed since. */
+/* Arms the flush.ms timer. The interval counts from the oldest write that has not been fsynced. */
 static void arm_flush_timer(struct log *log)
 {
     int64_t since = log->commit.unsynced_since_ms;
@@ -130,8 +130,9 @@ static void arm_flush_timer(struct log *log)
     env_timer_set(log->env, &log->commit.flush_timer, env_deadline_ms(since, log->config.flush_ms));
 }
 
-/* Returns true if the log may join a group commit. A truncating or closing log syncs itself, so it
- * joins only while it has queued batches, which may need a sync to free a file cache slot. */
+/* Returns true if the log may take part in the next batched fsync (group commit). A log that is
+ * truncating or closing normally does its own fsync. It takes part only while it has queued writes,
+ * which may be waiting for a synced file to be closed. */
 static bool may_be_synced(const struct log *log)
 {
     bool steady = log->state == LOG_OPEN && !log_is_truncating(log);

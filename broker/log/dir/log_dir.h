@@ -47,8 +47,9 @@ struct dir_entry {
 #define DIR_LOCK_FILE   ".lock"
 #define DIR_CLEAN_FILE  ".kafka_cleanshutdown"
 #define DIR_SYNCED_FILE ".barnabas-synced"
-/* Marks a directory in which a write or sync has failed. Data above the recovery points may exist
- * only in page cache pages that the kernel considers clean, so recovery must rewrite it. */
+/* The marker file that is created after a failed write or fsync. After such a failure, the kernel
+ * may keep data in the page cache that it will never write to disk. The marker tells recovery to
+ * rewrite all data above the recovery points. */
 #define DIR_WRITE_FAILED_FILE ".barnabas-write-failed"
 
 enum {
@@ -88,7 +89,8 @@ struct disk_space {
     int64_t total_bytes;
     int64_t sampled_ms;
     bool full;
-    bool full_logged; /* the full disk has been logged, but the recovery from it has not */
+    /* True from logging "disk full" until logging that space is available again. */
+    bool full_logged;
     int64_t full_logged_ms;
     struct env_timer poll_timer;
 };
@@ -101,7 +103,8 @@ struct dir_checkpoints {
     bool urgent;        /* try the next write even if the disk is full */
     uint64_t requested; /* sequence number of the latest request to write the checkpoints */
     uint64_t completed; /* sequence number of the latest checkpoint request that is on disk */
-    /* Sequence number of the latest checkpoint request that removes deleted partitions' entries. */
+    /* Sequence number of the latest checkpoint write that was requested to remove deleted
+     * partitions from the files. New partitions wait for this write. */
     uint64_t purge;
     struct env_post post;
     struct env_timer high_watermark_timer;
@@ -125,7 +128,7 @@ struct dir_cleaner {
 enum dir_close_state {
     DIR_CLOSE_NONE,
     DIR_CLOSE_STARTED, /* jobs are draining, or the final checkpoints are being written */
-    DIR_CLOSE_WRITTEN  /* the final write has succeeded or failed */
+    DIR_CLOSE_WRITTEN  /* The final checkpoint write has succeeded or failed. */
 };
 
 struct dir_close {
@@ -193,8 +196,9 @@ void dir_entry_refresh(struct dir_entry *entry);
 void dir_init_checkpoints(struct log_dir *dir);
 void dir_start_checkpoints(struct log_dir *dir);
 void dir_stop_checkpoints(struct log_dir *dir);
-/* Builds the content of every checkpoint file in `texts`. For the files selected by `mask`, also
- * saves each partition's offsets in its submitted_* fields. */
+/* Formats every checkpoint file into `texts`. For the files selected by `mask`, also remembers
+ * which offsets are being written for each partition (the submitted_* fields of struct
+ * dir_entry). */
 void dir_format_checkpoints(struct log_dir *dir, int mask, struct bytes texts[CHECKPOINTS]);
 /* Replaces the checkpoint files in `mask`. Worker threads only. */
 enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
@@ -203,9 +207,10 @@ enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
 extern const char *const dir_checkpoint_names[CHECKPOINTS];
 /* Removes a directory and its files after a delay. A failure is only logged. */
 void dir_remove_later(struct log_dir *dir, const char *path, int64_t delay_ms);
-/* Removes a partition directory, newest segment first and partition.metadata last, so that a crash
- * leaves a valid prefix of the log. `in_use` means that the directory was not renamed; the removals
- * are then synced before partition.metadata is removed. Worker threads only. */
+/* Removes a partition directory. Segments go first, newest to oldest, and partition.metadata last,
+ * so that a crash leaves a valid prefix of the log. Set `in_use` if the directory still has its
+ * normal name rather than a -delete name; this adds an fsync before partition.metadata is removed.
+ * Worker threads only. */
 enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struct err_text *text);
 /* Removes a segment's .deleted files after a delay. `path` is their name without any suffix. */
 void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t delay_ms);
@@ -217,7 +222,8 @@ void dir_run_deletions_now(struct log_dir *dir);
 void cleaner_init(struct log_dir *dir);
 void cleaner_start(struct log_dir *dir);
 void cleaner_stop(struct log_dir *dir);
-/* Called after each checkpoint. Starts the compaction that requested it, if any. */
+/* Called after the checkpoint files have been written. Starts a compaction if the cleaner was
+ * waiting for the recovery points to be checkpointed. */
 void cleaner_on_checkpoint(struct log_dir *dir);
 /* Cancels the log's compaction, if any. A running step or swap completes first. */
 void cleaner_cancel(struct log *log);

@@ -39,7 +39,8 @@ static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool
     return e;
 }
 
-/* Removes the new directories, because the metadata log may need their blocks on a full disk. */
+/* Removes the partly created partition directories when the disk is full, to leave as much space as
+ * possible for the metadata log. */
 static void remove_directories(const struct sync_item *items, size_t count, struct env_fs *fs)
 {
     for (size_t i = 0; i < count; i++) {
@@ -75,7 +76,9 @@ static void reject_existing_directory(struct log *log)
             "directory %s appeared with segments in it while the broker was running and was left "
             "unchanged: move it away, or restart the broker to load it",
             log->path);
-    log->entry->on_disk = true; /* This allows the directory to be renamed to -stray later. */
+    /* Record that the unexpected directory exists, so that it can later be renamed as a stray
+     * replica. */
+    log->entry->on_disk = true;
     log->entry->topic_id = uuid_zero();
     log_fail_alone(log, ERR_EXISTS, &text);
 }

@@ -40,9 +40,8 @@ static void rename_run(struct task *task, struct env_fs *fs)
     if (task->error == ERR_NONE || task->error == ERR_NOT_FOUND) {
         task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
         if (task->error == ERR_NO_SPACE) {
-            /* Only the fsync ran out of space, so report the rename as successful. A new partition
-             * with this name first waits for a checkpoint write, which syncs the same log
-             * directory. */
+            /* The rename succeeded and only the directory fsync ran out of space, so report
+             * success. The directory is fsynced again before a new partition can reuse the name. */
             task->error = ERR_NONE;
         }
     }

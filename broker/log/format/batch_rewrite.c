@@ -71,8 +71,8 @@ bool batch_rewrite(const uint8_t *data, const struct batch *batch, const struct 
     size_t start = out->size;
     struct rewriter r = {
         .how = how, .header = *batch, .out = out, .out_limit = start + (size_t)how->max_bytes};
-    /* Start with the header that Kafka writes for an empty batch, without a codec or delete
-     * horizon. The first retained record sets them. */
+    /* Start with the header of an empty batch, which as in Kafka has no codec, delete horizon or
+     * base timestamp. These are filled in if any record is kept. */
     r.header.attributes &= (uint16_t) ~(BATCH_CODEC_MASK | BATCH_DELETE_HORIZON);
     r.header.base_timestamp = -1;
     r.header.records_count = 0;

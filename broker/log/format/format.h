@@ -181,7 +181,8 @@ struct producer {
     int16_t epoch;
     int16_t count;
     bool
-        /* True if the log may hold batches of this producer that are older than the cached ones. */
+        /* True if the log may hold batches of this producer other than the recent ones in
+         * `batches`. */
         has_older_batches;
     int32_t coordinator_epoch; /* epoch in the producer's last transaction marker, or -1 */
     /* The offset of the producer's last transaction marker; -1 if none, INT64_MAX if unknown. */

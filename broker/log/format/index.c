@@ -125,7 +125,7 @@ static enum err decode_offsets(struct segment_index *index, const struct bytes *
         const uint8_t *at = in->data + i * OFFSET_ENTRY_BYTES;
         struct index_offset entry = {get_i32(at), get_i32(at + 4)};
         if (i > 0 && entry.relative_offset == 0 && entry.position == 0) {
-            break; /* Kafka preallocates index files, so the rest is unused. */
+            break; /* The rest of the file is the zero padding that Kafka preallocates. */
         }
         if (entry.relative_offset <= last_relative || entry.position <= last_position ||
             entry.position >= log_size) {

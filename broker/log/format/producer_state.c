@@ -173,8 +173,8 @@ static void end_txn(struct producers *p, struct producer *producer,
     set_txn(p, producer, -1);
     producer->marker_offset = marker->last_offset;
     producer->coordinator_epoch = marker->coordinator_epoch;
-    /* Transaction markers are not cached, so the cached batches are no longer the producer's full
-     * history. */
+    /* The `batches` array does not store transaction markers, so it no longer holds everything that
+     * this producer has written to the log. */
     producer->has_older_batches = true;
     if (was_open) {
         txn.stable_offset = first_open(p, marker->last_offset + 1);

@@ -37,9 +37,9 @@ void segment_summary_append(struct segment_summary *f, const struct batch *batch
     f->end_offset = last_offset + 1;
 }
 
-/* Peeks at the next batch, and returns false if it starts at or below `last_offset`, the last
- * offset of the current batch. The CRC does not cover the base offset, so this check is what
- * distinguishes a corrupt base offset from a compaction gap. */
+/* Detects a corrupt base offset, which the batch CRC does not cover. Returns false if the next
+ * batch overlaps the current one, which ends at `last_offset`. Without this check, a base offset
+ * that is too high would look like a compaction gap. */
 static bool next_batch_follows(struct batch_scanner *scan, int64_t last_offset)
 {
     struct scanned_batch next;
