@@ -34,8 +34,8 @@ enum { API_DECODED_MAX_BYTES = 64 << 20 };
 
 enum api_listener { API_BROKER = 1, API_CONTROLLER = 2 };
 
-/* The number of rejected producer batches that the sequence guard (producer_sequence_guard.c)
- * remembers. */
+/* The maximum number of rejected Produce batches that the broker remembers in order to keep an
+ * idempotent producer's retries in sequence. See producer_sequence_guard.c. */
 enum { SEQUENCE_GUARD_MAX = 256 };
 
 struct sequence_guard_key {
@@ -89,9 +89,9 @@ struct api_context {
      * `ready` callback when it arrives. */
     int64_t (*next_producer_id)(void *ctx);
     void (*wait_producer_ids)(void *ctx, struct env_post *ready);
-    /* These two callbacks return a finished request to the server, which frees it. send_response
-     * sends the encoded response, if there is one, in request order. drop_connection logs the
-     * reason `why` and closes the connection. */
+    /* A finished request is handed back to the network layer, which frees it, through one of these
+     * two callbacks. send_response sends the encoded response, if there is one. drop_connection
+     * logs the reason `why` and closes the client's connection. */
     void (*send_response)(void *ctx, struct request *request);
     void (*drop_connection)(void *ctx, struct request *request, const char *why);
     /* Pauses (if `held` is true) or resumes the reading of further requests from this request's
@@ -135,17 +135,19 @@ struct request {
     struct list node;             /* Entry in the connection's request queue. */
     struct env_send_part *pieces; /* The encoded response. */
     int piece_count;
-    /* The response version. It differs from the request version only for ApiVersions. */
+    /* The API version in which the response is encoded. It equals the request's version, except
+     * that an ApiVersions request of an unknown version gets a version 0 response. */
     int16_t encode_version;
     bool unsupported_version; /* This is an ApiVersions request of an unknown version (KIP-511). */
     bool close_after_response;
     bool completed;
 };
 
-/* Encodes `response`, the response struct of the request's API, and queues it for sending. For
- * zero-copy transfer, the `splice` pointer of a records field must point to a struct api_range. If
- * the response exceeds the maximum frame size, the connection is closed. The request must not be
- * used afterwards. */
+/* Encodes `response` and queues it for sending to the client. The request must not be used
+ * afterwards. If the response exceeds the maximum frame size, the connection is closed instead.
+ *
+ * To send fetched records without copying them, set the `splice` pointer of the response's records
+ * field to a struct api_range. */
 void request_respond(struct request *request, const void *response);
 /* Completes a request without a response (acks=0). The request must not be used afterwards. */
 void request_finish(struct request *request);

@@ -5,8 +5,9 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* Limits for one validation job. The job stops once the total validation cost of its batches
- * reaches COST_MAX, which also limits the memory used by recompressed batches. */
+/* Limits on the work of one validation job: the number of record batches, and their total CPU cost
+ * as estimated by validate_batch(). The cost limit also bounds the memory used by recompressed
+ * batches. */
 enum { BATCHES_MAX = 64, COST_MAX = 16 << 20 };
 
 struct validation_job {

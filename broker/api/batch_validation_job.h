@@ -24,7 +24,8 @@ void validation_job_submit(struct validation_job *job);
 /* Cancels the job, so that its `done` callback is not called. The job frees itself when the worker
  * thread has finished. */
 void validation_job_cancel(struct validation_job *job);
-/* Frees jobs that will never complete, after a simulated crash. */
+/* Frees the validation jobs that are still pending. This is needed when a test simulates a broker
+ * crash, because the jobs then never complete. */
 void validation_jobs_free(struct api_context *api);
 
 #endif

@@ -45,9 +45,9 @@ static bool add_controller(void *ctx, const struct image_controller *controller)
     return true;
 }
 
-/* Responds for a controller that has no cluster id yet. The error response includes this node's id
- * and its configured voters, so that the controllers of a new cluster can verify that their voter
- * lists match (see server/cluster_id.c). */
+/* Handles DescribeCluster on a controller that has no cluster id yet. The response is an error, but
+ * it includes this node's id and its configured voters. The controllers of a new cluster use these
+ * to check that they all have the same voter list (see server/cluster_id.c). */
 static void describe_unformatted(struct fill *fill)
 {
     const struct voter_list *voters = &fill->request->api->settings->voters;

@@ -81,8 +81,9 @@ static bool reject_duplicate(struct request *request, struct api_seen **seen, co
     return true;
 }
 
-/* Describes one topic's configs. To save memory when a client describes all topics, topics without
- * overrides share one array of entries; *plain points to the first result that has this array. */
+/* Fills in the DescribeConfigs result for one topic. All topics without config overrides have
+ * identical entries, so they share one array to save memory. *plain remembers the result of the
+ * first such topic. */
 static void describe_topic(struct request *request, struct api_seen **seen,
                            const struct describe_configs_request_resource *requested,
                            struct describe_configs_response_result *result,

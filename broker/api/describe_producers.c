@@ -42,7 +42,8 @@ void api_describe_producers(struct request *request)
             } else if (!api_topic_name_valid(requested->name)) {
                 partition->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
             }
-            /* Producers are listed once, so repeating a partition cannot inflate the response. */
+            /* If the request repeats a partition, list its producers only the first time. Otherwise
+             * a small request could cause a huge response. */
             if (partition->error_code == KAFKA_NONE && !api_seen(request, &seen, replica)) {
                 list_producers(request, replica_log(replica), partition);
             }

@@ -72,7 +72,8 @@ static void add_unknown(struct pages *pages, struct wire_str name)
                                                  : KAFKA_INVALID_TOPIC_EXCEPTION;
 }
 
-/* Returns false, after setting the next cursor, if the response is full. */
+/* Adds a topic's partitions to the response. If the response reaches its partition limit, sets the
+ * cursor for the next page and returns false. */
 static bool add_topic(void *ctx, const struct image_topic *topic)
 {
     struct pages *pages = ctx;

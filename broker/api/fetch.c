@@ -14,9 +14,11 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* Reads of older records up to COPY_MAX_BYTES are copied into memory instead of being sent from the
- * file, which limits the number of open files; COPIED_MAX_BYTES is the total per response. A fetch
- * yields to the event loop after checking CHECKS_PER_CALLBACK partitions. */
+/* Sending records with zero-copy keeps their segment file open. To limit the number of open files,
+ * small reads of older records are copied into memory instead: up to COPY_MAX_BYTES per read and
+ * COPIED_MAX_BYTES per response.
+ *
+ * A Fetch request yields to the event loop after every CHECKS_PER_CALLBACK partitions. */
 enum { COPY_MAX_BYTES = 32 << 10, COPIED_MAX_BYTES = 4 << 20, CHECKS_PER_CALLBACK = 256 };
 
 struct fetch {
@@ -34,7 +36,7 @@ struct fetch {
     /* The number of bytes that count toward the request's min_bytes. A partition with more data
      * than its size limit allows counts as the full limit. */
     int64_t counted_bytes;
-    bool behind;     /* Some partition has further segments to read. */
+    bool behind;     /* True if some partition has more records in a later log segment. */
     int32_t unknown; /* The number of requested partitions that do not exist. */
     bool late;       /* max_wait_ms expired while the partitions were being read. */
     /* Respond once all partitions have been checked, even if min_bytes is not reached. */
@@ -81,8 +83,8 @@ bool fetch_reads_committed(const struct request *request)
     return body->isolation_level == 1 && fetch_replica_id(request) < 0;
 }
 
-/* Detaches a finished or cancelled Fetch request from its set of partitions. For fairness, the
- * partitions that returned no records are read first in the fetch session's next request. */
+/* Cleans up after a Fetch request has finished or been cancelled. For fairness, partitions that
+ * returned records move to the back of the read order for the fetch session's next request. */
 static void detach(struct fetch *fetch)
 {
     struct fetch_set *set = fetch->set;
@@ -159,8 +161,9 @@ static int32_t select_partitions(struct fetch *fetch, struct fetch_part **chosen
     return count;
 }
 
-/* Adds current leaders and their endpoints (KIP-951). The strings point into the metadata image, so
- * the response must be encoded within this callback. */
+/* Adds the current leader and its address to the response for partitions with a leadership error
+ * (KIP-951). The strings point into the metadata image, so the response must be encoded before
+ * control returns to the event loop. */
 static void add_leader_hints(struct request *request, struct fetch_response *response,
                              struct fetch_part **parts, int32_t part_count)
 {
@@ -308,8 +311,8 @@ static struct log *check_partition(struct fetch *fetch, struct fetch_part *part)
         bool urgent = fetch->urgent;
         fetch_error(part, error);
         if (error != KAFKA_NOT_LEADER_OR_FOLLOWER && !existed && fetch_replica_id(request) < 0) {
-            /* Do not respond early: some consumers would refetch a deleted topic in a tight
-             * loop. */
+            /* A partition error normally ends the long poll. Keep waiting for an unknown partition,
+             * because some consumers would otherwise fetch a deleted topic in a tight loop. */
             fetch->unknown++;
             fetch->urgent = urgent;
         }
@@ -375,8 +378,8 @@ static void apply_read_result(struct fetch *fetch)
     }
 }
 
-/* Requeues the partition that was just read: on the `served` list if it returned records, or on the
- * `due` list if it must be checked again. An idle partition goes on neither list. */
+/* Decides what happens next to the partition that was just read. If it returned records, it is
+ * queued for the response. Otherwise it is queued to be read again, unless it is idle. */
 static void requeue_current(struct fetch *fetch, bool more)
 {
     struct fetch_part *part = fetch->current;
@@ -438,7 +441,8 @@ static void wait_for_more(struct fetch *fetch)
     }
 }
 
-/* Returns the response size limit. It is at least 1, so an empty result never counts as full. */
+/* Returns the size limit of the Fetch response: the request's max_bytes, capped by the broker's
+ * fetch.max.bytes. The limit is at least 1, so that an empty response never counts as full. */
 static int64_t byte_limit(const struct fetch *fetch)
 {
     int64_t wanted = ((const struct fetch_request *)fetch->request->body)->max_bytes;
@@ -446,9 +450,9 @@ static int64_t byte_limit(const struct fetch *fetch)
     return wanted < 1 ? 1 : wanted < limit ? wanted : limit;
 }
 
-/* Returns true if min_bytes is satisfied. A fetcher with a backlog does not wait, even if size
- * limits or a segment boundary keep the response below min_bytes, since waiting would add
- * nothing. */
+/* Returns true if the Fetch request has enough data to respond. That is the case once min_bytes is
+ * reached, or if a partition has more records in a later segment. A read stops at the end of a
+ * segment, so waiting would not enlarge it. */
 static bool has_enough(const struct fetch *fetch)
 {
     const struct fetch_request *body = fetch->request->body;

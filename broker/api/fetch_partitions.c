@@ -89,7 +89,7 @@ int32_t fetch_set_count(const struct fetch_set *set)
 
 static void update_part(struct fetch_part *part, const struct fetch_request_partition *requested)
 {
-    /* Fetch, unlike other APIs, treats every negative epoch as absent. */
+    /* Fetch, unlike other APIs, treats any negative leader epoch as "not provided". */
     int32_t epoch = requested->current_leader_epoch < 0 ? -1 : requested->current_leader_epoch;
     int32_t previous_epoch = part->requested.current_leader_epoch;
     if (epoch >= 0 && previous_epoch >= 0 && epoch != previous_epoch) {
@@ -100,8 +100,8 @@ static void update_part(struct fetch_part *part, const struct fetch_request_part
     }
     bool reported = requested->high_watermark != INT64_MAX;
     if (reported && requested->high_watermark < part->sent_high_watermark) {
-        /* The follower reports a lower high watermark than it was sent, so send the high watermark
-         * and log start offset again. */
+        /* The follower reports an older high watermark than the one last sent to it, so it has
+         * missed that update. Include the offsets in the next response again. */
         part->sent_high_watermark = -1;
         part->sent_log_start = -1;
     }

@@ -28,7 +28,7 @@ struct fetch_session {
     bool privileged; /* The session belongs to a follower. */
     int64_t created_ms;
     int64_t used_ms;
-    int32_t size; /* The session's partition count, as included in the cache's total. */
+    int32_t size; /* The number of partitions that this session contributes to the cache's size. */
     struct fetch_set set;
     struct list used; /* Entry in the cache's LRU list. */
     UT_hash_handle hh;
@@ -45,8 +45,8 @@ struct fetch_sessions {
     /* The last new session that was rejected because the cache was full and no session could be
      * evicted. */
     struct fetch_session rejected;
-    /* Until this time, a new session whose priority is no higher than that of `rejected` is refused
-     * without searching for a session to evict. */
+    /* After a search for a fetch session to evict has failed, it is not repeated until this time.
+     * The exception is a new session with a higher priority than the one that was rejected. */
     int64_t rejected_until_ms;
 };
 

@@ -55,8 +55,9 @@ void api_controller_call_then(struct request *request,
     ((struct forwarded_request *)request->state)->then = then;
     call->client = request;
     call->principal = request->peer.host;
-    /* Never forward a request that arrived on a controller listener. Its sender retries at the new
-     * controller, so a delayed copy could be applied a second time. */
+    /* Do not forward a request that arrived on a controller listener to another controller. The
+     * sender itself retries at the active controller, so a forwarded copy could apply the change
+     * twice. */
     call->local_only = request->listener == API_CONTROLLER;
     request->api->controller_submit(request->api->ctx, call);
 }

@@ -26,14 +26,14 @@ struct lookup_part {
     struct log_lookup lookup;
     struct list_offsets *operation;
     struct list_offsets_response_partition *out;
-    /* False if the high watermark or last stable offset that bounds the search may be stale.
-     * Finding no record then causes a retriable error. */
+    /* True if the upper bound of the timestamp search (the high watermark or last stable offset) is
+     * up to date. If it is not, a search that finds no record returns a retriable error. */
     bool end_known;
 };
 
-/* The state of one ListOffsets request. If the client disconnects, its timestamp lookups keep
- * running, so the last lookup to finish frees this struct. After a simulated crash,
- * api_free_orphans() frees it. */
+/* The state of one ListOffsets request. Timestamp lookups keep running if the client disconnects,
+ * so this struct can outlive the request. It is then freed by the last lookup to finish, or by
+ * api_free_orphans() at shutdown. */
 struct list_offsets {
     struct list orphan;      /* Entry in api->orphans once the request is cancelled. */
     struct request *request; /* NULL once the request is cancelled. */
@@ -210,7 +210,7 @@ static void handle_partition(struct list_offsets *operation, const struct image_
         return;
     case TIME_LATEST_TIERED:
     case TIME_EARLIEST_PENDING_UPLOAD:
-        return; /* Without tiered storage the offset is -1. */
+        return; /* Tiered storage is not supported, so the returned offset stays -1. */
     default:
         break;
     }
@@ -227,8 +227,8 @@ static void handle_partition(struct list_offsets *operation, const struct image_
 struct query {
     struct {
         const void
-            /* Identifies the topic by its address in the metadata image or, for an unknown topic,
-             * in the request. */
+            /* A pointer that identifies the topic. It points into the metadata image, or into the
+             * request if the topic is unknown. */
             *topic;
         intptr_t partition;
     } key;

@@ -19,12 +19,13 @@
 
 enum {
     RECHECK_MIN_MS = 10,
-    /* How much batch validation one request may do on the event loop before a worker thread takes
-     * over. The unit is that of validation_result.cost; the value corresponds to about 4 MiB of
-     * uncompressed batches. */
+    /* A Produce request validates about 4 MiB of uncompressed batches on the event loop, and leaves
+     * the rest to a worker thread. The budget is in the validator's CPU cost units
+     * (validation_result.cost), not in bytes. */
     EVENT_LOOP_BUDGET = 256 << 10,
-    /* Limits on the number of per-record errors and on the growth of batches through recompression.
-     * They keep a small, highly compressed request from using excessive memory. */
+    /* Limits per Produce request on the number of record errors reported, and on the bytes that
+     * recompression may add to the batches. Without them, a small, highly compressed request could
+     * use excessive memory. */
     RECORD_ERRORS_MAX = 10000,
     EXPANSION_BYTES_MAX = 128 << 20,
 };
@@ -56,8 +57,9 @@ struct produce {
     struct env_timer timeout;
 };
 
-/* Adds current leaders and their endpoints (KIP-951). The strings point into the metadata image, so
- * the response must be encoded within this callback. */
+/* Adds the current leader and its address to the response for partitions with a leadership error
+ * (KIP-951). The strings point into the metadata image, so the response must be encoded before
+ * control returns to the event loop. */
 static void add_leader_hints(struct produce *produce)
 {
     struct request *request = produce->request;
@@ -184,8 +186,9 @@ static bool all_written_locally(const struct produce *produce)
     return true;
 }
 
-/* As in Kafka, the timeout applies only to replication. It is extended while the local write is
- * pending, so that a slow disk does not cause retries. */
+/* Handles the timeout of a Produce request. As in Kafka, it limits only the wait for replication.
+ * It is extended while the leader's own write is pending, so that a slow disk does not make
+ * producers retry. */
 static void on_timeout(struct env_timer *timer)
 {
     struct produce *produce = CONTAINER_OF(timer, struct produce, timeout);
@@ -309,9 +312,10 @@ static bool reports_log_start(int16_t error)
            error != KAFKA_KAFKA_STORAGE_ERROR;
 }
 
-/* Appends or rejects the batch for the request's next partition. `result` is NULL if the partition
- * failed before its batch was validated. A log accepts any sequence number from an unknown
- * producer, so producer_sequence_guard.c keeps such a producer's batches in order. */
+/* Appends or rejects the batch for the next partition of the Produce request. `result` is the
+ * outcome of batch validation, or NULL if the partition failed an earlier check. A new idempotent
+ * producer's batch is also rejected if it would overtake an earlier batch that failed (see
+ * producer_sequence_guard.c). */
 static void complete_next_part(struct produce *produce, const struct validation_result *result)
 {
     struct produce_part *part = &produce->parts[produce->next_part];

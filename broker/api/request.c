@@ -15,8 +15,9 @@ void request_free(struct request *request)
     mem_free(request);
 }
 
-/* Splits the encoded response into pieces that alternate between encoded bytes and record
- * ranges. */
+/* Builds the list of pieces to write to the socket. Fetched records are not copied into the encoded
+ * response, so the list alternates between slices of that response and references to the
+ * records. */
 static void make_pieces(struct request *request, const struct wire_out *out)
 {
     struct buf *bytes = buf_copy(out->bytes.data, out->bytes.size);

@@ -35,9 +35,9 @@ struct broker_settings {
      * to. */
     struct endpoint_list advertised;
     struct endpoint_list advertised_controllers;
-    /* The voters of the metadata quorum. If controller.quorum.voters is not set, the list is empty
-     * when bootstrap servers are configured, and otherwise contains only this controller (with host
-     * "" and port 0 if it has no controller listener). */
+    /* The voters of the metadata quorum, from controller.quorum.voters. The list is empty if only
+     * controller.quorum.bootstrap.servers is set. If neither is set, this node is the only voter;
+     * its host is "" and its port 0 if it has no controller listener. */
     struct voter_list voters;
     bool voters_given; /* True if controller.quorum.voters is set. */
     /* The parsed value of controller.quorum.bootstrap.servers. The `name` of each entry is
@@ -130,9 +130,9 @@ struct config_visitor {
 /* Returns a topic's override of `name`, or NULL. A NULL callback means no overrides. */
 typedef const char *(*config_override_of)(void *ctx, const char *name);
 
-/* The next three functions call `visitor` for each config that DescribeConfigs reports for,
- * respectively, this broker, the cluster-wide dynamic defaults and a topic. Internal settings are
- * included only if they are set. Source: Kafka's ConfigHelper. */
+/* The next three functions call `visitor` for each config that DescribeConfigs reports. The first
+ * covers this broker, the second the cluster-wide dynamic defaults, and the third a topic. Internal
+ * configs are included only if they are set. Source: Kafka's ConfigHelper. */
 void broker_configs_describe(const struct broker_settings *bs,
                              const struct config_visitor *visitor);
 void cluster_configs_describe(const struct broker_settings *bs,

@@ -84,9 +84,10 @@ static void add_broker_synonyms(const struct broker_settings *bs, const struct t
     view->source = view->synonym_count > 0 ? view->synonyms[0].source : CONFIG_SOURCE_DEFAULT;
 }
 
-/* Removes the broker-level synonyms that precede the first entry named `primary`, as Kafka does.
- * For example, if log.retention.hours is set but log.retention.ms is not, DescribeConfigs reports
- * retention.ms as a default value with no synonyms. */
+/* Imitates a quirk of Kafka's DescribeConfigs: a topic config's list of broker synonyms starts at
+ * its main broker config, `primary`, and any earlier entries are dropped. For example, if
+ * log.retention.hours is set but log.retention.ms is not, retention.ms is reported as a default
+ * value with no synonyms. */
 static void trim_synonyms(struct config_view *view, const char *primary)
 {
     int kept = 0;

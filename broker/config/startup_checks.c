@@ -94,8 +94,9 @@ bool broker_settings_is_controller_listener(const struct broker_settings *bs, co
     return false;
 }
 
-/* controller.listener.names defaults to CONTROLLER if that listener exists, and always on a
- * broker-only node, which needs a name to look up the controllers' protocol. */
+/* The default for controller.listener.names. A controller uses it only if it has a listener named
+ * CONTROLLER. A broker-only node always uses it, to look up the security protocol for connecting to
+ * the controllers. */
 static const char *const DEFAULT_CONTROLLER_NAMES[] = {"CONTROLLER"};
 
 static void find_controller_names(struct broker_settings *bs)
@@ -152,7 +153,7 @@ static enum err check_controller_protocol(const struct broker_settings *bs, cons
         return ERR_NONE;
     }
     const char *name = bs->controller_listeners.items[0];
-    /* The default if the protocol map has no entry. */
+    /* Assume PLAINTEXT if listener.security.protocol.map has no entry for the listener. */
     enum security_protocol protocol = SECURITY_PLAINTEXT;
     if (listener_protocol_find(map, name, &protocol, text) == ERR_INVALID ||
         !is_protocol_supported(name, protocol, text)) {

@@ -118,7 +118,7 @@ static int16_t check_resource(struct change *change, const struct name_set *repe
         return KAFKA_INVALID_REQUEST;
     }
     if (change->type == IMAGE_RESOURCE_TOPIC) {
-        return 0; /* check_topic_name validates the name later, to match Kafka's error order. */
+        return 0; /* The topic name is validated later, so that errors have Kafka's precedence. */
     }
     if (change->type == IMAGE_RESOURCE_BROKER) {
         return change->name[0] == '\0' ? 0 : check_broker(change);
@@ -151,8 +151,8 @@ static bool list_contains(const char *list, const char *item, size_t size)
     return false;
 }
 
-/* Appends the non-empty items of `list` to `out`, except those in `excluded`. If `excluded` is
- * NULL, skips the items that `out` already has. */
+/* Copies the items of the comma-separated config value `list` to `out`. Empty items and items in
+ * the list `excluded` are skipped. Pass NULL for `excluded` to skip duplicates instead. */
 static void copy_items(struct bytes *out, const char *list, const char *excluded)
 {
     for (const char *at = list; *at != '\0';) {
@@ -165,7 +165,8 @@ static void copy_items(struct bytes *out, const char *list, const char *excluded
     }
 }
 
-/* Returns the list `value` with each of `items` appended unless present, or with them removed. */
+/* Applies an APPEND (if `add` is true) or SUBTRACT operation to the comma-separated config `value`,
+ * and returns the new value. APPEND skips items that are already in the list. */
 static const char *edit_list(struct arena *arena, const char *value, const char *items, bool add)
 {
     ASSERT(value != NULL && items != NULL);
@@ -323,8 +324,9 @@ static void log_result(const struct change *change, int16_t error, size_t change
     }
 }
 
-/* AlterConfigs replaces all configs, so this deletes those that the request omits. Fails if ELR
- * requires one of them. */
+/* AlterConfigs replaces all configs of a resource, so this deletes the configs that the request
+ * omits. It fails if that would delete the cluster-wide min.insync.replicas while eligible leader
+ * replicas (ELR) are enabled. */
 static int16_t delete_omitted_configs(struct change *change)
 {
     const struct image_configs *current =

@@ -60,10 +60,12 @@ static void put_directory(struct assignment *assignment, const struct image_topi
     arena_free(&arena);
 }
 
-/* Returns true if accepting the directory assignment could elect a leader with an empty log: the
- * partition is replicated and has no leader, this broker is eligible to lead it, and the broker no
- * longer has the log directory that held the data. A replica that the broker itself reported as
- * LOST is exempt, because it may have become readable again. */
+/* Returns true if assigning a new log directory to this replica could make it the leader with an
+ * empty log. This happens when a replicated partition has no leader, and the broker is electable
+ * but has lost the directory that held the data.
+ *
+ * Returns false if the broker itself had reported the replica as LOST (unreadable), because its
+ * files may since have been repaired. */
 static bool would_lead_with_empty_log(const struct assignment *assignment,
                                       const struct image_partition *partition, int32_t index)
 {

@@ -98,7 +98,7 @@ void controller_free(struct controller *controller)
         return;
     }
     while (list_pop(&controller->waiting) != NULL || list_pop(&controller->completed) != NULL) {
-        /* The loop only unlinks the pending requests, which the code that submitted them frees. */
+        /* Only unlink the pending requests. Their submitters own and free them. */
     }
     env_post_cancel(controller->env, &controller->completion);
     sessions_end(controller);

@@ -153,9 +153,9 @@ void controller_cancel(struct controller *controller, struct api_call *call);
  * Does nothing if `broker_epoch` is stale. */
 void controller_broker_disconnected(struct controller *controller, int32_t broker_id,
                                     int64_t broker_epoch);
-/* Notifies a newly active controller that a combined broker and controller node has not responded
- * to the quorum since `since_ms` (monotonic clock). The broker's session timeout then counts from
- * that time, so that the broker is fenced sooner. The session is shortened by at most half. */
+/* Speeds up the fencing of a broker whose node is also a quorum voter. Call this on a newly active
+ * controller if that voter has not responded to Raft requests since `since_ms` (monotonic clock).
+ * The broker's session timeout then counts from that time, but is shortened by at most half. */
 void controller_broker_unresponsive(struct controller *controller, int32_t broker_id,
                                     int64_t since_ms);
 /* Fences a broker without waiting for its session to expire, because a probe started at `since_ms`

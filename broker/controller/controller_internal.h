@@ -14,8 +14,8 @@
 #include "common/wire/wire.h"
 
 enum {
-    /* The maximum number of metadata records per batch in a non-atomic append. The limits on the
-     * size of one request are derived from it. */
+    /* The maximum number of metadata records per batch when a large change is split into several
+     * batches. It is also the default limit on the partitions that one request may create. */
     CONTROLLER_RECORDS_PER_CALL_MAX = 10000,
     /* The maximum number of log directories per broker. The check for duplicate directory ids is
      * O(n^2), so it needs a limit. */
@@ -29,8 +29,8 @@ enum {
 
 enum { NO_BROKER = -1 };
 
-/* The image after an uncommitted batch. It becomes the committed image when `last_offset` is
- * committed. */
+/* A batch of metadata records that is appended but not yet committed, with the metadata image that
+ * results from it. That image becomes the committed image once `last_offset` is committed. */
 struct uncommitted_batch {
     struct list node;
     int64_t last_offset;
@@ -42,7 +42,7 @@ struct session {
     int32_t broker_id;
     int64_t broker_epoch;
     int64_t last_heartbeat_ms;
-    int64_t metadata_offset;            /* the offset reported in the latest heartbeat */
+    int64_t metadata_offset; /* the metadata log offset reported in the broker's latest heartbeat */
     int64_t controlled_shutdown_offset; /* the offset at which controlled shutdown began, or -1 */
     /* True if the broker has sent this controller a heartbeat on a connection that is still
      * open. */
@@ -155,8 +155,8 @@ struct partition_change {
      * it as fenced */
     int32_t returning;
     int32_t successor; /* the broker to which the current leader wants to hand over leadership */
-    /* The target ISR. If it is empty and ELR is disabled, the current ISR is kept but none of its
-     * members is elected. */
+    /* The proposed new ISR. If it is empty and ELR is disabled, the partition keeps its current
+     * ISR, but none of those replicas can win a clean election. */
     struct image_ids isr;
     enum image_recovery recovery; /* the target leader recovery state */
     struct image_ids replicas;    /* the target assignment; replicas being removed come last */
@@ -185,7 +185,8 @@ void partition_change_exclude(struct partition_change *change, int32_t broker_id
  * the metadata image, the arena or the arrays in `change`. */
 bool partition_change_add(struct partition_change *change, struct record_list *records,
                           struct image_partition *after);
-/* Returns true if the leader in `after` no longer has the log directory that held its replica. */
+/* Returns true if the leader in the new partition state `after` would start with an empty log,
+ * because it has lost the log directory that held its replica. */
 bool partition_change_leader_is_empty(const struct partition_change *change,
                                       const struct image_partition *after);
 /* Returns true if the new partition state `after` has no leader, and a live, otherwise eligible
@@ -218,9 +219,9 @@ int32_t elr_min_isr(const struct controller *controller, const struct image *ima
 void elr_before_election(struct partition_change *change, struct image_partition *after);
 /* Updates the ELR and the last known leader in `after` to reflect the election's result. */
 void elr_after_election(const struct partition_change *change, struct image_partition *after);
-/* Adds records that clear the ELR of partitions whose ISR satisfies min.insync.replicas once
- * `records` are applied. The high watermark of those partitions can advance past the ELR
- * members. */
+/* Adds records that clear the ELR of each partition whose ISR will satisfy min.insync.replicas
+ * after the changes in `records`. The high watermark of such a partition can advance again, so its
+ * ELR members may no longer have all committed records. */
 void elr_clear_unsafe(struct controller *controller, struct record_list *records);
 /* Adds the config records that ELR requires: min.insync.replicas is set cluster-wide, and
  * per-broker overrides are removed. */
@@ -231,7 +232,8 @@ int16_t elr_check_config(const struct image *image, enum image_resource type, co
                          const char *key, const char *value, struct err_text *text);
 
 bool is_reassigning(const struct image_partition *partition);
-/* Updates `change` to complete the reassignment, if its target ISR allows that. */
+/* Completes the partition's reassignment as part of `change`, if the required replicas are in the
+ * new ISR. */
 void reassign_complete(struct partition_change *change);
 /* Updates `change` to start a reassignment to `target`, or to redirect the one in progress. */
 void reassign_to(struct partition_change *change, struct image_ids target);

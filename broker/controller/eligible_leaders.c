@@ -52,9 +52,10 @@ int32_t elr_min_isr(const struct controller *controller, const struct image *ima
     return is_valid ? (int32_t)number : controller->config.min_insync_replicas;
 }
 
-/* Returns true if the ISR has at least min.insync.replicas members. A partition leader caps that
- * config at the replication factor, but the cap is not needed here: it matters only when all
- * replicas are in the ISR, and the ELR is then empty anyway. */
+/* Returns true if the ISR has at least min.insync.replicas members.
+ *
+ * Partition leaders cap min.insync.replicas at the replication factor, but this check does not need
+ * to. The cap matters only when all replicas are in the ISR, and then the ELR is empty anyway. */
 static bool high_watermark_can_advance(const struct partition_change *change,
                                        const struct image_partition *partition)
 {
@@ -90,8 +91,8 @@ void elr_before_election(struct partition_change *change, struct image_partition
     change->elr = after->elr;
 }
 
-/* Records the last known leader. For a partition that went offline before ELR was enabled, that is
- * its last ISR member. */
+/* Stores the partition's previous leader in LastKnownElr. If the partition lost its leader before
+ * ELR was enabled, its one remaining ISR member is taken as the previous leader. */
 static void set_last_known_leader(const struct partition_change *change,
                                   struct image_partition *after)
 {
@@ -107,8 +108,9 @@ static void set_last_known_leader(const struct partition_change *change,
     }
 }
 
-/* Removes replicas whose directory is LOST from the ELR. They stay eligible only while the
- * partition has no leader, since they may yet be repaired. */
+/* Returns `elr` without the replicas that their brokers have reported as unreadable (directory id
+ * LOST). Such replicas are kept in the ELR only while the partition has no leader, in case they are
+ * repaired. */
 static struct image_ids without_lost(const struct partition_change *change, struct image_ids elr)
 {
     struct uuid lost = uuid_from_number(DIRECTORY_LOST);

@@ -61,8 +61,8 @@ static void add_fencing(struct record_list *records, const struct image_broker *
     record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 0, &record);
 }
 
-/* Sets the timer to the earliest session expiry. A session that expired while the event loop was
- * busy makes it fire immediately, unless that broker is already fenced or unregistered. */
+/* Sets the timer for the next broker session to expire. Sessions that have already expired make the
+ * timer fire immediately, unless their brokers are already fenced or unregistered. */
 static void schedule_expiry(struct controller *controller)
 {
     int64_t now_ms = env_now_ms(controller->env);
@@ -389,8 +389,9 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
         arena_array(call->arena, (size_t)broker->log_dir_count + 1, sizeof *directories);
     int32_t offline = newly_offline(broker, request, directories);
     if (current == FENCED && next == UNFENCED && offline > 0) {
-        /* Delay unfencing until the offline directories have left the registration, so that their
-         * replicas are not elected. */
+        /* The heartbeat reports newly failed log directories. Keep the broker fenced until they
+         * have been removed from its registration, so that replicas in them are not elected
+         * leader. */
         next = FENCED;
     }
     session->last_heartbeat_ms = env_now_ms(controller->env);

@@ -172,8 +172,9 @@ static bool may_lead_with_directory(const struct partition_change *change, int32
     return may_lead(change, id) && has_directory(change, id);
 }
 
-/* Returns true if the broker can be elected without data loss. The ELR is not maintained once the
- * feature is disabled, so it is then trusted only if the ISR was already empty. */
+/* Returns true if the broker can be elected without data loss: it is in the ISR, or the ISR is
+ * empty and it is in the ELR. After the ELR feature is disabled, a leftover ELR can become stale.
+ * It is then used only if the ISR was already empty before this change. */
 static bool may_lead_clean(const struct partition_change *change, int32_t id)
 {
     bool eligible = change->isr.count == 0 &&
@@ -271,8 +272,9 @@ static void elect(struct partition_change *change, struct image_partition *after
     ASSERT(after->leader == NO_BROKER || ids_contain(after->isr, after->leader));
 }
 
-/* An election can put the last adding replica into the ISR. The reassignment must complete here,
- * because no AlterPartition request will follow if the other replicas never return. */
+/* Completes a reassignment if the leader election has just put its last adding replica into the
+ * ISR. Normally an AlterPartition request completes a reassignment, but the leader sends none while
+ * the other replicas stay offline. */
 static void complete_when_elected(struct partition_change *change, struct image_partition *after)
 {
     if (after->leader == NO_BROKER || !is_reassigning(after)) {

@@ -51,8 +51,8 @@ static void fill_response(struct api_call *call,
     struct alter_partition_reassignments_response *response = call->response;
     int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
     response->error_message = WIRE_STR_NULL;
-    /* Echo the request's flag. If the request has no topics, respond with the default (true), as
-     * Kafka does. */
+    /* Copy allow_replication_factor_change from the request to the response. For a request without
+     * topics, return the default (true), as Kafka does. */
     response->allow_replication_factor_change =
         count == 0 || request->allow_replication_factor_change;
     response->responses.items =

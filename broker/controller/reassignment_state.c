@@ -73,8 +73,8 @@ void reassign_to(struct partition_change *change, struct image_ids target)
     struct image_ids original = ids_without(change->arena, current->replicas, current->adding);
     struct image_ids unwanted = ids_without(change->arena, current->adding, target);
     if (!can_remove_now(current, original, unwanted)) {
-        /* The replicas added for the previous target may hold needed data, so keep them until the
-         * new reassignment completes. */
+        /* This request replaces a reassignment that is in progress. The replicas which that one
+         * added may hold needed data, so keep them until the new reassignment completes. */
         unwanted.count = 0;
     }
     change->isr = ids_without(change->arena, current->isr, unwanted);

@@ -137,11 +137,13 @@ static bool replaces_same_process(const struct broker_registration_request *requ
     return same && shares_directory;
 }
 
-/* Returns true if another incarnation of the broker still has a valid session. There are two
- * exceptions, in which the old process must have exited. First, the new broker runs in this
- * controller's process, which holds the directory lock. Second, it has the old one's listeners and
- * directory, and the old heartbeat connection has closed. Without the connection check, a delayed
- * request from a dead incarnation could evict its successor. */
+/* Returns true if a registration must be rejected as a duplicate, because another process with the
+ * same broker id still has a valid session. The session is disregarded if the old process must have
+ * exited:
+ * - The new broker runs in this controller's process, which holds the log directory lock.
+ * - The new broker has the old one's listeners and log directory, and the old heartbeat connection
+ *   has closed. The connection is checked so that a delayed registration from a dead process cannot
+ *   replace a live one. */
 static bool old_incarnation_is_live(struct check *check, const struct image_broker *existing)
 {
     const struct uuid *own_id = &check->controller->config.incarnation_id;

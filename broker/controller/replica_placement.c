@@ -20,8 +20,8 @@ struct candidate {
     /* The numbers of leaders and replicas that this broker has for the topic being placed. */
     int32_t leader_count;
     int32_t replica_count;
-    /* The candidate index of the first follower in the last partition for which this broker was
-     * chosen as leader. It is used to rotate the followers. */
+    /* The broker (an index into `candidates`) that became the second replica when this broker was
+     * last chosen as leader. The next partition continues from there in round-robin order. */
     int32_t second;
     /* the broker's leader and replica counts across topics; NULL if the broker is not active */
     struct broker_load *load;
@@ -163,7 +163,8 @@ static int compare_leaders(const struct candidate *a, const struct candidate *b)
     return order != 0 ? order : COMPARE(a->load->replica_count, b->load->replica_count);
 }
 
-/* Returns how far the candidate is after index `last` in round-robin order. */
+/* Returns how many brokers come between the one at index `last` and `candidate` in round-robin
+ * order. */
 static int32_t distance(const struct placer *placer, const struct candidate *candidate,
                         int32_t last)
 {

@@ -120,14 +120,15 @@ void controller_submit(struct controller *controller, struct api_call *call)
         }
     }
     record_list_free(&records);
-    /* Reset the offline and unclean election counters, in case this request's records were never
-     * appended. */
+    /* Reset the counts of offline partitions and unclean elections. If this request's records were
+     * not appended, the counts would otherwise be logged for the next request. */
     controller->failures = (struct partition_failures){0};
     if (!ok) {
         return;
     }
     if (call->api_key == WIRE_ALTER_CONFIGS || call->api_key == WIRE_INCREMENTAL_ALTER_CONFIGS) {
-        /* The request may have turned on unclean.leader.election.enable. */
+        /* A config change may have enabled unclean leader election, so retry the election for
+         * partitions without a leader. */
         failover_elect_leaderless(controller);
     }
     call->wait_offset = controller->appended_offset;

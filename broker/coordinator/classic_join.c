@@ -155,8 +155,8 @@ void group_rebalance(struct group *group, const char *reason)
         return;
     }
     if (was_empty) {
-        /* The first rebalance of an empty group does not wait for clients that have only obtained a
-         * member ID. */
+        /* The group was empty, so complete the join phase now. Do not wait for clients that
+         * received MEMBER_ID_REQUIRED and have not rejoined yet. */
         complete_join(group);
         return;
     }
@@ -226,8 +226,9 @@ static void complete_join(struct group *group)
     remove_absent_members(group);
     const struct member *leader = choose_leader(group);
     if (leader == NULL && group->member_count > 0) {
-        /* Only absent static members remain. The minimum delay prevents a busy loop when their
-         * rebalance timeouts are very short. */
+        /* The group has only static members and none has rejoined, so wait for another rebalance
+         * timeout. The wait has a minimum, so that a very short timeout cannot cause a busy
+         * loop. */
         int32_t longest_ms = longest_rebalance_ms(group);
         arm_rebalance(group, longest_ms > ALL_ABSENT_MIN_MS ? longest_ms : ALL_ABSENT_MIN_MS);
         return;
@@ -372,9 +373,10 @@ static void add_member(struct group *group, struct group_call *call, const char 
     join_and_wait(member, call, "a member joined");
 }
 
-/* Responds to a static member once its new member ID is committed; otherwise the next coordinator
- * could fence it, which is fatal to the client. A member that has since joined a rebalance gets its
- * response from that rebalance. */
+/* Sends the JoinGroup response to a restarted static member, now that the write of its new member
+ * ID to __consumer_offsets has finished. With an earlier response, a coordinator failover could
+ * lose the ID and fence the member. If the member has since joined a rebalance, that rebalance
+ * sends the response instead. */
 static void on_static_stored(struct group_write *write, int16_t error)
 {
     struct group *group = group_find(write->shard, wire_str(write->group_id));
@@ -409,7 +411,8 @@ static void replace_static(struct group *group, struct member *member, struct gr
     }
     member_renew_session(member);
     group_call_delay(call, &member->join);
-    /* The assignment is unchanged, so a returning leader must not compute a new one (KIP-814). */
+    /* The restarted static member keeps its assignment. If it is the group leader, the response
+     * must stop it from computing a new assignment (KIP-814). */
     struct join_group_response *response = call->response;
     fill_join(member, call);
     response->skip_assignment = was_leader && call->api_version >= 9;

@@ -340,9 +340,9 @@ int16_t group_check_member(struct group *group, struct wire_str member_id,
             return KAFKA_UNKNOWN_MEMBER_ID;
         }
         if (!wire_str_is(member_id, member->id)) {
-            /* A static member's ID loaded from __consumer_offsets may be outdated, because IDs
-             * issued in a rebalance are written only when it completes. In that case make the
-             * sender rejoin instead of fencing it. */
+            /* The static member's ID does not match, which normally fences it. After a coordinator
+             * failover, however, the stored ID may be the outdated one, because new IDs are written
+             * only when a rebalance completes. In that case make the member rejoin. */
             return member->unconfirmed ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
         }
     } else {

@@ -87,8 +87,8 @@ struct committed_offset {
     /* True if a failed offset commit may still have reached the log, so that deleting this offset
      * needs a tombstone. */
     bool maybe_in_log;
-    /* A unique ID, by which an in-flight commit detects that the entry was deleted and
-     * recreated. */
+    /* A unique ID for this entry. An offset commit compares it after replication, to detect that
+     * the offset was deleted and recreated in the meantime. */
     uint64_t serial;
     /* The serial number of the last request that named this partition, used to detect duplicates
      * within a request. */
@@ -185,9 +185,10 @@ struct group_write {
     void (*free_extra)(void *extra);
 };
 
-/* Appends the records as one batch with acks=all. With no records, it waits for all earlier writes.
- * `done` receives the append's Kafka error code; the write and `extra` are then freed. Returns
- * false if nothing was appended and `done` has already run. */
+/* Appends the records to __consumer_offsets as one batch with acks=all, and calls `done` with the
+ * Kafka error code. If `count` is 0, it only waits for all earlier writes. `extra` is context for
+ * `done` and is freed afterwards. Returns false if nothing was appended and `done` has already
+ * run. */
 bool group_store(struct group_shard *shard, const char *group_id, struct group_record *records,
                  int count, void (*done)(struct group_write *write, int16_t error), void *extra,
                  void (*free_extra)(void *extra));
@@ -196,10 +197,11 @@ bool group_store(struct group_shard *shard, const char *group_id, struct group_r
 struct group_removals;
 struct group_removals *group_removals_begin(struct group_call *call);
 void group_removals_end(struct group_removals *removals);
-/* Appends `count` tombstones to __consumer_offsets in as many batches as needed, so not atomically.
- * Returns false if a batch was rejected, in which case some of the keys remain in the log. If a
- * request waits for the deletion (`removals` is not NULL), a failure is stored in *error, a field
- * of its response. */
+/* Appends `count` tombstones to __consumer_offsets. They may span several batches, so the deletion
+ * is not atomic. Returns false if a batch was rejected.
+ *
+ * `removals` identifies the client request that waits for the deletion, or is NULL. A failure is
+ * reported to that request through *error. */
 bool group_store_removal(struct group_shard *shard, const char *group_id,
                          struct group_record *records, size_t count,
                          struct group_removals *removals, int16_t *error);
@@ -241,8 +243,9 @@ void group_call_done(struct group_call *call);
  * completes or is cancelled. */
 void group_call_delay(struct group_call *call, struct group_call **slot);
 
-/* Returns true if the request numbered `serial` has already named this group, and records that it
- * has. This stops a request from inflating its response by repeating a group ID. */
+/* Detects a group ID that is repeated within one request, which could inflate the response.
+ * `serial` identifies the request. Returns false on the first call for this group and request, and
+ * true on later calls. */
 bool group_mark_visited(struct group *group, uint64_t serial);
 
 const char *group_state_name(enum group_state state);
@@ -265,8 +268,9 @@ void member_renew_session(struct member *member);
 struct pending_member *pending_find(struct group *group, struct wire_str id);
 void pending_add(struct group *group, const char *id, int32_t timeout_ms);
 void pending_free(struct pending_member *pending);
-/* True if the request has the group's protocol type and a protocol that every member supports,
- * including the sender as it last joined. Source: Kafka's ClassicGroup.supportsProtocols. */
+/* Returns true if a JoinGroup request is compatible with the group: it has the same protocol type,
+ * and lists a protocol that all current members support. For a rejoining member, its previous
+ * protocols count too. Source: Kafka's ClassicGroup.supportsProtocols. */
 bool group_supports_protocols(const struct group *group, const struct join_group_request *request);
 /* Returns the protocol that most members prefer, among those that all members support. */
 const char *group_choose_protocol(const struct group *group);
@@ -313,8 +317,8 @@ void subscriptions_free(struct subscriptions *service);
 struct committed_offset *offset_find(struct group *group, struct wire_str topic, int32_t partition);
 struct committed_offset *offset_get_or_create(struct group *group, struct wire_str topic,
                                               int32_t partition);
-/* Returns true if the request numbered `serial` has already named this partition, and records that
- * it has. */
+/* Detects a partition that is repeated within one request. `serial` identifies the request. Returns
+ * false on the first call for this partition and request, and true on later calls. */
 bool offset_mark_visited(struct committed_offset *offset, uint64_t serial);
 void offset_free(struct group *group, struct committed_offset *offset);
 /* Frees a partition's offset entry if it has no committed offset and no commit that may still take

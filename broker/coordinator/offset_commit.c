@@ -385,8 +385,9 @@ static void add_offset(struct removal *removal, const struct group *group,
     *MEM_PUSH(removal->offsets, removal->offset_count, removal->offset_capacity) = offset;
 }
 
-/* Writes the tombstones and drops the offsets from memory. If the write is rejected, returns false
- * and keeps the offsets unless `force` is set. */
+/* Deletes the offsets in `removal`: writes their tombstones to __consumer_offsets and removes them
+ * from memory. Returns false if the write is rejected. The offsets then stay in memory, unless
+ * `force` is set. */
 static bool apply_removal(struct removal *removal, struct group *group, bool force,
                           struct group_removals *removals, int16_t *error)
 {
@@ -569,9 +570,9 @@ void groups_topics_deleted(struct groups *groups, const char *const *topics, int
     mem_free(sorted);
 }
 
-/* Deletes the group's offsets for topics that were deleted or recreated. The metadata image is
- * recent enough to decide this: it made this broker the coordinator, so it is newer than every
- * loaded commit. */
+/* After a group is loaded, deletes its offsets for topics that were deleted or recreated. A topic
+ * cannot be missing merely because this broker's metadata lags: the metadata that made it the
+ * coordinator is newer than all loaded offset commits. */
 static void remove_unknown(struct group *group)
 {
     const struct image *image = group->shard->service->image;

@@ -22,9 +22,9 @@ struct fetched_offset {
     int16_t error;
 };
 
-/* Returns the group's committed offset for one partition. If the request, identified by `serial`,
- * repeats a partition, the metadata string is returned only once, so that it cannot inflate the
- * response. */
+/* Returns the group's committed offset for one partition. `serial` identifies the OffsetFetch
+ * request. If the request repeats the partition, only the first result includes the metadata
+ * string, to keep the response small. */
 static struct fetched_offset lookup_offset(struct group *group, const char *topic,
                                            int32_t partition, bool require_stable, uint64_t serial,
                                            struct arena *arena)

@@ -73,8 +73,9 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     append->wait_high_watermark = acks == -1;
     delay_append(replica, append);
     if (result.duplicate) {
-        /* The batch is a duplicate and the original may already be on disk. No write completion
-         * would then acknowledge it, so schedule a check. */
+        /* The producer retried a batch that is already in the log, so nothing new is written.
+         * Appends are normally acknowledged when a write completes, so schedule that step
+         * explicitly. */
         env_post(replica->manager->env, &replica->advance_post);
     }
     return false;

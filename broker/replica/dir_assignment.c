@@ -216,8 +216,9 @@ void replica_assign_dir(struct replica *replica, const struct image_partition *p
     open_when_name_free(replica);
 }
 
-/* Returns the ID of the only offline log directory, so that the replica is looked for there after a
- * repair. Returns DIRECTORY_LOST if that directory cannot be identified. */
+/* Guesses which log directory holds a replica that was not found on disk. If exactly one directory
+ * is offline, returns its ID, so that the replica is found again after a repair. Otherwise returns
+ * DIRECTORY_LOST. */
 static struct uuid offline_dir_id(const struct replica_manager *manager)
 {
     const struct uuid *only = NULL;
@@ -239,7 +240,8 @@ static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
         *directory = *log_dir_id(replica->dir);
         return true;
     }
-    /* Without an assigned directory, the controller cannot tell that the replica is offline. */
+    /* The replica may be in a failed log directory while the metadata assigns it to no directory.
+     * Report one, because the controller cannot otherwise tell that the replica is offline. */
     bool hidden = replica->failure == FAILURE_NO_DIRECTORY && is_unassigned(&replica->assigned_dir);
     *directory = hidden ? offline_dir_id(replica->manager) : uuid_from_number(DIRECTORY_LOST);
     return replica->state == REPLICA_FAILED && (hidden || replica->failure == FAILURE_UNREADABLE);
@@ -445,9 +447,9 @@ void replica_try_recover(struct replica *replica, const struct image_partition *
     if (replica->state != REPLICA_FAILED) {
         return;
     }
-    /* If the replica may restart empty and its log directory has failed, it must use another
-     * directory. Check the directory itself, because it may have failed after the replica went
-     * offline. */
+    /* A replica that restarts with an empty log needs another log directory if its own has failed.
+     * replica->failure is not enough to decide this, because the directory may have failed after
+     * the replica went offline. */
     bool elsewhere = allow_empty && replica->dir != NULL && log_dir_failed(replica->dir);
     if (replica->failure == FAILURE_NO_DIRECTORY || (elsewhere && replica->log == NULL)) {
         replica_assign_dir(replica, partition, allow_empty);

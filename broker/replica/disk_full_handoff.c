@@ -16,7 +16,7 @@ enum {
     /* The wait before leadership is handed off, which gives retention a chance to free disk
      * space. */
     INITIAL_DELAY_MS = 2000,
-    DOUBLINGS_MAX = 5, /* The retry delay doubles at most this often, to about a minute. */
+    DOUBLINGS_MAX = 5,            /* The retry delay doubles up to five times, to about a minute. */
     DESCRIBE_LOG_DIRS_VERSION = 4 /* The first version that reports free space. */
 };
 
@@ -174,8 +174,8 @@ void handoff_request(struct replica *replica)
     if (replica->manager->config.transport == NULL || replica->manager->closed != NULL) {
         return;
     }
-    /* When the full disk first affects a partition, reset the retry backoff so that its leadership
-     * moves promptly. */
+    /* This partition may be newly affected by the full disk. If so, reset the backoff from earlier
+     * failed handoff attempts, so that its leadership moves promptly. */
     bool reset_backoff = !replica->needs_handoff && handoff->rounds > 0;
     replica->needs_handoff = true;
     handoff->rounds = reset_backoff ? 0 : handoff->rounds;

@@ -35,8 +35,9 @@ static bool writes_finished(const struct replica *replica)
     return log_assigned_end(replica->log) == replica_local_end(replica);
 }
 
-/* Updates whether the fetcher waits for this partition's writes. It does not wait on a full disk,
- * which could block its other partitions indefinitely. */
+/* A fetcher sends its next Fetch request only after the previous records are written. This updates
+ * whether it has to wait for this partition. It does not wait if the disk is full, since that could
+ * block its other partitions indefinitely. */
 static void update_writing(struct replica *replica)
 {
     struct following *following = &replica->following;
@@ -306,9 +307,9 @@ static void handle_error(struct replica *replica, int16_t error)
     back_off(replica, kafka_error_name(error));
 }
 
-/* Moves a partition that is far behind to a separate catch-up fetcher, and back once it reaches the
- * leader's high watermark. A partition is far behind if it is still below that offset after a large
- * Fetch response, which never applies to an ISR member. */
+/* Moves a lagging partition to a separate catch-up fetcher, so that it does not delay in-sync
+ * partitions. A partition is lagging if it is still below the leader's high watermark after a large
+ * Fetch response. It moves back once it reaches the high watermark. */
 static void update_catch_up(struct replica *replica, int32_t received)
 {
     struct following *following = &replica->following;

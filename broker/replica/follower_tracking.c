@@ -180,8 +180,9 @@ int64_t followers_min_end(const struct replica *replica)
     int64_t end = replica_local_end(replica);
     for (int32_t i = 0; i < replica->followers.count; i++) {
         const struct follower *follower = &replica->followers.items[i];
-        /* Also wait for a caught-up follower outside the ISR. Otherwise a busy leader's high
-         * watermark would always be ahead of it, and it could never join. */
+        /* The high watermark also waits for a caught-up follower that is not in the ISR yet.
+         * Otherwise, on a busy partition, the follower might never reach the high watermark and so
+         * never join the ISR. */
         bool counts = isr_maximal_has(replica, follower->id) ||
                       (follower_caught_up(replica, follower) && isr_eligible(replica, follower));
         if (counts && follower->end < end) {
@@ -259,8 +260,9 @@ static void fill_offsets(const struct replica *replica, struct replica_fetch *fe
     fetch->high_watermark = high_watermark;
     fetch->leader_log_start_offset = log_start(replica->log);
     fetch->limit_offset = log_end(replica->log);
-    /* Respond early to deliver a new high watermark only if no records are waiting to be written.
-     * Otherwise the high watermark is sent together with those records. */
+    /* End the follower's long poll early if the high watermark has advanced. Skip this if the
+     * leader is still writing new records, because the response with those records will carry the
+     * high watermark. */
     fetch->offsets_changed = high_watermark > fetch->known_high_watermark &&
                              fetch->fetch_offset > fetch->known_high_watermark &&
                              fetch->fetch_offset >= log_assigned_end(replica->log);
@@ -277,8 +279,9 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     fetch->leader_log_start_offset = -1;
     fetch->offsets_changed = false;
     fetch->needs_recheck = false;
-    /* Pass need_leader=false, so that a leader that has lost contact with the controller still
-     * accepts follower fetches. Such a fetch shows that it is still the leader. */
+    /* Check leadership separately from replica_check(), which would reject the fetch if this leader
+     * has lost contact with the cluster. A follower's fetch must still be accepted then, since it
+     * shows that this broker is still the leader. */
     fetch->error = replica_check(replica, fetch->current_leader_epoch, false);
     if (fetch->error == KAFKA_NONE && !replica->leading) {
         fetch->error = KAFKA_NOT_LEADER_OR_FOLLOWER;

@@ -18,9 +18,10 @@
 #include "common/wire/kafka_error.h"
 
 enum { REDIRECT_MS = 5000, CHECK_INTERVAL_MS = 500 };
-/* If the session expiry is noticed more than LATE_MS late, the process was paused. It then ignores
- * fetches and heartbeats for STALE_MS, because they may come from socket buffers or from a
- * co-located controller that was paused too. */
+/* If the broker notices the expiry of its controller session more than LATE_MS late, it assumes
+ * that its process was paused. Follower fetches and heartbeat responses may then be left over from
+ * before the pause. For the next STALE_MS, they do not count as proof that the broker is still the
+ * leader. */
 enum { LATE_MS = 1000, STALE_MS = 200 };
 
 static bool session_expired(struct isolation *isolation, int64_t now)
@@ -138,9 +139,9 @@ void replicas_resign_all(struct replica_manager *manager)
     }
 }
 
-/* Like replicas_find, but returns NULL without a lookup unless this broker has lost contact with
- * the cluster or has resigned a leadership. The shortcut matters because a Metadata request calls
- * this for every partition. */
+/* Looks up a replica whose leadership may be stale. In the normal case, when the broker is in
+ * contact with the cluster and has resigned no leadership, returns NULL without a lookup. This
+ * keeps Metadata requests fast, since they call this for every partition. */
 static const struct replica *find_if_any_isolated(struct replica_manager *manager,
                                                   const struct uuid *topic_id, int32_t partition)
 {

@@ -148,19 +148,21 @@ bool replica_high_watermark_known(const struct replica *replica);
 int16_t replica_check(const struct replica *replica, int32_t current_leader_epoch,
                       bool need_leader);
 
-/* Records that the controller acknowledged a heartbeat sent at `since_ms` (env_now_ms clock), so
- * the broker's session lasts for `session_ms` from then. Leader isolation is not detected before
- * the first call. */
+/* Records a successful broker heartbeat that was sent at `since_ms` (monotonic clock). The broker's
+ * session with the controller is valid for `session_ms` from then. After that, the broker assumes
+ * that it may have been fenced. The session never expires before the first call. */
 void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, int64_t session_ms);
-/* Resigns every leadership until the partition's next leader epoch. Used when the controller has
- * fenced this broker but a full disk prevents the broker from receiving that metadata. */
+/* Stops acting as leader for all partitions, each until it gets a new leader epoch. This is used
+ * when the broker has been fenced but cannot learn the new leaders, because its metadata log is on
+ * a full disk. */
 void replicas_resign_all(struct replica_manager *manager);
 /* Returns true if the local metadata names this broker as leader but another broker may have taken
  * over. Such a partition rejects acks=all (see leader_isolation.c). */
 bool replicas_leader_is_isolated(struct replica_manager *manager, const struct uuid *topic_id,
                                  int32_t partition);
-/* Returns true if clients should look for another leader: this broker has resigned, or it detected
- * its isolation within the last few seconds. */
+/* Returns true if clients should be sent to look for another leader of the partition. That is the
+ * case if this broker has resigned as leader, and for a few seconds after it loses contact with the
+ * controller and its followers. */
 bool replicas_should_redirect(struct replica_manager *manager, const struct uuid *topic_id,
                               int32_t partition);
 
@@ -230,9 +232,8 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset);
 int64_t replica_low_watermark(const struct replica *replica);
 
 /* The time of the latest request in a follower's fetch session (KIP-227). Incremental fetches omit
- * unchanged partitions, so a follower at the log end offset counts as caught up on every request of
- * its session until the log grows. The session holds one reference, and so does each partition that
- * relies on the timestamp. */
+ * idle partitions, so those partitions use this shared timestamp to tell that the follower is still
+ * caught up. It is reference-counted by the session and by those partitions. */
 struct session_clock {
     int32_t refs;
     int64_t last_fetch_ms;

@@ -39,8 +39,9 @@ struct isolation {
     /* The earliest time at which the controller can expire this broker's session. */
     int64_t expires_ms;
     int64_t session_ms;
-    /* Follower fetches and heartbeats from before this time are ignored, because they may have been
-     * buffered while the process was paused. -1 until the broker's session expires. */
+    /* After a process pause, buffered follower fetches and heartbeats may be out of date. Those
+     * from before this time do not count as contact with the cluster. -1 while the broker's session
+     * with the controller has not expired. */
     int64_t stale_before_ms;
     /* When this broker noticed that it had lost contact with both the controller and its followers,
      * or -1 if it has not. */
@@ -182,9 +183,9 @@ void replica_assign_dir(struct replica *replica, const struct image_partition *p
 void dir_preference_remove(struct replica_manager *manager, const struct uuid *topic_id,
                            int32_t partition);
 void dir_preferences_free(struct replica_manager *manager);
-/* Applies the directory assignment in the metadata; `index` is this broker's position in the
- * replica list. Returns true if the controller elected this broker leader although its data is
- * lost, in which case the replica may restart empty. */
+/* Updates the replica's assigned log directory from the partition metadata. `index` is this
+ * broker's position in the replica list. Returns true if the controller has elected this broker
+ * leader although its data is lost. The replica may then start again with an empty log. */
 bool dir_assignment_apply(struct replica *replica, const struct image_partition *partition,
                           int32_t index);
 /* Re-evaluates whether the replica's log directory must be reported to the controller. */

@@ -16,8 +16,9 @@
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
-/* The longest interval between retries of logs that failed to open for lack of resources. It is
- * also the default interval for retention and time-based segment rolls. */
+/* The default and maximum interval of the maintenance timer. The timer applies retention, rolls old
+ * segments, and retries logs that could not be opened for lack of disk space or file
+ * descriptors. */
 enum { MAINTENANCE_INTERVAL_MS = 30000 };
 
 static void on_advance_post(struct env_post *post)
@@ -104,9 +105,9 @@ static void schedule_maintenance(struct replica_manager *manager)
                                                                        : MAINTENANCE_INTERVAL_MS);
 }
 
-/* Tries again to open a log that failed for lack of disk space or file descriptors. If its old
- * directory still has to be renamed to "-stray", that happens first, so that records are never
- * appended to a corrupt log. */
+/* Tries again to open a log that failed for lack of disk space or file descriptors. If the failed
+ * step was moving an unusable partition directory aside (to "-stray"), that step is repeated first,
+ * so that the old files are not reused. */
 static void retry_open(struct replica *replica)
 {
     replica->state = REPLICA_OPENING;
@@ -338,8 +339,9 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
     }
     dir_assignment_update(replica);
     if (replica->state == REPLICA_FAILED && manager->image != NULL && manager->closed == NULL) {
-        /* Try to recreate the unreadable replica now. The controller may already know from before a
-         * restart that it is lost, in which case no metadata update would trigger the recovery. */
+        /* The log failed to open, so check now whether it can be replaced by an empty one. A
+         * metadata update normally triggers that check, but none will come if the replica was
+         * already reported as lost before this broker restarted. */
         replica_handle_open_failure(
             replica,
             image_partition_of(manager->image, &replica->key.topic_id, replica->key.partition));

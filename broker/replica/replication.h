@@ -33,8 +33,9 @@ struct follower {
     int64_t last_fetch_leader_end;
     int64_t last_caught_up_ms;
     int64_t broker_epoch;
-    /* The time of the latest request in the follower's fetch session. Set only while the follower
-     * is at the log end offset, when every such request shows that it is still caught up. */
+    /* The time of the latest request in the follower's fetch session. It keeps the follower in the
+     * ISR of an idle partition, which incremental fetches omit. NULL unless the follower is at the
+     * log end offset. */
     struct session_clock *clock;
 };
 
@@ -57,8 +58,8 @@ int64_t followers_min_end(const struct replica *replica);
 bool follower_caught_up(const struct replica *replica, const struct follower *follower);
 /* Returns the time of the follower's last fetch, including incremental fetches of its session. */
 int64_t follower_last_fetch_ms(const struct follower *follower);
-/* Called when the leader's log grows. For followers that are now behind the log end offset, an
- * empty incremental fetch no longer counts as being caught up. */
+/* Called when the leader's log grows. While a partition is idle, any request in a follower's fetch
+ * session counts as being caught up. This ends that rule for the followers that are now behind. */
 void followers_on_log_growth(struct replica *replica);
 
 enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING };
@@ -70,8 +71,8 @@ struct isr {
     enum isr_change change;
     int32_t *proposed;
     int32_t proposed_count;
-    /* True if the proposed ISR change is not resent, because a metadata update will show its
-     * outcome. */
+    /* True if the leader is waiting for a metadata update to learn the outcome of its
+     * AlterPartition request. The ISR change is not resent meanwhile. */
     bool awaits_metadata;
     /* The sequence number of the in-flight AlterPartition request that carries this change, or
      * 0. */
@@ -124,8 +125,9 @@ void handoff_init(struct replica_manager *manager);
 void handoff_stop(struct replica_manager *manager);
 /* Schedules a leadership handoff after a full disk caused an append to be rejected. */
 void handoff_request(struct replica *replica);
-/* Returns true if a former leader must not fetch because its disk is still full. It would rejoin
- * the ISR and then stall acks=all producers until it was removed again. */
+/* Returns true if this broker gave up leadership because its disk was full, and the disk is still
+ * full. It must not fetch yet, because it would rejoin the ISR and then stall acks=all
+ * producers. */
 bool handoff_blocks_fetch(const struct replica *replica);
 
 struct probe;

@@ -94,8 +94,9 @@ void replica_clamp_high_watermark(struct replica *replica)
     }
 }
 
-/* A truncation that was in progress when the leader epoch began can end below the epoch's start
- * offset. The epoch then starts at the new log end offset. */
+/* A new leader may still be finishing a log truncation that it began as a follower. If the log now
+ * ends before the start offset of the new leader epoch, this moves the epoch's start back to the
+ * log end offset. */
 static void adjust_epoch_start(struct replica *replica)
 {
     int64_t end = log_assigned_end(replica->log);

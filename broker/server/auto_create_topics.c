@@ -29,8 +29,9 @@ static void on_created(struct api_call *call)
     auto_topic_free(topic);
 }
 
-/* Returns offsets.topic.replication.factor. If that is not set, the default is capped at the number
- * of brokers. In combined mode the voters count as brokers even before they register. */
+/* Returns the replication factor for __consumer_offsets. If offsets.topic.replication.factor is not
+ * set, its default is capped at the number of brokers. A combined broker and controller assumes
+ * that every quorum voter is also a broker, even if it has not registered yet. */
 static int16_t offsets_replication_factor(const struct broker *broker)
 {
     const struct settings *values = broker->settings->values;

@@ -19,10 +19,12 @@ struct bootstrap_records {
  * so call it from a worker job. */
 void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records *out);
 
-/* Sets the initial feature levels in broker->features from the bootstrap records, or to the
+/* Sets a new cluster's feature levels (broker->features) from the bootstrap records, or to the
  * defaults if there are none. Stops the node and returns false if the records are unreadable or
- * unsupported. Unsupported records are ignored if `superseded` is true, which means that the
- * metadata log already has its own feature levels. */
+ * unsupported.
+ *
+ * Pass superseded=true if the metadata log already has feature levels. Unsupported bootstrap
+ * records are then ignored. */
 bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *records,
                      bool superseded);
 

@@ -157,8 +157,9 @@ static int64_t previous_epoch(const struct broker *broker)
 void node_register(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    /* If the broker is already registered, send a heartbeat now. A newly elected controller needs
-     * an open heartbeat connection to detect a crash of this broker quickly. */
+    /* If the broker is already registered, send a heartbeat now. The controller detects a broker
+     * crash by the closing of its heartbeat connection, so a newly elected controller needs that
+     * connection early. */
     send_heartbeat(broker);
     if (self->phase != REGISTRATION_NONE || broker->phase >= BROKER_STOPPING) {
         return;
@@ -248,10 +249,12 @@ static bool is_controller_needed(const struct broker *broker)
            (others.shutting_down > 0 || (others.unfenced > 0 && in_grace_period));
 }
 
-/* Handles the loss of a live broker's registration. As in Kafka, an unregistered broker neither
- * registers again nor exits, because a restart by a supervisor would undo the operator's action. A
- * broker replaced by another process exits, so that both do not act as leader, unless the node is
- * also a controller that the quorum may need. */
+/* Handles a heartbeat error that shows that this broker is no longer registered.
+ * - If an operator unregistered the broker, it keeps running without registering again, as in
+ *   Kafka. If it exited, a supervisor could restart it and so register it again.
+ * - If another process registered with the same id, this broker exits, so that the two do not both
+ *   act as leader. A node that is also a controller keeps running, because the quorum may need
+ *   it. */
 static void on_registration_lost(struct broker *broker, int16_t error)
 {
     struct registration *self = &broker->registration;
@@ -356,8 +359,8 @@ static bool is_metadata_stalled(struct broker *broker)
     if (quorum_disk_is_full(broker->quorum)) {
         self->disk_full_ms = now;
     }
-    /* Treat the disk as full if it was full at any time within the last session timeout, because
-     * under a disk quota it appears to have free space between failed writes. */
+    /* Treat the disk as full for one session timeout after it was last seen full. With a filesystem
+     * quota, the disk appears to have free space between one failed write and the next. */
     bool disk_full = now - self->disk_full_ms < session_ms;
     if (!disk_full || offset != self->stalled_offset) {
         self->stalled_offset = offset;
@@ -369,8 +372,8 @@ static bool is_metadata_stalled(struct broker *broker)
 static void send_heartbeat(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    /* Send no heartbeats once the node is stopping, although closing replicas may still request
-     * one. */
+    /* Send no heartbeats once the node is stopping. This function can still be called while the
+     * replicas are being closed. */
     bool stopping = broker->phase >= BROKER_STOPPING;
     if (stopping || self->phase < REGISTRATION_FENCED) {
         return;
@@ -420,8 +423,8 @@ void node_registration_image_changed(struct broker *broker)
     }
     if (self->phase == REGISTRATION_ACCEPTED) {
         self->phase = REGISTRATION_FENCED;
-        /* If the broker is registering a second time, the metadata image has already been
-         * published. */
+        /* On the first registration, pass the whole metadata image to the replica manager and the
+         * group coordinator. After a re-registration they already have it. */
         if (!broker->publishing) {
             node_publish_all(broker);
         }

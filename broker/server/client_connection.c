@@ -18,8 +18,8 @@ enum { CONN_REQUESTS_MAX = 64, CONN_INPUT_MAX = 128 << 20, CONN_OUTPUT_MAX = 16 
 
 static void conn_free(struct conn *conn);
 
-/* Logs why a connection was closed. Until this node has opened its metadata log, it routinely
- * disconnects the other voters, so the message is then logged at DEBUG level. */
+/* Logs why a connection was closed. Before the metadata log is open, the message is logged at DEBUG
+ * level, because the node then routinely drops connections from other voters. */
 static void log_closed(const struct conn *conn, enum logger_level level, const char *why)
 {
     logger_line(env_logger(conn->broker->env), conn->broker->quorum != NULL ? level : LOGGER_DEBUG,
@@ -77,7 +77,8 @@ static void mark_used(struct conn *conn)
 
 static void update_pause(struct conn *conn)
 {
-    /* Controller listeners must serve the quorum before the broker is ready for clients. */
+    /* Pause client connections until the broker is ready to serve. Controller listeners are exempt,
+     * because startup depends on their Raft traffic. */
     bool early = !conn->broker->serving && conn->listener->kind == API_BROKER;
     bool pause = early || conn->held || conn->request_count >= CONN_REQUESTS_MAX ||
                  conn->request_bytes >= CONN_INPUT_MAX || conn->response_bytes > CONN_OUTPUT_MAX ||

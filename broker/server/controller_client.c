@@ -29,8 +29,8 @@ enum {
 struct pending_call {
     struct broker *broker;
     struct api_call *outer;
-    /* A copy of the caller's request (`outer`) with a different completion callback. It is
-     * submitted when this node handles the request itself. */
+    /* The copy of the request that is submitted when the active controller is on this node. It
+     * differs from the caller's original (`outer`) in its completion callback. */
     struct api_call call;
     bool local;
     bool at_quorum;
@@ -324,8 +324,8 @@ static void dispatch_call(struct pending_call *pending)
     env_timer_set(broker->env, &pending->retry, now_ms + LEADER_CHECK_MS);
 }
 
-/* Returns the request's own timeout, if it has one. Registrations and
- * heartbeats get half of the session timeout. */
+/* Returns how long to wait for the controller's response. Admin requests use their timeout_ms
+ * field. Broker registrations and heartbeats use half of broker.session.timeout.ms. */
 static int64_t call_timeout_ms(const struct broker *broker, const struct api_call *call)
 {
     switch (call->api_key) {

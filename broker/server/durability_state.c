@@ -14,8 +14,9 @@ static void on_marker_removed(void *ctx, enum err error)
     struct broker *broker = ctx;
     struct durability_state *self = &broker->durability;
     ASSERT(self->waiting > 0);
-    /* Only a full disk counts as a failure to remove the marker file. Any other error takes the log
-     * directory offline. */
+    /* If a full disk prevented the removal of the durability marker file, the broker must keep
+     * fsyncing every write. Other errors need no handling here, because they take the log directory
+     * offline. */
     self->removal_failed = self->removal_failed || error == ERR_NO_SPACE;
     if (--self->waiting > 0 || self->removal_failed || broker->phase >= BROKER_STOPPING) {
         return;

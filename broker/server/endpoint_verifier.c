@@ -150,7 +150,8 @@ static void on_timer(struct env_timer *timer)
 {
     struct endpoint_check *check = CONTAINER_OF(timer, struct endpoint_check, timer);
     if (check->broker->phase >= BROKER_STOPPING) {
-        /* During shutdown the checks may refer to brokers that are no longer in the image. */
+        /* Stop verifying endpoints during shutdown, because the broker to verify may no longer be
+         * in the metadata image. */
         return;
     }
     const struct image_broker *peer = image_broker(check->broker->image, check->broker_id);

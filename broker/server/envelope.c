@@ -1,5 +1,6 @@
-/* The embedded request is the client's frame, unchanged. The embedded response consists of a
- * response header and body (Kafka's ForwardingManager). */
+/* Builds Envelope requests and decodes their responses, like Kafka's ForwardingManager. An Envelope
+ * request carries the client's request bytes unchanged. Its response carries the header and body of
+ * the response for the client. */
 #include "broker/server/envelope.h"
 
 #include <arpa/inet.h>

@@ -147,8 +147,8 @@ static bool plan_initial(struct node_format *format)
     return true;
 }
 
-/* A node without static voters needs a cluster id, so that it cannot create a cluster by
- * accident. */
+/* Refuses to start a node that has neither controller.quorum.voters nor a cluster id, so that it
+ * cannot create a new cluster by accident. Returns true if startup may continue. */
 static bool plan_start(struct broker *broker)
 {
     if (broker->settings->voters.count == 0 && broker->cluster_id[0] == '\0') {

@@ -42,7 +42,8 @@ struct quorum_client {
     struct env *env;
     const char *cluster_id;
     struct quorum *quorum;
-    uint64_t clock; /* A count of sent requests, which orders the peers by last use. */
+    /* A request counter, used as a logical clock to find the least recently used peer. */
+    uint64_t clock;
     /* Clients to free later, because a client cannot be freed from its own callback. */
     struct node_client **retired;
     size_t retired_count;

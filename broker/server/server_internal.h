@@ -96,8 +96,8 @@ struct registration {
     bool heartbeat_outdated; /* Send another heartbeat as soon as the one in flight completes. */
     bool replicas_opened;
     int64_t opening_since_ms; /* When the broker began to open its replicas. */
-    /* The time since which a full disk has kept the metadata image from advancing past
-     * stalled_offset. */
+    /* When the broker stopped applying metadata because its disk was full. stalled_offset is the
+     * metadata offset at which it stopped. */
     int64_t stalled_since_ms;
     int64_t stalled_offset;
     int64_t disk_full_ms;  /* The last time that the metadata log lacked disk space. */
@@ -303,8 +303,9 @@ struct controller_writer node_controller_writer(struct broker *broker);
  * incremental publishing. */
 void node_publish_all(struct broker *broker);
 
-/* Checks the metadata in log directory `dir` without writing, fills broker->features and later runs
- * `then`. Stops the node instead if the metadata is unsupported. */
+/* Checks at startup that this build supports the metadata in log directory `dir`, without modifying
+ * the directory. On success, sets broker->features and calls `then` asynchronously. Otherwise stops
+ * the node. */
 void node_preflight(struct broker *broker, const char *dir, void (*then)(struct broker *broker));
 /* Cancels the startup check of the metadata. Returns true if a worker thread is still reading the
  * metadata, in which case `on_stop` is called when it has finished. */
@@ -367,8 +368,9 @@ void node_auto_topics_free(struct broker *broker);
 /* Writes a marker file to each log directory, stating that all acknowledged records are fsynced.
  * Call this once the broker is registered and its replicas are configured. */
 void node_write_durability_markers(struct broker *broker);
-/* Returns the flush.messages value to use for a topic that is configured with `wanted`. The result
- * stays 1 as long as marker files on disk state that every acknowledged record is fsynced. */
+/* Returns the effective flush.messages for a topic whose configured value is `wanted`. The log
+ * directories may contain a marker file which promises that all acknowledged records are fsynced.
+ * Until those files have been removed, the result is 1. */
 int64_t node_flush_messages(struct broker *broker, int64_t wanted);
 
 /* Applies the dynamic broker configs that `delta` changed. */

@@ -160,15 +160,18 @@ static void all_dirs_open(struct broker *broker)
     }
     log_unclean_dirs(broker);
     init_api(broker);
-    /* Open the listeners before formatting only if the cluster id must come from other voters. A
-     * randomly generated cluster id must be on disk before any other node can see it. */
+    /* Normally the listeners open after the log directories are formatted, so that no other node
+     * sees a random cluster id before it is on disk. Open them now only if the voters must query
+     * each other to agree on the id. */
     bool listen_now = !broker->format_only && cluster_id_needs_voters(broker);
     if (!listen_now || listen_all(broker)) {
         cluster_id_resolve(broker, on_cluster_id_known);
     }
 }
 
-/* Recovery points and log start offsets are checkpointed together, at the shorter interval. */
+/* Sets a log directory's checkpoint intervals. Kafka has separate interval configs for recovery
+ * points and log start offsets. This broker writes both checkpoints together, so it uses the
+ * shorter interval. */
 static void configure_checkpoints(const struct broker *broker, struct log_dir *dir)
 {
     const struct settings *values = broker->settings->values;

@@ -57,8 +57,9 @@ static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64
          type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION)) {
         error = image_apply_record(check->features, NULL, data, size_bytes, offset, 0, 0, &text);
     }
-    /* Remember only unsupported records. A malformed record may be uncommitted; if it is committed,
-     * the metadata log replay reports it later. */
+    /* Report only the first record with an unsupported type or version. Malformed records are
+     * ignored here, because they may be uncommitted. A committed one is reported later, when the
+     * metadata log is replayed. */
     if (error == ERR_UNSUPPORTED && check->unsupported.text[0] == '\0') {
         check->unsupported = text;
     }
@@ -107,8 +108,8 @@ static void finish(void *ctx)
 }
 
 /* Handles another controller's ApiVersions response. Returns true if its feature levels are
- * supported and at least as recent as the local ones; finalized_features_epoch is the metadata
- * offset that the controller has applied. */
+ * supported by this build and are at least as recent as those on the local disk. Their age is given
+ * by finalized_features_epoch, which is a metadata log offset. */
 static bool on_features(void *ctx, const struct voter *voter, const struct client_result *reply)
 {
     struct node_preflight *check = ctx;

@@ -51,8 +51,8 @@ static void on_offline_dir_closed(void *ctx, enum err error, const struct err_te
     on_dir_closed(broker, ERR_NONE, text);
 }
 
-/* Closing a directory marks it as cleanly shut down. If startup failed before log recovery, that is
- * correct only if the directory was already clean. */
+/* Returns true if log directory `i` may be closed, which writes its clean shutdown file. If startup
+ * failed before log recovery ran, a directory that still needs recovery must not get that file. */
 static bool may_close(const struct broker *broker, int i)
 {
     return broker->found[i].error == ERR_NONE && broker->found[i].formatted &&
