@@ -57,8 +57,8 @@ void fixture_disconnect(struct cluster_fixture *fx, const char *name, enum err r
 /* Removes the oldest request sent to an address, and asserts that it has this API key. */
 struct fake_request fixture_take_request(struct cluster_fixture *fx, const char *name,
                                          int16_t api_key);
-bool fixture_is_idle(struct cluster_fixture *fx,
-                     const char *name); /* true if no request is pending */
+/* Returns true if the broker at address `name` has no pending request. */
+bool fixture_is_idle(struct cluster_fixture *fx, const char *name);
 void fixture_deliver(struct cluster_fixture *fx, const char *name, struct buf *frame);
 /* Responds to the oldest request sent to an address. */
 void fixture_respond(struct cluster_fixture *fx, const char *name, int16_t api_key,

@@ -51,7 +51,7 @@ struct completion {
     bool responded;
     bool not_sent;
     char why[512];
-    bool describes;   /* the request is DescribeCluster */
+    bool describes;   /* If true, the callback expects a DescribeCluster response. */
     char cluster[64]; /* cluster ID from the DescribeCluster response */
     void (*then)(struct completion *t);
     void *ctx;

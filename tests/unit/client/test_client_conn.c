@@ -53,8 +53,8 @@ static void malformed_response_fails_connection(void **state)
 {
     struct conn_fixture *r = *state;
     struct describe_cluster_response response = describe_response("c");
-    for (int size_delta = -1; size_delta <= 1;
-         size_delta += 2) { /* one byte too short, then one too long */
+    /* Try a response that is one byte too short, then one that is one byte too long. */
+    for (int size_delta = -1; size_delta <= 1; size_delta += 2) {
         struct completion a = {0}, b = {0};
         conn_renew(r);
         conn_handshake(r);
@@ -122,8 +122,8 @@ static void timeout_on_active_connection_fails_one_request(void **state)
     assert_int_equal(c.count, 0);
     assert_int_equal(client_conn_outstanding(r->conn), 2);
     assert_int_equal(client_conn_next_deadline(r->conn), 3000);
-    assert_int_equal(conn_respond_describe(r, "late"),
-                     ERR_NONE); /* the late response is discarded */
+    /* A response that arrives after its request has timed out is discarded. */
+    assert_int_equal(conn_respond_describe(r, "late"), ERR_NONE);
     assert_int_equal(b.count, 1);
     assert_int_equal(conn_respond_describe(r, "c"), ERR_NONE);
     assert_string_equal(c.cluster, "c");

@@ -250,8 +250,8 @@ static void known_brokers_replace_bootstrap_servers(void **state)
     assert_completed(&t, ERR_NONE, "");
     fixture_disconnect(fx, "b2:9092", ERR_CLOSED, "peer closed the connection");
     fixture_send(fx, cluster_any(), &u, 5000);
-    /* The client tries b:2 and b1:9092 first, because the two addresses that just disconnected are
-     * still in their reconnect backoff. */
+    /* Addresses a:1 and b2:9092 have just disconnected and are in their reconnect backoff, so the
+     * client must try the other two addresses first. */
     fixture_disconnect(fx, "b:2", ERR_REFUSED, "connection refused");
     fixture_disconnect(fx, "b1:9092", ERR_REFUSED, "connection refused");
     fixture_run_until(fx, fx->now_ms + 100);
@@ -387,8 +387,9 @@ static void a_coordinator_forgotten_is_looked_up_again(void **state)
     fixture_accept(fx, "a:1");
     respond_find_coordinator(fx, "a:1", "g", 2, KAFKA_NONE);
     fixture_accept(fx, "b2:9092");
-    fixture_respond_describe(fx, "b2:9092",
-                             "c"); /* Assume that this response reported NOT_COORDINATOR. */
+    /* The test treats this response as NOT_COORDINATOR, and then drops the cached coordinator as a
+     * real caller would. */
+    fixture_respond_describe(fx, "b2:9092", "c");
     cluster_forget_coordinator(fx->cluster, "g");
     cluster_forget_coordinator(fx->cluster, "unknown group");
     fixture_send(fx, cluster_coordinator("g"), &u, 5000);

@@ -156,8 +156,9 @@ static void a_request_goes_at_the_highest_common_version(void **state)
     assert_int_equal(sent_version(r, &q, WIRE_METADATA), 7); /* the only version allowed */
     struct client_request d = client_request_of(WIRE_DESCRIBE_CLUSTER, any_describe_cluster(),
                                                 TIMEOUT_MS, record_completion, &t);
+    /* The client must use the newest version that it supports. */
     assert_int_equal(sent_version(r, &d, WIRE_DESCRIBE_CLUSTER),
-                     wire_message_max(&wire_describe_cluster_request)); /* newest known version */
+                     wire_message_max(&wire_describe_cluster_request));
     assert_int_equal(t.count, 0);
 }
 

@@ -107,7 +107,8 @@ void bulk_apply_batch(struct cluster_state *s, struct action *a)
         if (a->batch.phase == ACTION_PHASE_LEADERS) {
             assert_int_equal(p->replicas[0], row->after);
             p->leader = (int32_t)row->after;
-        } else if (row->cancel_first) { /* A cancellation keeps the current replica order. */
+        } else if (row->cancel_first) {
+            /* Cancelling a reassignment does not restore the original replica order. */
             int count = 0;
             for (int k = 0; k < 3; k++) {
                 for (int n = 0; n < row->to_replicas.count; n++) {

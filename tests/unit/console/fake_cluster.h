@@ -29,8 +29,8 @@ struct admin_client {
     bool quorum_hangs; /* DescribeQuorum gets no response. */
     bool read_only;    /* Set by admin_client_set_read_only(). */
     bool first_hangs;  /* The first request gets no response. */
-    /* The first Metadata request hangs, and fails only once the poller has moved on to
-     * ListOffsets. */
+    /* If true, the first Metadata request gets no response until the console has sent ListOffsets,
+     * and then fails. */
     bool first_fails_late;
     uv_idle_t idle;
 };

@@ -9,8 +9,8 @@ enum { NOW_MS = 100000000, TWO_HOURS_MS = 7200000 };
 
 struct cluster_state {
     int64_t read_ms;
-    /* The timestamp looked up with ListOffsets. It matches offset 60 in partition 0 and nothing
-     * elsewhere. */
+    /* The timestamp for which the fake cluster has a ListOffsets result. The result is offset 60
+     * for partition 0, and no match for the other partitions. */
     int64_t found_for_ms;
     int topics; /* The number of topics, which are named "a", "b" and so on. */
     int partitions;

@@ -284,7 +284,8 @@ static void test_changed_plan_needs_confirmation(void **state)
         struct action hasty = a;
         assert_false(action_handle_key(&hasty, 'y', AFTER_MS));
         assert_int_equal(hasty.state, ACTION_CLOSED);
-        action_free(&hasty); /* This also frees `a`, of which it is a shallow copy. */
+        /* This action is a shallow copy of `a`, so `a` must not be freed separately. */
+        action_free(&hasty);
     }
     struct action same = opened(defaults);
     deliver_snapshot(&same, defaults);
@@ -336,7 +337,8 @@ static void test_failed_revalidation_sends_nothing(void **state)
     assert_false(action_wants_snapshot(&b, CONFIRMED_MS));
     assert_false(action_handle_key(&b, 'y', AFTER_MS));
     assert_int_equal(b.state, ACTION_CLOSED);
-    action_free(&b); /* This also frees `a`, of which it is a shallow copy. */
+    /* This action is a shallow copy of `a`, so `a` must not be freed separately. */
+    action_free(&b);
 }
 
 static void type(struct action *a, const char *text)

@@ -87,8 +87,9 @@ static void test_free_with_pending_rejections(void **state)
     admin_client_set_read_only(client);
     admin_client_send(client, cluster_any(), &r);
     admin_client_send(client, cluster_any(), &r);
-    assert_int_equal(callback_count,
-                     0); /* Teardown frees the client with both callbacks pending. */
+    /* The teardown frees the admin client while the callbacks of both requests are still
+     * pending. */
+    assert_int_equal(callback_count, 0);
 }
 
 static void committed(void *ctx, const struct client_result *result)
@@ -133,7 +134,7 @@ static void test_coordinator_lookup_per_request(void **state)
     body.group_id = wire_str("readers");
     struct client_request r =
         client_request_of(WIRE_OFFSET_COMMIT, &body, 60000, committed, &count);
-    r.max_version = 9; /* Later versions identify topics by id. */
+    r.max_version = 9; /* OffsetCommit v10 and later identify topics by id instead of by name. */
     for (int i = 1; i <= 2; i++) {
         admin_client_send(client, cluster_coordinator("readers"), &r);
         while (count < i) {

@@ -94,7 +94,8 @@ static void test_whether_a_broker_may_be_restarted(void **state)
     ui_show(&ui, m);
     model_unref(m);
     keys("2");
-    /* Another broker is shown as unsafe to stop, because one of its partitions is at min ISR. */
+    /* The brokers screen must show a broker as unsafe to stop if one of its partitions is at min
+     * ISR. */
     assert_true(shows("no: 1 at min"));
     assert_true(shows("  yes"));
 }

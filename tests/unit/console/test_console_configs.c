@@ -146,8 +146,8 @@ static void test_config_memory_is_linear(void **state)
     assert_int_equal(m->settings_count, MANY);
     assert_string_equal(model_find_settings(m, "t-2999", MODEL_NO_BROKER)->topic, "t-2999");
     assert_true(m->arena.used_bytes < (size_t)MANY * 1000);
-    /* A copied model has no spare capacity for configs, so adding one more topic must grow the
-     * array. */
+    /* In a copy of the cluster snapshot, the array of configs is exactly full. Check that it grows
+     * when the configs of one more topic are added. */
     struct model *copy = model_copy(m);
     names[7][0] = 'u';
     apply_all_configs(copy, &r, 2000);

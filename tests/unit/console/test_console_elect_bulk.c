@@ -309,8 +309,8 @@ static void test_elections_are_resumed(void **state)
     assert_true(a.plan.possible);
     action_free(&a);
     struct journal_entry *r = written("elect-many");
-    /* The saved plan elects broker 3, which is not the preferred leader now, so the partition must
-     * be skipped. */
+    /* Edit the saved election so that it names broker 3, which is not the partition's preferred
+     * leader. Resuming the election must then skip that partition. */
     r->rows[0].after = 3;
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_NONE);
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);

@@ -218,8 +218,8 @@ static void test_stops_when_health_degrades(void **state)
     cluster.p[1].out_of_sync = 3;
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_true(panel_contains(&action, "cluster health degraded to warning (was ok)"));
-    /* With only one batch of partitions nothing is left to send, so an ISR shrink does not abort
-     * the evacuation. */
+    /* All leaders are moved in a single batch of partitions here. An ISR shrink afterwards must not
+     * abort the evacuation, because no requests remain to be sent. */
     first_batch_of(90);
     cluster.p[1].out_of_sync = 3;
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
@@ -266,8 +266,8 @@ static void test_stops_on_error(void **state)
     assert_int_equal(action.state, ACTION_OUTCOME);
     assert_true(panel_contains(
         &action, "Stopped: PREFERRED_LEADER_NOT_AVAILABLE. 49 done, 1 failed, 10 not attempted."));
-    /* If the request that reorders the replicas partly fails, no election follows, so no partition
-     * counts as done. */
+    /* Moving a leader takes two requests: a replica reordering and an election. If the reordering
+     * fails for some partitions, the election is not sent, so no partition counts as done. */
     begin(180);
     partly.code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     action_on_response(&action, &partly, RESPONSE_MS);

@@ -101,7 +101,8 @@ static void test_an_unknown_lag_is_not_0(void **state)
     model_unref(before);
 }
 
-/* A lag's timestamp is the older of the leader's and the follower's sample times. */
+/* Follower lag is computed from two offsets that are read at different times. Its timestamp must be
+ * the earlier of the two times. */
 static void test_model_age_of_a_lag(void **state)
 {
     (void)state;
@@ -119,8 +120,9 @@ static void test_model_age_of_a_lag(void **state)
     model_unref(before);
 }
 
-/* For every combination of replica states, the problem counts on the overview must agree with the
- * per-partition health checks, although counting skips healthy partitions. */
+/* The overview screen counts unhealthy partitions with a shortcut that skips healthy ones. For
+ * every combination of replica states, its counts must equal those of the full per-partition
+ * checks. */
 static void test_health_counts_match_predicates(void **state)
 {
     (void)state;
@@ -247,7 +249,8 @@ static void test_health_reasons(void **state)
     assert_int_equal(model_reasons(draft, r), 1);
     assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "quorum not read yet"));
     assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK);
-    /* An unresponsive broker makes health unknown until DescribeQuorum has returned. */
+    /* If a broker is unresponsive and the quorum status has not been fetched yet, the cluster's
+     * health must be reported as unknown. */
     draft->brokers[0].unresponsive_since_ms = 1;
     assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_UNKNOWN);
     draft->brokers[0].unresponsive_since_ms = 0;

@@ -188,8 +188,8 @@ static void test_pending_broker_is_skipped(void **state)
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 3);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 3);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, FOLLOWER, -2), 1);
-    /* After the pending request fails, the follower is polled again, but the poll does not wait for
-     * it. */
+    /* Fail the ListOffsets request that is pending at the dead follower. The next poll must send
+     * the follower a new request, but must not wait for its response. */
     struct sent_request *pending = &fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)];
     pending->completed = true;
     pending->request.done(

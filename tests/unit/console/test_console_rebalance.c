@@ -143,8 +143,9 @@ static void test_spread(void **state)
     assert_in_range(first, 1, 5);
 }
 
-/* Adding a replica can raise the effective min ISR before the replica is in sync. The preview warns
- * about this, and it does not stop the action. */
+/* A single-replica partition can fall below min.insync.replicas while its new replica is being
+ * copied. The confirmation dialog must warn about this, and the drain must continue when it
+ * happens. */
 static void test_expected_under_min_isr_does_not_stop(void **state)
 {
     (void)state;
@@ -365,8 +366,9 @@ static void test_needed_replica_is_not_removed(void **state)
     /* The replicas to remove are also rechecked before each later batch of partitions is sent. */
     struct action_spec spec = replication_factor_spec("2");
     action_free(&action);
-    /* Partition 11 (replicas 3,1,2) is planned to lose out-of-sync broker 2, which then becomes its
-     * only in-sync follower. */
+    /* Broker 2 is out of sync for partition 11 (replicas 3,1,2), so the console plans to remove
+     * that replica. After the user confirms, broker 2 becomes the only in-sync follower and must be
+     * kept. */
     bulk_init(&cluster, 12);
     cluster.p[11].out_of_sync = 2;
     bulk_confirm(&cluster, &action, &spec);

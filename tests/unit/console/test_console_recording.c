@@ -143,8 +143,9 @@ static void test_decode_corrupt_input(void **state)
     bytes_free(&encoded);
 }
 
-/* The partition views do not poll groups. A newer high watermark must not create false lag against
- * an old committed offset, live or in a recording. */
+/* The partition screens refresh high watermarks but not committed offsets. Consumer lag must not be
+ * recomputed from the new high watermark and the old committed offset, which would overstate it.
+ * The same holds when a recording is replayed. */
 static void test_later_writes_do_not_add_lag(void **state)
 {
     (void)state;

@@ -147,7 +147,8 @@ static void test_confirmation_requires_last_row(void **state)
      * displayed. */
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_PREVIEW);
-    /* A redraw in a window too small for the dialog must not count any more partitions as seen. */
+    /* The user must see every affected partition before confirming. If the window is too small to
+     * draw the dialog, the count of partitions seen must not increase. */
     action_mark_drawn(&a, false, 0);
     assert_int_equal(a.rows_seen, 2);
     action_mark_drawn(&a, true, 2);
@@ -198,8 +199,8 @@ static void test_latest_keeps_previewed_offset(void **state)
     action_free(&a);
 }
 
-/* While the dialog says that an active group cannot be reset, new commits by that group must not
- * trigger the "cluster has changed" warning. */
+/* An offset reset is rejected because the group is active. The group's further commits must not add
+ * a "cluster has changed" warning to the dialog that shows the rejection. */
 static void test_commits_do_not_outdate_rejection(void **state)
 {
     (void)state;

@@ -521,7 +521,8 @@ static void test_throttle_requests(void **state)
                                                                 .error_message = wire_str("no")};
     last_response.code = -2;
     reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
-    /* The placeholder -2 is unchanged, because the callback runs only after all three responses. */
+    /* No result may be reported until all three responses have arrived, so the error code still has
+     * the dummy value -2 that was set above. */
     assert_int_equal(last_response.code, -2);
     reply(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
     sent = last;

@@ -168,8 +168,8 @@ static void set_isr(struct model *m, int32_t *members, int32_t count)
     apply_metadata(m, &r, 3000);
 }
 
-/* A follower seen in the ISR must have reached the high watermark, even if its own sample is
- * older. */
+/* A follower in the ISR has at least reached the high watermark. The console must use that fact to
+ * compute its lag if the last offset read from the follower is lower. */
 static void test_isr_membership_bounds_lag(void **state)
 {
     (void)state;
@@ -185,8 +185,8 @@ static void test_isr_membership_bounds_lag(void **state)
     const struct model_partition *p = model_find_partition(m, "orders", 0);
     struct model_lag lag = model_lag_of(p, model_find_replica(p, 2));
     assert_int_equal(lag.records, 510);
-    /* Broker 2's offset was inferred rather than read, so the margin of error equals the whole
-     * lag. */
+    /* The console inferred broker 2's log end offset from its earlier ISR membership and has not
+     * read it since. The margin of error (`noise`) must therefore cover the whole lag. */
     assert_int_equal(lag.noise, 510);
     apply_offsets(m, OFFSET_REPLICA_END, 2, KAFKA_NONE, 995);
     lag = model_lag_of(p, model_find_replica(p, 2));
@@ -204,8 +204,9 @@ static void test_offset_sentinels(void **state)
     assert_int_equal(p->high_watermark, MODEL_UNKNOWN);
     apply_offsets(m, OFFSET_HIGH_WATERMARK, 1, KAFKA_TOPIC_AUTHORIZATION_FAILED, -1);
     assert_int_equal(p->high_watermark, MODEL_DENIED);
-    apply_offsets(m, OFFSET_REPLICA_END, 5, KAFKA_NONE,
-                  3); /* Ignored: broker 5 is not a replica. */
+    /* An offset reported by broker 5 must be ignored, because it is not a replica of the
+     * partition. */
+    apply_offsets(m, OFFSET_REPLICA_END, 5, KAFKA_NONE, 3);
     model_unref(m);
 }
 
@@ -563,7 +564,8 @@ static void test_record_at_committed_offset(void **state)
     struct fetch_response r = {0};
     r.responses.items = &fetched_topic;
     r.responses.count = 1;
-    /* An empty Fetch response leaves the record at the committed offset unknown. */
+    /* The console fetches the record at a group's committed offset to learn its timestamp. If the
+     * Fetch response is empty, that record must remain unknown. */
     apply_committed_records(m, &q, &r);
     const struct model_offset *o = &model_find_group(m, "a")->offsets[0];
     assert_int_equal(o->record_offset, MODEL_UNKNOWN);

@@ -223,7 +223,8 @@ static void test_each_action_gets_own_entry(void **state)
     evacuate();
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
     snprintf(id, sizeof id, "%s", action.entry_id);
-    action.state = ACTION_CLOSED; /* The action closes before its final status is journaled. */
+    /* Close the evacuation before its outcome has been written to the journal. */
+    action.state = ACTION_CLOSED;
     action_offer_resume(&action, journal_entry_new());
     journal_write_outcome(journal, &action);
     assert_int_equal(action_choose(&action, 'q', &r), ACTION_CHOICE_LATER);
@@ -298,8 +299,8 @@ static void test_resume_keeps_batch_size(void **state)
     assert_int_equal(action.batch.to, batch_size);
 }
 
-/* If `undo last` fails before sending anything, "last" must still mean the original action rather
- * than the failed undo. */
+/* If `barnabas undo last` fails before it sends any request, running it again must undo the
+ * original action, not the failed undo. */
 static void test_last_skips_unsent_actions(void **state)
 {
     static const struct action_response refused = {

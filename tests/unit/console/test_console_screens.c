@@ -13,8 +13,9 @@
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
-/* The evacuate key first checks the journal for a previous evacuation to undo. This simulates
- * finding none, which opens the dialog for a new evacuation. */
+/* Before the console moves the leaders off a broker, it searches the journal for an earlier
+ * evacuation to undo instead. This helper simulates a search that finds none, which opens the
+ * dialog for a new evacuation. */
 static void complete_journal_lookup(void)
 {
     assert_int_equal(ui.lookup, UI_LOOKUP_EVACUATE);
@@ -197,7 +198,7 @@ static void test_advice_is_not_truncated(void **state)
     assert_true(shows("start brokers or check logs"));
     assert_true(shows("check brokers and network"));
     keys("/settings\n");
-    /* The selected problem is repeated above the table. */
+    /* The overview must also show the selected health problem in a line above the table. */
     assert_true(shows("unknown  settings not read yet"));
 }
 
@@ -326,8 +327,8 @@ static void test_unreachable_cluster_is_not_shown_healthy(void **state)
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     free(dump());
     keys("y");
-    /* While the cluster is unreachable, the confirmed election must keep waiting for fresh
-     * metadata. */
+    /* The console rechecks the metadata before it sends a confirmed election. While the cluster is
+     * unreachable, the election must stay in that checking state. */
     ui_show(&ui, unreachable);
     assert_int_equal(ui.action.state, ACTION_CHECKING);
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
@@ -550,8 +551,8 @@ static void test_background_result_appears_in_message_line(void **state)
     keys("4je");
     assert_true(shows("y: elect"));
     keys("y");
-    /* Deliver the fresh metadata that the election waits for. It counts as fresh because the user
-     * confirmed at time 0. */
+    /* After the user confirms, the console waits for newer metadata before it sends ElectLeaders.
+     * Deliver that metadata. */
     ui_show(&ui, model);
     assert_int_equal(ui.action.state, ACTION_READY);
     action_sent(&ui.action);

@@ -28,8 +28,8 @@ static void test_series_downsampling(void **state)
     assert_int_equal(t.points[t.count - 2].value, 99980); /* Recent samples are exact. */
     time_series_add(&t, 5, 7, TIME_SERIES_MAX_POINTS);    /* An out-of-order sample is ignored. */
     assert_int_equal(time_series_last(&t)->value, 99990);
-    time_series_add(&t, 20000000, 7,
-                    TIME_SERIES_MIN_POINTS); /* A lower point limit shrinks the series. */
+    /* Adding a sample with a lower limit on the number of points must shrink the time series. */
+    time_series_add(&t, 20000000, 7, TIME_SERIES_MIN_POINTS);
     assert_true(t.count <= TIME_SERIES_MIN_POINTS);
     assert_int_equal(time_series_last(&t)->value, 7);
     time_series_free(&t);
@@ -42,8 +42,8 @@ static void test_series_rate(void **state)
     assert_int_equal(time_series_rate_milli(&t, 10000), MODEL_UNKNOWN);
     time_series_add(&t, 1000, 100, TIME_SERIES_MAX_POINTS);
     assert_int_equal(time_series_rate_milli(&t, 10000), MODEL_UNKNOWN);
-    time_series_add(&t, 1400, 200,
-                    TIME_SERIES_MAX_POINTS); /* 400 ms is too short to compute a rate. */
+    /* Samples that are only 400 ms apart are too close to compute a rate. */
+    time_series_add(&t, 1400, 200, TIME_SERIES_MAX_POINTS);
     assert_int_equal(time_series_rate_milli(&t, 10000), MODEL_UNKNOWN);
     time_series_add(&t, 3000, 300, TIME_SERIES_MAX_POINTS);
     /* 200 records in 2 s is 100 per second, or 100000 in thousandths. */
@@ -93,7 +93,9 @@ struct fixture {
     bool follower_out;
     bool broker_gone;
     bool follower_unread;
-    int64_t arrived;   /* If nonzero, the follower is being added and has this many bytes. */
+    /* If nonzero, a reassignment is adding the follower, which has copied this many bytes so
+     * far. */
+    int64_t arrived;
     int64_t stable;    /* The last stable offset, or 0 if unknown. */
     int64_t record_ms; /* Timestamp of the record at the committed offset, or 0. */
     bool marker;       /* True if the record at the committed offset is a transaction marker. */
@@ -303,8 +305,8 @@ static void test_unresponsive_follower_has_no_margin(void **state)
     struct fixture s = begin();
     s.follower_early = MODEL_UNRESPONSIVE_MS + 1000;
     for (int i = 0; i < 5; i++) {
-        /* The follower stops fetching after the first step. Since it is unresponsive, none of its
-         * lag may be excused as measurement error. */
+        /* The follower stops fetching after the first poll. The console normally allows a margin of
+         * error in follower lag, but must allow none for an unresponsive follower. */
         step(&s, 100, i == 0 ? 100 : 0, 100);
     }
     assert_int_equal(lag(&s).records, 400);
@@ -424,7 +426,9 @@ static void test_group_time_lag_and_eta(void **state)
     end(&s);
 }
 
-/* If the committed offset predates all samples, the time lag comes from the record's timestamp. */
+/* Consumer lag in milliseconds is normally estimated from the high watermarks that the console has
+ * observed. If the committed offset is older than all of them, the timestamp of the record at that
+ * offset is used. */
 static void test_time_lag_from_record_timestamp(void **state)
 {
     (void)state;
@@ -436,8 +440,9 @@ static void test_time_lag_from_record_timestamp(void **state)
     step(&s, 10, 10, 0);
     assert_int_equal(offset(&s)->lag_ms, 60000 + TICK_MS);
     assert_true(offset(&s)->lag_read);
-    /* Once the committed offset is within the history of high watermarks, the time lag is
-     * interpolated instead. */
+    /* Advance the committed offset into the range of high watermarks that the console has observed.
+     * The lag in milliseconds must then be estimated from those observations, not from a record's
+     * timestamp. */
     step(&s, 10, 10, 505);
     assert_false(offset(&s)->lag_read);
     assert_true(offset(&s)->lag_ms < 10000);

@@ -297,14 +297,16 @@ static void fencing_and_unfencing_can_span_batches(void **state)
     fixture_stop(&fixture);
 }
 
-/* A restarted broker must never lead a partition in the same leader epoch as before. The partition
- * changes precede its registration record. */
+/* A restarted broker must never lead a partition in the same leader epoch as before the restart.
+ * The controller therefore writes the leader changes before the broker's new registration
+ * record. */
 static void no_leader_keeps_its_epoch_across_a_restart(void **state)
 {
     (void)state;
     struct controller_config config = controller_config_default();
     config.node_id = 1;
-    /* The controller's own broker can register without waiting for its old session to expire. */
+    /* Give the controller the incarnation id of the restarted broker, as in a combined node. That
+     * broker can then register without waiting for its old session to expire. */
     config.incarnation_id = uuid_from_number(9999);
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
     static const struct {

@@ -12,8 +12,9 @@ struct chaos {
     struct rng rng;
     int64_t epochs[BROKERS + 1];
     struct arena arena; /* holds the requests of one step */
-    /* If true, ELR stays enabled for the whole run and unclean restarts count as data loss. If
-     * false, the feature is toggled at random and restarts are assumed to lose no data. */
+    /* If true, the eligible leader replicas (ELR) feature stays enabled, and the test assumes that
+     * an unclean restart loses data. If false, the test toggles the feature at random and assumes
+     * that restarts lose no data. */
     bool elr_enabled;
     struct step_events events;
     struct uuid topics[TOPICS];
@@ -260,9 +261,9 @@ static void as_leader(struct chaos *c, const struct image_partition *now,
 static void send_alter_partition(struct chaos *c)
 {
     if (c->commits_suspended) {
-        /* Send no ISR changes while batches are left uncommitted. The durability checker sees only
-         * the final state, so it could not tell whether a broker lost data before or after it
-         * joined the ISR. */
+        /* Do not change the ISR while the test is holding back metadata commits. The data loss
+         * check runs only after the commit, and could not tell whether a broker lost its data
+         * before or after it joined the ISR. */
         return;
     }
     NEW_REQUEST(alter_partition);

@@ -379,8 +379,8 @@ static void assign_replicas_to_dirs_updates_the_directory(void **state)
     struct uuid second = partition_of(&cluster, "both")->directories[1];
     assert_int_equal(assign(&cluster, cluster.one, "both", 0, &several[1]), 0);
     assert_true(replica_is_in_dir(&cluster, "both", 0, &several[1]));
-    assert_true(
-        replica_is_in_dir(&cluster, "both", 1, &second)); /* Broker 2's directory is unchanged. */
+    /* Broker 2's directory is unchanged. */
+    assert_true(replica_is_in_dir(&cluster, "both", 1, &second));
     assert_int_equal(partition_of(&cluster, "both")->partition_epoch, epoch + 1);
     assert_int_equal(partition_of(&cluster, "both")->isr.count, 2);
     /* Repeating the assignment changes nothing. */

@@ -98,8 +98,8 @@ static void election_prefers_isr_then_elr(void **state)
     /* ISR member 3 is preferred to ELR member 2, despite the assignment order. */
     ASSERT_PARTITION(&cluster, 3, "3", "1 2", "");
     fence(&cluster, 3);
-    ASSERT_PARTITION(&cluster, 2, "2", "1 3",
-                     ""); /* Broker 2 is in the ELR, so its election is clean. */
+    /* Broker 2 is elected from the ELR, which is not an unclean election. */
+    ASSERT_PARTITION(&cluster, 2, "2", "1 3", "");
     assert_int_equal(partition_state(&cluster)->recovery, IMAGE_RECOVERED);
     fixture_stop(&cluster.fixture);
 }
@@ -197,7 +197,8 @@ static void last_known_leader_waits_for_elr_members(void **state)
     }
     restart(&cluster, 1, false);
     unfence(&cluster, 1);
-    /* Broker 1 is not elected, because it may lack records that broker 2 has. */
+    /* Broker 1 restarted uncleanly and may have lost records. The partition must stay leaderless
+     * until broker 2, which is in the ELR, returns. */
     ASSERT_PARTITION(&cluster, -1, "", "2", "1");
     unfence(&cluster, 2);
     ASSERT_PARTITION(&cluster, 2, "2", "", "");
@@ -218,7 +219,8 @@ static void last_known_leader_is_elected_when_elr_is_empty(void **state)
     ASSERT_PARTITION(&cluster, -1, "", "", "1");
     unfence(&cluster, 2);
     unfence(&cluster, 3);
-    /* Brokers 2 and 3 are not elected, because the last leader may have more records. */
+    /* The ISR and ELR are both empty, so the controller must wait for the last known leader, broker
+     * 1. It may have more records than brokers 2 and 3. */
     ASSERT_PARTITION(&cluster, -1, "", "", "1");
     unfence(&cluster, 1);
     ASSERT_PARTITION(&cluster, 1, "1", "", "");

@@ -80,8 +80,8 @@ static void elr_can_be_enabled_and_disabled_in_an_older_cluster(void **state)
     fence(&cluster, 1);
     fence(&cluster, 3);
     fence(&cluster, 2);
-    ASSERT_PARTITION(&cluster, -1, "2", "",
-                     ""); /* Without ELR, the last member stays in the ISR. */
+    /* Without ELR, the last member stays in the ISR. */
+    ASSERT_PARTITION(&cluster, -1, "2", "", "");
     restart(&cluster, 2, false);
     unfence(&cluster, 2);
     ASSERT_PARTITION(&cluster, 2, "2", "", "");
@@ -108,8 +108,8 @@ static void elr_can_be_enabled_and_disabled_in_an_older_cluster(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-/* With the feature disabled, an unclean restart does not remove a broker from a leftover ELR, so
- * the ELR cannot be trusted. */
+/* After the ELR feature is disabled, a partition may still have ELR members. They must not be
+ * elected, because the controller no longer removes them after an unclean restart. */
 static void leftover_elr_is_ignored_when_disabled(void **state)
 {
     (void)state;

@@ -112,8 +112,9 @@ static void unsupported_levels_are_rejected(void **state)
     fixture_stop(&fixture);
 }
 
-/* A metadata transaction (KIP-868) left open by a failed controller has no effect. If it was the
- * bootstrap transaction, the new controller writes it again. */
+/* A new controller must abort a metadata transaction (KIP-868) that its predecessor left open. If
+ * that transaction held the cluster's bootstrap records, the new controller must write them
+ * again. */
 static void open_transaction_is_aborted_on_activation(void **state)
 {
     (void)state;

@@ -297,8 +297,8 @@ static void reordering_replicas_completes_immediately(void **state)
     assert_int_equal(partition_state(&cluster)->leader, 1);
     assert_int_equal(partition_state(&cluster)->leader_epoch, leader_epoch);
     size_t before = cluster.fixture.count;
-    assert_int_equal(reassign_to(&cluster, "3 1 2"),
-                     0); /* Repeating the request writes no record. */
+    /* Repeating the request writes no record. */
+    assert_int_equal(reassign_to(&cluster, "3 1 2"), 0);
     assert_int_equal(cluster.fixture.count, before);
     fixture_stop(&cluster.fixture);
 }
@@ -313,8 +313,8 @@ static void fewer_replicas_wait_for_those_that_stay(void **state)
     assert_assignment(&cluster, "1 2", "1 2", "", "");
     assert_int_equal(alter_isr(&cluster, "1"), 0);
     assert_int_equal(reassign_to(&cluster, "2"), 0);
-    assert_assignment(&cluster, "2 1", "1", "",
-                      "1"); /* The reassignment waits because broker 2 is out of sync. */
+    /* The reassignment waits because broker 2 is out of sync. */
+    assert_assignment(&cluster, "2 1", "1", "", "1");
     assert_int_equal(alter_isr(&cluster, "1 2"), KAFKA_NEW_LEADER_ELECTED);
     assert_assignment(&cluster, "2", "2", "", "");
     fixture_stop(&cluster.fixture);
@@ -329,8 +329,8 @@ static void a_small_isr_is_not_made_smaller(void **state)
     assert_int_equal(alter_isr(&cluster, "1 2 3 4 5"), 0);
     assert_assignment(&cluster, "1 2 3 4 5", "1 2 3 4 5", "", "");
     assert_int_equal(alter_isr(&cluster, "1 2"), 0);
-    assert_int_equal(reassign_to(&cluster, "3 4 6"),
-                     0); /* This removes three replicas and adds one. */
+    /* Reassign from 1,2,3,4,5 to 3,4,6, which removes three replicas and adds one. */
+    assert_int_equal(reassign_to(&cluster, "3 4 6"), 0);
     assert_int_equal(alter_isr(&cluster, "1 2 6"), 0);
     assert_assignment(&cluster, "3 4 6 1 2 5", "1 2 6", "6", "1 2 5");
     assert_int_equal(alter_isr(&cluster, "1 2 6 3"), 0);
@@ -367,8 +367,9 @@ static void new_target_replaces_reassignment_in_progress(void **state)
     cluster_start(&cluster);
     assert_int_equal(reassign_to(&cluster, "1 2 4"), 0);
     assert_int_equal(reassign_to(&cluster, "1 4 5"), 0);
-    assert_assignment(&cluster, "1 4 5 2 3", "1 2 3", "4 5",
-                      "2 3"); /* Broker 4 is still an adding replica. */
+    /* Broker 4 was added by the first reassignment, and must still be listed as an adding
+     * replica. */
+    assert_assignment(&cluster, "1 4 5 2 3", "1 2 3", "4 5", "2 3");
     assert_int_equal(alter_isr(&cluster, "1 2 3 5"), 0);
     assert_assignment(&cluster, "1 4 5 2 3", "1 2 3 5", "4 5", "2 3");
     /* A reassignment back to the original replicas completes immediately. */
@@ -389,7 +390,8 @@ static void new_target_drops_obsolete_adding_replicas(void **state)
     assert_int_equal(reassign_to(&cluster, "6 5 3"), 0);
     assert_int_equal(alter_isr(&cluster, "1 2 3 5"), 0);
     assert_int_equal(reassign_to(&cluster, "6 4 3"), 0);
-    /* Broker 5 was in the ISR, but can be removed because all original replicas are in sync. */
+    /* The new reassignment no longer includes broker 5. It is removed at once, although it had
+     * joined the ISR, because the original replicas 1, 2 and 3 are all in sync. */
     assert_assignment(&cluster, "6 4 3 1 2", "1 2 3", "6 4", "1 2");
     assert_int_equal(cancel(&cluster), 0);
     assert_assignment(&cluster, "3 1 2", "1 2 3", "", "");
@@ -555,8 +557,8 @@ static void invalid_reassignments_are_rejected(void **state)
     assert_assignment(&cluster, "1 2 3", "1 2 3", "", "");
     struct request_params twice = {.to = "1 2 4", .twice = true};
     assert_int_equal(reassign(&cluster, &twice), KAFKA_INVALID_REQUEST);
-    assert_assignment(&cluster, "1 2 4 3", "1 2 3", "4",
-                      "3"); /* The first of the duplicate entries was applied. */
+    /* The request listed the partition twice. Its first entry must still have been applied. */
+    assert_assignment(&cluster, "1 2 4 3", "1 2 3", "4", "3");
     fixture_stop(&cluster.fixture);
 }
 

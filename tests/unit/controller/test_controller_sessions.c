@@ -86,8 +86,8 @@ static void new_controller_gives_every_broker_a_full_session(void **state)
     fixture_stop(&fixture);
 }
 
-/* A new controller shortens the sessions of brokers whose nodes the quorum has already found
- * unresponsive. */
+/* After a controller failover, a broker is fenced sooner if the Raft layer reports that its node
+ * was already unresponsive. The time without contact is deducted from its session. */
 static void unresponsive_voter_gets_a_shorter_session(void **state)
 {
     (void)state;

@@ -45,7 +45,8 @@ static void response_waits_for_commit(void **state)
     assert_int_equal(call.done, 0);
     assert_non_null(image_topic_by_name(controller_image(fixture.controller), "orders"));
     assert_null(image_topic_by_name(image_of(&fixture), "orders"));
-    /* A request that writes no records still waits until the state that it read is committed. */
+    /* A second request for the same topic writes no records. Its response must still wait until the
+     * topic's creation is committed. */
     struct fixture_call again;
     fixture_submit(&fixture, &again, 19, 7, &request);
     fixture_run_pending(&fixture);

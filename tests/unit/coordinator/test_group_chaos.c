@@ -188,7 +188,8 @@ static void delete_some(struct chaos *c)
         add_write(c, key, -1, delete_offset(c->w, group, topic));
         return;
     }
-    /* The test tracks writes per topic, so send one DeleteGroups request for each topic. */
+    /* Deleting a group deletes its offsets for all topics. The test's model needs a separate
+     * request for each deleted offset, so send DeleteGroups once per topic. */
     for (int i = 0; i < TOPICS; i++) {
         add_write(c, key / TOPICS * TOPICS + i, -1, delete_group(c->w, group));
     }

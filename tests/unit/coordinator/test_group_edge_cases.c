@@ -90,8 +90,9 @@ static void test_leave_with_fenced_member_id(void **state)
     fixture_free(f);
 }
 
-/* After a coordinator reload, a static member's heartbeat confirms its member ID. Any other member
- * ID with the same group.instance.id is then fenced. */
+/* The coordinator reloads a static member from the log, and the member then sends a heartbeat.
+ * After that, a JoinGroup with the same group.instance.id but another member ID must get
+ * FENCED_INSTANCE_ID. */
 static void test_fencing_after_reload(void **state)
 {
     (void)state;

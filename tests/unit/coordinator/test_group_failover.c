@@ -333,8 +333,9 @@ static void test_deletion_waits_for_all(void **state)
     fixture_free(f);
 }
 
-/* The coordinator fails over during a rebalance, so the log has a static member's old ID. The
- * member is told to rejoin, and its previous ID is fenced only after that. */
+/* A static member gets a new member ID during a rebalance, and the coordinator fails over before
+ * that ID is written to the log. The new coordinator must tell the member to rejoin instead of
+ * fencing it. */
 static void test_static_member_after_rebalance(void **state)
 {
     (void)state;
@@ -393,8 +394,9 @@ static void test_late_commit_deleted(void **state)
     fixture_free(f);
 }
 
-/* The tombstones for a deleted topic are rejected and the topic is recreated. The next coordinator
- * must not serve the old topic's offsets. */
+/* A topic is deleted and recreated while __consumer_offsets is below min ISR, so the tombstones for
+ * its committed offsets cannot be written. The next coordinator must still not serve the old
+ * topic's offsets. */
 static void test_topic_recreated(void **state)
 {
     (void)state;

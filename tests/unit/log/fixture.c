@@ -540,8 +540,8 @@ bool fixture_check(struct log_fixture *fx)
         }
     }
     if (done) {
-        /* Batches below the log start offset stay in the model because their producer state
-         * remains. */
+        /* Keep the batches below the log start offset in the reference model. The log still
+         * remembers their producers' sequence numbers, so the model must too. */
         struct fixture_batches model = {0};
         for (size_t i = 0; i < fx->model.count && fx->model.items[i].last < log_start(fx->log);
              i++) {

@@ -40,11 +40,13 @@ struct log_fixture {
     int32_t epoch;
     int32_t next_sequence[FIXTURE_PRODUCERS];
     int64_t start;
-    int64_t durable;     /* The durable end offset at the last crash or close. */
-    int64_t min_start;   /* Lower bound for the log start offset after a crash. */
-    int64_t epochs_from; /* A crash may lose the leader epochs below this offset. */
-    bool keyed;          /* Generate uint32 keys and occasional tombstones. */
-    uint32_t keys;       /* Number of distinct keys; 0 means FIXTURE_KEYS. */
+    int64_t durable;   /* The durable end offset at the last crash or close. */
+    int64_t min_start; /* Lower bound for the log start offset after a crash. */
+    /* Leader epochs are checked only from this offset on, because a crash may lose the earlier
+     * ones. */
+    int64_t epochs_from;
+    bool keyed;    /* Generate uint32 keys and occasional tombstones. */
+    uint32_t keys; /* Number of distinct keys; 0 means FIXTURE_KEYS. */
     bool tombstones_may_expire;
     bool deleting; /* log_delete() has been called. */
     bool deleted;  /* log_delete() has completed. */

@@ -20,13 +20,15 @@ struct partition {
     int32_t epoch;
     struct reference_model model;
     bool model_stale; /* The reference model may differ from the log, as after a crash. */
-    /* A crash may have undone a full truncation, so the log may know producers that the reference
-     * model does not. */
+    /* True if the log may still hold the state of producers that the test's reference model has
+     * dropped. This happens if a crash interrupts a truncation of the whole log. */
     bool has_old_producers;
     bool deleting;   /* A deletion has started, so the log may or may not exist after a crash. */
     int64_t durable; /* The end offset of the synced records at the last close or crash. */
     int64_t start;
-    int64_t epochs_from;    /* A crash may lose the leader epochs below this offset. */
+    /* Leader epochs are checked only from this offset on, because a crash may lose the earlier
+     * ones. */
+    int64_t epochs_from;
     int64_t high_watermark; /* The compacted log is never truncated below this offset. */
     bool close_failed;      /* A failed close left the log's contents unknown. */
 };

@@ -44,8 +44,8 @@ static void compare(const struct partition *p, const struct latest *expected,
         bool same = expected[key].offset == actual[key].offset &&
                     expected[key].value == actual[key].value &&
                     expected[key].tombstone == actual[key].tombstone;
-        /* A mismatch is allowed if the key's latest record is an unsynced one that happened to
-         * survive the crash. */
+        /* The expected values cover only fsynced records. The log may hold a newer record for the
+         * key, if that record survived the crash without an fsync. */
         bool later = actual[key].offset >= p->durable;
         if (!same && !later && !(expected[key].tombstone && actual[key].offset < 0)) {
             fail_msg(

@@ -45,7 +45,7 @@ static void read_log(struct partition *p, struct bytes *out)
             fail_msg("log %d: %s", p->number, fx->text.text);
         }
         if (bytes == NULL && p->number == COMPACTED) {
-            return; /* The log was truncated inside a compaction gap. */
+            return; /* A compacted log can end in a range of offsets that has no records. */
         }
         assert_non_null(bytes);
         check_bytes(p, at, bytes->data, bytes->size);

@@ -113,8 +113,8 @@ void model_reconcile(struct reference_model *m, int64_t start, int64_t durable, 
     m->current = (struct model_batches){0};
     for (; i < previous.count && previous.items[i].last < start; i++) {
         if (durable >= start) {
-            /* Keep batches below the log start offset in the model, because the log still has their
-             * producer state. */
+            /* Keep the batches below the log start offset in the reference model. The log still
+             * remembers their producers' sequence numbers, so the model must too. */
             push(&m->current, &previous.items[i]);
         }
     }

@@ -46,8 +46,9 @@ static void test_compacts_within_one_backoff_of_the_max_lag(void **state)
     fixture_free(fx);
 }
 
-/* A segment older than max.compaction.lag.ms triggers compaction even if it is not cleanable
- * itself, as in Kafka's LogCleanerManager.maxCompactionDelay. */
+/* A segment older than max.compaction.lag.ms must trigger a compaction of the log, even if that
+ * segment cannot be compacted yet because it follows a recent one. Kafka does the same
+ * (LogCleanerManager.maxCompactionDelay). */
 static void test_uncleanable_segment_makes_the_log_overdue(void **state)
 {
     (void)state;
@@ -81,7 +82,8 @@ static void test_no_backoff_between_logs(void **state)
     fixture_free(fx);
 }
 
-/* Compaction empties the first segment. Recovery must not take that gap for lost data. */
+/* Compaction removes every record from the first segment. After a power loss, recovery must not
+ * mistake the missing offsets for lost data. */
 static void test_power_loss_at_every_operation(void **state)
 {
     (void)state;

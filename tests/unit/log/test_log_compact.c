@@ -179,8 +179,8 @@ static void test_tombstones(void **state)
     (void)state;
     struct log_fixture *fx = open_compacted_log(4);
     fill(fx, 300);
-    /* The test follows the tombstones below this offset. The appends below roll their segment, so
-     * that it can be compacted. */
+    /* Only the tombstones written so far are counted. Append more records to roll the active
+     * segment, so that all these tombstones can be compacted. */
     int64_t end = log_end(fx->log);
     fx->keys = 3;
     fill(fx, 100);
@@ -447,8 +447,9 @@ static void test_swap_needs_no_free_space(void **state)
     fixture_free(fx);
 }
 
-/* The log is truncated while a segment swap waits for free space. After the swap, the first dirty
- * offset must not exceed the truncation offset. */
+/* The log is truncated while a full disk keeps the cleaner from swapping in a compacted segment.
+ * Once the swap completes, the cleaner's first dirty offset must not exceed the truncation
+ * offset. */
 static void test_truncate_while_swap_waits(void **state)
 {
     (void)state;

@@ -61,12 +61,14 @@ static struct scenario scenario_new(uint64_t seed, bool clean)
     fill(fx, 12);
     log_set_high_watermark(fx->log, log_end(fx->log));
     s.checkpointed = log_end(fx->log);
-    assert_true(fixture_run(fx, 130000)); /* Wait for the checkpoints. */
+    /* Wait until the periodic offset checkpoint files have been written. */
+    assert_true(fixture_run(fx, 130000));
     fill(fx, 20);
     if (clean) {
         s.checkpointed = log_end(fx->log);
-        /* Reopen the log directory, so that both variants end in the crash below. Opening removes
-         * the clean shutdown marker, so the test writes it back. */
+        /* Shut down cleanly, then reopen the log directory so that the code below can stop the node
+         * as in the unclean case. Reopening deletes the clean shutdown marker, so write the marker
+         * back. */
         assert_true(fixture_close(fx) && fixture_open_dir(fx));
         assert_true(fx->found.clean_shutdown);
         sim_disk_put(fx->node, "/data/logs/.kafka_cleanshutdown",

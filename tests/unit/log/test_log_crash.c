@@ -179,8 +179,8 @@ static int64_t fill_segment(struct log_fixture *fx, int producer)
     return newest;
 }
 
-/* Recovery completes an interrupted segment deletion. The producer state from those segments is
- * then only in the snapshot that recovery writes, and must survive further crashes. */
+/* A crash interrupts the deletion of old segments, and recovery finishes deleting them. Recovery
+ * must save their producer state in a producer snapshot, so that it survives further crashes. */
 static void test_producer_state_of_deleted_segments(void **state)
 {
     (void)state;
@@ -214,8 +214,8 @@ static void test_producer_state_of_deleted_segments(void **state)
     fixture_free(fx);
 }
 
-/* After a crash, a file system without a journal may keep any subset of the deleted segments below
- * the log start offset. */
+/* A crash can undo some segment deletions but not others if the file system has no journal.
+ * Recovery must therefore accept missing segments below the log start offset. */
 static void test_deletion_out_of_order(void **state)
 {
     (void)state;
@@ -301,7 +301,8 @@ static void test_producer_at_the_start(void **state)
     assert_true(fixture_wait_durable(fx));
     log_set_high_watermark(fx->log, 10);
     log_advance_start(fx->log, 5);
-    assert_true(fixture_run(fx, 70000)); /* Wait for the checkpoints. */
+    /* Wait until the periodic offset checkpoint files have been written. */
+    assert_true(fixture_run(fx, 70000));
     fixture_crash(fx, SIM_POWER);
     fixture_restart(fx);
     assert_true(fixture_open(fx));

@@ -306,8 +306,9 @@ static void test_truncate_partial_write(void **state)
     fixture_free(fx);
 }
 
-/* A truncated log fails to close with ENOSPC and is reopened by the same process. Offsets recorded
- * before the truncation must not make it look corrupt. */
+/* A log is truncated on a full disk, fails to close with ENOSPC, and is reopened by the same
+ * process. It now ends below the offsets remembered from before the truncation, which must not be
+ * reported as corruption. */
 static void test_reopen_after_truncation(void **state)
 {
     (void)state;
@@ -528,8 +529,9 @@ static void test_stale_snapshot_is_ignored(void **state)
     fixture_free(fx);
 }
 
-/* If the log start offset cannot be checkpointed, only the first segment's file name records it.
- * That file must survive a crash during a truncation to the log start offset. */
+/* On a full disk the log start offset cannot be checkpointed, so recovery takes it from the first
+ * segment's file name. That file must therefore survive a crash while the log is being truncated to
+ * its start offset. */
 static void test_crash_while_truncating_to_start(void **state)
 {
     (void)state;

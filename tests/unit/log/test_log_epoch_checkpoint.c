@@ -17,8 +17,8 @@ static void become_leader_on_open(void *ctx, struct log *log, const struct log_o
     fx->completed = true;
 }
 
-/* A new leader epoch starts while the recovered epochs are still being checkpointed. It must hold
- * back the recovery point only until it has been checkpointed too. */
+/* A new leader epoch starts while leader-epoch-checkpoint is being rewritten after a crash. The new
+ * epoch must be written to that file too, so that the recovery point can advance again. */
 static void test_epoch_begun_while_others_are_saved(void **state)
 {
     (void)state;
@@ -58,8 +58,8 @@ static void replicate_at(struct log_fixture *fx, int64_t base, int32_t epoch)
     buf_unref(buf);
 }
 
-/* Truncating inside an offset gap leaves the log end below the requested offset. An epoch that
- * starts between the two offsets must still be checkpointed. */
+/* Offsets 2 to 19 have no records, so truncating to offset 10 makes the log end at offset 2. A
+ * leader epoch that then starts at offset 2 must still be written to leader-epoch-checkpoint. */
 static void test_epoch_starts_in_truncated_gap(void **state)
 {
     (void)state;

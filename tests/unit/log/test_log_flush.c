@@ -129,8 +129,8 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
     assert_int_equal(opened->error, ERR_NONE);
 }
 
-/* Closing one log while the log directory stays open must sync its segments and their directory
- * entries, because the next recovery point checkpoint covers them. */
+/* Closing a single log must fsync its segments and its partition directory, even though other logs
+ * stay open. The next recovery point checkpoint will declare that data durable. */
 static void closed_among_many(uint64_t seed)
 {
     const struct log_events events = {0};

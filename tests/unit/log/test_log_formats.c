@@ -135,7 +135,8 @@ static void test_checkpoint(void **state)
     for (size_t length = 1; length + 1 < text.size; length++) {
         enum err e = checkpoint_parse(text.data, length, &back, &why);
         if (e == ERR_NONE) {
-            /* A truncated file can parse only if it ends inside the last number. */
+            /* The parser can miss the truncation of a checkpoint file only if the cut falls inside
+             * the last offset. */
             assert_true(length > text.size - 20);
             checkpoint_free(&back);
         }
@@ -413,7 +414,8 @@ static void test_snapshot_bytes(void **state)
     producers_free(&p);
 }
 
-/* A producer can have five batches in flight and may retry all of them after a broker restart. */
+/* A producer snapshot must keep each producer's last five batches, because the producer may retry
+ * all five after a broker restart. */
 static void test_snapshot_keeps_five(void **state)
 {
     (void)state;
@@ -470,7 +472,9 @@ static void test_restart_resets_expiry(void **state)
     producers_free(&p);
 }
 
-/* Truncating into state that was restored from a snapshot requires a log replay. */
+/* Producer state that was loaded from a producer snapshot cannot be rolled back in memory.
+ * producers_truncate() must then return false, so that the caller rebuilds the state from the
+ * log. */
 static void test_truncate_after_restart(void **state)
 {
     (void)state;

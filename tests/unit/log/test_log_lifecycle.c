@@ -367,8 +367,8 @@ static void test_start_offset_is_checkpointed(void **state)
     fixture_free(fx);
 }
 
-/* Segments are deleted only after the new log start offset is checkpointed, because the first
- * remaining segment may begin below it. */
+/* The new log start offset must be checkpointed before old segments are deleted. Otherwise a crash
+ * would reset it to the first remaining segment's base offset and expose deleted records. */
 static void test_checkpoint_precedes_deletion(void **state)
 {
     (void)state;

@@ -43,8 +43,9 @@ static void test_retention_after_index_enospc(void **state)
     recover_and_apply_retention(true);
 }
 
-/* The broker stops while the full truncation of a formerly compacted log waits for free space. The
- * log's offset gaps must still be accepted at the next start. */
+/* A log has offset gaps from an earlier compaction. The broker starts to truncate the whole log,
+ * but the disk is full and the broker stops first. At the next start, recovery must not treat the
+ * gaps as corruption. */
 static void test_gaps_outlast_a_stop(void **state)
 {
     (void)state;

@@ -126,8 +126,8 @@ static void test_kill_during_creation_then_power_loss(void **state)
     }
 }
 
-/* A segment that ends exactly at the recovery point may have rolled after the checkpoint, so a
- * crash can still tear its indexes. */
+/* Recovery must also check the indexes of a segment that ends exactly at the recovery point. That
+ * segment may have rolled after the checkpoint, so a crash can leave its indexes partly written. */
 static void test_torn_index_at_the_recovery_point(void **state)
 {
     (void)state;
@@ -478,8 +478,9 @@ static void test_one_file_too_many(void **state)
     }
 }
 
-/* A log that uses up the open file limit has queued writes when it is truncated or closed. It must
- * sync and close its own files to finish those writes. */
+/* A log is truncated or closed while its queued writes span more segments than the open file limit
+ * allows. It must sync and close its older segment files, so that the remaining writes can
+ * finish. */
 static void test_last_writes_find_a_file(void **state)
 {
     (void)state;

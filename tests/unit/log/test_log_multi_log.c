@@ -50,9 +50,8 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
         p->durable = 0;
     }
     p->deleting = false;
-    /* The reopened log must contain all durable records, and end exactly where expected after a
-     * clean close. The expected end is the log start offset if a truncation inside an offset gap
-     * left that beyond the last record. */
+    /* The reopened log must contain all fsynced records. After a clean close, it must end exactly
+     * after the last record, or at the log start offset if that is higher. */
     if (log_end(log) < p->durable ||
         (!p->model_stale && log_end(log) != higher(p->durable, p->start))) {
         fail_msg("log %d has end offset %lld, expected %lld", p->number, (long long)log_end(log),
@@ -243,9 +242,11 @@ static void retry_last_batch(struct partition *p)
     const struct model_batch *entry = p->model_stale ? NULL : model_last_batch_of(&p->model, 1000);
     struct log_append_result result;
     struct batch b;
+    /* Skip the retry if the original batch is unavailable: it was deleted, or the log overwrote its
+     * timestamp (LogAppendTime). */
     if (entry == NULL || entry->base < log_start(p->log) ||
         batch_parse(entry->bytes->data, entry->bytes->size, &b, NULL) != ERR_NONE ||
-        (b.attributes & BATCH_LOG_APPEND_TIME) != 0) { /* LogAppendTime changed the batch. */
+        (b.attributes & BATCH_LOG_APPEND_TIME) != 0) {
         return;
     }
     struct buf *buf = buf_copy(entry->bytes->data, entry->bytes->size);
@@ -471,8 +472,9 @@ static void end_run(struct scenario *s)
     if (how == 0 && !s->broken) {
         assert_true(fixture_close_dir(fx));
     } else {
-        /* A permanently failed disk cannot store the write-failure marker file. Simulate a remount,
-         * which drops the page cache like a power loss. */
+        /* If the disk failed permanently, simulate a power loss rather than a process kill. The
+         * broker could not record the write failure on disk, so it would otherwise trust data that
+         * is only in the page cache. */
         crash(s, how % 2 == 0 && !s->broken_permanently ? SIM_KILL : SIM_POWER);
         sim_disk_limit(fx->node, 1 << 30);
         sim_disk_heal(fx->node);

@@ -189,7 +189,8 @@ static void test_failure_where_the_log_begins(void **state)
     }
 }
 
-/* While a full truncation waits for free space, lookups must not search the old segments. */
+/* A full disk can delay the truncation of a whole log. Meanwhile, timestamp lookups must not search
+ * the segments that are about to be deleted. */
 static void test_nothing_between_start_and_end(void **state)
 {
     (void)state;

@@ -44,8 +44,8 @@ static void test_follower_accepts_gaps(void **state)
     fixture_free(fx);
 }
 
-/* Reads must succeed while a truncation inside a gap and a later append are in progress, although
- * the segment file may be shorter than expected or not exist yet. */
+/* Truncates the log to an offset that has no record, then appends a batch. Concurrent reads must
+ * succeed, even though the segment file may be shorter than expected or not exist yet. */
 static void read_while_truncating_in_gap(int32_t segment_bytes)
 {
     struct log_fixture *fx = open_keyed_log(false);
@@ -124,8 +124,8 @@ static void test_read_waits_for_truncation(void **state)
     }
 }
 
-/* Truncating inside a gap or a batch leaves the log end below the requested offset. Checkpoints
- * must not exceed the real end, or recovery would report corruption. */
+/* If the truncation offset is inside a batch or has no record, the log ends below that offset. The
+ * checkpoint files must not exceed the real log end offset, or recovery would report corruption. */
 static void test_truncation_ends_below_target(void **state)
 {
     (void)state;
@@ -159,8 +159,9 @@ static void test_truncation_ends_below_target(void **state)
     }
 }
 
-/* log_recoverable_end() is the offset up to which the log survives a crash. A second truncation
- * must not raise it before the batches appended since the first one are synced. */
+/* The log is truncated, appended to, and truncated again before the appends are synced.
+ * log_recoverable_end(), the offset up to which the log survives a crash, must not advance until
+ * they are synced. */
 static void test_two_truncations_end_below_target(void **state)
 {
     (void)state;
@@ -191,8 +192,9 @@ static void test_two_truncations_end_below_target(void **state)
     fixture_free(fx);
 }
 
-/* A second truncation syncs only the segment that it ends in. Checkpoints must stay at the first
- * truncation's offset until the segments in between are durable too. */
+/* The log is truncated, grows by several unsynced segments, and is truncated again. The second
+ * truncation syncs only the last segment, so the checkpointed offsets must not advance until the
+ * others are synced too. */
 static void test_power_loss_after_two_truncations(void **state)
 {
     (void)state;
@@ -279,8 +281,9 @@ static void test_second_truncation_in_gap(void **state)
     fixture_free(fx);
 }
 
-/* A gap can exceed the 31-bit offset range of a segment. The active segment before the gap may have
- * records, be an empty file, or have no file yet. */
+/* A follower must accept a batch whose offset jumps by more than 2^31, the offset range of one
+ * segment. This is tested with an active segment that has records, one that is empty, and one that
+ * has no file yet. */
 static void test_gap_wider_than_a_segment(void **state)
 {
     (void)state;
@@ -349,8 +352,9 @@ static void test_deleted_all_then_gap(void **state)
     }
 }
 
-/* A gap before the first batch does not move the log start offset, so a consumer positioned in the
- * gap can continue if this replica becomes leader. */
+/* The first batch that a follower receives from a compacted log starts at offset 30. Its log start
+ * offset must stay 0, so that a consumer at a lower offset can continue if this replica becomes
+ * leader. */
 static void test_begins_with_a_gap(void **state)
 {
     (void)state;
@@ -395,8 +399,9 @@ static void test_truncate_in_leading_gap(void **state)
     }
 }
 
-/* The log start and end offsets may both lie in a gap after the last record. Recovery must keep a
- * segment that was rolled there. */
+/* DeleteRecords and a truncation leave the log start and end offsets at 30, beyond the last
+ * remaining record. A new segment is rolled at that offset, and recovery must keep it after a power
+ * loss. */
 static void test_rolled_in_a_gap(void **state)
 {
     (void)state;

@@ -111,8 +111,8 @@ static void append_to_all(struct log_set *s)
     wait_for(s, all_durable);
 }
 
-/* Reads from every log and keeps the results. Log 0 is read last, when the limit on files pinned by
- * reads has already been reached. */
+/* Reads from every log without releasing the results, which keeps their segment files open. Log 0
+ * is read last, when reads may keep no more files open. */
 static void read_from_all(struct log_set *s, uint32_t copy_max_bytes, bool whole_first)
 {
     for (int i = LOG_COUNT - 1; i >= 0; i--) {
@@ -130,7 +130,8 @@ static void read_from_all(struct log_set *s, uint32_t copy_max_bytes, bool whole
     assert_int_equal(s->fx->dir->files.reads_opening, 0);
 }
 
-/* Counts the reads that returned a pinned file, a copy, or no data. */
+/* Counts the reads that returned an open file for zero-copy sending (`pinned`), a copy of the data,
+ * or no data. */
 static void count(const struct log_set *s, int *pinned, int *copied, int *none)
 {
     *pinned = *copied = *none = 0;
@@ -267,7 +268,9 @@ static void test_copy_fallback(void **state)
     open_logs(&s);
     read_from_all(&s, 4 * VALUE_BYTES, false);
     count(&s, &pinned, &copied, &none);
-    assert_int_equal(copied, LOG_COUNT); /* Small reads from closed files are always copied. */
+    /* If the segment file is not already open, a small read copies the data instead of using
+     * zero-copy. */
+    assert_int_equal(copied, LOG_COUNT);
     log_set_free(&s);
 }
 
@@ -287,7 +290,8 @@ static void test_min_one_batch(void **state)
     log_set_free(&s);
 }
 
-/* A pinned file counts against the limit even after its segment is deleted. */
+/* A segment file that a read holds open counts toward the open file limit, even after the segment
+ * is deleted. */
 static void test_pin_outlives_segment(void **state)
 {
     (void)state;
@@ -317,8 +321,8 @@ static void test_pin_outlives_segment(void **state)
         pinned += s.reads[i].file != NULL;
         none += s.reads[i].size == 0;
     }
-    /* No new read gets a file, because the unreleased reads of the deleted segments still use up
-     * the limit on pinned files. */
+    /* The earlier reads still hold the deleted segments' files open, so the new reads cannot open
+     * any file and return no data. */
     assert_int_equal(pinned, 0);
     assert_int_equal(none, LOG_COUNT);
     for (int i = 0; i < LOG_COUNT; i++) {
@@ -468,8 +472,8 @@ static void test_no_batch_is_skipped(void **state)
         assert_true(fixture_close(fx) && fixture_open(fx));
         sim_disk_latency(fx->node, SIM_WRITE, slow);
         sim_disk_latency(fx->node, SIM_READ, slow);
-        /* Offset 10 lies in the gap between the batches, so the read from offset 2 stays in
-         * range. */
+        /* Truncate to offset 10, between the two batches, so that the read from offset 2 is not out
+         * of range. */
         log_truncate(fx->log, 10);
         replicate_at(fx, 12);
         replicate_at(fx, 30);

@@ -84,8 +84,9 @@ static void test_records_without_time(void **state)
     fixture_free(fx);
 }
 
-/* An empty segment stops retention only if it is the last one, and a segment extends to the next
- * segment's base offset (LocalLog.deletableSegments). */
+/* Retention must continue past a segment that compaction has emptied, unless it is the last one. As
+ * in Kafka's LocalLog.deletableSegments, a segment is taken to end at the next segment's base
+ * offset. */
 static void test_retention_of_compacted(void **state)
 {
     (void)state;

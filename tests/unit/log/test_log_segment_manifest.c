@@ -219,8 +219,8 @@ static void test_crash(void **state)
     fixture_free(fx);
 }
 
-/* The log is truncated, grows past the start of a removed epoch, and is closed at once. The removed
- * epoch must not remain in leader-epoch-checkpoint. */
+/* A truncation removes leader epoch 2. The log then grows past that epoch's old start offset and is
+ * closed immediately. Epoch 2 must not remain in leader-epoch-checkpoint. */
 static void test_epochs_after_truncation(void **state)
 {
     (void)state;

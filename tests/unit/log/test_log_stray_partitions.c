@@ -273,8 +273,9 @@ static void test_crash_during_deletion(void **state)
     }
 }
 
-/* If a checkpointed partition's directory is empty or missing, records were lost, so
- * intact_broker_epoch must be -1. */
+/* If a partition is listed in the checkpoint files but its directory is empty or missing, the
+ * broker has lost records. The log directory must report this by setting intact_broker_epoch to
+ * -1. */
 static void test_empty_directory_means_data_loss(void **state)
 {
     (void)state;

@@ -62,8 +62,8 @@ static void match_aborted_txn(void *ctx, int64_t producer_id, int64_t first_offs
         }
     }
     if (first_offset < f->empty_marker[producer_id - 1000]) {
-        /* The log reports an aborted transaction whose data is gone. This is harmless: it comes
-         * from a producer snapshot taken before compaction. */
+        /* The log may still list an aborted transaction whose records are no longer there. Accept
+         * it: the entry comes from a producer snapshot that was taken before compaction. */
         f->empty_count++;
         return;
     }

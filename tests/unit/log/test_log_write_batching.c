@@ -128,8 +128,8 @@ static void test_few_partitions(void **state)
     }
 }
 
-/* With many partitions, one syncfs covers them all. The first completed write starts a group
- * commit, and the other writes join the next one. */
+/* When many partitions are written at once, they must share a few syncfs calls instead of needing
+ * one fdatasync each. */
 static void test_many_partitions(void **state)
 {
     (void)state;

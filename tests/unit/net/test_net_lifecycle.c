@@ -212,7 +212,8 @@ static void draining_sends_what_is_queued(void **state)
     (void)state;
     struct fixture *f = fixture_new();
     int idle = fixture_raw(f);
-    f->server.conn = NULL; /* lets the fixture track the next accepted connection instead */
+    /* Forget the idle connection, so that f->server records the next accepted one. */
+    f->server.conn = NULL;
     int fd = fixture_raw(f);
     side_send(&f->server, 1000, 4);
     net_drain(f->net, 5000);

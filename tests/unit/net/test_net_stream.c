@@ -376,7 +376,9 @@ static void nothing_is_sent_from_inside_the_call(void **state)
     assert_int_equal(net_conn_queued(f->client.conn), 14);
     UNTIL(f, f->server.frames == 1);
     assert_int_equal(net_conn_queued(f->client.conn), 0);
-    assert_int_equal(f->client.drained, 0); /* `drained` fires only after a large backlog */
+    /* The `drained` callback runs only after a large send queue has emptied, not after one small
+     * frame. */
+    assert_int_equal(f->client.drained, 0);
     fixture_free(f);
 }
 

@@ -60,7 +60,8 @@ static void run_numbered(struct env_job *job, struct env_fs *fs)
     if (now > atomic_load(&n->log->max_running)) {
         atomic_store(&n->log->max_running, now);
     }
-    /* Record a failure for later, because cmocka assertions do not work on other threads. */
+    /* If this job ran out of order, store a negative value for the main thread to detect. cmocka
+     * assertions do not work on worker threads. */
     n->log->next_run = n->log->next_run == n->number ? n->number + 1 : -1000000;
     atomic_fetch_sub(&n->log->running, 1);
 }
@@ -134,7 +135,8 @@ static void run_rendezvous(struct rendezvous *m)
     pthread_cond_signal(&m->came);
     while (m->present == 1 && pthread_cond_timedwait(&m->came, &m->lock, &until) == 0) {
     }
-    m->present = m->present == 1 ? -1 : m->present; /* -1 marks a timeout. */
+    /* Store -1 if the wait for the other job timed out. */
+    m->present = m->present == 1 ? -1 : m->present;
     pthread_mutex_unlock(&m->lock);
 }
 

@@ -65,8 +65,7 @@ struct member {
     char failure[512];
     int32_t active_epoch;
     int64_t expected_offset;
-    /* the number of entries of the snapshot being loaded that have been checked against the
-     * committed log */
+    /* While a snapshot is loading, the number of its entries that have been verified so far. */
     size_t loaded;
     int64_t high_watermark;
     struct log_dir_meta meta;   /* meta.properties of the current disk */

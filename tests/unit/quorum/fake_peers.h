@@ -30,7 +30,8 @@ struct fake_peers {
     bool failed;
     bool may_lead;
     bool leads;
-    uint64_t fetch; /* token of the pending fetch to the leader, or 0 */
+    /* Identifies the voter's pending Fetch request to the leader; 0 if there is none. */
+    uint64_t fetch;
     struct quorum_outbound_request last_request[PEERS]; /* the latest request sent to each peer */
 };
 

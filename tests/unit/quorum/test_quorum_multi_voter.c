@@ -348,11 +348,12 @@ static void an_earlier_epochs_entry_is_not_committed_by_counting(void **state)
     connect_only((struct member *[]){s[0], s[1]}, 2);
     watched_offset = member_append_big(s[0], BIG);
     watched = s[1];
-    assert_true(cluster_run(&cluster, has_watched_record,
-                            1500)); /* Only s0 and s1 have the large record. */
+    /* Wait until voter s[1] has the large record. The other three followers cannot receive it. */
+    assert_true(cluster_run(&cluster, has_watched_record, 1500));
     member_crash(s[0], SIM_KILL);
     member_crash(s[1], SIM_KILL);
-    /* One of s2 to s4 leads the next epoch, but cannot replicate its LeaderChange record. */
+    /* Let the other three voters elect a leader, then isolate it before it can replicate its
+     * LeaderChange record. */
     connect_only((struct member *[]){s[2], s[3], s[4]}, 3);
     watched = NULL;
     for (int tries = 0; watched == NULL && tries < 60000; tries++) {
@@ -369,8 +370,9 @@ static void an_earlier_epochs_entry_is_not_committed_by_counting(void **state)
     cluster_run(&cluster, NULL, 200);
     assert_true(log_durable_end(quorum_log(third->quorum)) >= watched_offset);
     member_crash(third, SIM_KILL);
-    /* s0 or s1 is elected. It replicates the large record to a majority, but its own LeaderChange
-     * record only to a minority. */
+    /* Restart the two voters that have the large record, so that one of them is elected. The new
+     * leader replicates that record to a majority, but its own LeaderChange record only to a
+     * minority. */
     member_start(s[0]);
     member_start(s[1]);
     struct member *lagging = s[2] == third ? s[3] : s[2];

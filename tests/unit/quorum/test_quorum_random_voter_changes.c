@@ -77,7 +77,8 @@ static void partition_network(void)
     stats.partitions++;
 }
 
-/* Wipes a disk only if every voter set that could be in effect keeps a majority of intact disks. */
+/* Wipes a random node's disk, but only if the quorum can survive it: there are at least three
+ * voters, none is already wiped, and no voter change is in progress. */
 static void wipe_one(void)
 {
     struct member *leader = cluster_leader(&cluster);

@@ -106,8 +106,8 @@ static void a_leader_that_removes_itself_resigns_after_the_commit(void **state)
     /* The removed node discovers the new leader without waiting for an election timeout. */
     assert_true(cluster_run(&cluster, first_node_knows_the_leader, 200));
     cluster_expect_progress(&cluster, 10000);
-    assert_int_equal(remove_voter(2),
-                     KAFKA_VOTER_NOT_FOUND); /* The last voter cannot be removed. */
+    /* The last voter cannot be removed. */
+    assert_int_equal(remove_voter(2), KAFKA_VOTER_NOT_FOUND);
     stop_cluster();
 }
 
@@ -397,8 +397,8 @@ static void static_quorum_uses_version_0_formats(void **state)
              leader->id, quorum_epoch(leader->quorum), leader->id);
     assert_int_equal(state_file.size, strlen(expected));
     assert_memory_equal(state_file.data, expected, state_file.size);
-    /* Check the raw bytes of the log's first batch: a 61-byte header and one LeaderChange record.
-     * The length fields grow by 5 bytes if three voters granted their vote instead of two. */
+    /* Check the raw bytes of the log's first batch, which holds one LeaderChange record. That
+     * record lists the voters that granted their vote, so it is 5 bytes longer if all three did. */
     int third = log_file.data[11] == 0x5E ? 0 : 5;
     uint8_t length = (uint8_t)(0x5E + third);
     uint8_t size = (uint8_t)(0x58 + 2 * third);
@@ -451,8 +451,9 @@ static void removal_requires_a_live_majority(void **state)
     stop_cluster();
 }
 
-/* The observer has the current epoch but no log, so its first Fetch to a bootstrap server succeeds.
- * It must learn the leader's endpoint from that response. */
+/* An observer starts with the current epoch but does not know the leader. Its first Fetch to a
+ * bootstrap server succeeds instead of being redirected, so it must learn the leader from the
+ * successful response. */
 static void successful_fetch_reveals_the_leader(void **state)
 {
     (void)state;

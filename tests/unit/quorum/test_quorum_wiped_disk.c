@@ -139,8 +139,8 @@ static bool two_may_vote(struct cluster *all)
     return can_vote == 2;
 }
 
-/* In a new cluster, one voter is cut off from the network after it has reported its empty log but
- * before it is allowed to vote. The other two voters must still elect a leader. */
+/* In a new cluster, a voter may vote only once it has a quorum-state file. One voter is isolated
+ * before it has written that file. The other two must still elect a leader. */
 static void new_cluster_tolerates_an_isolated_voter(void **state)
 {
     (void)state;

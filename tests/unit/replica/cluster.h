@@ -61,8 +61,8 @@ struct node {
     /* When the controller lost contact with this broker, or -1 while it is reachable. */
     int64_t unreachable_since_us;
     struct list produces; /* Appends that wait for an acknowledgement. */
-    int64_t
-        high_watermarks[PARTS_MAX]; /* The last high watermarks seen since the broker started. */
+    /* The latest high watermark of each partition since the broker started. */
+    int64_t high_watermarks[PARTS_MAX];
     struct replica_transport *transport;
 };
 

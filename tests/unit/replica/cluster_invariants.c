@@ -164,8 +164,8 @@ static void check_high_watermarks(struct cluster *c, int index)
         CHECK(c, index, high_watermark <= safe_end(part, replica),
               "broker %d has high watermark %lld, above its log end offset\n", id,
               (long long)high_watermark);
-        /* The high watermark must not decrease, unless the follower discarded its whole log and
-         * restarted it at the base offset of the leader's first batch. */
+        /* A replica's high watermark must not decrease, unless the replica has discarded its whole
+         * log to fetch it again from the leader. */
         bool restarted = log_end(replica_log(replica)) <= node->high_watermarks[index];
         CHECK(c, index, high_watermark >= node->high_watermarks[index] || restarted,
               "broker %d's high watermark went from %lld back to %lld\n", id,

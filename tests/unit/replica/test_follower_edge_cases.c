@@ -270,8 +270,9 @@ static int misplaced(struct fixture *f)
     return reported;
 }
 
-/* A replica that may be in an offline log directory is reported to the controller. After leaving
- * the ISR it is recreated in another directory, which is reported only once the log is open. */
+/* A replica that may be in an offline log directory is recreated in a healthy one after it leaves
+ * the ISR. The broker must report the new directory to the controller only once the new log is
+ * open. */
 static void test_new_dir_is_reported_after_open(void **state)
 {
     (void)state;

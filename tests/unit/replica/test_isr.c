@@ -270,8 +270,9 @@ static void test_high_watermark_survives_restart(void **state)
     tear_down(&test);
 }
 
-/* After its controller session expires, a leader is isolated unless it is the only ISR member or an
- * in-sync follower is fetching. */
+/* A leader whose controller session has expired may have been replaced, so it considers itself
+ * isolated. The exceptions are a leader that is the only ISR member, and one from which an in-sync
+ * follower still fetches. */
 static void test_leader_isolation(void **state)
 {
     (void)state;
@@ -283,8 +284,8 @@ static void test_leader_isolation(void **state)
     for (int i = 0; i < 5; i++) {
         fetch_at(&test, EPOCH + 1, 0);
         fixture_run(test.w, 1000);
-        assert_false(
-            replicas_leader_is_isolated(all, &test.id, 0)); /* Broker 1 is the only ISR member. */
+        /* Broker 1 is the only ISR member. */
+        assert_false(replicas_leader_is_isolated(all, &test.id, 0));
     }
     put_isr(&list, test.id, 0, with_another, 2);
     fixture_apply(test.w, &list);

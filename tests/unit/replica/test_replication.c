@@ -130,8 +130,9 @@ static void test_min_isr_is_strict(void **state)
     cluster_free(c);
 }
 
-/* An ISR shrink takes effect only through the metadata log, because an earlier record there may
- * raise min.insync.replicas. */
+/* The leader must apply an ISR shrink only when it arrives in the metadata log, not on the
+ * AlterPartition response. Otherwise the leader could miss an earlier metadata record that raises
+ * min.insync.replicas. */
 static void test_isr_shrink_waits_for_metadata(void **state)
 {
     (void)state;
@@ -438,10 +439,12 @@ static void wait_end(struct cluster *c, int32_t id, int64_t end)
     assert_true(cluster_until(c, has_end, 100));
 }
 
-/* A follower truncates at the divergence point, not at its possibly stale high watermark (KIP-101).
- * Broker 2 has acknowledged records above its high watermark, followed by unacknowledged ones.
- * Broker 3 has only the former and becomes leader. Broker 2 stays in the ISR, so it must never drop
- * the acknowledged records, even briefly (cluster_check_node). */
+/* A follower must truncate at the divergence point, not at its possibly stale high watermark
+ * (KIP-101).
+ *
+ * Broker 2 has two batches above its high watermark, and only the first was acknowledged to the
+ * producer. Broker 3 has just that first batch and becomes leader. Broker 2 must truncate the
+ * second batch without ever dropping the first. */
 static void test_truncate_at_divergence(void **state)
 {
     (void)state;
@@ -513,8 +516,8 @@ static void test_returning_broker_catches_up(void **state)
     for (uint64_t i = 0; i < 3; i++) {
         struct cluster *c = cluster_new(12 + i, false);
         warm_up(c);
-        cluster_crash(&c->nodes[1], crash_kinds[i],
-                      1500); /* Crash broker 1, which leads one partition and follows the other. */
+        /* Crash broker 1, which leads one partition and follows the other. */
+        cluster_crash(&c->nodes[1], crash_kinds[i], 1500);
         c->producing = true;
         cluster_run(c, 1400);
         assert_int_equal(c->parts[HARD].isr_count, 2);

@@ -68,7 +68,8 @@ static void round_trip(const struct wire_message *m, int16_t version)
         struct arena arena = {0};
         void *back = arena_alloc(&arena, wire_message_size(m));
         arena.used_bytes = 0;
-        memset(back, 0xA5, wire_message_size(m)); /* exposes fields that the decoder leaves unset */
+        /* Fill the message with garbage, to detect fields that the decoder leaves unset. */
+        memset(back, 0xA5, wire_message_size(m));
         struct wire_in in = wire_in_of(s.out.bytes.data, s.out.bytes.size);
         assert_int_equal(wire_decode(m, version, &in, back, &arena), ERR_NONE);
         assert_int_equal(wire_in_left(&in), 0);
@@ -157,7 +158,8 @@ static void mutate_bytes(const struct wire_message *m, int16_t version)
         uint8_t kept = *at;
         *at = rng_below(&rng, 2) == 0 ? (uint8_t)rng_next(&rng) : edge_values[rng_below(&rng, 6)];
         decode_exactly(m, version, s.out.bytes.data, s.out.bytes.size);
-        *at = rng_below(&rng, 3) == 0 ? *at : kept; /* keep a third of the corrupted bytes */
+        /* Restore the byte two times out of three, so that some corruption accumulates. */
+        *at = rng_below(&rng, 3) == 0 ? *at : kept;
     }
     sample_free(&s);
 }

@@ -277,9 +277,9 @@ static void test_compact_strings_have_a_limit(void **state)
     bytes_free(&bytes);
 }
 
-/* Checks the decoder's allocation limit with an OffsetFetch request that has two false array
- * counts, of groups and of topics. Each is plausible for the input size, but together they would
- * allocate 35 bytes per input byte, and the limit is 32. */
+/* The decoder may allocate at most 32 bytes per input byte. This OffsetFetch request declares huge
+ * numbers of groups and of topics. Each count alone fits the limit, but together they exceed it, so
+ * decoding must fail. */
 static void test_nested_claims_are_bounded(void **state)
 {
     (void)state;
