@@ -9,8 +9,10 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* The block size grows to an eighth of the arena's size. Large blocks are returned to the operating
- * system as soon as they are freed, and the unused part of the last block stays small. */
+/* The smallest and largest sizes of the blocks that an arena allocates from. Within this range,
+ * each new block is an eighth of the arena's current size, which limits the unused space. Large
+ * blocks are useful because malloc returns them to the operating system as soon as they are
+ * freed. */
 enum { ARENA_BLOCK_BYTES = 4096 - 64, ARENA_LARGE_BLOCK_BYTES = (1 << 20) - 64 };
 
 static size_t block_bytes(const struct arena *a)

@@ -16,11 +16,13 @@ struct layer {
 
 struct slot {
     const struct setting_def *def;
-    char *scoped_name; /* NULL unless the name has a listener prefix */
+    char *scoped_name; /* the full name of a per-listener setting, otherwise NULL */
     char *text;        /* the configured value, or NULL if the default applies */
     char *origin;      /* where the value was set; NULL for the default */
     enum setting_source source;
-    uint32_t load; /* Which settings_load call set the value (0 if none). Detects duplicate keys. */
+    /* The sequence number of the config file load that set this value, or 0. It is used to detect a
+     * key that appears twice in one file. */
+    uint32_t load;
     bool has_value;
     struct setting_value value;
     struct layer layers[SETTING_LAYERS];
@@ -89,9 +91,9 @@ static bool find_slot(const struct settings *s, const char *name, size_t *index)
     return false;
 }
 
-/* Sets *index to the position of the setting `name` in s->slots, adding an entry for a
- * listener-prefixed name that is new. Parses `value` into *parsed unless it is NULL. Changes
- * nothing on error. */
+/* Finds the entry for the setting `name` and stores its position in *index. An entry is created the
+ * first time that a per-listener name is used. If `value` is not NULL, it is parsed into *parsed.
+ * Nothing changes on error. */
 static enum err prepare_slot(struct settings *s, const char *name, const char *value, size_t *index,
                              struct setting_value *parsed, struct err_text *text)
 {
@@ -180,7 +182,9 @@ static bool is_list(void *ctx, const char *key)
 {
     const struct settings *s = ctx;
     const struct setting_def *def = settings_table_find(s->table, key);
-    return def == NULL || def->type == SETTING_LIST; /* unknown keys are reported later */
+    /* Treat an unknown key as a list, so that parsing continues and reports it as an unknown
+     * setting. */
+    return def == NULL || def->type == SETTING_LIST;
 }
 
 static enum err load_entry(void *ctx, const struct ini_entry *entry, struct err_text *text)

@@ -52,7 +52,7 @@ struct setting_def {
     const char *choices; /* valid values or list items, as "a|b"; NULL allows any */
     const char *unit;    /* "ms", "bytes", ...; "" for none */
     enum setting_effect effect;
-    /* names the missing feature, for the EFFECT_UNSUPPORTED error */
+    /* For an unsupported setting, the name of the missing feature to show in the error message. */
     const char *unsupported_reason;
     unsigned flags; /* bitwise OR of enum setting_flags values */
     const char *doc;
@@ -66,9 +66,9 @@ struct settings_table;
 struct settings_table *settings_table_new(const struct setting_def *const *parts,
                                           size_t part_count);
 void settings_table_free(struct settings_table *table);
-/* Settings with SETTING_SCOPED may also be given as PREFIX + SCOPE + "." + NAME, as Kafka's
- * "listener.name.internal.ssl.key.password". A store keeps such a value under its full name.
- * `prefix` ends with a dot and must outlive the table. */
+/* Enables per-listener setting names, such as "listener.name.internal.ssl.key.password", for the
+ * settings that have the SETTING_SCOPED flag. `prefix` ("listener.name.") must end with a dot and
+ * outlive the table. Such values are stored under their full name. */
 void settings_table_scope(struct settings_table *table, const char *prefix);
 /* Returns the definition of the setting `name`, which may have a listener prefix. Returns NULL if
  * the setting is unknown. */

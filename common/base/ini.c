@@ -173,7 +173,9 @@ static int on_pair(void *ctx, const char *section, const char *key, const char *
         return 0;
     }
     if (r->indented) {
-        append_list_items(r, value); /* `key` is not used because inih truncates it to 49 bytes */
+        /* An indented line continues the previous key's list. Ignore `key` here, because inih
+         * truncates it to 49 bytes on such lines. */
+        append_list_items(r, value);
         return r->error == ERR_NONE;
     }
     emit_pending_entry(r);

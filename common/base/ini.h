@@ -15,8 +15,9 @@
 /* A key and its complete value. The strings are valid only during the callback. */
 struct ini_entry {
     const char *file;
-    int line;            /* line number of the key, starting at 1 */
-    const char *section; /* "" outside any section; inih truncates it to 49 bytes */
+    int line; /* line number of the key, starting at 1 */
+    /* The section name, or "" if there is none. The inih library truncates it to 49 bytes. */
+    const char *section;
     const char *key;
     const char *value;
 };

@@ -23,7 +23,8 @@ enum { UTF8_MALFORMED = 0x110000 }; /* marks invalid input; above the last Unico
  * constructor, which Kafka uses. */
 size_t utf8_next(enum utf8_form form, const char *data, size_t size, uint32_t *code);
 
-/* True if `data` is well-formed and has no U+0000, so that no conversion would change it. */
+/* Returns true if `data` is valid UTF-8 and contains no NUL character. Such a string needs no
+ * conversion. */
 bool utf8_is_plain(const char *data, size_t size);
 
 /* Converts `data` between standard UTF-8 and the internal encoding (U+0000 as C0 80), replacing
@@ -32,11 +33,11 @@ bool utf8_is_plain(const char *data, size_t size);
 size_t utf8_convert(enum utf8_form from, const char *data, size_t size, enum utf8_form to,
                     char *out);
 
-/* The number of UTF-16 code units in an internal string (Java's String.length). */
+/* Returns the string's length in UTF-16 code units, as Java's String.length does. */
 size_t utf8_utf16_length(const char *data, size_t size);
 
-/* The size of the longest prefix of an internal string that fits in `max_bytes` and ends on a
- * character boundary. */
+/* Returns the length in bytes to which a string must be truncated to fit in `max_bytes` without
+ * splitting a character. */
 size_t utf8_prefix_size(const char *data, size_t size, size_t max_bytes);
 
 #endif

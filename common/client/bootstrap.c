@@ -35,7 +35,7 @@ static const char *split_host(char *s, const char **host, char *rest, size_t res
         end = strchr(s, ':');
         end = end != NULL ? end : s + strlen(s);
         if (strchr(end, ':') != strrchr(end, ':')) {
-            return NULL; /* an IPv6 address without brackets */
+            return NULL; /* reject an IPv6 address that lacks brackets */
         }
     }
     if (strlen(end) >= rest_bytes) {

@@ -184,13 +184,14 @@ static void pending_dispatch(struct pending_request *pending, struct cluster_lin
     list_push(&pending->cluster->sent, &pending->node);
 }
 
-/* Sends a waiting request if its connection is ready, or else starts the lookup or connection that
- * it needs. */
+/* Sends a queued request if its broker is connected. Otherwise starts discovering or connecting to
+ * that broker. */
 static void pending_step(struct pending_request *pending, int64_t now_ms)
 {
     struct cluster_link *link = discovery_resolve(pending, now_ms);
     if (link == NULL) {
-        /* The request is waiting for a lookup, or for a connection to any broker. */
+        /* The target broker is not known yet, or no broker is connected. Keep the request
+         * queued. */
         pending->link = NULL;
     } else if (link->state == LINK_READY) {
         pending_dispatch(pending, link, now_ms);

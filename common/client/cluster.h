@@ -146,8 +146,9 @@ void cluster_tick(struct cluster *c, int64_t now_ms);
 /* Returns the time of the next cluster_tick: INT64_MAX for never, INT64_MIN for immediately. */
 int64_t cluster_next_deadline(const struct cluster *c);
 
-/* The transport reports events through the next three functions. It must stop using `link` after
- * cluster_link_closed or after its own close callback, which any of the three may invoke. */
+/* The network layer calls the next three functions when a connection opens, receives a frame or
+ * closes. Any of them may close the connection through the transport's `close` callback. `link`
+ * must not be used once the connection has been closed by either side. */
 void cluster_link_connected(struct cluster_link *link, int64_t now_ms);
 /* Delivers a received frame without its length prefix. Takes ownership of the reference. */
 void cluster_link_frame(struct cluster_link *link, struct buf *frame, int64_t now_ms);

@@ -18,7 +18,7 @@
  * already contains it. */
 void client_err_of_peer(struct err_text *text, const char *peer, const char *why);
 
-/* While bootstrapping, the next address is tried in parallel after this delay. */
+/* If a bootstrap server has not connected within this time, the next one is tried in parallel. */
 enum { CLUSTER_STAGGER_MS = 1000 };
 /* The backoff after an authentication failure. Rapid retries could get the account locked. */
 enum { CLUSTER_AUTH_BACKOFF_MS = 30000 };
@@ -31,11 +31,11 @@ struct cluster_link {
     struct cluster *cluster;
     char *host;
     uint16_t port;
-    char *name;         /* the address as "host:port", for error messages */
-    bool bootstrap;     /* listed in the bootstrap servers */
-    bool known;         /* the latest cluster metadata lists a broker at this address */
-    bool was_ready;     /* has completed a handshake at least once */
-    bool tried;         /* connecting here has failed since the client last reached any broker */
+    char *name;     /* the address as "host:port", for error messages */
+    bool bootstrap; /* listed in the bootstrap servers */
+    bool known;     /* the latest cluster metadata lists a broker at this address */
+    bool was_ready; /* has completed a handshake at least once */
+    bool tried; /* True if this address has failed in the current search for a reachable broker. */
     bool auth_failed;   /* SASL or TLS authentication failed */
     bool address_stale; /* metadata must be refreshed before reconnecting */
     enum link_state state;
@@ -47,18 +47,21 @@ struct cluster_link {
     struct err_text why; /* message of the last failure, or "" */
 };
 
-/* A request from cluster_send or an internal lookup. It is in `waiting` until its connection is
- * ready, and then in `sent`. If it cannot be sent, it is in `failed` until `done` runs. */
+/* A request that has not completed yet. It stays on the client's `waiting` list until its broker is
+ * connected, and then moves to the `sent` list. If it cannot be sent, it moves to the `failed` list
+ * until its callback runs. */
 struct pending_request {
     struct list node;
-    struct heap_node due; /* in the deadline heap while the request is waiting */
+    struct heap_node due; /* the request's timeout while it waits to be sent */
     struct cluster *cluster;
     struct client_request request;
     enum cluster_target_kind kind;
     int32_t broker_id;
     struct coordinator *coordinator;
     int64_t deadline_ms;
-    uint64_t lookups_seen;     /* count of completed metadata refreshes when this was queued */
+    /* The client's count of metadata refreshes when the request was queued. If the target broker is
+     * still unknown after a later refresh, the request fails. */
+    uint64_t lookups_seen;
     bool needs_metadata;       /* waiting for a metadata refresh */
     struct cluster_link *link; /* the connection that the request is waiting for */
     enum err error;
@@ -99,8 +102,9 @@ struct cluster {
 
     bool needs_metadata;
     bool metadata_in_flight;
-    int16_t metadata_api; /* Metadata for brokers, DescribeCluster for controllers */
-    uint64_t lookups;     /* number of successful internal metadata requests */
+    /* The API used to discover nodes: Metadata on brokers, DescribeCluster on controllers. */
+    int16_t metadata_api;
+    uint64_t lookups; /* number of successful internal metadata requests */
     struct metadata_request metadata_request;
     struct describe_cluster_request controllers_request;
     struct coordinator *coordinators;
@@ -109,7 +113,7 @@ struct cluster {
     struct list sent;
     struct list failed;
     struct heap due; /* deadlines of the waiting requests */
-    bool dirty;      /* the waiting requests must be processed again */
+    bool dirty;      /* True if the next cluster_tick must try again to send the queued requests. */
 };
 
 /* Parses the bootstrap list and adds each server to the connection pool. */

@@ -128,8 +128,9 @@ static void complete_acks_zero(struct client_conn *c)
     struct list *node;
     struct list now;
     list_init(&now);
-    list_splice(&now,
-                &c->acks_zero_calls); /* requests sent by the callbacks complete on the next tick */
+    /* Detach the list first, because the callbacks below may send more acks=0 requests.
+     * Those are completed on the next tick. */
+    list_splice(&now, &c->acks_zero_calls);
     while ((node = list_pop(&now)) != NULL) {
         struct call *call = CONTAINER_OF(node, struct call, node);
         struct client_result result = {.error_message = "", .version = call->version};
@@ -378,8 +379,9 @@ static void expire_call(struct client_conn *c, struct call *call)
     complete_call(call, &result);
 }
 
-/* Returns the time at which a silent connection is considered dead. This applies only after the
- * oldest request has timed out, because the broker may still be processing it. */
+/* Returns the time at which to give up on a broker that sends nothing. The connection is never
+ * failed before its oldest request has timed out, because the broker may still be processing that
+ * request. */
 static int64_t silence_deadline(const struct client_conn *c)
 {
     if (list_empty(&c->calls)) {

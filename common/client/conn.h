@@ -30,8 +30,8 @@ enum { CLIENT_SILENCE_TIMEOUT_MS = 3000 };
 
 struct client_result {
     enum err error; /* ERR_NONE, or why there is no response */
-    const char
-        *error_message; /* complete error message, including the broker address; "" on success */
+    /* complete error message, including the broker address; "" on success */
+    const char *error_message;
     /* True if the request failed before any byte was passed to the transport. Otherwise the broker
      * may have executed it, whatever `error` is. */
     bool not_sent;
@@ -107,8 +107,8 @@ void client_conn_closed(struct client_conn *c, enum err reason, const char *why)
 bool client_conn_ready(const struct client_conn *c);
 /* True if the SASL session is about to expire (KIP-368), so the owner should reconnect. */
 bool client_conn_expired(const struct client_conn *c, int64_t now_ms);
-/* True if SASL is not configured and the broker has responded only to the handshake. A disconnect
- * in this state suggests that the listener requires SASL. */
+/* Returns true if a disconnect at this point suggests that the listener requires SASL. That is the
+ * case if SASL is not configured and the broker has responded only to ApiVersions. */
 bool client_conn_may_need_sasl(const struct client_conn *c);
 /* Returns the number of in-flight requests, including those that have timed out. */
 uint32_t client_conn_outstanding(const struct client_conn *c);

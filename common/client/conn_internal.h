@@ -12,7 +12,7 @@ enum client_state { CLIENT_NEW, CLIENT_HANDSHAKING, CLIENT_READY, CLIENT_BROKEN 
 
 struct call {
     struct list node;
-    struct heap_node due; /* the request's timeout; in client_conn.due until it completes */
+    struct heap_node due; /* the request's entry in the heap of timeouts */
     struct client_request request;
     const struct wire_api *api;
     int16_t version;
@@ -33,8 +33,9 @@ struct client_conn {
     int32_t correlation_id; /* correlation ID of the next request */
     int64_t last_receive_ms;
     int64_t handshake_deadline_ms;
-    struct client_sasl *sasl;   /* NULL without SASL, and after authentication */
-    bool auth_satisfied;        /* if false, a disconnect may mean the listener needs SASL */
+    struct client_sasl *sasl; /* the SASL exchange in progress, or NULL */
+    /* True if SASL is configured, or if the broker has served a request without authentication. */
+    bool auth_satisfied;
     int64_t session_end_ms;     /* when to renew the SASL session; INT64_MAX for never */
     struct buf *versions_frame; /* the raw ApiVersions response, which `versions` points into */
     struct arena versions_arena;

@@ -146,7 +146,8 @@ void links_describe_errors(const struct cluster *c, struct err_text *text)
     bytes_free(&all);
 }
 
-/* Fails all CLUSTER_ANY requests once every address has been tried without success. */
+/* Once connecting has failed at every known address, fails the requests that are waiting for any
+ * available broker. */
 static void fail_if_all_tried(struct cluster *c, enum err error)
 {
     LIST_FOREACH(node, &c->links) {
@@ -169,8 +170,8 @@ static void fail_if_all_tried(struct cluster *c, enum err error)
     }
 }
 
-/* Extends the error for an advertised address that has never been reachable, which usually means
- * that advertised.listeners is wrong for this network. */
+/* Adds a hint to the connection error if a broker's advertised address has never been reachable.
+ * This usually means that advertised.listeners is wrong for the client's network. */
 static void explain_advertised(struct cluster_link *link)
 {
     const struct cluster *c = link->cluster;

@@ -80,7 +80,8 @@ static void put_broker(struct cluster *c, int32_t id, struct wire_str host, int3
     c->nodes[at] = (struct cluster_node){
         .id = id, .host = link->host, .port = link->port, .rack = dup_str(rack)};
     for (size_t i = 0; i < c->node_count; i++) {
-        /* mark all again: two brokers may briefly share an address */
+        /* Mark every current broker's address as in use. The updated broker's old address may still
+         * belong to another broker. */
         c->node_links[i]->known = true;
     }
 }
@@ -173,8 +174,8 @@ static void metadata_done(void *ctx, const struct client_result *result)
 
 static void request_metadata(struct cluster *c, int64_t now_ms)
 {
-    /* An empty topic list requests only the brokers. Both that and the controller endpoint type
-     * need version 1 or later. */
+    /* Request metadata for no topics, because only the broker list is needed. An empty topic list
+     * requires Metadata v1, and listing controllers requires DescribeCluster v1. */
     wire_defaults(&wire_metadata_request, &c->metadata_request);
     ASSERT(c->metadata_request.topics.count == 0);
     wire_defaults(&wire_describe_cluster_request, &c->controllers_request);
@@ -300,7 +301,8 @@ static void coordinator_done(void *ctx, const struct client_result *result)
     struct cluster *c = co->cluster;
     int at = discovery_find_broker(c, found.node_id);
     struct wire_str rack = at >= 0 ? wire_str(c->nodes[at].rack) : WIRE_STR_NULL;
-    char *rack_copy = dup_str(rack); /* put_broker frees the original string */
+    /* Copy the rack name, because put_broker frees the broker's old entry. */
+    char *rack_copy = dup_str(rack);
     put_broker(c, found.node_id, found.host, found.port, wire_str(rack_copy));
     mem_free(rack_copy);
 }

@@ -46,8 +46,8 @@ void client_handshake_start(struct client_conn *c, int64_t now_ms)
     send_api_versions(c, wire_api_advertised_max(wire_api_of(WIRE_API_VERSIONS)), now_ms);
 }
 
-/* Returns the ApiVersions version to use after `tried` was rejected. The error response is encoded
- * at version 0 and may list the broker's range. */
+/* Chooses the ApiVersions request version to retry with after the broker rejected version `tried`.
+ * The broker's error response may list the versions that it supports. */
 static int16_t fallback_version(struct wire_in in, int16_t tried)
 {
     struct arena arena = {0};
@@ -70,8 +70,8 @@ static enum err send_sasl_handshake(struct client_conn *c, int64_t now_ms, struc
 static enum err handle_api_versions(struct client_conn *c, struct buf *frame, struct wire_in in,
                                     int16_t tried, int64_t now_ms, struct err_text *text)
 {
-    /* The error code comes first in every version. It determines the version in which the rest of
-     * the response is encoded. */
+    /* Peek at the error code, which is the first field of every ApiVersions response. An
+     * UNSUPPORTED_VERSION response is encoded as version 0, whichever version was requested. */
     struct wire_in peek = in;
     int16_t code = wire_get_i16(&peek);
     if (peek.error == ERR_NONE && code == KAFKA_UNSUPPORTED_VERSION && tried > 0) {

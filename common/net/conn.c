@@ -174,8 +174,8 @@ static bool parse_leftover(struct net_conn *c, int *frames)
     return true;
 }
 
-/* Processes the result of one readv: `body` bytes in the frame buffer and `more` bytes in the
- * scratch buffer. */
+/* Processes the bytes from one socket read. `body` bytes were read directly into the incomplete
+ * frame. The `more` bytes that follow were read into the shared scratch buffer. */
 static void process_read(struct net_conn *c, size_t body, size_t more, int *frames)
 {
     struct buf *frame = NULL;

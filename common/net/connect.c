@@ -25,7 +25,9 @@ struct net_connector {
     struct lookup *lookup;
     uint16_t port;
     enum err reason; /* the error to report if every address of the host fails */
-    int reason_rank; /* priority of `reason`: 2 no response, 1 refused, 0 local error */
+    /* The priority of the saved error: 2 for no response, 1 for connection refused, 0 for a local
+     * error. The error with the highest priority is reported. */
+    int reason_rank;
     char why[96];
     char host[];
 };

@@ -91,7 +91,8 @@ void net_deadline_set(struct net *net, struct net_deadline *deadline, int64_t af
 void net_deadline_clear(struct net *net, struct net_deadline *deadline)
 {
     if (heap_node_linked(&deadline->node)) {
-        heap_remove(&net->deadlines, &deadline->node); /* a spurious timer wake-up is harmless */
+        /* The libuv timer is not rescheduled, because it does no harm if it fires early. */
+        heap_remove(&net->deadlines, &deadline->node);
     }
 }
 

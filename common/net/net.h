@@ -36,9 +36,12 @@ struct net_conn_events {
     /* Called when the send queue becomes empty after having exceeded NET_QUEUE_HIGH bytes, so that
      * the owner can stop applying backpressure. May be NULL. */
     void (*drained)(void *ctx, struct net_conn *conn);
-    /* The connection was ended by the peer, an error or an invalid frame. This is the last event,
-     * and `conn` must not be used again, even in this callback. `why` is a complete message. A
-     * failed attempt is ERR_REFUSED if an address refused it and no address timed out. */
+    /* Called when the connection ends because of the peer, an error or an invalid frame. `why` is
+     * the error message. This is the last event, and `conn` must not be used again, even in this
+     * callback.
+     *
+     * A failed connection attempt reports ERR_REFUSED only if one of the host's addresses refused
+     * the connection and none timed out. */
     void (*closed)(void *ctx, struct net_conn *conn, enum err reason, const char *why);
 };
 

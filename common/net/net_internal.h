@@ -13,7 +13,8 @@
 #include "common/wire/frame.h"
 
 enum {
-    /* The NET_ROUND limits apply to one socket in one event-loop iteration, for fairness. */
+    /* Limits on the work done for one socket per event-loop iteration, so that a busy socket cannot
+     * starve the others. */
     NET_ROUND_IN_BYTES = 256 * 1024,
     NET_ROUND_FRAMES = 64,
     NET_ROUND_OUT_BYTES = 1024 * 1024,
@@ -150,7 +151,8 @@ void net_socket_options(int fd);
 void net_layers_open(struct net_conn *c); /* starts or resumes the SOCKS or TLS handshake */
 void net_layers_on_timeout(struct net_conn *c);
 void net_layers_free(struct net_conn *c);
-/* Returns true if there is buffered input that polling would not report. */
+/* Returns true if the connection has unprocessed input in memory. Polling the socket would not
+ * report that input. */
 bool net_has_buffered_input(const struct net_conn *c);
 /* Reads from the connection like readv. On a TLS connection, only iov[0] is filled. */
 ssize_t net_receive(struct net_conn *c, const struct iovec *iov, int count, struct err_text *why);

@@ -18,7 +18,8 @@ enum {
     TYPE_IPV4 = 1,
     TYPE_NAME = 3,
     TYPE_IPV6 = 4,
-    HEAD_BYTES = 5, /* enough of the CONNECT reply to determine its total length */
+    /* The number of bytes of the CONNECT reply that must be read to learn its total length. */
+    HEAD_BYTES = 5,
     MAX_BYTES = 4 + 1 + 255 + 2
 };
 

@@ -24,14 +24,16 @@ struct api_call {
     const char *principal; /* Identifies the client in log messages. May be NULL. */
     /* The client request to forward in an Envelope, or NULL if the broker created the request. */
     struct request *client;
-    bool local_only; /* Submit to this node's controller even if it is inactive; never forward. */
+    /* If true, the request goes to this node's own controller and is never forwarded to the active
+     * one. */
+    bool local_only;
     /* The completion callback. It runs once, asynchronously, and may submit further requests, but
      * must not free the module that handled this request. */
     void (*done)(struct api_call *call);
     void *ctx;
 
-    int16_t
-        error_code; /* Result: the Kafka error code if the whole request was rejected, else 0. */
+    /* Result: the Kafka error code if the whole request was rejected, else 0. */
+    int16_t error_code;
     /* Result: the buffer that holds the records of a Fetch or FetchSnapshot response, or NULL.
      * The caller must release this reference. */
     struct buf *records;

@@ -79,9 +79,9 @@ static inline bool batch_max_timestamp_is_unset(const struct batch *b)
     return b->max_timestamp < 0 && b->base_timestamp >= 0 && b->records_count > 0;
 }
 
-/* If the maximum timestamp is unset, computes batch->max_timestamp from the readable records in
- * `data`, which is not changed. Returns false if it stopped early because decompression would
- * exceed `budget_bytes` (0: no limit). */
+/* Fills in batch->max_timestamp if the producer left it unset, by scanning the records in `data`.
+ * The batch's bytes are not modified. Returns false if the scan stopped at the decompression limit
+ * `budget_bytes` (0 means no limit). */
 bool batch_derive_max_timestamp(const void *data, struct batch *batch, size_t budget_bytes);
 
 /* Writes the header `b`, with a new checksum, in front of the records that `data` already holds. */
@@ -130,9 +130,9 @@ struct record_iterator {
     struct bytes key;
 };
 
-/* Starts an iteration that provides whole records, valid until record_iterator_free. The batch is
- * decompressed at once, into at most `limit_bytes`. Errors, after which nothing needs freeing:
- * those of batch_parse and batch_decompress. */
+/* Starts iterating over the records of the batch in `data`. The whole batch is decompressed first,
+ * into at most `limit_bytes`. Records remain valid until record_iterator_free. On failure, returns
+ * an error from batch_parse or batch_decompress, and the iterator need not be freed. */
 enum err record_iterator_init(struct record_iterator *w, const void *data, size_t size,
                               size_t limit_bytes, struct err_text *text);
 /* Starts an iteration that decompresses as it goes, in bounded memory. It provides offsets,
@@ -145,9 +145,10 @@ void record_iterator_stream(struct record_iterator *w, const void *data, const s
  * (an unknown codec), ERR_TOO_LARGE (an oversized record or key) or ERR_BUSY (more than
  * options.budget_bytes were decompressed). */
 bool record_iterator_next(struct record_iterator *w, struct record *out);
-/* Parses only the start of the next record, so that the caller can copy the rest unchanged. *out
- * receives the timestamp and offset and, with options.keys, the key and the value's size.
- * *tail_bytes receives the number of bytes left in the record, which are not validated. */
+/* Parses only the leading fields of the next record, so that the caller can copy the rest
+ * unchanged. *out receives the timestamp and offset. If options.keys is set, it also receives the
+ * key and the size of the value. *tail_bytes receives the size of the rest of the record, which is
+ * not validated. */
 bool record_iterator_next_head(struct record_iterator *w, struct record *out, int32_t *tail_bytes);
 /* After record_iterator_next_head, returns the next chunk of the record's unparsed bytes, or an
  * empty chunk at the end of the record. The chunk is valid until the next call. */

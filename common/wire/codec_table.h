@@ -26,7 +26,9 @@ enum wire_field_flags {
     WIRE_POINTER = 1 << 1,   /* a struct that may be null */
     WIRE_IGNORABLE = 1 << 2, /* silently omitted in versions that lack the field */
     WIRE_DEFAULT_NULL = 1 << 3,
-    WIRE_OLD_STRING = 1 << 4 /* int16 length even in a flexible version (the header's client id) */
+    /* The string has an int16 length prefix even in flexible versions, like the request header's
+     * client ID. */
+    WIRE_OLD_STRING = 1 << 4
 };
 
 struct wire_field {
@@ -37,8 +39,8 @@ struct wire_field {
     int16_t null_min, null_max; /* versions in which the field is nullable */
     int16_t tag;                /* the tag number of a tagged field (KIP-482), otherwise -1 */
     int16_t tag_min, tag_max;   /* versions in which the field is a tagged field */
-    uint16_t
-        min_element_bytes; /* for arrays: the smallest encoded size of an element in any version */
+    /* For an array field, the smallest encoded size of one element in any version. */
+    uint16_t min_element_bytes;
     uint32_t offset;       /* byte offset in the C struct */
     int64_t default_value; /* default value of a boolean or numeric field */
     const struct wire_struct *type;

@@ -54,8 +54,9 @@ static void snappy_block(struct compressor *c)
 
 static void lz4_begin(struct compressor *c, int level)
 {
-    /* Kafka takes its default level to mean the fast compressor, and every other level to mean the
-     * high-compression one, which liblz4 selects from level 3 up. */
+    /* Match Kafka's choice of LZ4 compressor: the fast one at the default level, and the
+     * high-compression one at any other level. liblz4 uses high compression only at level 3 and
+     * above. */
     bool fast = level == COMPRESSION_DEFAULT_LEVEL || level == KAFKA_LZ4_DEFAULT_LEVEL;
     c->lz4_preferences = (LZ4F_preferences_t){
         .frameInfo = {.blockSizeID = LZ4F_max64KB, .blockMode = LZ4F_blockIndependent},

@@ -19,9 +19,10 @@ enum { COMPRESSION_DEFAULT_LEVEL = 0 };
 
 struct compressor;
 
-/* Starts a stream that is appended to `out`, which must outlive it. `codec` must be known.
- * `level` is COMPRESSION_DEFAULT_LEVEL or a valid compression.CODEC.level (KIP-390).
- * `size_hint` is the approximate input size in bytes, or 0; it limits zstd's working memory. */
+/* Creates a streaming compressor that appends its output to `out`, which must outlive it. `codec`
+ * must be valid. `level` is COMPRESSION_DEFAULT_LEVEL or a valid compression.CODEC.level (KIP-390).
+ * `size_hint` is the approximate input size in bytes, or 0 if unknown; it limits zstd's working
+ * memory. */
 struct compressor *compressor_new(enum batch_codec codec, int level, size_t size_hint,
                                   struct bytes *out);
 void compressor_write(struct compressor *c, const void *data, size_t size);
@@ -30,9 +31,11 @@ void compressor_finish(struct compressor *c);
 
 struct decompressor;
 
-/* Starts reading `data`, which must outlive the stream. At most `limit_bytes` are produced.
- * Memory use does not depend on the decompressed size, except that a snappy block is decompressed
- * whole (at most 22 times its size) and that a zstd frame may use a window of up to 128 MiB. */
+/* Creates a streaming decompressor for `data`, which must outlive it. It produces at most
+ * `limit_bytes`.
+ *
+ * Memory use is small, with two exceptions. A snappy block is decompressed whole, to at most 22
+ * times its size. A zstd frame may need a window of up to 128 MiB. */
 struct decompressor *decompressor_new(enum batch_codec codec, const void *data, size_t size,
                                       size_t limit_bytes);
 /* Appends the next decompressed chunk, usually up to 64 KiB, to `out`. Appending nothing means that
@@ -50,8 +53,8 @@ enum err batch_compress(enum batch_codec codec, const void *data, size_t size, s
 enum err batch_decompress(enum batch_codec codec, const void *data, size_t size, size_t limit_bytes,
                           struct bytes *out, struct err_text *text);
 
-/* Returns false if the frame header asks for an option that the Java client cannot read, although
- * the codec's own library can. Source: Kafka's Lz4BlockInputStream, xerial's SnappyInputStream. */
+/* Returns false if the compressed data uses an LZ4 or snappy framing option that Java consumers
+ * cannot read. Source: Kafka's Lz4BlockInputStream, xerial's SnappyInputStream. */
 bool compression_is_portable(enum batch_codec codec, const uint8_t *data, size_t size);
 
 #endif

@@ -155,7 +155,7 @@ class Reader:
         fields.append(field)
         if field.is_struct():
             if field.type in message.structs:
-                self.open.append((depth, None))  # the struct is already defined, so no fields may follow
+                self.open.append((depth, None))  # a reference to an existing struct cannot add fields
             else:
                 self.declare(message, field.type, depth)
 

@@ -1,5 +1,6 @@
-/* The xerial framing of snappy: a header, then blocks that each follow a big-endian int32 size.
- * The header is the magic and two big-endian int32 versions. Private to the wire module. */
+/* The snappy stream format of the xerial library, which Kafka's Java client uses. The header holds
+ * magic bytes and two int32 version numbers. Each compressed block after it is prefixed with its
+ * int32 size. All integers are big-endian. */
 #ifndef COMMON_WIRE_SNAPPY_FRAMING_H
 #define COMMON_WIRE_SNAPPY_FRAMING_H
 

@@ -1,7 +1,8 @@
-/* string_codec: protocol strings and their internal form (common/base/utf8.h).
+/* Converts protocol strings to the in-memory encoding, which is valid UTF-8 with NUL characters
+ * escaped (common/base/utf8.h).
  *
- * wire_decode converts every string field. Strings read without a schema, which are the client id
- * of a request header and the key of a record header, go through wire_str_import. */
+ * wire_decode converts message fields automatically. Client IDs and record header keys are parsed
+ * separately, so callers must convert them with wire_str_import. */
 #ifndef COMMON_WIRE_STRING_CODEC_H
 #define COMMON_WIRE_STRING_CODEC_H
 
@@ -12,8 +13,8 @@
  * otherwise a copy in `arena`. raw.size must not exceed INT32_MAX / 3. */
 struct wire_str wire_str_import(struct arena *arena, struct wire_str raw);
 
-/* The number of bytes that an internal string takes on the wire, without its length prefix. A
- * string field holds at most INT16_MAX. */
+/* Returns the encoded size of `s` in bytes, excluding the length prefix. The protocol allows at
+ * most INT16_MAX. */
 size_t wire_str_encoded_size(struct wire_str s);
 
 #endif

@@ -31,9 +31,10 @@ struct wire_bytes {
     int32_t size; /* length in bytes, or -1 if the field is null */
 };
 
-/* A field of type records. After decoding, `data` points into the input. If `splice` is set when
- * encoding, only the length is written and wire_out records the position, so that the sender can
- * insert a file range without copying it. */
+/* A protocol field that holds record batches. After decoding, `data` points into the input buffer.
+ *
+ * Set `splice` for a zero-copy send. The encoder then writes only the length and notes the
+ * position, where the network layer later inserts the data from the log file. */
 struct wire_records {
     const uint8_t *data;
     int32_t size; /* length in bytes, or -1 if the field is null */
@@ -70,7 +71,7 @@ const uint8_t *wire_get_raw(struct wire_in *in, size_t size);
 struct uuid wire_get_uuid(struct wire_in *in);
 
 struct wire_splice {
-    size_t at; /* offset in the output at which the file range is inserted */
+    size_t at; /* position in the output at which zero-copy file data belongs */
     void *splice;
     int32_t size;
 };
@@ -81,7 +82,9 @@ struct wire_out {
     struct wire_splice *splices;
     size_t splice_count;
     size_t splice_capacity;
-    int64_t spliced_bytes; /* total size of the file ranges to insert; not counted in `bytes` */
+    /* The total size of the record data that will be sent directly from files. It is not included
+     * in `bytes`. */
+    int64_t spliced_bytes;
 };
 
 void wire_out_free(struct wire_out *out);
@@ -115,24 +118,25 @@ size_t wire_message_size(const struct wire_message *m); /* size of the C struct 
 
 /* Sets every field to its schema default (0, empty string or empty array where none is given). */
 void wire_defaults(const struct wire_message *m, void *msg);
-/* Sets the defaults of a nested struct. Zeroing is not enough, because some defaults are not zero
- * (a leader epoch defaults to -1). A non-default value is sent if the field is tagged, and fails to
- * encode in versions that lack the field. */
+/* Initialises a nested struct with its schema defaults. Zeroing is not enough: a leader epoch, for
+ * example, defaults to -1. The encoder would treat a zero there as an explicit value, and could
+ * reject it in versions that lack the field. */
 void wire_struct_defaults(const struct wire_struct *type, void *at);
 
-/* Appends `msg` at `version`, which must be in range. Fields that the version lacks are omitted.
- * Returns ERR_UNSUPPORTED, leaving `out` unchanged, if such a field is set and not ignorable, or if
- * a string is longer than INT16_MAX. */
+/* Encodes `msg` at a supported `version` and appends it to `out`. Returns ERR_UNSUPPORTED if a
+ * non-ignorable field is set but does not exist in that version, or if a string exceeds INT16_MAX
+ * bytes. `out` is unchanged on error. */
 enum err wire_encode(const struct wire_message *m, int16_t version, const void *msg,
                      struct wire_out *out);
 
 /* Decoding allocates at most BYTES_PER_BYTE * input size + BYTES_EXTRA bytes. */
 enum { WIRE_DECODE_BYTES_PER_BYTE = 32, WIRE_DECODE_BYTES_EXTRA = 4096 };
 
-/* Fills every field of `msg`; those that the version lacks get their default. Bytes and records
- * point into the input, strings into the input or the arena (string_codec.h), and arrays into the
- * arena. Unknown tagged fields are skipped. The caller checks for trailing bytes (wire_in_left).
- * Returns in->error. */
+/* Decodes a message from `in` into `msg` and returns in->error. Fields that this version lacks get
+ * their defaults, and unknown tagged fields are skipped. The caller must check for trailing bytes
+ * (wire_in_left).
+ *
+ * The decoded message points into both the input buffer and `arena`, so both must outlive it. */
 enum err wire_decode(const struct wire_message *m, int16_t version, struct wire_in *in, void *msg,
                      struct arena *arena);
 /* Like wire_decode, but returns ERR_TOO_LARGE instead of allocating more than `max_bytes`. */

@@ -96,9 +96,9 @@ bool action_reversible(const struct action *a)
     return action_ops_of(a)->reversible && !cancels;
 }
 
-/* Without an active controller, brokers serve stale metadata. Only the controller responds to
- * ListPartitionReassignments, so a recent response shows that there is one. If that API is
- * unsupported or not authorized, a controller is assumed. */
+/* Returns true if the cluster appears to have an active controller; without one, brokers serve
+ * stale metadata. The evidence is a recent ListPartitionReassignments response, which only the
+ * active controller can give. Also returns true if that API is unsupported or not authorized. */
 static bool has_active_controller(const struct model *m)
 {
     /* Metadata and ListPartitionReassignments are polled together. If the last reassignment
@@ -349,8 +349,8 @@ void action_abort(struct action *a, const char *why)
     }
 }
 
-/* Closes the action if it was running in the background and has finished. Returns false in that
- * case, so that the caller shows the result in the message line; otherwise returns true. */
+/* Closes an admin action that has finished while its dialog was hidden, and returns false so that
+ * the caller displays the result. In all other cases, does nothing and returns true. */
 static bool close_hidden(struct action *a)
 {
     bool ended = a->hidden && a->state == ACTION_OUTCOME;
@@ -439,8 +439,9 @@ static void verify_batch(struct action *a, const struct model *m)
     }
 }
 
-/* Returns true if the plan on screen (`shown`) differs from one built from the latest metadata
- * (`now`). If neither plan can be executed, only their error messages are compared. */
+/* Returns true if the previewed plan (`shown`) differs from the plan built from the latest metadata
+ * (`now`). Two plans that both failed validation are considered equal if they have the same error
+ * message. */
 static bool is_outdated(const struct action_plan *shown, const struct action_plan *now)
 {
     return shown->possible || now->possible ? !same_plan(shown, now)

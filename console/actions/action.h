@@ -39,8 +39,8 @@ enum {
     /* How long to keep polling after an action's final response, to show the operator its
      * effect. */
     ACTION_WATCH_MS = 10000,
-    /* If fresh metadata takes longer than this to arrive after the operator confirms, the UI says
-     * which node (such as the controller) it is waiting for. */
+    /* After the operator confirms an action, the console fetches fresh metadata. If that takes
+     * longer than this, the UI shows which node it is waiting for. */
     ACTION_LATE_MS = 3000,
     ACTION_CONFIGS_BYTES = 1024,
     ACTION_CLUSTER_BYTES = 64,
@@ -92,8 +92,8 @@ struct action_spec {
     /* The target topic. For an offset reset, an empty name means all of the group's topics. */
     char topic[ACTION_TOPIC_BYTES];
     int32_t partition; /* For an offset reset, -1 means all partitions of the topic. */
-    /* The target broker. A bulk election covers the partitions whose preferred leader is this
-     * broker, or all partitions for MODEL_NO_BROKER. */
+    /* The broker that the action applies to. For a bulk leader election, only partitions with this
+     * preferred leader are included; MODEL_NO_BROKER includes all partitions. */
     int32_t broker;
     char group[ACTION_GROUP_BYTES]; /* The consumer group to reset or delete. */
     enum action_reset_target reset_target;
@@ -103,7 +103,8 @@ struct action_spec {
     int32_t replicas[ACTION_MAX_REPLICAS]; /* The new assignment, preferred leader first. */
     /* The length of `replicas`. A length of 0 cancels the ongoing reassignment. */
     int replica_count;
-    /* The journal entry to resume or undo. The action owns it after action_open() succeeds. */
+    /* The saved record of the earlier action to resume or undo. action_open() takes ownership of it
+     * on success. */
     struct journal_entry *entry;
     /* The items that the operator selected for a bulk election or an offset reset, or NULL if there
      * is no selection. Each element of selection->rows is one of:
@@ -112,8 +113,9 @@ struct action_spec {
      * - a broker (`topic` is empty and `partition` holds the broker id).
      * The action owns the selection after action_open() succeeds. */
     struct journal_entry *selection;
-    bool undo;     /* True to undo the journal entry, false to resume it. */
-    int32_t count; /* The partition count; for ACTION_TOPIC_REPLICAS, the replication factor. */
+    bool undo; /* True to undo the journal entry, false to resume it. */
+    /* The requested partition count, or the new replication factor for ACTION_TOPIC_REPLICAS. */
+    int32_t count;
     /* The replication factor of a new topic, or -1 for the cluster's default. */
     int32_t replication_factor;
     /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. */
@@ -182,14 +184,15 @@ enum action_state {
     ACTION_OUTCOME
 };
 
-/* A labelled line of the preview. The label is also its key in JSON output. */
+/* One "label: value" line in the preview of an admin action. JSON output uses the label as the
+ * key. */
 struct action_detail {
     const char *label;
     char text[TEXT_MAX];
 };
 
-/* The types of admin request that an action can send. If a set of partitions needs several types,
- * they are sent in this order. */
+/* The types of admin request that an action can send, in the order in which they are sent. For
+ * example, a reassignment precedes the leader election that depends on it. */
 enum action_phase {
     ACTION_PHASE_REPLICAS, /* Sends AlterPartitionReassignments. */
     ACTION_PHASE_LEADERS,  /* Sends ElectLeaders. */
@@ -202,7 +205,7 @@ enum action_phase {
 enum action_row_state { ACTION_ROW_PENDING, ACTION_ROW_DONE, ACTION_ROW_FAILED };
 
 struct action_brokers {
-    /* Points to memory that stays valid until the enclosing action_plan is freed. */
+    /* The memory is owned by the action's plan, or outlives it. */
     const int32_t *ids;
     int count;
 };
@@ -210,7 +213,7 @@ struct action_brokers {
 /* One planned change. `before` and `after` are committed offsets in an offset reset, and leader ids
  * otherwise. In a config or resource change, `topic` is the config or resource name. */
 struct action_row {
-    /* Points to memory that stays valid until the enclosing action_plan is freed. */
+    /* The memory is owned by the action's plan, or outlives it. */
     const char *topic;
     int32_t partition;
     int64_t before;
@@ -261,7 +264,7 @@ struct action_plan {
     /* The planned changes, one per partition or resource; allocated in `arena`. */
     struct action_row *rows;
     int row_count;
-    /* The number of entries in `rows` that are neither skipped nor already applied. */
+    /* The number of planned changes that still need to be sent to the cluster. */
     int change_count;
     /* If true, a successful response is not enough: the action completes only once the change
      * appears in the cluster metadata. */
@@ -283,8 +286,8 @@ bool action_brokers_equal(struct action_brokers a, struct action_brokers b);
  * topic. */
 int action_rows_of_topic(const struct action_plan *plan, int first);
 
-/* The part of a plan that is sent in one admin request. `phase` is the request type, and [from, to)
- * is a range of indexes into the plan's list of changes. */
+/* The subset of an action's partitions that is sent in one admin request. `phase` is the request
+ * type. The partitions are plan.rows[from] up to, but excluding, plan.rows[to]. */
 struct action_batch {
     enum action_phase phase;
     int from;
@@ -306,17 +309,20 @@ struct action_response {
     int16_t code;        /* The top-level Kafka error code, or that of a failed partition. */
     const char *message; /* The broker's error message, or NULL. */
     int done; /* The number of partitions or resources that succeeded, even if others failed. */
-    /* failed[i] is true if the plan's i-th change failed. NULL without per-partition results. */
+    /* One flag per planned change, set if that change failed. NULL if the response has no
+     * per-partition results. */
     const bool *failed;
 };
 
 /* Returns true if a request that failed with `code` may still have been applied. */
 bool action_error_is_ambiguous(int16_t code);
-/* Returns true if `code` should be reported instead of `so_far`. The first error wins, except that
- * an ambiguous error such as a timeout replaces a definite one. */
+/* Chooses which error to report when several partitions fail. Returns true if `code` should replace
+ * the error chosen so far. The first error is normally kept, but an error with an unknown outcome
+ * (such as a timeout) takes priority. */
 bool action_error_takes_priority(int16_t code, int16_t so_far);
-/* Maps COORDINATOR_NOT_AVAILABLE to REQUEST_TIMED_OUT. A group coordinator also returns the former
- * when a write was not replicated in time, and that write may still commit. */
+/* Maps COORDINATOR_NOT_AVAILABLE to REQUEST_TIMED_OUT, so that the outcome is reported as unknown.
+ * A group coordinator returns COORDINATOR_NOT_AVAILABLE when replicating a write times out, and
+ * that write may still commit. */
 int16_t action_map_coordinator_error(int16_t code);
 
 enum action_result {
@@ -348,8 +354,8 @@ struct action {
     int sent_count; /* The number of requests sent. */
     bool touched;   /* The cluster has applied at least part of the plan. */
     bool stop;      /* The operator asked to stop once the current batch of partitions is done. */
-    /* The name of a protected cluster, which the operator must type to confirm any action;
-     * otherwise NULL. The caller sets it after action_open(). */
+    /* If console.ini marks the cluster as protected, the cluster name that the operator must type
+     * to confirm the action; otherwise NULL. The caller sets it after action_open(). */
     const char *protected_name;
     /* The text that the operator has typed so far at the "type the name to confirm" prompt. */
     char typed[ACTION_GROUP_BYTES + 1];
@@ -379,7 +385,8 @@ struct action {
     enum action_result result;
     char headline[TEXT_MAX]; /* A one-line summary of the outcome. */
     char advice[TEXT_MAX];
-    /* Describes the target's state (such as its leader) after the change; empty until polled. */
+    /* Display text for the state after the change, such as the new leader. It is empty until the
+     * cluster has been polled again. */
     char observed[TEXT_MAX];
     bool verified; /* A poll has confirmed that the cluster is in the planned state. */
 };
@@ -388,8 +395,9 @@ struct action {
  * sending anything, the action may prompt for the cluster or resource name, and then rechecks the
  * plan against fresh metadata. */
 void action_confirm(struct action *a, int64_t now_ms);
-/* Returns the next name that the operator must type to confirm, or NULL. The name of a protected
- * cluster comes first, then the target of a destructive action. */
+/* Returns the next name that the operator must type as confirmation, or NULL if none remains. The
+ * cluster name is required first if the cluster is marked as protected. A destructive action then
+ * requires the name of its topic, group or broker. */
 const char *action_required_name(const struct action *a);
 /* Checks the cluster or resource name that the operator typed as confirmation, and returns false if
  * it is wrong. The state must be ACTION_TYPING. */

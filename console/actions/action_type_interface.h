@@ -7,10 +7,12 @@
 struct action_ops {
     const char *name; /* The name of this action type in the action journal, such as "elect". */
     bool reversible;
-    /* Computes the action's changes from cluster state `m` and stores them in `plan`. `previewed`
-     * is the plan already shown to the operator, or NULL. Values that change constantly, such as
-     * log end offsets, are copied from it so that the two plans stay comparable. Returns false,
-     * with an error in `text`, if the action's target does not exist. */
+    /* Computes the action's changes from cluster state `m` and stores them in `plan`. Returns
+     * false, with an error in `text`, if the topic, group or broker does not exist.
+     *
+     * The plan is computed again after confirmation to detect cluster changes. `previewed` is then
+     * the plan that the operator saw; otherwise it is NULL. Fast-changing values such as log end
+     * offsets must be copied from it, or the two plans would never match. */
     bool (*plan)(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                  const struct action_plan *previewed, struct err_text *text);
     /* Returns true if all data that the plan depends on was read at or after `since_ms`. Sets `why`
@@ -57,7 +59,8 @@ extern const struct action_ops action_unclean;
 extern const struct action_ops action_throttle;
 
 const struct action_ops *action_ops_of(const struct action *a);
-/* Names the node whose data the action needs, such as "the active controller". */
+/* Returns the name to display for the node that the action is waiting on, such as "the active
+ * controller". */
 const char *action_awaited_node(const struct action *a);
 /* Adds a labelled line to the preview and returns its empty text buffer. */
 char *action_add_detail(struct action_plan *plan, const char *label);
@@ -75,8 +78,8 @@ struct action_row *action_add_partition(struct action_plan *plan, const struct m
 /* Appends to `out` a partition's planned leader and replica changes, or why they will be
  * skipped. */
 void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX]);
-/* Makes `p` the only partition in the plan, with `after` as its new leader. The caller must set
- * plan->possible first. */
+/* Fills in a single-partition plan, which changes the leader of `p` to broker `after`. The caller
+ * must set plan->possible first. */
 struct action_row *action_add_single_row(struct action_plan *plan, const struct model_partition *p,
                                          int64_t after);
 /* Returns true if the brokers, leaders and ISRs in `m` were fetched at or after `since_ms`. */
@@ -89,20 +92,21 @@ bool action_reassignments_fresh(const struct action_spec *spec, const struct mod
 /* Appends a warning if changing the replication factor from `old_count` to `count` puts durability
  * or acks=all writes at risk. */
 void action_warn_replicas(char notice[TEXT_MAX], int count, int old_count, int64_t min_isr);
-/* Returns true if adding a replica would block acks=all writes until it catches up. The effective
- * min ISR is capped by the replica count, which includes a new replica at once. */
+/* Returns true if adding a replica to `p` would block acks=all writes until that replica catches
+ * up. Kafka caps min.insync.replicas at the replica count. Adding a replica therefore can raise the
+ * effective minimum before the ISR has grown. */
 bool action_copy_blocks_writes(const struct model_partition *p);
 /* Returns true if the broker is known to have less than `bytes` of free disk space. */
 bool action_lacks_disk_space(const struct model_broker *b, int64_t bytes);
-/* Handles a plan that needs the configs of `resource` (such as "broker 2") before they are
- * available. The plan waits for DescribeConfigs, or displays the error if that request failed. */
+/* Marks the plan as waiting for the DescribeConfigs response for `resource` (such as "broker 2").
+ * If that request has failed, stores its error in the plan instead. */
 void action_await_settings(struct action_plan *plan, const struct model_settings *s,
                            const char *resource);
 /* Initializes a plan that alters a topic, group, broker or config, with space for `rows`
  * changes. */
 void action_resource_begin(struct action_plan *plan, int rows);
-/* Adds a planned change of the resource or config `name` from value `from` to value `to`. A NULL
- * value means that the resource or config does not exist on that side of the change. */
+/* Adds a change of the resource or config `name` to the plan. `from` is the old value, or NULL if
+ * it is being created. `to` is the new value, or NULL if it is being deleted. */
 struct action_row *action_resource_row(struct action_plan *plan, const char *name, const char *from,
                                        const char *to);
 /* The success, unknown-outcome and error messages of topic, group, broker and config actions. */
@@ -123,8 +127,8 @@ bool action_has_target_replicas(const struct model_partition *p, struct action_b
  * `last`, if it is a replica, moved to the end. */
 struct action_brokers action_reordered(struct action_plan *plan, const struct model_partition *p,
                                        int32_t first, int32_t last);
-/* Sets the error for a group that is missing from the snapshot: either the group does not exist, or
- * ListGroups failed on some broker. */
+/* Writes the error message for a consumer group that was not found. The message distinguishes a
+ * group that does not exist from a ListGroups failure on some broker. */
 void action_set_missing_group_error(const struct model *m, const char *group,
                                     struct err_text *text);
 /* Returns true if the target group's members and offsets were fetched at or after `since_ms`. */

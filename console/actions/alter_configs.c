@@ -15,7 +15,7 @@ enum err action_spec_undo_config(struct action_spec *spec, const struct journal_
         const struct action_row *row = &entry->rows[i];
         size_t used = strlen(spec->configs);
         if (row->skip_reason != NULL) {
-            continue; /* The original action did not change this config. */
+            continue; /* This config was not changed, so there is nothing to undo. */
         }
         int size = snprintf(spec->configs + used, sizeof spec->configs - used, "%s%s%s%s",
                             used == 0 ? "" : "\n", row->topic, row->from_text == NULL ? "" : "=",
@@ -69,8 +69,9 @@ static const char *inherited(struct action_plan *plan, const char *value, const 
     return value == NULL ? NULL : arena_printf(&plan->arena, "%s (%s)", value, source);
 }
 
-/* Returns the dynamic override on this topic or broker, or NULL. Static and cluster-wide values do
- * not count, because an undo must not turn them into overrides. */
+/* Returns the config's value if it is a dynamic override on this topic or broker, otherwise NULL.
+ * This is the value that an undo restores. Restoring an inherited value would wrongly create an
+ * override. */
 static const char *own_value(const struct model_settings *s, const struct model_setting *now)
 {
     bool elsewhere = s->topic == NULL && now != NULL && now->source != NULL &&

@@ -17,7 +17,7 @@ struct broker_load {
     int copies;
     int64_t deleted_bytes;
     int deletes;
-    bool unknown; /* The size of a copied or deleted replica is unknown. */
+    bool unknown; /* True if the byte totals are incomplete because a replica's size is unknown. */
 };
 
 /* Computes each broker's current load from the cluster state l->m, which the caller must set first.

@@ -34,7 +34,8 @@ static bool can_lead(const struct model *m, const struct model_replica *r)
     return r->in_sync && !r->adding && !r->removing && !r->offline && b != NULL && b->alive;
 }
 
-/* A hung broker stays in the ISR until it is fenced, but could not serve as leader. */
+/* Returns true if the replica's broker does not respond. A hung broker stays in the ISR until it is
+ * fenced, but must not be chosen as leader. */
 static bool is_unresponsive(const struct model *m, const struct model_replica *r)
 {
     return model_find_broker(m, r->broker)->unresponsive_since_ms != 0;

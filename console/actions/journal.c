@@ -27,11 +27,11 @@
 enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };
 
 struct journal {
-    int plan_fd; /* The locked plan file of the running action, or -1. */
+    int plan_fd; /* The descriptor of the running action's journal file, or -1. */
     char id[ACTION_ENTRY_ID_BYTES];
-    char undoes[ACTION_ENTRY_ID_BYTES]; /* The id of the entry being undone, or empty. */
-    /* The id of the last journal entry that was marked finished because resuming or undoing it
-     * required no changes. This prevents marking the same entry twice. */
+    char undoes[ACTION_ENTRY_ID_BYTES]; /* The id of the action being undone, or empty. */
+    /* If a resume or undo finds nothing to change, the original action is marked as finished in the
+     * journal. This is the id of the last such action, kept to avoid marking it twice. */
     char last_closed_id[ACTION_ENTRY_ID_BYTES];
     char root[JOURNAL_PATH_BYTES];
 };
@@ -90,7 +90,7 @@ static json_t *new_event_line(const char *what, const char *id)
     return o;
 }
 
-/* Returns the id of the entry that the action undoes, or NULL. */
+/* If `a` is an undo, returns the id of the earlier action that it reverts; otherwise NULL. */
 static const char *undone_id(const struct action *a)
 {
     return a->spec.entry != NULL && a->spec.undo ? a->spec.entry->id : NULL;
@@ -210,7 +210,7 @@ static enum err open_plan_file(struct journal *l, struct action *a, struct err_t
     return e;
 }
 
-/* Returns true if the open plan file belongs to this action. */
+/* Returns true if the journal file that is currently open belongs to action `a`. */
 static bool is_written(const struct journal *l, const struct action *a)
 {
     return l->plan_fd >= 0 && strcmp(a->entry_id, l->id) == 0;
@@ -415,8 +415,8 @@ void journal_write_outcome(struct journal *l, const struct action *a)
         break;
     case ACTION_NOT_SENT:
     case ACTION_REJECTED:
-        /* A failed attempt to resume writes no final status, because the original action is still
-         * partly applied. */
+        /* Record that the action changed nothing. Skip this when resuming an interrupted action,
+         * whose first run may have changed the cluster. */
         if (!is_resume(a)) {
             write_end(l, a, JOURNAL_CHANGED_NOTHING);
         }
@@ -433,8 +433,8 @@ void journal_write_outcome(struct journal *l, const struct action *a)
     close_plan_file(l);
 }
 
-/* Returns the newest journal entry for `cluster_id` that satisfies `matches`, or NULL. Partly
- * written entries are skipped, because their actions never sent a request. */
+/* Returns the newest journaled action on cluster `cluster_id` for which `matches` returns true, or
+ * NULL. Incomplete journal files are skipped; no request is sent until the file is complete. */
 static struct journal_entry *
 find_newest(struct journal *l, const char *cluster_id,
             bool (*matches)(const struct journal *l, const struct journal_entry *r, int32_t broker),

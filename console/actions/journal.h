@@ -33,11 +33,12 @@ enum err journal_write_request(struct journal *l, struct action *a, struct err_t
  * action_on_response(). */
 void journal_write_response(struct journal *l, const struct action *a,
                             const struct action_response *response);
-/* Writes the final status if the action has finished or has nothing left to do. */
+/* Records the action's final status in the journal if it has finished or needed no changes. */
 void journal_write_outcome(struct journal *l, const struct action *a);
 
-/* Loads an entry by id. The id "last" means the newest entry that may have changed something.
- * Returns ERR_NOT_FOUND, ERR_IO or ERR_CORRUPT and sets `text` on failure. */
+/* Loads the past action `id` from the journal. The id "last" selects the newest action that may
+ * have changed the cluster. On failure, sets `text` and returns ERR_NOT_FOUND, ERR_IO or
+ * ERR_CORRUPT. */
 enum err journal_load(struct journal *l, const char *id, struct journal_entry **out,
                       struct err_text *text);
 /* Returns the cluster's newest interrupted action, or NULL. */
@@ -49,7 +50,7 @@ struct journal_entry *journal_find_evacuation(struct journal *l, const char *clu
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
  * Returns ERR_BUSY if the action is still running. */
 enum err journal_forget(struct journal *l, const char *id, struct err_text *text);
-/* Prints the newest entries, one per line. */
+/* Prints the most recent actions in the journal, one per line. */
 void journal_print(struct journal *l, FILE *to);
 
 #endif

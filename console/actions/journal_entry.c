@@ -24,8 +24,8 @@ void journal_entry_free(struct journal_entry *r)
 bool journal_entry_has_recreated_topic(const struct journal_entry *r, const struct model *m)
 {
     for (int i = 0; i < r->row_count; i++) {
-        /* Prefer r->topic if it is set: for a config change, row->topic holds the config name
-         * rather than a topic name. */
+        /* Look up the topic that this change affects. A config change stores its topic in r->topic,
+         * and a partition change stores it in row->topic. */
         const struct action_row *row = &r->rows[i];
         const struct model_topic *t =
             model_find_topic(m, r->topic[0] != '\0' ? r->topic : row->topic);

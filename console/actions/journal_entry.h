@@ -27,11 +27,11 @@ struct journal_entry {
     int row_count;
 };
 
-/* The value stored in `undone_by` when an undo had nothing to do, because something else had
- * already reverted the change. The text is part of the journal's file format. */
+/* The marker stored in the journal when the operator undoes an action whose changes were already
+ * reverted by someone else. Do not reword it: it is part of the file format. */
 #define JOURNAL_UNDONE_EXTERNALLY "what was found so"
 
-/* Returns the display text for a status or `undone_by` value as stored in the journal. */
+/* Converts an action's status from its stored form in the journal to text for display. */
 const char *journal_status_text(const char *stored);
 
 struct journal_entry *journal_entry_new(void);

@@ -139,8 +139,8 @@ enum err journal_append(int fd, json_t *line, const char *path, struct err_text 
     return e;
 }
 
-/* Returns the timestamp for a new plan id. Ids must sort in creation order, even if the clock was
- * set back. */
+/* Returns the timestamp to use in a new action's id. It is never earlier than that of the `newest`
+ * existing id, so ids sort in creation order even if the clock was set back. */
 static time_t next_time(const char *newest)
 {
     struct tm utc = {0};
@@ -149,7 +149,7 @@ static time_t next_time(const char *newest)
     return last > now ? last + 1 : now;
 }
 
-/* Deletes the oldest plan files and frees `ids`. */
+/* Deletes the journal files of the oldest actions to enforce the retention limit. Frees `ids`. */
 static void prune(const char *root, char **ids, int count)
 {
     char path[JOURNAL_PATH_BYTES];
@@ -380,7 +380,8 @@ static void read_line(struct journal_entry *r, const json_t *o, int64_t *expecte
     } else if (json_is_string(end)) {
         r->status = string_of(&r->arena, o, "end");
     } else if (json_object_get(o, "resumed_ms") != NULL) {
-        /* A resumed action is running again, so clear any earlier finished or undone status. */
+        /* This journal line shows that the action was resumed, so any earlier final status no
+         * longer applies. */
         r->status = r->undone_by = "";
     } else if (json_is_string(by)) {
         r->undone_by = string_of(&r->arena, o, "undone_by");

@@ -17,7 +17,8 @@ enum err journal_create_dirs(const char *root, struct err_text *text);
 enum err journal_append(int fd, json_t *line, const char *path, struct err_text *text);
 /* Like journal_append(), but without the fsync. */
 enum err journal_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text);
-/* Creates and locks a plan file with a unique id. Deletes all but the newest JOURNAL_MAX_PLANS. */
+/* Creates and locks the journal file for a new action, and stores its unique id in `id`. Old files
+ * are deleted so that only the newest JOURNAL_MAX_PLANS remain. */
 enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *fd,
                         struct err_text *text);
 /* Opens and locks an existing plan file. Returns ERR_BUSY if another process holds the lock. */

@@ -89,9 +89,9 @@ static bool matches_spec(const struct action_spec *spec, const struct model_part
                                       (struct action_brokers){spec->replicas, spec->replica_count});
 }
 
-/* Returns true if the ongoing reassignment must be cancelled before the new one is submitted.
- * Otherwise, if the new assignment adds no replica, Apache Kafka would keep waiting for replicas
- * that the old reassignment was adding, even though they are no longer wanted. */
+/* Returns true if the ongoing reassignment must be cancelled before the new one is submitted. This
+ * works around Apache Kafka's behaviour when the new assignment adds no replica: the controller
+ * keeps waiting for the replicas that the old reassignment was adding. */
 static bool needs_cancellation(const struct action_spec *spec, const struct model_partition *p)
 {
     bool unwanted = false;

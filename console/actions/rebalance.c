@@ -121,8 +121,9 @@ static void spread_one(struct broker_load *l, const struct model_partition *p, i
         return;
     }
     for (int i = 0; i < p->replica_count; i++) {
-        /* Rotate the starting position, or the new broker would become the preferred leader of
-         * every partition that it receives. */
+        /* Start the search for a replica to move at a different list position for each partition.
+         * Always moving the first replica would make the new broker the preferred leader of all its
+         * partitions. */
         int k = (i + l->plan->row_count) % p->replica_count;
         int at = broker_load_index(l, p->replicas[k].broker);
         bool above = at >= 0 && l->replicas[at] > share;
@@ -160,8 +161,8 @@ static void balance_one(struct broker_load *l, const struct model_partition *p, 
     }
 }
 
-/* Moves leadership to the in-sync replica with the fewest leaderships, if it has at least two fewer
- * than the current leader. */
+/* Plans moving the partition's leadership to the in-sync broker that leads the fewest partitions.
+ * Does nothing unless that broker leads at least two fewer partitions than the current leader. */
 static void balance_leader(struct broker_load *l, const struct model_partition *p, int32_t broker)
 {
     int from = p->leader == MODEL_NO_BROKER ? -1 : broker_load_index(l, p->leader);
@@ -422,9 +423,9 @@ static bool is_applicable(const struct action_plan *previewed, const struct acti
            (!elects || (p->leader == row->before && r != NULL && r->in_sync));
 }
 
-/* Copies the plan that the operator previewed into `plan`, and returns true, if all of its
- * reassignments are still valid. Planning again would give a different placement each time, because
- * partition sizes change constantly. */
+/* Reuses the reassignments that the operator previewed, if they are all still valid. Returns true
+ * if they were copied into `plan`. They are not recomputed because partition sizes change
+ * constantly, so the result would never match the preview. */
 static bool reuse_previewed(struct action_plan *plan, const struct model *m,
                             const struct action_plan *previewed)
 {

@@ -245,8 +245,9 @@ static const char *add_row(struct action_plan *plan, const struct action_spec *s
     return "Waiting for the log start and end offsets.";
 }
 
-/* Adds the selected partitions. A file or journal entry may name partitions without a committed
- * offset. Returns the reason why the reset cannot run, or NULL. */
+/* Adds the selected partitions to the offset reset plan. This includes partitions without a
+ * committed offset if a CSV file or an undo lists them. Returns NULL on success, or the reason why
+ * the reset cannot run. */
 static const char *add_rows(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, const struct model_group *g,
                             const struct action_plan *previewed)
@@ -278,8 +279,8 @@ static void validate(struct action_plan *plan, const struct model_group *g, cons
 {
     char *notice = plan->notice;
     char safe[TEXT_MAX];
-    /* Clear the "waiting for log offsets" flag. It is restored below unless the reset fails for
-     * another reason, such as active group members. */
+    /* plan->pending means that log offsets are still being fetched. There is no point in waiting
+     * for them if the reset fails anyway, so clear the flag until the checks below have passed. */
     bool waits = plan->pending;
     plan->pending = false;
     if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {

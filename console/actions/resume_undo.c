@@ -11,16 +11,16 @@
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS };
 
-/* Reasons for skipping a partition that a retry cannot fix. is_obsolete() recognizes these strings
- * by pointer comparison. */
+/* The messages for partitions that can never be resumed or undone. They are named constants because
+ * is_obsolete() compares their addresses. */
 static const char skip_unchanged[] = "not changed by the original action";
 static const char skip_deleted[] = "the partition was deleted";
 static const char skip_recreated[] = "the topic was deleted and recreated";
 static const char skip_modified[] = "the replicas have changed since the action";
 
-/* Returns true for single-request actions, which cannot be resumed. For offset, topic, group and
- * config changes, the cluster's state does not show whether the request was applied. An unclean
- * election must never be repeated implicitly. */
+/* Returns true if the journaled action consists of a single request, and so cannot be resumed. This
+ * covers offset, topic, group and config changes, where the console cannot tell whether the request
+ * was applied. It also covers unclean elections, which are unsafe to repeat. */
 static bool is_one_request(const struct journal_entry *r)
 {
     return (r->phases & (1u << ACTION_PHASE_RESOURCE | 1u << ACTION_PHASE_OFFSETS)) != 0 ||
@@ -39,8 +39,9 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
                 journal_status_text(entry->undone_by));
         return ERR_UNSUPPORTED;
     }
-    /* Refuse to undo a single-request action that the journal says had no effect. For
-     * reassignments, the cluster metadata is used instead to determine what needs undoing. */
+    /* There is nothing to undo if the journal says that the action's only request had no effect.
+     * Reassignments skip this check, because their undo is computed from the current cluster
+     * metadata. */
     if (undo && is_one_request(entry) && strcmp(entry->status, JOURNAL_CHANGED_NOTHING) == 0) {
         err_set(text, "action %s (%s) changed nothing, so there is nothing to undo", entry->id,
                 entry->title);
@@ -70,8 +71,9 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
     return ERR_NONE;
 }
 
-/* Returns the leader to plan for: `wanted` if it is first in replica list `order`, otherwise the
- * current leader `now`. A preferred election can elect only the first replica. */
+/* Returns the leader that the partition will end up with. A preferred election can elect only the
+ * first replica, so this is `wanted` if it is first in the replica list `order`. Otherwise it is
+ * the current leader, `now`. */
 static int64_t target_leader(struct action_brokers order, int64_t wanted, int64_t now)
 {
     return order.count > 0 && order.ids[0] == wanted ? wanted : now;
@@ -137,7 +139,8 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
     int64_t wanted = spec->undo ? original->before : original->after;
     int64_t to = elects ? target_leader(order, wanted, leader) : leader;
     if ((entry->phases & MOVES) == 0 && p != NULL && p->replica_count > 0) {
-        order = action_replicas_of(plan, p); /* An election leaves the replicas unchanged. */
+        /* The original action was only a leader election, so keep the current replicas. */
+        order = action_replicas_of(plan, p);
         to = wanted;
     }
     struct action_row *row = &plan->rows[plan->row_count++];

@@ -124,8 +124,8 @@ void batch_begin(struct action *a, const struct model *m)
     a->state = ACTION_READY;
 }
 
-/* Returns true if the current request only cancels some partition's ongoing reassignment, so that a
- * second request is needed to assign its new replicas. */
+/* Returns true if a partition in the current batch needs two requests: one to cancel its ongoing
+ * reassignment, and another to assign its new replicas. */
 static bool needs_cancellation(const struct action *a)
 {
     bool any = false;
@@ -166,7 +166,8 @@ void batch_apply_results(struct action *a, const bool *failed)
         if (!action_row_needs(&a->plan, row, a->batch.phase)) {
             continue;
         }
-        /* `whole` stays true if this partition needs no further requests. */
+        /* Determine whether this request completed the partition's change, or whether another
+         * request (such as an election) must follow. */
         bool whole = !row->cancel_first;
         for (int phase = (int)a->batch.phase + 1; phase < ACTION_PHASE_COUNT; phase++) {
             whole = whole && !action_row_needs(&a->plan, row, (enum action_phase)phase);
@@ -285,8 +286,9 @@ static bool matches_preview(const struct action_row *row, const struct model *m)
     return row->before == row->after || row->to_replicas.count == 0 || (to != NULL && to->in_sync);
 }
 
-/* Returns the plan index of the first partition in the batch whose leader, replicas or ISR no
- * longer fit the plan that the operator previewed, or -1 if there is none. */
+/* Checks whether any partition in the current batch has changed (leader, replicas or ISR) in a way
+ * that invalidates the previewed plan. Returns the first such partition's index in the plan, or
+ * -1. */
 static int find_changed_row(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -348,9 +350,12 @@ static bool health_degraded(const struct action *a, const struct model *m, char 
     return why[0] != '\0';
 }
 
-/* Finds partitions whose previous reassignment has now been cancelled, clears their cancel_first
- * flag, and returns true if there are any. The caller can then send their new assignment, which is
- * needed even for an undo because cancelling may reorder the replicas. */
+/* Some partitions need their ongoing reassignment cancelled before they get a new assignment.
+ * Returns true if any such cancellation has now completed, and clears cancel_first on those
+ * partitions.
+ *
+ * The caller then sends the new assignments. Even an undo needs this step, because a cancellation
+ * may leave the replicas in a different order. */
 static bool collect_cancellations(const struct action *a, const struct model *m)
 {
     bool any = false;

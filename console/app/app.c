@@ -57,14 +57,16 @@ struct app {
     struct recorder *recorder;
     struct playback playback;
     struct mock *mock;
-    struct script *script;        /* NULL if input comes from the terminal. */
+    struct script *script;        /* The --script input, or NULL for keyboard input. */
     uv_timer_t script_timer;      /* Limits the duration of a script step. */
     struct err_text script_error; /* The script's error message, or "". */
     char mock_bootstrap[MOCK_BOOTSTRAP_BYTES];
     const char *bootstrap; /* The bootstrap servers. */
     struct journal *journal;
-    bool resume_offered; /* The journal has been checked for an interrupted change to resume. */
-    /* True once the terminal's window title shows the cluster health stored in title_health. */
+    /* True once the console has checked for an interrupted admin action to resume. */
+    bool resume_offered;
+    /* True once the terminal's window title has been set. title_health is the cluster health that
+     * it shows. */
     bool title_set;
     enum model_health title_health;
     bool dirty;
@@ -186,8 +188,8 @@ static void on_snapshot(void *ctx, const struct model *m)
     struct app *app = ctx;
     app->ui.now_ms = clock_ms();
     ui_show(&app->ui, m);
-    /* This writes the final status of a finished action to the journal. It must run before the
-     * check below for interrupted actions. */
+    /* Record any finished admin action in the journal first. Otherwise the check below would
+     * mistake it for an interrupted action. */
     process_ui_output(app);
     app->resume_offered =
         app->resume_offered || journal_lookup_offer_resume(&app->ui, app->journal);

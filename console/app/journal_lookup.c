@@ -68,8 +68,8 @@ void journal_lookup_run(struct ui *ui, struct journal *journal)
 
 bool journal_lookup_offer_resume(struct ui *ui, struct journal *journal)
 {
-    /* Do not ask about resuming while the user is typing elsewhere: a stray keystroke could be
-     * taken as the choice to abandon the interrupted action. */
+    /* Postpone the "resume interrupted action?" prompt while the user is typing. Otherwise their
+     * next keystroke could answer it by accident. */
     bool typing = ui->prompt.open || ui->interval_menu_open || ui->action.state != ACTION_CLOSED;
     if (ui->read_only || typing || cluster_id_of(ui)[0] == '\0') {
         return false;

@@ -5,8 +5,9 @@
 #include "console/actions/journal.h"
 #include "console/ui/ui.h"
 
-/* Reads the action journal for the undo, resume, forget, evacuate or restore command queued in
- * ui->lookup, and clears that field. Errors are shown in the message line. */
+/* Carries out a pending UI command that needs the history of past actions: undo, resume, forget,
+ * evacuate or restore. The command is taken from ui->lookup, which is then cleared. Errors are
+ * shown in the message line. */
 void journal_lookup_run(struct ui *ui, struct journal *journal);
 /* Offers to resume the cluster's interrupted action, if there is one. Returns false without
  * checking if the cluster id is unknown, the console is read-only or a prompt is open. */

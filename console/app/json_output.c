@@ -555,7 +555,7 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     static const char *const results[] = {"done", "refused", "wrong", "unknown"};
     ASSERT(status >= 0 && status < (int)(sizeof results / sizeof *results));
     bool ended = a->state == ACTION_OUTCOME;
-    /* The action stays closed, with no plan to print, if its topic, group or broker was not
+    /* There is no plan to print if the action never started, for example because its topic was not
      * found. */
     bool planned = a->state != ACTION_CLOSED;
     json_t *o = json_object();

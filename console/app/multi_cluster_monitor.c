@@ -24,7 +24,8 @@ struct monitored_cluster {
         enum model_health verdict;
         int64_t taken_ms;
         char top_problem[MESSAGE_BYTES]; /* The most severe health problem. */
-        /* `newest` may come from a poll still in progress; `completed` never does. */
+        /* `newest` is the latest health, possibly from partial poll results. `completed` is the
+         * health from the last complete poll. */
     } newest, completed;
     char why[MESSAGE_BYTES]; /* The current connection error, or "". */
 };

@@ -267,8 +267,8 @@ static enum err parse_operands(struct options *o, char **words, int count, struc
     }
     const char *next = count > 1 ? words[1] : "";
     const struct command *c = commands_find(words[0], next);
-    /* Commands that open a screen, such as "topic NAME", work only in the interactive console. On
-     * the command line, NAME is probably a misspelled subcommand, so report a usage error. */
+    /* "topic NAME" opens a screen in the interactive console, but is not valid as a shell command.
+     * There, NAME is probably a misspelled subcommand such as "create", so report a usage error. */
     if (c != NULL && c->id == COMMAND_OPEN) {
         c = NULL;
     }

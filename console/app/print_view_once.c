@@ -22,7 +22,7 @@ struct once {
     uv_timer_t timer;
     struct poll *poll;
     const struct model *model; /* The cluster state from the latest poll. */
-    bool rejected;             /* The brokers rejected this client, so retrying is pointless. */
+    bool rejected;             /* True if authentication failed, so retrying is pointless. */
     char why[512];             /* The error of the last poll, or "". */
 };
 
@@ -137,8 +137,8 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
     struct once o = {.is_sufficient = is_sufficient};
     struct err_text text;
     uv_loop_init(&o.loop);
-    /* A poll sends several dependent sets of requests in sequence. Give each set at most a quarter
-     * of the timeout, so that one slow broker cannot prevent the other brokers' data from being
+    /* Polling the cluster takes four consecutive stages of requests, so allow each stage a quarter
+     * of the timeout. One slow broker then cannot prevent the other brokers' data from being
      * printed. */
     int64_t stage_ms = options->timeout_ms / 4;
     if (poll_new(&o.loop, options->target.bootstrap, options->target.connection,

@@ -11,12 +11,13 @@ enum { ONCE_ERROR_BYTES = 700 };
  * arguments, or 3 if the cluster did not respond in time or the named object does not exist. */
 int print_snapshot_run(const struct options *o);
 
-/* Polls the cluster until `is_sufficient` accepts a snapshot (NULL accepts the first) or
- * o->timeout_ms expires. Takes ownership of `scope`.
+/* Polls the cluster until `is_sufficient` returns true for the result, or until o->timeout_ms
+ * expires. If `is_sufficient` is NULL, polls once. `scope` selects the data to fetch; this function
+ * takes ownership of it.
  *
- * Returns 0 and sets *m to the latest snapshot, which the caller must release, or to NULL with an
- * error message in `why`. Returns 2 after printing an error if the bootstrap addresses are
- * invalid. */
+ * Normally returns 0 and stores the latest cluster state in *m, which the caller must release. If
+ * nothing could be fetched, *m is NULL and `why` holds the error. If the bootstrap addresses are
+ * invalid, prints an error and returns 2. */
 int poll_snapshot_once(const struct options *o, struct poll_scope *scope,
                        bool (*is_sufficient)(const struct model *m), const struct model **m,
                        char why[ONCE_ERROR_BYTES]);

@@ -46,7 +46,7 @@ struct action_run {
     struct err_text start_error; /* The reason why the action could not start, or empty. */
 };
 
-/* Returns true if the command's argument is a journal entry id. */
+/* Returns true if the command takes the id of a past action as its argument. */
 static bool takes_entry_id(enum command_id command)
 {
     return command == COMMAND_UNDO || command == COMMAND_RESUME;
@@ -57,7 +57,8 @@ static enum err parse_spec(const struct options *o, struct action_spec *spec, st
     const char *words[OPTIONS_MAX_WORDS + 1] = {o->name};
     memcpy(words + 1, o->words, sizeof o->words);
     if (takes_entry_id(o->command)) {
-        /* Undo and resume read their parameters from the action journal instead. */
+        /* Undo and resume have no arguments to parse here; their parameters come from the action
+         * journal. */
         return ERR_NONE;
     }
     return action_spec_parse(spec, commands_find(o->name, o->words[0]), words, o->word_count + 1,
@@ -104,8 +105,9 @@ static enum err load_entry(struct action_run *p, struct err_text *text)
     return e;
 }
 
-/* For the `restore` command, finds the journal entry of the `evacuate` action to undo. Entries are
- * matched by cluster id, so this must run after the first poll. */
+/* `restore` moves leaderships back to a broker by undoing an earlier `evacuate` command. This finds
+ * that command in the action journal. It needs the cluster id, so it must run after the first
+ * poll. */
 static enum err find_evacuation(struct action_run *p, struct err_text *text)
 {
     const char *id = p->model->cluster_id == NULL ? "" : p->model->cluster_id;
@@ -253,7 +255,7 @@ static void open_action(struct action_run *p)
     poll_now(p->poll);
 }
 
-/* Prints progress to stderr after each batch. */
+/* Prints progress to stderr after each batch of partitions has been changed. */
 static void print_progress(struct action_run *p)
 {
     struct action_progress t = action_progress(&p->action);
@@ -356,7 +358,8 @@ static int status_of(const struct action_run *p)
     return a->result == ACTION_DONE ? RUN_ACTION_DONE : RUN_ACTION_FAILED;
 }
 
-/* Returns the final message for a run that ended before the action had an outcome. */
+/* Returns the message to print when the command ends without a result from the cluster, as in a dry
+ * run. */
 static const char *final_message(const struct action_run *p)
 {
     const struct action *a = &p->action;

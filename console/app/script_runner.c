@@ -36,7 +36,8 @@ struct script {
     size_t count;
     size_t capacity;
     size_t current; /* Index of the current step. */
-    /* How many bytes of a `keys` or `type` line have already been sent as key presses. */
+    /* The number of bytes of the current script line that have been sent as simulated key
+     * presses. */
     size_t consumed;
     int64_t since_ms; /* When the current `wait` step began, or 0. */
     /* How much further the current `pass SECONDS` command must advance the mock clock. */
@@ -187,7 +188,8 @@ static bool object_matches(const json_t *object, const char *conditions)
     return true;
 }
 
-/* Returns true if the view's JSON object, or any element of its array, meets all the conditions. */
+/* Evaluates the conditions of a script's `wait` command against a view's JSON output. If that
+ * output is an array, one matching element is enough. */
 static bool condition_holds(const struct model *m, const char *args)
 {
     char view[64];

@@ -1,4 +1,5 @@
-/* Determines which cluster data the current view and the open action need. */
+/* Determines which cluster data to poll for the current screen and for any admin action in
+ * progress. */
 #ifndef CONSOLE_APP_SELECT_DATA_TO_POLL_H
 #define CONSOLE_APP_SELECT_DATA_TO_POLL_H
 

@@ -21,8 +21,8 @@ struct admin_client {
     struct cluster *cluster;
     /* Separate connections for requests that brokers forward to the controller, or NULL. */
     struct cluster *forwarded;
-    /* True once this client has closed a broker connection itself, usually after a request timed
-     * out. */
+    /* True once the client has dropped a broker connection, usually because a request timed out.
+     * From then on, requests that need the controller use separate connections. */
     bool had_timeout;
     char *bootstrap;
     struct connection_options *connection;
@@ -242,8 +242,9 @@ static void reject(struct admin_client *a, const struct client_request *request)
     uv_timer_start(&a->rejection_timer, on_rejection_timer, 0, 0);
 }
 
-/* Returns true for requests that a broker forwards to the active controller. Without a controller
- * they block later responses on the connection, which makes a healthy broker look unresponsive. */
+/* Returns true for requests that a broker forwards to the active controller. If the controller is
+ * down, such a request hangs and blocks all later responses on its connection. That would make a
+ * healthy broker look unresponsive. */
 static bool is_forwarded(struct cluster_target target, int16_t api_key)
 {
     return target.kind == CLUSTER_ANY &&

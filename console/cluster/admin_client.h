@@ -19,9 +19,11 @@ enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
 /* Frees the client without calling the callbacks of pending requests. Do not call this from such a
  * callback. The libuv loop must run afterwards to close the client's timers. */
 void admin_client_free(struct admin_client *a);
-/* Sends a request as cluster_send() does: `done` runs exactly once, asynchronously. A group's
- * coordinator is looked up for every request, because it may have moved. After a timeout, queries
- * that brokers forward to the controller use separate connections. */
+/* Sends a Kafka request to `target`. Its `done` callback runs exactly once, asynchronously. Group
+ * coordinators are looked up for every request, because they may have moved.
+ *
+ * Once any request has timed out, queries that need the controller use separate connections, so
+ * that they cannot block other requests. */
 void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request);
 /* Makes the client reject, with ERR_ACCESS, every API that is not known to be read-only. */

@@ -52,9 +52,9 @@ void poll_request_configs(struct poll *p)
         unread |=
             p->draft->topics[i].min_insync == MODEL_UNKNOWN && p->draft->topics[i].error == NULL;
     }
-    /* Fetch early if a topic's min.insync.replicas is still unknown, or if a refresh of the configs
-     * was requested. Such a refresh usually precedes a config change, which needs current
-     * values. */
+    /* Fetch the topic configs ahead of schedule if some topic's min.insync.replicas is still
+     * unknown. Do so on an explicit refresh too, because the operator may be about to change a
+     * config. */
     bool now = unread || (p->is_refresh && poll_part_in_scope(p, MODEL_SETTINGS));
     /* A replication throttle consists of broker configs and topic configs. While broker configs are
      * being polled, poll the topic configs equally often to keep the two consistent. */
@@ -101,8 +101,8 @@ static void send_broker_settings(struct poll *p, int32_t broker)
     poll_call_send(c, 1);
 }
 
-/* Sends DescribeConfigs for `count` topics, starting at index `first`. The index refers to the
- * cluster's topic list if every topic is being polled, and to p->scope.settings otherwise. */
+/* Sends DescribeConfigs for `count` of the topics being polled, starting at index `first`. These
+ * are either all of the cluster's topics or those listed in p->scope.settings. */
 static void send_topic_settings(struct poll *p, int first, int count)
 {
     struct call *c =

@@ -110,8 +110,8 @@ static void on_records(struct call *c, const void *response)
     apply_committed_records(c->poll->draft, c->request, response);
 }
 
-/* Returns true if the record at the committed offset must be fetched, either for its timestamp or
- * to check whether it is a trailing transaction marker. */
+/* Returns true if the console should fetch the record at a group's committed offset. Its timestamp
+ * gives the lag in time. Its type shows whether the remaining lag is only a transaction marker. */
 static bool needs_record(const struct model_offset *o, const struct model_partition *p)
 {
     if (!model_known(o->committed) || !model_known(p->high_watermark) ||

@@ -231,7 +231,9 @@ static void on_quorum(struct call *c, const void *response)
 
 static void request_quorum(struct poll *p)
 {
-    int32_t leader; /* Brokers forward DescribeQuorum to the leader; controllers do not. */
+    /* Any broker forwards DescribeQuorum to the quorum leader. Controllers do not, so when
+     * connected to controllers, send it directly to the leader. */
+    int32_t leader;
     int32_t target =
         admin_client_uses_controllers(p->client, &leader) && leader >= 0 ? leader : ANY_BROKER;
     struct call *c = poll_call_new(p, target, WIRE_DESCRIBE_QUORUM, MODEL_QUORUM, on_quorum);
@@ -297,7 +299,8 @@ static bool has_listed(void *ctx, int32_t broker)
             return true;
         }
     }
-    return b == NULL; /* A broker that has left the cluster coordinates no groups. */
+    /* Do not expect a ListGroups response from a broker that has left the cluster. */
+    return b == NULL;
 }
 
 /* Reports that the group list may be incomplete because a broker did not respond or a
@@ -403,8 +406,8 @@ static void rotate_groups(struct poll *p)
         p->group_cursor + (count + POLL_ROTATION_ROUNDS - 1) / POLL_ROTATION_ROUNDS;
 }
 
-/* Returns true if this poll should refresh the group: either it is on screen, or it is among the
- * off-screen groups that are next in round-robin order. */
+/* Returns true if this poll should refresh the consumer group. Groups on screen are refreshed in
+ * every poll, and the others take turns. */
 static bool group_is_due(const struct poll *p, const struct model_group *g)
 {
     size_t place = (size_t)(g - p->draft->groups);

@@ -118,7 +118,9 @@ static void mark_late_brokers(struct poll *p)
         bool connected = c->broker == ANY_BROKER || admin_client_is_connected(p->client, c->broker);
         if (c->broker != ANY_BROKER && !broker_is_late(p, c->broker)) {
             *MEM_PUSH(p->late, p->late_count, p->late_capacity) = c->broker;
-            if (!connected) { /* A broker that is still connected may only be slow. */
+            /* Mark the broker as unreachable only if it is disconnected. A connected broker may
+             * just be slow. */
+            if (!connected) {
                 apply_reachability(p->draft, c->broker, ERR_TIMEOUT, clock_ms());
             }
         }
@@ -159,8 +161,9 @@ bool poll_has_overdue_call(const struct poll *p, int32_t broker)
     return false;
 }
 
-/* Handles the failure of a request that a previous poll sent. The data that it requested (such as
- * the quorum state) is marked as unreadable, unless a newer request has fetched it since. */
+/* Handles a request that failed after its poll had already ended. The error is shown for the
+ * requested data (such as the quorum status), unless a later poll has fetched that data
+ * successfully. */
 static void record_late_failure(const struct call *c, const char *why)
 {
     struct model_part *part = &c->poll->draft->parts[c->part];
@@ -241,16 +244,16 @@ static void publish(struct poll *p)
     if (p->stage == STAGE_COUNT) {
         trends_keep_snapshot(p->trends, done);
     }
-    /* Deliver the new cluster snapshot before copying it for the next poll. The UI frees its old
-     * snapshot in the callback, which lowers peak memory use. p->draft is read-only during the
-     * callback. */
+    /* Pass the poll result to the UI before making the working copy for the next poll. The UI frees
+     * the previous result in this callback, so this order lowers peak memory use. The callback must
+     * not modify p->draft. */
     p->events->updated(p->ctx, done);
     p->draft = model_copy(done);
     model_unref(done);
 }
 
-/* Handles a poll in which no broker returned metadata. One quick failure is tolerated. After that,
- * the last known cluster state is published again, marked as stale. */
+/* Handles a poll in which no broker returned metadata. A single brief failure is ignored. If the
+ * failure persists, the UI receives the last known cluster state, marked as stale. */
 static void handle_unreachable(struct poll *p)
 {
     bool took_long = uv_now(p->loop) - p->round_began_ms >= POLL_REQUEST_MS;
@@ -330,7 +333,8 @@ static void next_stage(struct poll *p)
         p->outstanding = 0;
         poll_stage_begin(p, p->stage);
         if (p->outstanding > 0 && p->stage == STAGE_GROUP_ENDS && awaited) {
-            publish(p); /* Show the leaders' offsets without waiting for group lag. */
+            /* Display the partition offsets now, while consumer lag is still being fetched. */
+            publish(p);
         }
         if (p->outstanding > 0) {
             uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
@@ -582,8 +586,8 @@ static bool contains(const struct poll_name *names, int count, const struct poll
     return false;
 }
 
-/* Returns true if `scope` newly requests a partition, group or config resource that has never been
- * fetched. */
+/* Returns true if the UI now needs a partition, group or config (listed in `scope`) that has never
+ * been fetched. */
 static bool scope_has_unread(const struct poll *p, const struct poll_scope *scope)
 {
     for (int i = 0; i < scope->partition_count; i++) {

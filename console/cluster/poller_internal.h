@@ -48,7 +48,8 @@ struct poll {
     size_t late_capacity;
     uint64_t round_began_ms; /* When the current poll started, as returned by uv_now(). */
     int64_t sent;            /* Requests sent in this poll. */
-    struct poll_sent {       /* Requests sent in this poll, per broker or ANY_BROKER. */
+    /* The number of requests that this poll has sent to each broker, for rate limiting. */
+    struct poll_sent {
         int32_t broker;
         int64_t count;
     } * sent_to;
@@ -64,7 +65,8 @@ struct poll {
     /* Index of the next off-screen partition to poll; they are polled round-robin. */
     size_t partition_cursor;
     size_t group_cursor;
-    /* This poll refreshes the off-screen groups in [group_cursor, group_cursor_end). */
+    /* Consumer groups that are not on screen are refreshed a few at a time. This poll covers the
+     * indexes in [group_cursor, group_cursor_end). */
     size_t group_cursor_end;
     struct group_listing listing;
     int32_t *listed; /* Brokers that responded to ListGroups in this poll. */
@@ -126,8 +128,8 @@ void poll_request_records(struct poll *p);
 struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,
                            void (*handler)(struct call *c, const void *response));
 void poll_call_send(struct call *c, int16_t min_version);
-/* Returns true if the poller is still in the poll and stage that sent request `c`, so that a
- * response would not be late. */
+/* Returns true if request `c` belongs to the current stage of the current poll. Returns false if
+ * the poller has moved on without its response. */
 bool poll_call_is_current(const struct call *c);
 /* Sends DescribeCluster instead of Metadata when bootstrapped from controllers (KIP-919). */
 void poll_request_controllers(struct poll *p);

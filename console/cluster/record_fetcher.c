@@ -11,8 +11,9 @@
 enum {
     LATEST_TIMESTAMP = -1,
     EARLIEST_TIMESTAMP = -2,
+    /* Fetch v13 and later identify topics by id, and this module knows only the name. */
     MAX_FETCH_VERSION = 12
-}; /* Fetch v13 and later identify topics by id, and this module knows only the name. */
+};
 
 static void finish(struct record_fetcher *p)
 {

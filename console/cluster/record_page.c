@@ -256,7 +256,7 @@ static int32_t json_string_size(const uint8_t *s, int32_t left)
 static bool is_json(struct message_part part)
 {
     int depth = 0;
-    /* True directly after a JSON value, where another value would be a syntax error. */
+    /* True if the previous token was a JSON value. Two values in a row are a syntax error. */
     bool after_value = false;
     int32_t used = 1;
     for (int32_t i = 0; i < part.size; i += used) {

@@ -19,7 +19,7 @@ struct mock_broker {
     uint16_t port;
     int64_t lag; /* Lag of the follower replicas on this broker, in records. */
     bool out_of_sync;
-    int64_t back_after_ms; /* Delay before the broker rejoins the ISRs; 0 means never. */
+    int64_t back_after_ms; /* How long a lagging broker stays out of the ISR; 0 means forever. */
     bool growing;
 };
 

@@ -8,8 +8,9 @@
 enum {
     BATCH_RECORDS = 100,
     KEYS = 97,
+    /* The interval between record timestamps in a mock topic that has no produce rate. */
     FALLBACK_MS = 1000
-}; /* FALLBACK_MS is the timestamp spacing of records in a topic whose rate is 0. */
+};
 
 static int64_t gap_us(const struct mock_topic *t)
 {

@@ -60,8 +60,8 @@ static struct wire_bytes assignment(struct mock_call *call, const struct mock_gr
     return bytes;
 }
 
-/* As in Apache Kafka, DescribeGroups and ConsumerGroupDescribe each find only their own group
- * type. */
+/* Returns the error code for describing group `g`. As in Apache Kafka, DescribeGroups finds only
+ * classic groups, and ConsumerGroupDescribe finds only KIP-848 groups. */
 static int16_t error_of(const struct mock_call *call, const struct mock_group *g, const char *type)
 {
     return call->error != 0                          ? call->error

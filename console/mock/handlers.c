@@ -175,7 +175,9 @@ static void resolve_offset(const struct mock_call *call, const struct list_offse
         t == NULL || to->partition_index < 0 || to->partition_index >= t->partition_count
             ? NULL
             : &t->partitions[to->partition_index];
-    bool debugging = q->replica_id == -2; /* DEBUGGING_REPLICA_ID: followers respond too. */
+    /* Replica id -2 (Kafka's DEBUGGING_REPLICA_ID) lets a client read offsets from followers
+     * too. */
+    bool debugging = q->replica_id == -2;
     to->offset = to->timestamp = to->leader_epoch = -1;
     to->error_code = call->error;
     if (call->error != 0) {

@@ -10,8 +10,8 @@
 #include "common/base/assert.h"
 #include "console/model/rate_and_lag_trends.h"
 
-/* The most leader, ISR or replica changes (each) that one poll reports individually. The rest are
- * summarized in one event. */
+/* The maximum number of partition events of one kind (leader, ISR or replica change) to list per
+ * poll. Further changes are summarized in one event. */
 enum { MAX_LISTED = 8 };
 
 enum change { CHANGE_LEADER, CHANGE_ISR, CHANGE_MOVE, CHANGE_KINDS };
@@ -21,9 +21,8 @@ struct comparison {
     struct model *after;
     int added;
     int counts[CHANGE_KINDS];
-    enum model_health
-        /* For each kind of change, the worst severity among those that exceeded MAX_LISTED. */
-        unlisted_severity[CHANGE_KINDS];
+    /* The severity of each summary event: the worst among the changes that it summarizes. */
+    enum model_health unlisted_severity[CHANGE_KINDS];
 };
 
 static void add_event(struct comparison *c, enum model_health severity, const char *object,
@@ -184,8 +183,8 @@ static void compare_partition(struct comparison *c, const struct model_partition
     }
 }
 
-/* Finds a topic by name and advances *next past it. Callers look topics up in sorted order, so
- * index *next is tried before a binary search. */
+/* Finds a topic by name. *next is a hint for its index, and is advanced for the following call.
+ * Callers look topics up in sorted order, so the hint usually avoids a binary search. */
 static const struct model_topic *next_topic(const struct model *m, int *next, const char *name)
 {
     const struct model_topic *t = *next < m->topic_count && strcmp(m->topics[*next].name, name) == 0

@@ -39,7 +39,8 @@ enum command_id {
 };
 
 struct command {
-    const char *name; /* One or two words, with a trailing space if arguments may follow. */
+    /* The command name (one or two words). It ends with a space if the command takes arguments. */
+    const char *name;
     enum command_id id;
     /* The minimum number of arguments. A subcommand, such as "create" in "topic create", counts as
      * one. */
@@ -47,8 +48,8 @@ struct command {
     int max_args;
     const char *synopsis; /* Argument synopsis; optional arguments are in brackets. */
     const char *help;
-    /* For a destructive command, help text naming what the user must pass to --confirm; otherwise
-     * NULL. */
+    /* Help text that says which name must be passed to --confirm. NULL unless the command is
+     * destructive. */
     const char *confirm;
 };
 

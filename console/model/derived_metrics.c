@@ -14,8 +14,9 @@ static int64_t lag_behind(int64_t end, int64_t own)
     return own >= end ? 0 : own < 0 ? MODEL_UNKNOWN : end - own;
 }
 
-/* Counts partition `p` in broker `b`'s totals if stopping that broker would take it offline or
- * below min ISR. `silent` is the number of ISR members that are already unresponsive. */
+/* Checks whether stopping broker `b` would take partition `p` offline or below min ISR, and
+ * increments the broker's matching counter. `silent` is the number of ISR members that are already
+ * unresponsive. */
 static void count_shutdown_impact(const struct model_partition *p, int silent,
                                   struct model_broker *b)
 {
@@ -292,8 +293,8 @@ struct model_lag model_lag_of(const struct model_partition *p, const struct mode
     return lag;
 }
 
-/* Returns the larger of two lags. If one is unknown and the other is 0, the result is unknown.
- * MODEL_NONE (no follower) is ignored. */
+/* Returns the larger of two follower lags. An unknown lag takes priority over a lag of 0, so that
+ * missing data is not shown as "caught up". MODEL_NONE (no follower) is ignored. */
 static int64_t worse_lag(int64_t a, int64_t b)
 {
     int64_t larger = a > b ? a : b;

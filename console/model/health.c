@@ -11,8 +11,8 @@
 #include "console/model/model.h"
 
 enum {
-    VOTER_TIMEOUT_MS =
-        10000, /* A voter that has not fetched for this long is considered unresponsive. */
+    /* A voter that has not fetched for this long is considered unresponsive. */
+    VOTER_TIMEOUT_MS = 10000,
     FULL_PERCENT = 90
 };
 
@@ -102,7 +102,8 @@ bool model_reason_of_partition(enum model_reason_id id, const struct model_parti
     case MODEL_REASON_OUT_OF_SYNC:
         return model_under_replicated(p);
     case MODEL_REASON_NOT_PREFERRED:
-        /* Count the partition only if its preferred replica is in sync and can be elected. */
+        /* Report a non-preferred leader only if the preferred replica is in sync and could be
+         * elected. */
         return p->leader != MODEL_NO_BROKER && !model_leader_is_preferred(p) &&
                p->replica_count > 0 && p->replicas[0].in_sync;
     case MODEL_REASON_REASSIGNING:
@@ -136,7 +137,8 @@ bool model_reason_of_dir(enum model_reason_id id, const struct model_dir *d)
     }
 }
 
-/* A group without consumers counts as stopped, not as falling behind. */
+/* Returns true if consumer group `g` has the health problem `id`. A group without consumers is not
+ * reported as falling behind. */
 bool model_reason_of_group(enum model_reason_id id, const struct model_group *g)
 {
     return id == MODEL_REASON_NONE ||
@@ -157,8 +159,9 @@ static int64_t quorum_now_ms(const struct model *m)
     return m->parts[MODEL_QUORUM].read_ms;
 }
 
-/* A voter that has never fetched has neither a fetch time nor a log end offset. If only the time is
- * missing, the broker is too old to report it, and the voter is assumed to be alive. */
+/* Returns true if a quorum voter appears to be alive, judging by its last fetch time. Older brokers
+ * do not report fetch times. In that case, a voter with a known log end offset is assumed to be
+ * alive. */
 bool model_voter_is_active(const struct model *m, const struct model_voter *v)
 {
     if (v->node == m->quorum.leader) {
@@ -264,8 +267,7 @@ static void name_brokers(const struct model *m, struct model_reason *r)
         ids[count] = m->quorum.nodes[i].node;
         count += model_reason_of_voter(r->id, m, &m->quorum.nodes[i]);
     }
-    /* Keep the generic label if the problem does not concern brokers or voters, or affects too many
-     * to list. */
+    /* Do not list node ids if the problem affects no nodes, or too many. */
     if (count == 0 || count != r->count) {
         return;
     }
@@ -298,8 +300,8 @@ static int add_unread(const struct model *m, struct model_reason *out)
     int count = 0;
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         const struct model_part *p = &m->parts[i];
-        /* Do not report missing topic configs if there are no topics, or missing metadata if the
-         * cluster is already reported as unreachable. */
+        /* Suppress two redundant "data unavailable" warnings: for topic configs when there are no
+         * topics, and for metadata when the cluster is already reported as unreachable. */
         bool skip = (i == MODEL_CONFIGS && p->state == MODEL_UNREAD && m->topic_count == 0) ||
                     (i == MODEL_CLUSTER && m->unreachable_ms != 0);
         const char *what = p->error != NULL ? p->error : unread_messages[i];

@@ -55,8 +55,8 @@ enum model_progress {
     MODEL_KEEPS_UP,
     MODEL_FALLS_BEHIND, /* The group commits, but its lag keeps growing. */
     MODEL_REWOUND,      /* The committed offset moved backwards. */
-    /* The group lags and does not commit, although the partition is assigned or a rebalance is in
-     * progress. */
+    /* The group has lag and is not committing, although it is active: the partition has a consumer,
+     * or the group is rebalancing. */
     MODEL_STALLED,
     MODEL_STOPPED,   /* The group lags, does not commit, and has no assigned member. */
     MODEL_BEYOND_END /* The committed offset has stayed above the high watermark. */
@@ -133,7 +133,8 @@ struct model_broker {
     int64_t leaders;     /* Number of partitions that the broker leads. */
     int64_t replicas;    /* Number of replicas that the broker hosts. */
     int64_t out_of_sync; /* Replicas outside the ISR, excluding those being added. */
-    /* The impact of stopping this broker now. Unresponsive ISR members count as already down. */
+    /* The stop_* fields predict the impact of shutting this broker down now. They treat
+     * unresponsive ISR members as already down. */
     /* The number of partitions that would go offline if this broker stopped. */
     int64_t stop_offline;
     /* The number of partitions that would stay online but fall below min ISR if this broker
@@ -151,16 +152,18 @@ struct model_broker {
     int dir_count;
 };
 
-/* A follower counts as unresponsive if its log end offset was last read this long before the
- * leader's. */
+/* A follower is considered unresponsive if the console's last reading of its log end offset is this
+ * much older than that of the leader. */
 enum { MODEL_UNRESPONSIVE_MS = 4000 };
 
 /* A replica's replication progress, computed from several cluster snapshots
  * (rate_and_lag_trends.h). */
 struct model_replica_progress {
-    int64_t lag_ms; /* Time since the leader was at this replica's log end offset. */
+    /* Time lag: how long ago the leader's log ended where this replica's log ends now. */
+    int64_t lag_ms;
     enum model_trend lag_trend;
-    /* For a replica that a reassignment is adding: when its size was last read. Otherwise 0. */
+    /* When the replica's size was last fetched. It is 0 unless a reassignment is adding the
+     * replica. */
     int64_t size_ms;
     int64_t size_rate; /* Growth of a replica being added, in bytes per second. */
 };
@@ -170,25 +173,26 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
     bool in_sync;
     bool offline;
     bool adding; /* A reassignment in progress is adding this replica. */
-    /* True if the reassignment that added this replica completed after the ISR was fetched, so
-     * `in_sync` may be outdated. */
+    /* True if a reassignment has just finished adding this replica. The cached ISR may not include
+     * it yet. */
     bool added;
     bool removing; /* A reassignment in progress will remove this replica. */
     bool eligible; /* An eligible leader replica (KIP-966). */
-    /* True if end_offset was not read from the replica, but raised to the high watermark because
-     * the replica is in the ISR. */
+    /* True if end_offset is only a lower bound. It was inferred from the high watermark, which
+     * every ISR member must have reached. */
     bool end_is_lower_bound;
     int64_t end_offset; /* Log end offset (ListOffsets with replica id -2). */
     int64_t sampled_ms; /* When end_offset was sampled, or 0. */
     int64_t size_bytes;
-    struct model_replica_progress
-        *progress; /* NULL if unknown; read it with model_replica_progress_of(). */
+    /* The replica's time lag and copy rate, or NULL. Read it with
+     * model_replica_progress_of(). */
+    struct model_replica_progress *progress;
 };
 
 struct model_topic;
 
-/* Rates are in thousandths of a record per second. They are MODEL_UNKNOWN until enough cluster
- * snapshots have been taken (rate_and_lag_trends.h). */
+/* The state of one partition. Its produce rate is in records per second times 1000, and is
+ * MODEL_UNKNOWN until the partition has been polled often enough to compute it. */
 struct model_partition {
     const struct model_topic *topic;
     int32_t partition;
@@ -199,8 +203,9 @@ struct model_partition {
     int64_t stable_offset; /* The last stable offset (LSO). */
     int64_t sampled_ms;
     int64_t rate_milli;   /* The produce rate. */
-    int64_t found_for_ms; /* Timestamp of the latest offset-for-time lookup, or 0. */
-    int64_t found_offset; /* First offset at or after found_for_ms, or MODEL_NONE. */
+    int64_t found_for_ms; /* The timestamp that was last looked up with ListOffsets, or 0. */
+    /* The offset that ListOffsets returned for the timestamp found_for_ms, or MODEL_NONE. */
+    int64_t found_offset;
     struct model_replica *replicas;
     int replica_count;
 };
@@ -342,8 +347,8 @@ struct model {
     bool derived;
     struct arena arena;
     int64_t taken_ms; /* The time of the newest response in the cluster snapshot. */
-    /* While no broker responds, the time and cause of the latest failed poll; otherwise 0 and NULL.
-     * If they are set, the rest of the cluster snapshot is stale. */
+    /* The time and error message of the latest poll if it reached no broker; otherwise 0 and NULL.
+     * When they are set, all other cluster data is stale. */
     int64_t unreachable_ms;
     const char *unreachable_error;
     const char *cluster_id;
@@ -404,8 +409,8 @@ void model_sort_offsets(struct model_group *g);
 struct model_offset model_offset_of(const char *topic, int32_t partition);
 /* Returns true if the committed offset is below the log start offset. */
 bool model_below_log_start(const struct model_offset *o);
-/* Returns true if the only remaining record is a transaction marker, which consumers never
- * receive. */
+/* Returns true if the group's only unconsumed record in the partition is a transaction marker.
+ * Consumers never receive markers, so the group is in fact caught up. */
 bool model_at_marker(const struct model_offset *o);
 /* Returns true if an open transaction blocks read_committed consumers at the committed offset. */
 bool model_at_open_transaction(const struct model_offset *o);
@@ -455,23 +460,23 @@ struct model_replica_progress *model_set_replica_progress(struct model *draft,
 
 struct model_lag {
     int64_t records; /* Offsets behind the leader's log end offset; never negative. */
-    /* When the leader's or the follower's offset was read, whichever is older; 0 if either is
-     * missing. */
+    /* The time of this lag measurement: the earlier of the times at which the leader's and the
+     * follower's offsets were read. It is 0 if either offset is unknown. */
     int64_t taken_ms;
-    /* The margin of error of `records`: an estimate of how many were produced between reading the
-     * follower's offset and the leader's. It is 0 for an unresponsive follower, and equals
-     * `records` if the lag is only an upper bound. */
+    /* The lag's margin of error, in records. The follower's offset is read before the leader's, so
+     * records produced in between look like lag. The margin is 0 for an unresponsive follower. It
+     * equals the whole lag if that is only an upper bound. */
     int64_t noise;
 };
 /* Returns how far replica `r` is behind the partition's leader. */
 struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r);
-/* These return the largest follower lag in a partition or topic. The result fails model_known() if
- * no lag is known, or if some lags are unknown and all others are 0. */
+/* These return the largest follower lag in a partition or topic. They return 0 only if every
+ * follower is known to be caught up. The result may be unavailable; check it with model_known(). */
 int64_t model_worst_lag(const struct model_partition *p);
 int64_t model_worst_lag_of_topic(const struct model_topic *t);
 
-/* Returns the group's lag summed over its partitions. The result fails model_known() if no lag is
- * known, or if some lags are unknown and all others are 0. */
+/* Returns the group's total lag over all partitions. It returns 0 only if every partition is known
+ * to have no lag. The result may be unavailable; check it with model_known(). */
 int64_t model_group_lag(const struct model_group *g);
 /* Returns true if the group uses the KIP-848 consumer protocol. */
 bool model_group_is_consumer(const struct model_group *g);
@@ -482,13 +487,14 @@ bool model_group_is_rebalancing(const struct model_group *g);
 int64_t model_dir_used_percent(const struct model_dir *d);
 
 struct model_counts {
-    int64_t brokers; /* Live brokers only. */
+    int64_t brokers; /* The number of live brokers. */
     int64_t brokers_missing;
     int64_t topics;
     int64_t partitions;
     int64_t offline;
-    int64_t under_min_isr;    /* Includes offline partitions. */
-    int64_t under_replicated; /* May overlap with offline and under_min_isr. */
+    int64_t under_min_isr; /* Partitions under min ISR, including offline ones. */
+    /* Under-replicated partitions, which may also be counted as offline or under min ISR. */
+    int64_t under_replicated;
     int64_t not_preferred;
     int64_t groups;
 };
@@ -551,7 +557,8 @@ struct model_voters {
 struct model_voters model_count_voters(const struct model *m);
 /* Returns "ok", "warning", "critical" or "unknown". */
 const char *model_health_name(enum model_health v);
-/* Like model_health_name(), but returns "notice" instead of "ok". */
+/* Returns the label for a health problem's severity: "notice", "warning", "critical" or
+ * "unknown". */
 const char *model_severity_name(enum model_health severity);
 
 #endif

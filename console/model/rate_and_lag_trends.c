@@ -88,8 +88,8 @@ void trends_keep_snapshot(struct trends *h, const struct model *m)
     model_unref(before);
 }
 
-/* Looks up a series by its composite key. A missing series is created if `create` is true;
- * otherwise the result is NULL. */
+/* Finds the time series of one metric for a partition, replica or group. If there is none, creates
+ * it if `create` is true, and otherwise returns NULL. */
 static struct time_series *find_series(struct trends *h, enum kind kind, int32_t partition,
                                        int32_t broker, const char *first, const char *second,
                                        bool create)
@@ -121,7 +121,8 @@ static struct time_series *get_series(struct trends *h, enum kind kind, int32_t 
     return find_series(h, kind, partition, broker, first, second, true);
 }
 
-/* Returns the point limit per series. It shrinks as series are added, to limit memory use. */
+/* Returns the maximum number of samples to keep in each time series. The more series there are, the
+ * lower the limit, which bounds memory use. */
 static int point_limit(const struct trends *h)
 {
     unsigned count = HASH_COUNT(h->entries);
@@ -207,9 +208,9 @@ static void update_copy_rates(struct trends *h, struct model_partition *p)
     }
 }
 
-/* Computes a partition's produce rate. To save memory, only partitions that are sampled often or
- * consumed by a group get a time series. The others use the sample in the previous cluster
- * snapshot. */
+/* Computes a partition's produce rate. To save memory, a history of high watermarks is kept only
+ * for partitions that are polled often or consumed by a group. For the others, the rate comes from
+ * the last two readings. */
 static void update_produce_rate(struct trends *h, struct model_partition *p)
 {
     const struct model_partition *previous =

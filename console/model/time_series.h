@@ -26,16 +26,17 @@ void time_series_add(struct time_series *t, int64_t at_ms, int64_t value, int ma
 /* Returns the newest point, or NULL if the series is empty. */
 const struct time_series_point *time_series_last(const struct time_series *t);
 
-/* Returns the start index of a window that covers the last `window_ms` and at least `points`
- * points, or 0 if the series is shorter. */
+/* Returns the index of the first sample in the most recent `window_ms`. The window is extended to
+ * include at least `points` samples. Returns 0 if the whole series is shorter than that. */
 int time_series_window(const struct time_series *t, int64_t window_ms, int points);
 
 /* Returns the rate over the last `window_ms`, in thousandths per second. Returns MODEL_UNKNOWN if
  * the samples span less than 500 ms or the value decreased. */
 int64_t time_series_rate_milli(const struct time_series *t, int64_t window_ms);
 
-/* Returns when a non-decreasing series last had `value`, using linear interpolation. Returns
- * MODEL_UNKNOWN if `value` is outside the sampled range. */
+/* Estimates the last time at which the series (such as a log end offset) equalled `value`, by
+ * linear interpolation. The series must never decrease. Returns MODEL_UNKNOWN if `value` is outside
+ * the sampled range. */
 int64_t time_series_time_of(const struct time_series *t, int64_t value);
 
 #endif

@@ -22,9 +22,9 @@ static int capped_width(const struct table *t, int c)
     return max > 0 && t->widest[c] > max ? max : t->widest[c];
 }
 
-/* Narrows a table that is `excess` characters too wide by one step. It prefers to hide an
- * unimportant column (rank 5 or higher), then to shrink a column, and last to hide a more important
- * one. Returns false if none of these is possible. */
+/* Hides or shrinks one column of a table that is `excess` characters too wide. Unimportant columns
+ * (rank 5 or higher) are hidden first, then columns are shrunk, and finally important ones are
+ * hidden. Returns false if the table cannot be narrowed further. */
 static bool narrow_table(struct table *t, int excess)
 {
     int last = -1;
@@ -52,7 +52,8 @@ static bool narrow_table(struct table *t, int excess)
     return false;
 }
 
-/* Distributes spare width one cell at a time to the column furthest below its wanted width. */
+/* Widens columns to use the remaining screen width. Each extra character goes to the column that is
+ * furthest below its desired width. */
 static void distribute_spare_width(struct table *t, int columns,
                                    int (*wanted)(const struct table *t, int c))
 {
@@ -77,8 +78,8 @@ static int full_width(const struct table *t, int c)
     return t->widest[c];
 }
 
-/* Shows the columns that did not fit on the screen in place of those that did. The first two
- * columns are not swapped. */
+/* Switches a table that is too wide for the screen to its hidden columns, and hides the visible
+ * ones. The first two columns stay in place. */
 static void swap_columns(struct table *t, int columns)
 {
     for (int c = 2; c < t->column_count; c++) {

@@ -101,8 +101,8 @@ struct key_binding {
     /* The key codes that trigger this operation, terminated by 0. On-screen hints show the
      * first. */
     int keys[4];
-    /* The key's position in the line of hints at the bottom of the screen, or 0 to omit it.
-     * Positions from KEYS_HINT_ALWAYS up are shown even on a narrow screen. */
+    /* The key's position in the hint bar at the bottom of the screen, or 0 to omit it. A hint whose
+     * position is KEYS_HINT_ALWAYS or higher is never dropped for lack of space. */
     int hint;
 };
 

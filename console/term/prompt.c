@@ -57,7 +57,8 @@ static bool insert_char(struct prompt *p, int key)
 
 enum { MAX_MATCHES = 64 };
 
-/* Collects the whole-line completions that extend the typed text, and returns their count. */
+/* Collects the commands that start with the typed text for Tab completion, and returns their
+ * count. */
 static int match_lines(const struct prompt *p, const char *matches[MAX_MATCHES])
 {
     int count = 0;

@@ -10,12 +10,12 @@ struct prompt {
     bool open;
     char lead;                       /* The prompt character: ':' or '/'. */
     char text[PROMPT_MAX_BYTES + 1]; /* The current input, in UTF-8. */
-    /* Optional source of Tab completions for the whole line. Returns candidate `index`, "" to skip
-     * that index, or NULL after the last candidate. */
+    /* Optional callback that lists the commands for Tab completion. It returns command number
+     * `index`, "" to skip that index, or NULL after the last command. */
     const char *(*word)(int index);
-    /* Optional callback that supplies Tab completions for the last word, such as topic names, if no
-     * whole command matches. It returns candidate `index` from `names`, or NULL after the last. Set
-     * `name` and `names` before calling prompt_key(). */
+    /* Optional callback that lists names, such as topics, for Tab completion of an argument. It is
+     * used when no command matches the input. It returns name number `index` from `names`, or NULL
+     * after the last. Set both fields before calling prompt_key(). */
     const char *(*name)(const void *names, int index);
     const void *names;
     /* The text that the user had typed before pressing Tab to cycle through completions. */

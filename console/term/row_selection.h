@@ -9,7 +9,7 @@
 struct mark;
 
 struct marks {
-    struct mark *set; /* Hash set; NULL when empty. */
+    struct mark *set; /* A hash set of the marked rows; NULL if there are none. */
     /* Incremented each time the table is reloaded, to detect marked rows that no longer exist. */
     unsigned round;
 };

@@ -330,8 +330,8 @@ static bool is_marked(const struct table *t, size_t index)
     return marks_has(&t->marks, id->name, id->number);
 }
 
-/* Marks the rows between the cursor and the nearest marked row above it or, failing that, below
- * it. */
+/* Selects a range of rows, like Shift+click: marks every row from the nearest marked row above the
+ * cursor to the cursor. If there is none above, uses the nearest one below. */
 static void mark_range(struct table *t)
 {
     size_t from = t->selected;
@@ -395,7 +395,8 @@ bool table_mark(struct table *t, enum input input)
     }
 }
 
-/* Returns the width of the left margin, which appears only while rows are marked. */
+/* Returns the width of the left margin that shows which rows the user has marked. It is 0 if no row
+ * is marked. */
 static int gutter(const struct table *t)
 {
     return marks_count(&t->marks) > 0 ? LAYOUT_GAP_CELLS : 0;
@@ -478,8 +479,8 @@ void table_draw(struct table *t, struct screen *s, int row, int rows)
         t->top = t->shown_count > page ? t->shown_count - page : 0;
     }
     measure(t, t->top, page);
-    int arrow_cells =
-        t->sort_column >= 0; /* Reserve a cell for a sort arrow after the last column. */
+    /* Reserve a cell for a sort arrow after the last column. */
+    int arrow_cells = t->sort_column >= 0;
     layout_columns(t, screen_columns(s) - gutter(t) - arrow_cells);
     draw_titles(t, s, row);
     for (size_t i = t->top; i < t->shown_count && i - t->top < page; i++) {

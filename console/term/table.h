@@ -27,7 +27,8 @@ struct row_id {
 struct row {
     struct row_id id;
     const void *item; /* The object that the row displays. */
-    /* The object that contains `item`, for columns that display data from both. */
+    /* The parent object of `item`, such as the cluster state, for columns that need more
+     * context. */
     const void *owner;
 };
 
@@ -49,7 +50,9 @@ struct column {
     int min_cells;
     int max_cells; /* Width limit, exceeded only if there is spare space. 0 means no limit. */
     enum text_align align;
-    int rank; /* On a narrow screen the highest rank is hidden first. Rank 0 is never hidden. */
+    /* The order in which columns are hidden on a narrow screen, highest first. 0 means never
+     * hidden. */
+    int rank;
     void (*value)(const struct row *row, struct cell *cell);
 };
 
@@ -69,7 +72,7 @@ struct table {
      * UI resets the flag. */
     bool selection_lost;
     bool (*keep)(const struct row *row); /* Optional row filter, applied by table_end. */
-    /* Until the user moves it, the cursor follows the last row instead of the first. */
+    /* If true, the cursor stays on the last row (like tail -f) until the user moves it. */
     bool at_end;
     char *selected_name; /* Id of the selected row; NULL until a row is selected. */
     int64_t selected_number;
@@ -81,12 +84,14 @@ struct table {
     regex_t regex;
     bool has_regex;
     bool inverse;
-    regex_t search; /* The most recent filter, kept for next-match searches after it is cleared. */
+    /* The last filter pattern. The "next match" key still uses it after the filter is cleared. */
+    regex_t search;
     bool has_search;
     bool search_inverse;
     struct marks marks;
     bool stale; /* The data is stale, so cells that look healthy are dimmed. */
-    /* True to show the columns that do not fit on the screen in place of those that do. */
+    /* True if the user has switched to the columns that are normally hidden for lack of screen
+     * width. */
     bool swap_columns;
     /* Widest value seen per column. It never shrinks, which keeps the layout stable. */
     int widest[TABLE_MAX_COLUMNS];
@@ -101,7 +106,8 @@ void table_free(struct table *t);
 void table_begin(struct table *t);
 void table_add(struct table *t, struct row row);
 void table_end(struct table *t);
-/* Frees the rows but keeps the cursor and the marks for the next load. */
+/* Frees the rows, but remembers the cursor position and the user's marked rows for when the table
+ * is refilled. */
 void table_release_rows(struct table *t);
 
 /* Filters rows by a case-insensitive extended regular expression. A leading '!' inverts it, and ""

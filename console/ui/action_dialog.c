@@ -8,7 +8,8 @@
 #include "console/actions/journal_entry.h"
 #include "console/ui/ui_internal.h"
 
-/* Shows a warning and returns true if the console is read-only or in playback. */
+/* Shows a warning and returns true if admin actions are disabled, because the console is read-only
+ * or is showing recorded history. */
 static bool is_forbidden(struct ui *ui)
 {
     if (ui->read_only) {
@@ -25,8 +26,8 @@ static bool is_forbidden(struct ui *ui)
     return ui->recorded != NULL;
 }
 
-/* Copies the protected cluster name and the --command-config path into a newly opened action. Also
- * triggers a poll if the action needs cluster data that has not been fetched yet. */
+/* Passes the session's options to a new admin action: the cluster name required for confirmation,
+ * and the --command-config path. Also requests a poll if the action needs more cluster data. */
 static void apply_options(struct ui *ui)
 {
     ui->action.protected_name = ui->protected_name;
@@ -60,9 +61,9 @@ static bool is_marked(const struct ui *ui, const struct row *row)
     return marks_has(&ui_view(ui)->table.marks, row->id.name, row->id.number);
 }
 
-/* Returns the table row that a command applies to: the one that the user marked or, if none is
- * marked, the one under the cursor. Returns NULL if several rows are marked, or if a refresh
- * removed the row while the user was typing. */
+/* Returns the table row that a command applies to. This is the row that the user marked, or else
+ * the row under the cursor. Returns NULL if several rows are marked, or if the row disappeared
+ * while the user was typing. */
 static const struct row *selected_row(const struct ui *ui)
 {
     const struct table *t = &ui_view(ui)->table;
@@ -74,7 +75,8 @@ static const struct row *selected_row(const struct ui *ui)
     return marked_count(ui) > 0 || t->selection_lost ? NULL : table_selected(t);
 }
 
-/* Shows a warning and returns true if several rows are marked for a single-target action. */
+/* For a command that accepts only one item: shows a warning and returns true if the user has marked
+ * several table rows. */
 static bool reject_multiple_marks(struct ui *ui, const char *what)
 {
     size_t count = marked_count(ui);
@@ -240,9 +242,9 @@ void ui_resume_or_undo(struct ui *ui, struct journal_entry *entry, bool undo)
     }
 }
 
-/* Starts an `evacuate` or `restore` command by asking the application to search the action journal
- * for an earlier evacuation of the broker. `word` is the broker id, or NULL for the selected
- * broker. */
+/* Starts moving leaderships off a broker (`evacuate`) or back to it (`restore`). Both commands
+ * first need to know whether the broker was already evacuated, so this queues a search of the
+ * action journal. `word` is the broker id, or NULL for the selected broker. */
 static void queue_broker_lookup(struct ui *ui, enum ui_lookup lookup, const char *word)
 {
     const struct view *v = ui_view(ui);
@@ -393,8 +395,9 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
 static bool is_named(const struct ui *ui, enum command_id id, const char *const words[], int count)
 {
     switch ((int)id) {
-    /* Two arguments are ambiguous: "earliest my-topic" omits the group, while "my-group earliest"
-     * names it. In a group view, check whether the first is a known group. */
+    /* The reset command may omit the group ("reset earliest my-topic") or name it ("reset my-group
+     * earliest"). On a group screen, tell these apart by checking whether the first argument is a
+     * known group. */
     case COMMAND_RESET:
         return count > 2 && (!ui_view(ui)->ops->resets ||
                              model_find_group(ui_displayed_model(ui), words[1]) != NULL);

@@ -10,8 +10,9 @@
 void action_dialog_start(struct ui *ui, enum input input);
 /* Opens the prompt with a command that alters the selected configs. */
 void action_dialog_edit_config(struct ui *ui);
-/* Starts the action for a typed command. `words` must have capacity for one more element, because
- * an omitted target is filled in from the selected row. */
+/* Starts the admin action for a command typed at the prompt. If the command omits its partition or
+ * group, the selected one is inserted into `words`. The array must therefore have space for one
+ * more element. */
 void action_dialog_run_command(struct ui *ui, const struct command *c, const char *words[],
                                int count);
 /* Handles a key while the action panel is open. */

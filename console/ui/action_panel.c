@@ -280,7 +280,8 @@ bool action_handle_key(struct action *a, int key, int64_t now_ms)
     case ACTION_TYPING:
         return typing_key(a, key, now_ms);
     case ACTION_CHECKING:
-        /* No request has been sent yet, so any key other than a repeated `y` cancels the action. */
+        /* The operator has confirmed, but nothing has been sent yet. Ignore a second `y`; any other
+         * key cancels the action. */
         return key == 'y' ? true : close_action(a);
     case ACTION_READY:
     case ACTION_IN_FLIGHT:

@@ -25,9 +25,9 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
 /* Returns the number of planned changes that the panel lists, which is 0 except during the
  * preview. */
 int action_row_count(const struct action *a);
-/* Records how much of the preview the operator has seen, which determines whether it can be
- * confirmed. `rows` is the number of planned changes on screen. `whole` is false if the terminal
- * was too small for the panel. */
+/* Records how much of the preview has been displayed, because the operator may confirm only after
+ * seeing all of it. `rows` is the number of planned changes on screen. `whole` is false if the
+ * terminal was too small for the panel. */
 void action_mark_drawn(struct action *a, bool whole, int rows);
 /* Handles a key while the panel is open. Returns false if the key closed or hid the panel. */
 bool action_handle_key(struct action *a, int key, int64_t now_ms);

@@ -130,8 +130,8 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
     } else if (ui->message[0] != '\0') {
         screen_put(s, row, 0, ui->message_style, text_sanitize(ui->message, safe));
     } else if (ui->poll_error[0] != '\0' && !is_waiting(ui)) {
-        /* Show the poll error here only once there is cluster data on screen. Before that,
-         * draw_waiting() shows it on the "connecting" screen. */
+        /* Show the poll error in the message line. Until the first successful poll, it appears on
+         * the "connecting" screen instead. */
         screen_put(s, row, 0, STYLE_CRITICAL, text_sanitize(ui->poll_error, safe));
     } else if (part_error != NULL) {
         screen_put(s, row, 0, STYLE_WARNING, text_sanitize(part_error, safe));
@@ -293,8 +293,8 @@ static void panel_changes(struct panel *p, const struct action *a, int available
     int count = action_row_count(a);
     for (int i = 0; i < available; i++) {
         int row = a->row_top + i;
-        /* Wrapping is used only when the whole list fits on screen, so there is no scroll
-         * offset. */
+        /* Long entries are wrapped only if the whole list fits on screen, so the scroll position
+         * can be ignored here. */
         if (p->wrap) {
             panel_change(p, action_row_text(a, i, text));
             continue;
@@ -363,16 +363,16 @@ static int draw_panel(struct ui *ui, struct screen *s, int top)
     while (rows - height - 1 < top && available > min_changes) {
         height = panel_height(a, p, --available);
     }
-    if (rows - height - 1 <
-        1) { /* The user must not confirm a preview that is not fully visible. */
+    /* The user must not confirm a preview that is not fully visible. */
+    if (rows - height - 1 < 1) {
         screen_put(s, rows - 2, 0, STYLE_WARNING, "The preview does not fit in this window.");
         screen_put(s, rows - 1, 0, STYLE_WARNING, "Enlarge the window, or press Esc.");
         action_mark_drawn(&ui->action, false, 0);
         return rows - 2;
     }
     action_mark_drawn(&ui->action, true, available);
-    /* Recompute the dialog's height: action_mark_drawn() may have replaced the "scroll to the end"
-     * hint with the confirmation hint, which can wrap differently. */
+    /* Measure the dialog again, because its last line may just have changed from "scroll to the
+     * end" to the confirmation prompt. */
     int at = rows - panel_height(a, p, available);
     for (int i = 0; i < p.columns; i++) {
         screen_put(s, at - 1, i, STYLE_DIM, glyph(GLYPH_BAR));

@@ -61,8 +61,8 @@ static void show_action_result(struct ui *ui)
     ui->bell = ui->bell || !done;
 }
 
-/* Clears the message line on a key press. The result of a background action is kept until the user
- * has had RESULT_DISPLAY_MS to read it; that time restarts while a prompt covers the line. */
+/* Clears the message line on a key press. The result of a background admin action is an exception:
+ * it stays until it has been visible for RESULT_DISPLAY_MS without a prompt covering it. */
 static void drop_message(struct ui *ui)
 {
     if (ui->message_expiry_ms > 0 && ui->prompt.open) {
@@ -428,15 +428,15 @@ void ui_paste(struct ui *ui, int key)
 void ui_key(struct ui *ui, int key, int screen_rows_count)
 {
     drop_message(ui);
-    /* Quitting during an action takes two attempts. Remember the first attempt while the user is
-     * typing a command, since that command may be the second ":quit". */
+    /* While an admin action is running, the user must quit twice: the first attempt only warns. Any
+     * other key resets this, except while typing a command, which may be the second ":quit". */
     bool typing = ui->prompt.open || key == ':';
     ui->quit_warned = ui->quit_warned && (typing || key == ui->last_key);
     ui->last_key = key;
     if (action_is_open(&ui->action)) {
-        /* The action dialog receives the key first. If ':' or '/' closes the dialog, continue below
-         * to open the command or filter prompt, so that the text typed next is not taken as
-         * shortcuts. */
+        /* An open dialog normally consumes the key. The exceptions are ':' and '/' when they close
+         * the dialog: they also open their prompt. Otherwise the text typed next would trigger
+         * keyboard shortcuts. */
         action_dialog_handle_key(ui, key);
         if (action_is_open(&ui->action) || (key != ':' && key != '/')) {
             return;
@@ -446,8 +446,8 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
         prompt_input(ui, key);
         return;
     }
-    /* If a refresh removed the selected row, the user has by now seen where the cursor moved,
-     * so commands may use the selection again. */
+    /* selection_lost blocks commands after a refresh has removed the selected row. Clear it on this
+     * key press, since the user can now see which row is selected. */
     ui_view(ui)->table.selection_lost = false;
     if (ui->interval_menu_open) {
         choose_interval(ui, key);

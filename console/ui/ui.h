@@ -26,13 +26,14 @@ enum {
     UI_MAX_INTERVAL_MS = 600000
 };
 
-/* Operations that need the action journal, which the application reads on behalf of the UI. */
+/* Commands that need the journal of past admin actions. The UI does no file I/O, so it asks the
+ * application to run them. */
 enum ui_lookup {
     UI_LOOKUP_NOTHING,
     /* Move all leaderships off the broker, or move them back if that was already done. */
     UI_LOOKUP_EVACUATE,
     UI_LOOKUP_RESTORE, /* Move leaderships back to a broker that was evacuated. */
-    /* This and the next two values apply to the past action whose id is in ui.lookup_id. */
+    /* Undo, resume or forget the past admin action whose id is in ui.lookup_id. */
     UI_LOOKUP_UNDO,
     UI_LOOKUP_RESUME,
     UI_LOOKUP_FORGET
@@ -78,7 +79,8 @@ struct ui {
     bool quit_warned; /* The user tried to quit and was warned that a change is in progress. */
     bool refresh;     /* Asks the application to poll the cluster immediately. */
     bool bell;        /* Asks the application to ring the terminal bell and clear this flag. */
-    /* Asks the application to move playback by this many recorded polls (negative is backwards). */
+    /* A request to step through the recorded cluster history by this many polls (negative is
+     * backwards). */
     int step;
     /* Asks the application to move playback by this many minutes (negative is backwards). */
     int minutes;
@@ -117,9 +119,10 @@ void ui_set_message(struct ui *ui, enum style style, const char *fmt, ...)
 void ui_set_poll_error(struct ui *ui, const char *why);
 /* Delivers the cluster's response to the action in progress. */
 void ui_deliver_response(struct ui *ui, const struct action_response *response);
-/* Opens the preview for evacuating a broker's leaders. */
+/* Opens the confirmation dialog for moving all leaderships off `broker`. */
 void ui_evacuate(struct ui *ui, int32_t broker);
-/* Opens the preview for resuming or undoing a journal entry. Takes ownership of the entry. */
+/* Opens the confirmation dialog for resuming or undoing the past admin action in `record`. Takes
+ * ownership of `record`. */
 void ui_resume_or_undo(struct ui *ui, struct journal_entry *record, bool undo);
 /* Appends the menu of refresh intervals to `out`. */
 void ui_interval_text(const struct ui *ui, char out[TEXT_MAX]);

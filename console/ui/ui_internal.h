@@ -4,8 +4,8 @@
 
 #include "console/ui/ui.h"
 
-/* Opens view `to` on top of the current one. Does nothing if both are the same cluster-wide
- * view. */
+/* Opens view `to` on top of the current one. Does nothing if `to` is a cluster-wide view, such as
+ * the broker list, that is already showing. */
 void view_stack_push(struct ui *ui, const struct view_target *to);
 /* Opens view `id` without restricting it to one topic, group or broker. */
 void view_stack_open(struct ui *ui, enum view_id id);
@@ -17,7 +17,8 @@ void view_stack_open_selected(struct ui *ui);
 void view_stack_describe(struct ui *ui);
 /* Returns to the previous view, if there is one. */
 void view_stack_pop(struct ui *ui);
-/* Handles Esc: leaves playback, else clears a filter, else returns to the previous view. */
+/* Handles Esc by doing the first of these that applies: return from recorded history to live data,
+ * clear the filter, or go back to the previous view. */
 void view_stack_back(struct ui *ui);
 void view_stack_toggle_help(struct ui *ui);
 void view_stack_toggle_internal(struct ui *ui);

@@ -17,16 +17,16 @@ struct executor {
     struct admin_request request;
 };
 
-/* The callback receives each response and must call action_on_response(), then executor_advance().
- * All arguments are borrowed and must stay at the same address. */
+/* Initializes the executor. The callback receives each admin response, and must call
+ * action_on_response() and then executor_advance(). All arguments must outlive the executor. */
 void executor_init(struct executor *executor, struct journal *journal, struct admin_client *client,
                    struct action *action,
                    void (*callback)(void *ctx, const struct action_response *response), void *ctx);
 /* Journals and sends the action's next admin request if one is ready, or journals the final status
  * if the action has ended. Call this after every event that may have changed the action's state. */
 void executor_advance(struct executor *executor);
-/* Prevents an admin request from being sent if the executor is still verifying the cluster id for
- * it. Used during shutdown. */
+/* Cancels the admin request that is about to be sent, if any. Call this at shutdown. A request can
+ * be waiting because the executor checks the cluster id before each send. */
 void executor_stop(struct executor *executor);
 /* Frees any unfinished request. Free the admin client first, since it may still use that
  * request. */

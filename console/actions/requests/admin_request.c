@@ -28,7 +28,7 @@ void admin_request_add_result(struct admin_request *r, struct wire_str topic, in
 
 void admin_request_complete(struct admin_request *r)
 {
-    /* Work on a copy, because the callback may reuse `r` for the next batch. */
+    /* Copy `r` first, because the callback may reuse it to send the next admin request. */
     struct admin_request completed = *r;
     r->arena = (struct arena){0};
     completed.done(completed.ctx, &completed.result);

@@ -24,7 +24,8 @@ struct admin_request {
     enum action_id id;
     const struct action_plan *plan;
     struct action_batch batch;
-    /* failed[i] is true if the plan's i-th change failed. NULL without per-partition results. */
+    /* One flag per planned change, set if that change failed. NULL if the response has no
+     * per-partition results. */
     bool *failed;
     int partition_count; /* The number of partitions in the request. */
     int result_count;    /* The number of partitions found in the response. */
@@ -61,7 +62,8 @@ void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
 /* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
 void admin_request_free(struct admin_request *r);
 
-/* Returns a client request that passes its response to r->read_response and then calls r->done. */
+/* Wraps the Kafka request `body` for sending. When the response arrives, r->read_response parses it
+ * and r->done reports the result. */
 struct client_request admin_request_prepare(struct admin_request *r, int16_t api_key,
                                             const void *body);
 /* Sets the Kafka error code and message that the action will report. */

@@ -162,8 +162,9 @@ static void complete_throttle(struct admin_request *o)
     response.code = o->result.code;
     response.done =
         o->result.code == KAFKA_NONE && o->result.error == ERR_NONE ? 0 : o->result.done;
-    /* If only some of the requests had a connection error, report it as a Kafka error code, so that
-     * the results from the other brokers are still taken into account. */
+    /* A throttle change goes to several brokers. If only some were unreachable, convert the
+     * connection error to a Kafka error code. A connection error would make the caller ignore the
+     * other brokers' results. */
     if (o->result.error != ERR_NONE &&
         (o->result.done > 0 || (o->result.not_sent && o->any_sent))) {
         response.error = ERR_NONE;

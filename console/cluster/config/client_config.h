@@ -13,8 +13,9 @@ extern const struct setting_def client_config_defs[];
 struct settings *client_config_new(void);
 void client_config_free(struct settings *s);
 
-/* Loads the properties file named by command.config, if any. Command-line arguments override the
- * file. So does console.ini, unless the file was named on the command line.
+/* Loads the Kafka client properties file named by command.config, if any. Command-line options
+ * always override its values. The file overrides console.ini only if its path was given on the
+ * command line.
  *
  * Appends the names of ignored properties to `unused`, separated by commas. Returns a file_read()
  * error, or ERR_INVALID with `text` set to "FILE:LINE: ...". */

@@ -13,7 +13,7 @@ enum { PATH_BYTES = 4096, NAMES_BYTES = 300 };
 struct reader {
     const char *wanted; /* The console.ini section to load, or NULL to match any section. */
     struct context *found;
-    /* Receives the values of the sections that are not selected, only to validate them. */
+    /* Scratch settings, used to validate the console.ini sections of the other clusters. */
     struct settings *others;
     bool any;      /* True once the wanted section has been found. */
     int sections;  /* The number of sections seen. */

@@ -22,8 +22,8 @@ void connection_options_free(struct connection_options *c);
 
 /* Enables SASL authentication in `options`, if it is configured. */
 void connection_options_apply(struct connection_options *c, struct cluster_options *options);
-/* Connects to a broker's advertised address through any mapping or proxy. The TLS certificate is
- * always verified against the advertised host. */
+/* Connects to a broker's advertised address, applying any configured address override or SOCKS
+ * proxy. The TLS certificate is always verified against the advertised host. */
 struct net_conn *connection_options_connect(const struct connection_options *c, struct net *net,
                                             const char *host, uint16_t port,
                                             uint32_t max_frame_bytes,

@@ -44,8 +44,9 @@ static bool contains(const int32_t *ids, int32_t count, int32_t id)
     return false;
 }
 
-/* Clears the reassignment flags. A reassignment can complete just after the ISR was read, so its
- * new replicas are flagged as `added` to avoid a false under-replication warning. */
+/* Clears the adding and removing flags of all replicas. Replicas that were being added are flagged
+ * as `added` instead. The cached ISR may predate the end of their reassignment, and the flag
+ * prevents a false under-replication warning. */
 static void clear_reassignments(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
@@ -125,8 +126,8 @@ static void keep_samples(struct model_partition *p, const struct model_partition
             p->replicas[i].sampled_ms = previous->sampled_ms;
             p->replicas[i].size_bytes = previous->size_bytes;
             p->replicas[i].eligible = previous->eligible;
-            /* Sharing the pointer is safe, because the old and new structs are allocated from the
-             * same arena. */
+            /* The replica's progress data needs no deep copy, because the old and new replica
+             * structs belong to the same arena. */
             p->replicas[i].progress = previous->progress;
             p->replicas[i].adding = previous->adding;
             p->replicas[i].removing = previous->removing;
@@ -248,8 +249,8 @@ static void read_brokers(struct model *draft, const struct model *old,
                          const struct metadata_response *r)
 {
     struct ids ids = {0};
-    /* Seed the set with the placeholder id -1, which replica lists may contain. It is skipped
-     * below. */
+    /* Collect all distinct broker ids. The set starts with -1 ("no broker"), which can occur in
+     * replica lists and is left out of the final broker list. */
     *MEM_PUSH(ids.items, ids.count, ids.capacity) = -1;
     for (int32_t i = 0; i < r->brokers.count; i++) {
         add_id(&ids, r->brokers.items[i].node_id);
@@ -286,8 +287,8 @@ static void read_brokers(struct model *draft, const struct model *old,
     mem_free(ids.items);
 }
 
-/* Raises stale log end offsets of ISR members to the high watermark, which they must have
- * reached. */
+/* Every ISR member has reached the high watermark. If a member's last known log end offset is
+ * lower, it is out of date, so raise it to the high watermark. */
 static void raise_isr_end_offsets(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
@@ -387,8 +388,8 @@ static void forget_unregistered(struct model *draft, const struct describe_clust
 void apply_fenced_brokers(struct model *draft, const struct describe_cluster_response *r)
 {
     if (r->error_code != KAFKA_NONE) {
-        /* DescribeCluster only adds fenced brokers to what Metadata reported, so its errors are
-         * ignored. */
+        /* Ignore the error. DescribeCluster is needed only to list fenced brokers; the live ones
+         * come from Metadata. */
         return;
     }
     forget_unregistered(draft, r);
@@ -507,8 +508,8 @@ static void read_node(struct model_voter *v, bool voter,
     v->last_caught_ms = model_or_unknown(from->last_caught_up_timestamp);
 }
 
-/* Carries a voter's last fetch time over an election. A new leader reports none at first, which
- * would make healthy voters look down. */
+/* Keeps a voter's last known fetch time after a quorum leader election. The new leader reports no
+ * fetch times at first, which would make healthy voters appear to be down. */
 static void keep_last_fetch(struct model_voter *v, const struct model_quorum *old)
 {
     for (int i = 0; i < old->node_count && !model_known(v->last_fetch_ms); i++) {

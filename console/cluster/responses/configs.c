@@ -241,8 +241,8 @@ void apply_replica_sizes(struct model *draft, int32_t broker,
 {
     const struct model_broker *b = model_find_broker(draft, broker);
     for (int32_t i = 0; b != NULL && i < r->results.count; i++) {
-        /* The response covers only some partitions, so pass a copy of the broker to leave its disk
-         * totals unchanged. */
+        /* read_log_dir() also updates the broker's disk usage totals. This response covers only
+         * some partitions, so give it a throwaway copy of the broker. */
         struct model_broker sums = *b;
         read_log_dir(draft, &sums, &r->results.items[i], now_ms);
     }

@@ -22,7 +22,8 @@ bool is_authorization_error(int16_t error_code);
 void apply_part_status(struct model *draft, enum model_part_id part, const char *what,
                        int16_t error_code, int64_t now_ms);
 
-/* Applies Metadata (v7+). Partitions that still exist keep their offset samples. */
+/* Updates the brokers, topics and partitions from a Metadata response (v7+). Existing partitions
+ * keep their last known offsets. */
 void apply_metadata(struct model *draft, const struct metadata_response *r, int64_t now_ms);
 /* Marks a broker as unresponsive after a network error, and as responsive after any other
  * outcome. */
@@ -80,9 +81,9 @@ struct group_listing {
 };
 void group_listing_add(struct group_listing *l, int32_t broker,
                        const struct list_groups_response *r);
-/* Replaces the list of groups with the ListGroups results in `l`, and empties `l`. Existing groups
- * keep their members and offsets. A group is also kept if `responded` returns false for its
- * coordinator. */
+/* Replaces the list of consumer groups with the ListGroups results in `l`, and empties `l`. Groups
+ * that were already known keep their members and offsets. A group is not removed if its coordinator
+ * failed to respond, as reported by the `responded` callback. */
 void apply_group_listing(struct model *draft, struct group_listing *l,
                          bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms);
 void group_listing_free(struct group_listing *l);

@@ -80,7 +80,8 @@ static void visit_int32(struct codec *c, int32_t *value)
     *value = c->failed ? 0 : (int32_t)wide;
 }
 
-/* Bounds timestamps and ages so that subtracting them cannot overflow. */
+/* The largest timestamp or age that a recording may hold. The limit prevents overflow when they are
+ * subtracted. */
 #define MAX_MS (INT64_C(1) << 52)
 
 static int64_t age_of(const struct codec *c, int64_t at_ms)

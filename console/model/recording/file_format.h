@@ -15,8 +15,8 @@ enum {
     RECORDING_HEADER_BYTES = 24,
     /* Log2 of the largest zstd window, which must hold two consecutive cluster snapshots. */
     RECORDING_WINDOW_LOG = 27,
-    /* Each entry is compressed against the previous one. This limits how many entries are
-     * decompressed to load one. */
+    /* The maximum number of entries to decompress in order to load one. Several are needed because
+     * each entry uses the previous one as its compression dictionary. */
     RECORDING_MAX_CHAIN = 1024
 };
 

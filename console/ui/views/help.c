@@ -38,8 +38,8 @@ static const struct column columns[] = {
     {"what it does", 20, 0, TEXT_LEFT, 0, help_value},
 };
 
-/* Lists the keys specific to the previous view, then the global keys, then the keys of other views
- * (dimmed), and finally the commands. */
+/* Fills the help table. It starts with the shortcuts of the screen from which help was opened.
+ * Global shortcuts, other screens' shortcuts (dimmed) and commands follow. */
 static void load(struct view *v)
 {
     int count = 0;

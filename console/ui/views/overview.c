@@ -9,8 +9,8 @@
 #include "console/ui/views/view.h"
 
 struct line {
-    /* The health problem on this line. Lines with totals, such as the topic count, use only
-     * reason.what and reason.count. */
+    /* The health problem shown on this line. Summary lines, such as the number of topics, reuse
+     * this struct for their label and count. */
     struct model_reason reason;
     char note[160];
     bool spark; /* True if `note` holds a sparkline chart rather than text. */
@@ -246,8 +246,8 @@ static bool header_line(const struct view *v, int index, struct cell *line)
         line->style = health == MODEL_HEALTH_UNKNOWN ? STYLE_CRITICAL : view_severity_style(health);
         return true;
     }
-    /* Show the selected problem's cause, since a narrow window hides that column. The line is
-     * always present so that the table does not shift. */
+    /* The second header line shows the cause of the selected problem, because a narrow window hides
+     * the cause column. The line is kept even when empty, so that the table does not jump. */
     if (index == 1) {
         const struct line *l = row == NULL ? NULL : row->item;
         if (l != NULL && is_reason(l) && l->reason.cause[0] != '\0') {

@@ -100,7 +100,8 @@ struct view_target {
 /* Which partitions get a preferred leader election when the user presses `e` on a table row. */
 enum view_elects {
     VIEW_ELECTS_NONE,
-    /* The selected partition. Such views also allow reassigning it with the `m` key. */
+    /* Elect a leader for the selected partition only. Views with this value also support the
+     * reassign key (`m`). */
     VIEW_ELECTS_PARTITION,
     VIEW_ELECTS_TOPIC,  /* All partitions of the selected topic. */
     VIEW_ELECTS_BROKER, /* All partitions whose preferred leader is the selected broker. */
@@ -167,7 +168,8 @@ bool view_is_specific_key(enum input input);
 const char *view_required_acls(enum model_part_id part);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
-/* Finds the other views that --once accepts: "group", "messages" and "contexts". */
+/* Looks up "group", "messages" or "contexts" by name. --once accepts these views in addition to the
+ * cluster-wide ones. */
 bool view_extra_by_name(const char *name, enum view_id *id);
 
 /* Creates the view described by `to`, copying its strings. Free it with view_free. */
@@ -187,8 +189,8 @@ void view_set_messages(struct view *v, const struct record_page *m);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */
 char *view_title(const struct view *v, char out[TEXT_MAX]);
 
-/* Marks a table cell as stale if its value, fetched at `read_ms`, is older than
- * MODEL_UNRESPONSIVE_MS: appends the age (such as "@53s") and returns true. */
+/* Appends the age of a stale value, such as "@53s", to its table cell and returns true. A value is
+ * stale if it was fetched (at `read_ms`) more than MODEL_UNRESPONSIVE_MS ago. */
 bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m);
 /* Formatting helpers shared by several views. */
 /* Returns an up or down arrow for a growing or shrinking value, or "" for a steady one. */
