@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/manpage.h"
+#include "common/base/manpage_generator.h"
 
 enum option_id {
     OPT_FORMAT,

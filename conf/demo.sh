@@ -13,7 +13,7 @@
 # and exits.
 set -u
 cd "$(dirname "$0")/.." || exit 1
-. conf/packages.sh
+. conf/debian_packages.sh
 
 BROKERS='1 2 3'
 PROGRAM=build/release/broker/barnabasd

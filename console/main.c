@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "console/app/app.h"
+#include "console/app/interactive_main_loop.h"
 #include "console/app/health_check.h"
 #include "console/app/print_view_once.h"
 #include "console/app/options.h"

@@ -23,7 +23,7 @@
 # Exit status: 0 if all passed, 1 if a test failed, 2 for an unknown suite or missing packages.
 set -u
 cd "$(dirname "$0")/.." || exit 1
-. conf/packages.sh
+. conf/debian_packages.sh
 
 FUZZ_SECONDS=${FUZZ_SECONDS:-600}
 SIM_SEEDS=${SIM_SEEDS:-20000}
@@ -75,7 +75,7 @@ run_namespaces() {
     build release
     echo "Injecting network partitions, crashes and pauses, ${ROUNDS:-5} rounds, seed $SIM_FIRST"
     BARNABASD=build/release/broker/barnabasd BARNABAS=build/release/console/barnabas \
-        HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/faulty_switch \
+        HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/network_fault_injector \
         ROUNDS=${ROUNDS:-5} SEED=$SIM_FIRST python3 -B tests/integration/test_network_faults.py
     record_result $? "namespaces, seed $SIM_FIRST"
 }
@@ -111,8 +111,8 @@ run_soak() {
     build release
     echo "Mixed load for ${SOAK_SECONDS:-7200} s under faults in random order, seed $SIM_FIRST"
     BARNABASD=build/release/broker/barnabasd BARNABAS=build/release/console/barnabas \
-        HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/faulty_switch \
-        HEAP_USE_LIBRARY=build/release/tests/integration/libheap_reporter.so \
+        HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/network_fault_injector \
+        HEAP_USE_LIBRARY=build/release/tests/integration/libheap_usage_reporter.so \
         SOAK_SECONDS=${SOAK_SECONDS:-7200} SEED=$SIM_FIRST python3 -B tests/integration/soak.py
     record_result $? "soak, seed $SIM_FIRST"
 }
@@ -140,7 +140,7 @@ run_full() {
         python3 -B tests/integration/test_disk_full.py
     record_result $? "a full disk"
     echo "Running random disk-full scenarios, ten minutes each, seed $SIM_FIRST"
-    integration disk_full_random RUN_SECONDS=600 SEED="$SIM_FIRST"
+    integration disk_full_stress RUN_SECONDS=600 SEED="$SIM_FIRST"
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2

@@ -10,11 +10,11 @@
 # With CI=true, compiler warnings are errors and a skipped test is a failure.
 set -u
 cd "$(dirname "$0")/.." || exit 1
-. conf/packages.sh
+. conf/debian_packages.sh
 
 # Each stage is a script under tests/ that exits with 0, or with 77 if it cannot run on this machine.
-STAGES='lint/warnings lint/clang_tidy lint/console_only_build sim/seeds service/systemd_container integration/tsan
-    integration/leaks integration/demo interop/run'
+STAGES='lint/compiler_warnings lint/clang_tidy lint/console_only_build sim/run_seeds service/systemd_container integration/tsan
+    integration/check_memory_leaks integration/check_demo_script interop/run'
 WERROR=${BARNABAS_WERROR:-OFF}
 [ "${CI:-}" != true ] || WERROR=ON
 PASSED=0

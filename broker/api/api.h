@@ -19,7 +19,7 @@
 #include "broker/replica/replica.h"
 #include "broker/config/broker_config.h"
 #include "common/base/arena.h"
-#include "common/wire/api_call.h"
+#include "common/wire/request_response.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 #include "common/wire/wire.h"

@@ -22,7 +22,7 @@
 #include "common/base/arena.h"
 #include "common/base/err.h"
 #include "common/base/list.h"
-#include "common/wire/api_call.h"
+#include "common/wire/request_response.h"
 
 struct controller;
 

@@ -6,7 +6,7 @@
 
 #include "broker/controller/controller.h"
 #include "common/base/hash.h"
-#include "broker/metadata/persistent_map.h"
+#include "broker/metadata/copy_on_write_map.h"
 #include "broker/metadata/record_serde.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

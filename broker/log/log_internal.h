@@ -11,7 +11,7 @@
 
 #include "broker/log/batch_position_cache.h"
 #include "broker/log/dir/log_dir.h"
-#include "broker/log/segment_policy.h"
+#include "broker/log/segment_roll_retention_policy.h"
 
 enum log_state { LOG_OPENING, LOG_OPEN, LOG_CLOSING, LOG_CLOSED, LOG_DELETING, LOG_BROKEN };
 

@@ -7,7 +7,7 @@
 #define BROKER_METADATA_IMAGE_INTERNAL_H
 
 #include "broker/metadata/image.h"
-#include "broker/metadata/persistent_map.h"
+#include "broker/metadata/copy_on_write_map.h"
 #include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"

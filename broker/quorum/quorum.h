@@ -41,7 +41,7 @@
 #include "common/base/arena.h"
 #include "common/base/err.h"
 #include "common/base/uuid.h"
-#include "common/wire/api_call.h"
+#include "common/wire/request_response.h"
 
 #define QUORUM_TOPIC "__cluster_metadata"
 

@@ -2,7 +2,7 @@
  *
  * role_transitions.c makes all role transitions and state_machine.c drives the current role, which
  * candidate.c, leader.c and follower.c implement. request_dispatch.c routes inbound requests to
- * handle_*.c, outbound_requests.c sends requests, and event_delivery.c notifies the server.
+ * handle_*.c, outbound_requests.c sends requests, and listener_callbacks.c notifies the server.
  * state_types.h defines the state of each part. */
 #ifndef BROKER_QUORUM_QUORUM_INTERNAL_H
 #define BROKER_QUORUM_QUORUM_INTERNAL_H

@@ -157,7 +157,7 @@ void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, i
  * a full disk. */
 void replicas_resign_all(struct replica_manager *manager);
 /* Returns true if the local metadata names this broker as leader but another broker may have taken
- * over. Such a partition rejects acks=all (see leader_isolation.c). */
+ * over. Such a partition rejects acks=all (see stale_leader_detection.c). */
 bool replicas_leader_is_isolated(struct replica_manager *manager, const struct uuid *topic_id,
                                  int32_t partition);
 /* Returns true if clients should be sent to look for another leader of the partition. That is the

@@ -34,7 +34,7 @@ struct replica_throttle {
     int64_t bytes[THROTTLE_SAMPLES];
 };
 
-/* The state of this broker's session with the controller (see leader_isolation.c). */
+/* The state of this broker's session with the controller (see stale_leader_detection.c). */
 struct isolation {
     /* The earliest time at which the controller can expire this broker's session. */
     int64_t expires_ms;

@@ -1,10 +1,10 @@
 /* The liveness probe: detects a crashed broker before its session expires.
  *
  * Happy path: the connection that carried a broker's heartbeats closes -> the active controller
- * connects to the endpoint at which it has reached that broker before (endpoint_verifier.h) -> the
- * connection is refused -> the broker is fenced at once. A newly active controller has no heartbeat
- * connections yet, so it probes every unfenced broker once, and shortens the sessions of voters
- * that the quorum has not heard from.
+ * connects to the endpoint at which it has reached that broker before (endpoint_reachability.h) ->
+ * the connection is refused -> the broker is fenced at once. A newly active controller has no
+ * heartbeat connections yet, so it probes every unfenced broker once, and shortens the sessions of
+ * voters that the quorum has not heard from.
  *
  * Failure modes: the session timeout decides if there is no verified endpoint, if the attempt times
  * out, or if the connection stays open for PROBE_ALIVE_MS. The kernel may still accept for a dying
@@ -12,7 +12,7 @@
  * sent a heartbeat or registered again since the probe began. */
 #include <inttypes.h>
 
-#include "broker/server/endpoint_verifier.h"
+#include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

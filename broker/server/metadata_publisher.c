@@ -3,7 +3,7 @@
  * During the replay at startup, changes are not published. When the replay reaches this broker's
  * registration, the whole image is published, and after that each committed batch. */
 
-#include "broker/server/endpoint_verifier.h"
+#include "broker/server/endpoint_reachability.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"

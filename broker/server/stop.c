@@ -1,7 +1,7 @@
 /* Shutdown: stops the modules one at a time, in the reverse order of startup. Modules that never
  * started are skipped, so a failed startup uses the same path. */
 #include "broker/server/cluster_id.h"
-#include "broker/server/endpoint_verifier.h"
+#include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/quorum_client.h"
 #include "broker/server/replica_client.h"

@@ -1,7 +1,7 @@
 /* Routes requests to brokers.
  *
  * Happy path: cluster_send adds the request to `waiting`. The next tick finds the target broker
- * (discovery.c), connects if necessary (connection_pool.c), and sends the request once the
+ * (broker_discovery.c), connects if necessary (connection_pool.c), and sends the request once the
  * connection is ready. The response is passed to `done`.
  *
  * Failure modes: a waiting request fails on a timeout, a failed connection or lookup, or the lack

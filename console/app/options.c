@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/manpage.h"
+#include "common/base/manpage_generator.h"
 #include "console/cluster/config/client_config.h"
 #include "console/term/key_bindings.h"
-#include "console/app/script_runner.h"
+#include "console/app/ui_script_runner.h"
 #include "console/ui/ui.h"
 
 static const char *parse_confirm(struct options *o, const char *value)

@@ -7,7 +7,7 @@
 #define CONSOLE_CLUSTER_RECORD_FETCHER_H
 
 #include "common/base/arena.h"
-#include "console/cluster/record_page.h"
+#include "console/cluster/message_browser_page.h"
 
 struct admin_client;
 

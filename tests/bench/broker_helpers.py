@@ -9,8 +9,8 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
-import admin  # noqa: E402
-from records import batch  # noqa: E402, F401
+import kafka_client as admin  # noqa: E402
+from record_batch_builder import batch  # noqa: E402, F401
 
 
 def free_port():

@@ -6,7 +6,7 @@
 
 #include "common/base/mem.h"
 #include "tests/support/rng.h"
-#include "tests/unit/log/disk_images.h"
+#include "tests/unit/log/dir_save_restore.h"
 #include "tests/broker/single_broker_fixture.h"
 
 /* Corrupt every 41st byte of each file, or every byte if the environment variable LOG_FLIPS is

@@ -14,7 +14,7 @@ import termios
 import time
 import unittest
 
-from test_mock_cluster import BARNABAS, Mock
+from test_ui_with_faulty_cluster import BARNABAS, Mock
 
 STATE = tempfile.TemporaryDirectory(prefix='barnabas-state.')
 ENFORCE_LIMITS = not os.environ.get('SANITIZED')

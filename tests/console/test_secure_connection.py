@@ -1,7 +1,7 @@
 """Tests the console's TLS, SASL, SOCKS5 and address mapping, and their error messages, against an Apache Kafka
 broker with one listener for each case.
 
-APACHE_KAFKA_JARS and TLS_FILES (the path of tests/support/tls_files) must be set.
+APACHE_KAFKA_JARS and TLS_FILES (the path of tests/support/generate_tls_files) must be set.
 """
 import itertools
 import json
@@ -12,8 +12,8 @@ import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import apache
-import cluster
+import apache_kafka_fixture
+import cluster_fixture
 from socks_proxy import Proxy
 
 SECURITY = 'org.apache.kafka.common.security.'
@@ -26,7 +26,7 @@ LISTENERS = {'PLAINTEXT': 'PLAINTEXT', 'CONTROLLER': 'PLAINTEXT', 'SCRAM': 'SASL
 USERS = ['SCRAM-SHA-256=[name=admin,password=open-sesame]', 'SCRAM-SHA-512=[name=admin,password=open-sesame]']
 
 
-class SecureBroker(apache.ApacheBroker):
+class SecureBroker(apache_kafka_fixture.ApacheBroker):
     format_args = [word for user in USERS for word in ('--add-scram', user)]
 
 
@@ -60,7 +60,7 @@ class SecureConnection(unittest.TestCase):
         cls.files = os.path.join(cls.broker.root, 'tls')
         os.mkdir(cls.files)
         subprocess.run([os.environ['TLS_FILES'], cls.files], check=True, capture_output=True)
-        ports = dict(zip(LISTENERS, cluster.free_ports(len(LISTENERS))))
+        ports = dict(zip(LISTENERS, cluster_fixture.free_ports(len(LISTENERS))))
         cls.addresses, settings = settings_of(ports, cls.files)
         cls.broker.settings = ['%s=%s' % pair for pair in settings.items()]
         cls.trust = 'ssl.truststore.location=%s/ca.pem' % cls.files
@@ -89,7 +89,7 @@ class SecureConnection(unittest.TestCase):
 
     def run_once(self, listener, *args, view='brokers', seconds=30, **environment):
         """Runs `barnabas --once` and returns (exit code, stdout, stderr)."""
-        done = subprocess.run([cluster.BARNABAS, '-b', self.addresses.get(listener, listener), '--once', view, '--format', 'json',
+        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.addresses.get(listener, listener), '--once', view, '--format', 'json',
                                '--timeout', str(seconds), *args], capture_output=True, text=True, timeout=90,
                               env=dict(os.environ, **environment))
         return done.returncode, done.stdout, done.stderr
@@ -127,7 +127,7 @@ class SecureConnection(unittest.TestCase):
 
     def test_actions_authenticate(self):
         login = '--command-config', self.scram()
-        done = subprocess.run([cluster.BARNABAS, 'topic', 'create', 'orders', '3', '-b', self.addresses['SCRAM'], '--timeout', '60',
+        done = subprocess.run([cluster_fixture.BARNABAS, 'topic', 'create', 'orders', '3', '-b', self.addresses['SCRAM'], '--timeout', '60',
                                *login], capture_output=True, text=True, timeout=90,
                               env=dict(os.environ, XDG_STATE_HOME=self.broker.root))
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -178,7 +178,7 @@ class SecureConnection(unittest.TestCase):
         self.assertEqual((code, json.loads(out)['leader']), (0, 1))
         self.assertIn('connected to a controller, which has no topic data; use -b with a broker', errors)
         self.assertEqual(self.run_once('CONTROLLER', view='topics')[0], 3)
-        done = subprocess.run([cluster.BARNABAS, 'elect', '-b', self.addresses['CONTROLLER'], '--timeout', '30'], capture_output=True,
+        done = subprocess.run([cluster_fixture.BARNABAS, 'elect', '-b', self.addresses['CONTROLLER'], '--timeout', '30'], capture_output=True,
                               text=True, timeout=90)
         self.assertEqual(done.returncode, 3)
         self.assertIn('connected to a controller', done.stderr)
@@ -186,7 +186,7 @@ class SecureConnection(unittest.TestCase):
     def test_password_prompt(self):
         child, terminal = pty.fork()
         if child == 0:
-            os.execv(cluster.BARNABAS, [cluster.BARNABAS, '-b', self.addresses['SCRAM'], '--once', 'quorum', '--timeout', '30',
+            os.execv(cluster_fixture.BARNABAS, [cluster_fixture.BARNABAS, '-b', self.addresses['SCRAM'], '--once', 'quorum', '--timeout', '30',
                                         '--command-config', self.scram(password='')])
         message = b''
         while select.select([terminal], [], [], 60)[0]:
@@ -202,5 +202,5 @@ class SecureConnection(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster.need('java')
+    cluster_fixture.need('java')
     unittest.main()

@@ -3,7 +3,7 @@
     SOAK_SECONDS=7200 SEED=7 soak.py
 
 The faults and history checks are those of test_network_faults.py, except that broker 1 is never killed. Its
-resident and allocated memory (heap_reporter.c) may grow by at most 1 % per hour, or in runs under two hours by 2 %
+resident and allocated memory (heap_usage_reporter.c) may grow by at most 1 % per hour, or in runs under two hours by 2 %
 or 1 MiB in total. Its open file count must be stable, and no broker may log an unexpected ERROR.
 
 Resident memory fluctuates by far more than 1 %. The test therefore skips the first quarter of the run as
@@ -22,9 +22,9 @@ import unittest
 # Setting ROUNDS selects the long mode of test_network_faults, which uses Kafka's default timeouts.
 os.environ.setdefault('ROUNDS', '1')
 
-import cluster  # noqa: E402
+import cluster_fixture  # noqa: E402
 import history_checker  # noqa: E402
-import netns_cluster  # noqa: E402
+import netns_cluster_fixture  # noqa: E402
 import test_network_faults as faults  # noqa: E402
 
 SOAK_S = int(os.environ.get('SOAK_SECONDS', '7200'))
@@ -35,7 +35,7 @@ FULL_RUN_S = 7200
 # Student's t value for the one-sided 95 % confidence bound on memory growth, with PARTS - WARMUP_PARTS - 2
 # degrees of freedom.
 T_95 = 1.746
-HEAP_USE = os.environ.get('HEAP_USE_LIBRARY', 'build/release/tests/integration/libheap_reporter.so')
+HEAP_USE = os.environ.get('HEAP_USE_LIBRARY', 'build/release/tests/integration/libheap_usage_reporter.so')
 # Disable glibc's per-thread caches: they count as allocated memory and keep growing for hours.
 NO_CACHES = 'GLIBC_TUNABLES=glibc.malloc.tcache_count=0'
 faults.PER_SECOND = 60  # A low rate, because the history checker keeps every record in memory.
@@ -71,7 +71,7 @@ class Usage(threading.Thread):
     def run(self):
         while not self.stopping.wait(SAMPLE_S):
             files, segments = self.files()
-            report = cluster.read(self.heap)
+            report = cluster_fixture.read(self.heap)
             resident = int(re.match(r'resident (\d+) KiB', report).group(1))
             self.rows.append((time.monotonic() - self.started, resident, files, self.allocated(report), segments))
 
@@ -120,7 +120,7 @@ class Soak(faults.Namespaces):
     test_faults = None
 
     def setUp(self):
-        self.servers = netns_cluster.Cluster(3, 'min.insync.replicas=2', *SETTINGS)
+        self.servers = netns_cluster_fixture.Cluster(3, 'min.insync.replicas=2', *SETTINGS)
         self.network = self.servers.network
         self.addCleanup(self.servers.close)
         first = self.servers.broker(1)
@@ -161,7 +161,7 @@ class Soak(faults.Namespaces):
         found = []
         for broker in self.servers.brokers:
             for run_number in range(1, broker.starts + 1):
-                for line in cluster.read(os.path.join(broker.root, 'log.%d' % run_number)).split('\n'):
+                for line in cluster_fixture.read(os.path.join(broker.root, 'log.%d' % run_number)).split('\n'):
                     if re.match(r'\S+Z ERROR ', line) and not any(pattern.search(line) for pattern in EXPECTED):
                         found.append('broker %d: %s' % (broker.node_id, line))
         return found
@@ -204,6 +204,6 @@ class Soak(faults.Namespaces):
 
 
 if __name__ == '__main__':
-    cluster.need('kcat')
-    netns_cluster.enter()
+    cluster_fixture.need('kcat')
+    netns_cluster_fixture.enter()
     sys.exit(0 if unittest.main(argv=sys.argv[:1] + ['Soak'], exit=False).result.wasSuccessful() else 1)

@@ -3,10 +3,10 @@ import socket
 import time
 import unittest
 
-import admin
-import cluster
-import records
-from cluster import Broker
+import kafka_client
+import cluster_fixture
+import record_batch_builder
+from cluster_fixture import Broker
 from test_fd_limit import BATCH_BYTES, produce
 
 FILES = 64
@@ -24,8 +24,8 @@ class ConnectionLimit(unittest.TestCase):
         self.broker.close()
 
     def test_idle_connections(self):
-        batch = records.batch(1, BATCH_BYTES)
-        with admin.Conn(self.broker.address) as conn:
+        batch = record_batch_builder.batch(1, BATCH_BYTES)
+        with kafka_client.Conn(self.broker.address) as conn:
             self.assertEqual(conn.create_topic('t', PARTITIONS, 1), 0)
             self.assertEqual(set(produce(conn, range(2), batch)), {0})
             idle = [socket.create_connection(conn.sock.getpeername()) for _ in range(2 * FILES)]
@@ -37,12 +37,12 @@ class ConnectionLimit(unittest.TestCase):
                 self.assertEqual(set(produce(conn, range(PARTITIONS), batch)), {0})
             for idle_socket in idle:
                 idle_socket.close()
-        with admin.Conn(self.broker.address) as conn:  # With the idle clients gone, a new connection must work.
+        with kafka_client.Conn(self.broker.address) as conn:  # With the idle clients gone, a new connection must work.
             self.assertEqual(set(produce(conn, range(PARTITIONS), batch)), {0})
         self.assertNotIn('offline', self.broker.log())
         self.broker.stop()
 
 
 if __name__ == '__main__':
-    cluster.need('prlimit')
+    cluster_fixture.need('prlimit')
     unittest.main()

@@ -7,8 +7,8 @@ import os
 import time
 import unittest
 
-from admin import Conn
-from cluster import Cluster
+from kafka_client import Conn
+from cluster_fixture import Cluster
 from test_network_faults import TopicCreator
 
 KILLS = int(os.environ.get('KILLS', '3'))

@@ -11,9 +11,9 @@ import tempfile
 import time
 import unittest
 
-import admin
-import cluster
-from cluster import Broker
+import kafka_client
+import cluster_fixture
+from cluster_fixture import Broker
 
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 DISK_BYTES = 64 << 20
@@ -73,7 +73,7 @@ class DiskFull(Disk, unittest.TestCase):
         self.broker.close()
 
     def acked(self):
-        return [int(line) for line in cluster.read(self.acked_path).split('\n')[:-1]]
+        return [int(line) for line in cluster_fixture.read(self.acked_path).split('\n')[:-1]]
 
     def wait(self, description, reached, seconds=30):
         end = time.monotonic() + seconds
@@ -186,13 +186,13 @@ class DiskFull(Disk, unittest.TestCase):
         subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', 'old', '-X', 'retries=0'], input=lines,
                        capture_output=True)
         self.assertIn(self.data + ' is full', self.broker.log())
-        with admin.Conn(self.broker.address) as conn:
+        with kafka_client.Conn(self.broker.address) as conn:
             self.assertEqual(conn.delete_topic('old'), 0)
         self.broker.kcat('-P', '-t', 'new', '-X', 'acks=all', data=b'y\n')
         self.assertEqual(self.broker.kcat('-C', '-t', 'new', '-e', '-q'), b'y\n')
 
 
 if __name__ == '__main__':
-    cluster.need('kcat', 'unshare', 'mount')
+    cluster_fixture.need('kcat', 'unshare', 'mount')
     in_namespace()
     unittest.main()

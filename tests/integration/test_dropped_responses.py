@@ -11,10 +11,10 @@ import subprocess
 import threading
 import unittest
 
-import cluster
+import cluster_fixture
 import history_checker
-from admin import Conn
-from cluster import Cluster, free_ports, read
+from kafka_client import Conn
+from cluster_fixture import Cluster, free_ports, read
 
 HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
 COUNT = int(os.environ.get('COUNT', '12000'))
@@ -104,7 +104,7 @@ class DroppedResponses(unittest.TestCase):
             self.assertEqual(conn.create_topic('h', PARTITIONS, 3), 0)
         self.servers.wait_in_sync('h', PARTITIONS)
         self.writers = {name: self.write(name) for name in 'ab'}
-        self.acked = {name: cluster.LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
+        self.acked = {name: cluster_fixture.LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
 
     def write(self, name):
         path = os.path.join(self.servers.root, name)
@@ -161,5 +161,5 @@ class DroppedResponses(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster.need('kcat')
+    cluster_fixture.need('kcat')
     unittest.main()

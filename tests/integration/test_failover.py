@@ -9,8 +9,8 @@ import subprocess
 import time
 import unittest
 
-import cluster
-from cluster import Cluster
+import cluster_fixture
+from cluster_fixture import Cluster
 
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 ROUNDS = int(os.environ.get('ROUNDS', '1'))
@@ -28,7 +28,7 @@ class Load:
                                             stdout=out, stderr=stderr)
 
     def acked(self):
-        return [int(line) for line in cluster.read(self.path).split('\n')[:-1]]
+        return [int(line) for line in cluster_fixture.read(self.path).split('\n')[:-1]]
 
     def wait_more(self, seconds=60):
         """Waits until new records are acknowledged on every partition. Returns the elapsed seconds."""
@@ -53,7 +53,7 @@ class Load:
         return self.acked()
 
     def stderr(self):
-        return cluster.read(self.path + '.stderr')[-3000:]
+        return cluster_fixture.read(self.path + '.stderr')[-3000:]
 
     def close(self):
         if self.process.poll() is None:
@@ -118,5 +118,5 @@ class Failover(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster.need('kcat')
+    cluster_fixture.need('kcat')
     unittest.main()

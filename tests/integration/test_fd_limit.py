@@ -7,10 +7,10 @@ import struct
 import time
 import unittest
 
-import admin
-import cluster
-import records
-from cluster import Broker
+import kafka_client
+import cluster_fixture
+import record_batch_builder
+from cluster_fixture import Broker
 
 FILES = 64
 PARTITIONS = 120
@@ -33,7 +33,7 @@ def produce(conn, partitions, batch):
 
 def fetch_body(offsets, session=0, epoch=-1, max_bytes=50 << 20):
     rows = b''.join(struct.pack('>iqqi', p, at, -1, 1 << 20) for p, at in offsets.items())
-    topics = struct.pack('>i', 1) + admin.text('t') + struct.pack('>i', len(offsets)) + rows
+    topics = struct.pack('>i', 1) + kafka_client.text('t') + struct.pack('>i', len(offsets)) + rows
     return struct.pack('>iiiibii', -1, 500, 1, max_bytes, 0, session, epoch) + topics + struct.pack('>i', 0)
 
 
@@ -68,8 +68,8 @@ class FileDescriptorLimit(unittest.TestCase):
         args = self.broker.arguments
         self.broker.arguments = lambda: ['prlimit', '--nofile=%d:%d' % (FILES, FILES)] + args()
         self.broker.start()
-        batch = records.batch(1, BATCH_BYTES)
-        with admin.Conn(self.broker.address) as conn:
+        batch = record_batch_builder.batch(1, BATCH_BYTES)
+        with kafka_client.Conn(self.broker.address) as conn:
             self.assertEqual(conn.create_topic('t', PARTITIONS, 1), 0)
             for _ in range(BATCHES):
                 for first in range(0, PARTITIONS, 40):
@@ -101,21 +101,21 @@ class FileDescriptorLimit(unittest.TestCase):
         return responses
 
     def test_cold(self):
-        slow = admin.Conn(self.broker.address)
+        slow = kafka_client.Conn(self.broker.address)
         slow.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
-        frame = struct.pack('>hhi', 1, 7, 1) + admin.text('slow') + fetch_body(dict.fromkeys(range(PARTITIONS), 0))
+        frame = struct.pack('>hhi', 1, 7, 1) + kafka_client.text('slow') + fetch_body(dict.fromkeys(range(PARTITIONS), 0))
         slow.sock.sendall(struct.pack('>i', len(frame)) + frame)  # This client leaves the response unread.
         time.sleep(1)
-        with admin.Conn(self.broker.address) as conn:
+        with kafka_client.Conn(self.broker.address) as conn:
             began = time.monotonic()
             self.fetch_all(conn)
             self.assertLess(time.monotonic() - began, 20)
             began = time.monotonic()
-            batch = records.batch(1, BATCH_BYTES)
+            batch = record_batch_builder.batch(1, BATCH_BYTES)
             for first in range(0, PARTITIONS, 40):
                 self.assertEqual(set(produce(conn, range(first, first + 40), batch)), {0})
             self.assertLess(time.monotonic() - began, 10)
-        reader = admin.Reader(slow.receive(struct.unpack('>i', slow.receive(4))[0]))
+        reader = kafka_client.Reader(slow.receive(struct.unpack('>i', slow.receive(4))[0]))
         reader.take('i')
         _, found = parse_fetch(reader)
         served = [p for p, (_, next_offset) in found.items() if next_offset is not None]
@@ -128,5 +128,5 @@ class FileDescriptorLimit(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster.need('prlimit')
+    cluster_fixture.need('prlimit')
     unittest.main()

@@ -1,5 +1,5 @@
 """Pauses a follower under an acks=all producer. The follower must leave the ISR because of lag, without being
-fenced, and rejoin after SIGCONT. tests/console/test_cluster.py checks how the console displays this.
+fenced, and rejoin after SIGCONT. tests/console/test_ui_with_real_cluster.py checks how the console displays this.
 """
 import os
 import signal
@@ -7,8 +7,8 @@ import subprocess
 import time
 import unittest
 
-import cluster
-from cluster import Cluster
+import cluster_fixture
+from cluster_fixture import Cluster
 
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 
@@ -63,5 +63,5 @@ class Lag(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster.need('kcat')
+    cluster_fixture.need('kcat')
     unittest.main()

@@ -11,8 +11,8 @@ import subprocess
 import time
 import unittest
 
-import cluster
-from cluster import Cluster
+import cluster_fixture
+from cluster_fixture import Cluster
 
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 KILLS = int(os.environ.get('KILLS', '1'))
@@ -35,7 +35,7 @@ class Member:
 
     def read(self):
         """Returns [(partition, offset)] in the order consumed."""
-        return [tuple(map(int, line.split())) for line in cluster.read(self.path).split('\n')[:-1]]
+        return [tuple(map(int, line.split())) for line in cluster_fixture.read(self.path).split('\n')[:-1]]
 
     def kill9(self):
         self.process.kill()
@@ -192,5 +192,5 @@ class GroupFailover(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster.need('kcat')
+    cluster_fixture.need('kcat')
     unittest.main()

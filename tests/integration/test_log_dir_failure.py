@@ -1,7 +1,7 @@
 """JBOD tests with two log directories per broker. Directory failure, repair and segment corruption must not lose
 acknowledged records.
 
-broken_disk.c simulates the failure by returning EIO.
+disk_failure_injector.c simulates the failure by returning EIO.
 """
 import glob
 import os
@@ -11,12 +11,12 @@ import subprocess
 import time
 import unittest
 
-import cluster
-from admin import Conn, text
-from cluster import Broker, Cluster
+import cluster_fixture
+from kafka_client import Conn, text
+from cluster_fixture import Broker, Cluster
 
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
-BROKEN_DISK = os.environ.get('BROKEN_DISK_LIBRARY', 'build/debug/tests/integration/libbroken_disk.so')
+BROKEN_DISK = os.environ.get('BROKEN_DISK_LIBRARY', 'build/debug/tests/integration/libdisk_failure_injector.so')
 NONE, UNKNOWN, STORAGE_ERROR = 0, -1, 56
 
 
@@ -105,7 +105,7 @@ class ThreeBrokers(unittest.TestCase):
         return [int(line) for line in self.cluster.kcat('-C', '-t', 'n', '-e', '-q').split()]
 
     def acked(self):
-        return len(cluster.read(self.acked_path).split('\n')) - 1
+        return len(cluster_fixture.read(self.acked_path).split('\n')) - 1
 
     def test_directory_failure_and_corruption(self):
         c = self.cluster

@@ -13,11 +13,11 @@ import threading
 import time
 import unittest
 
-import cluster
+import cluster_fixture
 import history_checker
-import netns_cluster
-from admin import Conn
-from cluster import read
+import netns_cluster_fixture
+from kafka_client import Conn
+from cluster_fixture import read
 
 HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
 # How often to inject every fault. 0 selects a short run with only four faults.
@@ -45,7 +45,7 @@ class Client:
         self.args, self.path, self.end_signal = args, path, end_signal
         with open(path, 'w') as out, open(path + '.stderr', 'w') as stderr:
             self.process = subprocess.Popen(args, stdout=out, stderr=stderr)
-        self.acked = cluster.LineCounter(path, b'ok ')
+        self.acked = cluster_fixture.LineCounter(path, b'ok ')
 
     def lines(self):
         """Returns the complete output lines so far."""
@@ -112,7 +112,7 @@ class TopicCreator(threading.Thread):
 
 class Namespaces(unittest.TestCase):
     def setUp(self):
-        self.servers = netns_cluster.Cluster(3, 'min.insync.replicas=2', *(() if ROUNDS else SHORT))
+        self.servers = netns_cluster_fixture.Cluster(3, 'min.insync.replicas=2', *(() if ROUNDS else SHORT))
         self.network = self.servers.network
         self.addCleanup(self.servers.close)
         self.servers.start()
@@ -273,7 +273,7 @@ class Namespaces(unittest.TestCase):
 
     def isolate_clients(self):
         leader = self.leader()
-        self.network.isolate(leader.node_id, [netns_cluster.CLIENTS])
+        self.network.isolate(leader.node_id, [netns_cluster_fixture.CLIENTS])
         return 'clients isolated from leader %d' % leader.node_id, self.network.heal
 
     # These faults leave a reachable majority, so producers must make progress during them.
@@ -376,6 +376,6 @@ class Namespaces(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster.need('kcat')
-    netns_cluster.enter()
+    cluster_fixture.need('kcat')
+    netns_cluster_fixture.enter()
     unittest.main()

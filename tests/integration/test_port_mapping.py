@@ -8,7 +8,7 @@ has no such probe and fences only on session expiry (KIP-631).
 import re
 import unittest
 
-from cluster import Broker, Cluster, close_all, free_ports, wait_for
+from cluster_fixture import Broker, Cluster, close_all, free_ports, wait_for
 
 SESSION = 'broker.session.timeout.ms=3600000'
 

@@ -8,8 +8,8 @@ import struct
 import time
 import unittest
 
-import cluster
-from cluster import Cluster
+import cluster_fixture
+from cluster_fixture import Cluster
 from test_failover import Load, PARTITIONS
 
 ALTER, LIST = 45, 46
@@ -151,5 +151,5 @@ class Reassign(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster.need('kcat')
+    cluster_fixture.need('kcat')
     unittest.main()

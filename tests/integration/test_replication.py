@@ -4,8 +4,8 @@ import threading
 import time
 import unittest
 
-import cluster
-from cluster import Cluster
+import cluster_fixture
+from cluster_fixture import Cluster
 
 SETTINGS = ('default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.num.partitions=3',
             'broker.session.timeout.ms=4000', 'broker.heartbeat.interval.ms=500', 'replica.lag.time.max.ms=5000')
@@ -125,5 +125,5 @@ class Groups(ThreeBrokers):
 
 
 if __name__ == '__main__':
-    cluster.need('kcat')
+    cluster_fixture.need('kcat')
     unittest.main()

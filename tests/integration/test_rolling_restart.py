@@ -9,10 +9,10 @@ import signal
 import subprocess
 import unittest
 
-import cluster
+import cluster_fixture
 import history_checker
-from admin import Conn
-from cluster import Cluster, read
+from kafka_client import Conn
+from cluster_fixture import Cluster, read
 
 HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
 ROUNDS = int(os.environ.get('ROUNDS', '1'))
@@ -36,7 +36,7 @@ class Rolling(unittest.TestCase):
                                               'enable.idempotence=true', 'reconnect.backoff.max.ms=100') for name in 'ab'}
         self.readers = {name: self.run_client(name, 'kcat', '-E', '-u', '-b', self.servers.bootstrap, '-f', '%p %o %s\n', '-X',
                                               'auto.offset.reset=earliest', '-G', 'readers', 'h') for name in ('r0', 'r1')}
-        self.acked = {name: cluster.LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
+        self.acked = {name: cluster_fixture.LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
         self.servers.until('two consumers share the partitions', self.balanced_group)
         self.servers.wait_in_sync('__consumer_offsets', 3)
 
@@ -117,5 +117,5 @@ class Rolling(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster.need('kcat')
+    cluster_fixture.need('kcat')
     unittest.main()

@@ -8,8 +8,8 @@ import subprocess
 import time
 import unittest
 
-import cluster
-from cluster import BARNABASD, Broker
+import cluster_fixture
+from cluster_fixture import BARNABASD, Broker
 
 
 def run(*args, seconds=30):
@@ -41,7 +41,7 @@ class Arguments(unittest.TestCase):
         self.assertIn("unknown argument '--nonsense'", done.stderr)
 
     def test_wrong_setting_names_file_line_key_and_expectation(self):
-        root = cluster.tempfile.mkdtemp(prefix='barnabas-test.')
+        root = cluster_fixture.tempfile.mkdtemp(prefix='barnabas-test.')
         path = os.path.join(root, 'b.ini')
         with open(path, 'w') as file:
             file.write('[broker]\nnode.id = 1\nlog.segment.bytes = abc\n')
@@ -57,7 +57,7 @@ class Arguments(unittest.TestCase):
         shutil.rmtree(root)
 
     def test_unsupported_setting_prevents_the_start(self):
-        with cluster.tempfile.TemporaryDirectory(prefix='barnabas-test.') as root:
+        with cluster_fixture.tempfile.TemporaryDirectory(prefix='barnabas-test.') as root:
             for mode in ['--check-config'], []:
                 done = run('--data-dir', root, '--set', 'authorizer.class.name=example.Authorizer', *mode)
                 self.assertEqual(done.returncode, 2)
@@ -70,7 +70,7 @@ class Arguments(unittest.TestCase):
         self.assertRegex(done.stderr, r'^.* 2 ignored.*: num.io.threads, num.network.threads\n$')
 
     def test_check_config_writes_nothing(self):
-        root = cluster.tempfile.mkdtemp(prefix='barnabas-test.')
+        root = cluster_fixture.tempfile.mkdtemp(prefix='barnabas-test.')
         done = run('--check-config', '--data-dir', os.path.join(root, 'd'))
         self.assertEqual(done.returncode, 0)
         self.assertEqual(os.listdir(root), [])
@@ -237,7 +237,7 @@ class Quorum(unittest.TestCase):
                 time.sleep(0.02)
 
     def test_election_and_failover(self):
-        ports = cluster.free_ports(3)
+        ports = cluster_fixture.free_ports(3)
         voters = ','.join('%d@127.0.0.1:%d' % (i + 1, port) for i, port in enumerate(ports))
         nodes = {}
         for i, port in enumerate(ports):
@@ -269,5 +269,5 @@ class Signals(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster.need('kcat')
+    cluster_fixture.need('kcat')
     unittest.main()

@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import BARNABASD, Broker, read
+from cluster_fixture import BARNABASD, Broker, read
 
 ID = 'mFZsW4_ASlaEuyGE7pJNvA'
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs Kafka's reassignment, config, feature and cluster tools against four brokers.
 
-It needs the same environment variables as three_brokers.py.
+It needs the same environment variables as three_broker_compatibility.py.
 """
 import json
 import os
@@ -10,7 +10,7 @@ import signal
 import sys
 
 sys.dont_write_bytecode = True
-from three_brokers import Cluster, Load, Tools, stop_all  # noqa: E402
+from three_broker_compatibility import Cluster, Load, Tools, stop_all  # noqa: E402
 from test_reassign import reassign as send_reassignment  # noqa: E402
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Tests that kafka-reassign-partitions --throttle limits replication, and that the rate can be raised and removed.
 
-It needs the same environment variables as three_brokers.py.
+It needs the same environment variables as three_broker_compatibility.py.
 """
 import json
 import os
@@ -11,7 +11,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-from three_brokers import Cluster, Tools, stop_all  # noqa: E402
+from three_broker_compatibility import Cluster, Tools, stop_all  # noqa: E402
 
 RECORD_BYTES, RECORDS = 4000, 3000
 RATE = 1000000

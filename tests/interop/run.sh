@@ -7,7 +7,7 @@
 # is skipped, which counts as a failure with CI=true.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-. conf/packages.sh
+. conf/debian_packages.sh
 case ${1:-asan} in
     */*) PRESET= BUILD=$1 ;;
     *) PRESET=${1:-asan} BUILD=build/${1:-asan} ;;
@@ -91,8 +91,8 @@ python_clients() {
     fi
     "$venv/bin/python" -c 'import confluent_kafka, kafka' 2>/dev/null ||
         "$venv/bin/pip" install -q confluent-kafka==2.12.2 kafka-python==2.2.15 >"$WORK/pip.out" 2>&1 || cat "$WORK/pip.out"
-    try confluent-kafka-python "$venv/bin/python" -B $HERE/python/confluent.py "$ADDRESS"
-    try kafka-python "$venv/bin/python" -B $HERE/python/kafka_python.py "$ADDRESS"
+    try confluent-kafka-python "$venv/bin/python" -B $HERE/python/check_confluent_kafka.py "$ADDRESS"
+    try kafka-python "$venv/bin/python" -B $HERE/python/check_kafka_python.py "$ADDRESS"
 }
 
 node_client() {
@@ -151,21 +151,21 @@ differential() {
 # Runs the tests that start their own clusters.
 cluster_tests() {
     local clients=()
-    [ -z "$HAVE_JAVA" ] || try cluster-tools python3 -B $HERE/three_brokers.py tools
+    [ -z "$HAVE_JAVA" ] || try cluster-tools python3 -B $HERE/three_broker_compatibility.py tools
     [ -z "$HAVE_JAVA" ] || try reassignment python3 -B $HERE/reassignment.py
     [ -z "$HAVE_JAVA" ] || try voter-changes python3 -B $HERE/voter_changes.py
     [ -z "$HAVE_JAVA" ] || try replication-throttle python3 -B $HERE/replication_throttle.py
     [ ! -x "$CACHE/python/bin/python" ] || clients+=(python)
     [ ! -x "$CACHE/go/bin/failover_client" ] || clients+=(go)
     [ -z "$HAVE_JAVA" ] || clients+=(java)
-    try client-failover python3 -B $HERE/three_brokers.py failover "${clients[@]}"
-    [ -z "$HAVE_JAVA" ] || try kafka-joins-barnabas python3 -B $HERE/three_brokers.py apache
-    [ -z "$HAVE_JAVA" ] || try barnabas-joins-kafka python3 -B $HERE/three_brokers.py joins
-    [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/console_vs_tools.py
+    try client-failover python3 -B $HERE/three_broker_compatibility.py failover "${clients[@]}"
+    [ -z "$HAVE_JAVA" ] || try kafka-joins-barnabas python3 -B $HERE/three_broker_compatibility.py apache
+    [ -z "$HAVE_JAVA" ] || try barnabas-joins-kafka python3 -B $HERE/three_broker_compatibility.py joins
+    [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/compare_console_with_kafka_tools.py
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
-    [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_groups.py
+    [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py
     # CI skips this slow test, which starts Apache Kafka twice.
-    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try data-dir-swap python3 -B $HERE/data_dir_swap.py
+    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
 }
 
 # Runs Kafka's command-line tools against the single broker and checks their output.
@@ -226,9 +226,9 @@ dump_logs() {
 packages_need $PACKAGES_BUILD $PACKAGES_TEST || exit 2
 if [ -n "$PRESET" ]; then
     [ -f "$BUILD/build.ninja" ] || cmake --preset "$PRESET" >"$WORK/configure.out" 2>&1 || { cat "$WORK/configure.out"; exit 1; }
-    cmake --build --preset "$PRESET" --target barnabasd barnabas sequence_producer write_log_for_kafka read_log_from_kafka tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
+    cmake --build --preset "$PRESET" --target barnabasd barnabas sequence_producer write_log_for_kafka read_log_from_kafka generate_tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
 fi
-export TLS_FILES=$BUILD/tests/support/tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas SEQUENCE_PRODUCER=$BUILD/tests/integration/sequence_producer LOG_IMPORT=$BUILD/tests/unit/log/read_log_from_kafka
+export TLS_FILES=$BUILD/tests/support/generate_tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas SEQUENCE_PRODUCER=$BUILD/tests/integration/sequence_producer LOG_IMPORT=$BUILD/tests/unit/log/read_log_from_kafka
 export CACHE JARS=$CACHE/java/jars CLASSES=$WORK/classes
 mkdir -p "$CACHE"
 start_broker

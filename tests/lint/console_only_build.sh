@@ -19,5 +19,5 @@ cmake --preset release -B build/console-only -DBARNABAS_BROKER=OFF -DBARNABAS_WE
 nm -D --undefined-only build/console-only/console/barnabas | sed 's/.* U //; s/@.*//' >"$LOG"
 calls=$(grep -xE 'accept4|sendfile|splice|epoll_.*|eventfd|signalfd|timerfd_.*|inotify_.*|getrandom|fallocate|syncfs|prctl|gettid|dup3|mremap' "$LOG")
 [ -z "$calls" ] || fail "the console imports Linux-only functions: $calls"
-BARNABAS=$PWD/build/console-only/console/barnabas python3 -B tests/console/test_screens.py >"$LOG" 2>&1 || fail 'the screen tests failed'
+BARNABAS=$PWD/build/console-only/console/barnabas python3 -B tests/console/test_golden_screens.py >"$LOG" 2>&1 || fail 'the screen tests failed'
 echo 'console-only: the console builds and passes the screen tests'

@@ -1,7 +1,7 @@
 /* Runs the echo server and several clients on one event loop, and checks that every echoed frame
  * was stored on disk. */
 #include "tests/real_and_simulated_io/echo_server.h"
-#include "tests/real_and_simulated_io/shared_tests_internal.h"
+#include "tests/real_and_simulated_io/io_contract_tests_internal.h"
 
 enum { CLIENTS = 4, FRAMES = 150 };
 

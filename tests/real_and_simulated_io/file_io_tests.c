@@ -1,6 +1,6 @@
 /* Tests of the blocking file API (env_fs) that both the real and the simulated implementation must
  * pass. Each test body runs as a background job. */
-#include "tests/real_and_simulated_io/shared_tests_internal.h"
+#include "tests/real_and_simulated_io/io_contract_tests_internal.h"
 
 enum { WRITE_NEW = ENV_OPEN_WRITE | ENV_OPEN_CREATE, MEGABYTE = 1 << 20 };
 

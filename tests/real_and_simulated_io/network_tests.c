@@ -1,6 +1,6 @@
 /* Tests of listening, connecting and framing that both the real and the simulated network must
  * pass. The client and the server run on the same event loop. */
-#include "tests/real_and_simulated_io/shared_tests_internal.h"
+#include "tests/real_and_simulated_io/io_contract_tests_internal.h"
 
 enum { MAX_FRAME = 8 << 20, FRAMES_KEPT = 512 };
 

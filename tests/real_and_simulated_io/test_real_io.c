@@ -7,7 +7,7 @@
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "tests/real_and_simulated_io/shared_tests.h"
+#include "tests/real_and_simulated_io/io_contract_tests.h"
 
 struct real {
     struct env_fixture fixture; /* Must come first: pointers to it are cast to struct real. */

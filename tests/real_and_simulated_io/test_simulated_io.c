@@ -1,5 +1,5 @@
 /* Runs the shared I/O tests against the simulated clock, disk and network, with several seeds. */
-#include "tests/real_and_simulated_io/shared_tests.h"
+#include "tests/real_and_simulated_io/io_contract_tests.h"
 #include "tests/sim/env/sim.h"
 
 #include <stdio.h>

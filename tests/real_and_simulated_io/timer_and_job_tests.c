@@ -1,7 +1,7 @@
 /* Contract tests for clocks, randomness, timers, deferred callbacks and jobs. */
 #include <pthread.h>
 
-#include "tests/real_and_simulated_io/shared_tests_internal.h"
+#include "tests/real_and_simulated_io/io_contract_tests_internal.h"
 
 struct clock_probe {
     struct env_post post;

@@ -46,7 +46,7 @@ start_all() {
 }
 
 # The unit's system call filter must allow mincore(), which the broker uses to avoid blocking on disk reads
-# (broker/os/prefetch.c).
+# (broker/os/page_cache_prefetch.c).
 mincore_allowed() {
     local number=27
     [ "$(uname -m)" = x86_64 ] || number=232

@@ -6,7 +6,7 @@
 # systemd-container and debootstrap, and is skipped (exit code 77) without them.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-. conf/packages.sh
+. conf/debian_packages.sh
 
 CACHE=${BARNABAS_SERVICE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/barnabas-service}
 WORK=

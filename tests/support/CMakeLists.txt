@@ -1,5 +1,5 @@
 program(mock_cluster SOURCES mock_cluster.c USES console_mock base LINKS PkgConfig::LIBUV)
-program(tls_files SOURCES tls_files.c certs.c USES base LINKS PkgConfig::CMOCKA PkgConfig::OPENSSL)
+program(generate_tls_files SOURCES generate_tls_files.c certs.c USES base LINKS PkgConfig::CMOCKA PkgConfig::OPENSSL)
 add_library(metadata_inspect STATIC metadata_inspect.c)
 target_link_libraries(metadata_inspect PUBLIC metadata)
 add_library(test_rng STATIC rng.c)

@@ -4,7 +4,7 @@
  * file is idle and may be evicted. A file that stays idle for a minute or two is closed anyway.
  *
  * If the cache is full and no file is idle, a write waits for a slot. All logs are then synced
- * regardless of flush.messages, and pinned files (file_pins.c) are polled for release.
+ * regardless of flush.messages, and pinned files (sendfile_tracker.c) are polled for release.
  *
  * A file with unsynced writes is never closed, because a writeback error could go unreported.
  * Reads, rolls and truncations hold their own references and may briefly exceed the limit. */

@@ -61,7 +61,7 @@ enum {
     CHECKPOINTS = 4
 };
 
-/* The open segment files of a directory (file_cache.c and file_pins.c). */
+/* The open segment files of a directory (file_cache.c and sendfile_tracker.c). */
 struct file_cache {
     int limit;
     int open_count;

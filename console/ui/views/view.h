@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "console/model/model.h"
-#include "console/cluster/record_page.h"
+#include "console/cluster/message_browser_page.h"
 #include "console/term/table.h"
 
 enum view_id {
@@ -72,7 +72,7 @@ struct view {
      * reload. */
     void *extra;
     /* The next four fields are for the views that display Kafka records. Records are fetched on
-     * demand (see record_loader.h), not by the periodic cluster poll. */
+     * demand (see message_view_loader.h), not by the periodic cluster poll. */
     /* The fetched records (reference-counted); NULL until they arrive. */
     const struct record_page *messages;
     struct record_page_start from;

@@ -30,8 +30,8 @@ BUILD = sys.argv[1] if len(sys.argv) > 1 else 'build/release'
 os.environ.setdefault('BARNABASD', os.path.join(BUILD, 'broker/barnabasd'))
 os.environ.setdefault('BARNABAS', os.path.join(BUILD, 'console/barnabas'))
 
-from admin import Conn  # noqa: E402
-from cluster import Cluster, read  # noqa: E402
+from kafka_client import Conn  # noqa: E402
+from cluster_fixture import Cluster, read  # noqa: E402
 from test_reassign import reassign  # noqa: E402
 
 CLIENTS = {'builtin': (os.path.join(BUILD, 'tests/bench/failover/bench_producer'), ()),

@@ -10,8 +10,8 @@ import sys
 import time
 
 from . import generators  # noqa: F401  (registers the generators)
-from .nodes import NodeError, start_nodes
-from .protocol import load_apis
+from .broker_fixtures import NodeError, start_nodes
+from .protocol_codec import load_apis
 from .report import Report
 from .scenario import FAMILIES, SWEEP_SEED, Scenario
 

@@ -5,7 +5,7 @@ import collections
 import os
 import re
 
-from .comparison import outcomes
+from .compare_responses import outcomes
 
 COMPATIBILITY_PAGE = os.path.join(os.path.dirname(__file__), '../../../broker/docs/compatibility.md')
 EXAMPLE_CHARS = 700

@@ -3,9 +3,9 @@ import collections
 import enum
 import random
 
-from .id_aliases import Aliases
-from .comparison import compare, outcomes
-from .nodes import BARRIER, TIMEOUT_MS
+from .normalize_ids import Aliases
+from .compare_responses import compare, outcomes
+from .broker_fixtures import BARRIER, TIMEOUT_MS
 
 STEPS = 100
 # With this seed, a scenario sends every version of each of its APIs once, instead of a random selection.

@@ -22,16 +22,16 @@ unit_test(test_console_column_layout
   SOURCES test_console_column_layout.c
   USES console_term console_model base)
 
-unit_test(test_console_record_page
-  SOURCES test_console_record_page.c
+unit_test(test_console_message_browser_page
+  SOURCES test_console_message_browser_page.c
   USES console_ui console_model wire base)
 
-unit_test(test_console_keys
-  SOURCES test_console_keys.c cluster_snapshot_fixture.c
+unit_test(test_console_key_bindings
+  SOURCES test_console_key_bindings.c cluster_snapshot_fixture.c
   USES console_ui console_views console_term console_model base)
 
-unit_test(test_console_context
-  SOURCES test_console_context.c
+unit_test(test_console_cluster_selection
+  SOURCES test_console_cluster_selection.c
   USES console_config base)
 
 foreach(test test_console_responses test_console_quorum test_console_configs)
@@ -62,8 +62,8 @@ unit_test(test_console_elect_bulk
 unit_test(test_console_reassign
   SOURCES test_console_reassign.c action_fixture.c
   USES console_requests console_actions console_ui console_responses console_model client wire base)
-unit_test(test_console_resource_actions
-  SOURCES test_console_resource_actions.c action_fixture.c
+unit_test(test_console_admin_actions
+  SOURCES test_console_admin_actions.c action_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_rebalance
   SOURCES test_console_rebalance.c action_fixture.c bulk_action_fixture.c
@@ -89,8 +89,8 @@ unit_test(test_console_playback
   SOURCES test_console_playback.c cluster_snapshot_fixture.c
   USES console_app console_recording console_ui console_model base)
 
-unit_test(test_console_trends
-  SOURCES test_console_trends.c
+unit_test(test_console_rate_and_lag_trends
+  SOURCES test_console_rate_and_lag_trends.c
   USES console_model base)
 
 unit_test(test_console_recording

@@ -11,5 +11,5 @@ unit_test(test_controller_leader_rebalance SOURCES test_controller_leader_rebala
 unit_test(test_controller_features SOURCES test_controller_features.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_elr SOURCES test_controller_elr.c elr_fixture.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_elr_feature SOURCES test_controller_elr_feature.c elr_fixture.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
-unit_test(test_controller_malformed SOURCES test_controller_malformed.c elr_fixture.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
+unit_test(test_controller_malformed_requests SOURCES test_controller_malformed_requests.c elr_fixture.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_chaos SOURCES test_controller_chaos.c durability_checker.c ${fixture} USES controller metadata_inspect metadata simenv wire base)

@@ -1,4 +1,4 @@
-set(fixture requests.c ../replica/fixture.c ../metadata/record_builders.c)
+set(fixture request_helpers.c ../replica/fixture.c ../metadata/record_builders.c)
 set(uses coordinator replica log metadata simenv env wire base)
 unit_test(test_group_members SOURCES test_group_members.c ${fixture} USES ${uses})
 unit_test(test_group_offsets SOURCES test_group_offsets.c ${fixture} USES ${uses})

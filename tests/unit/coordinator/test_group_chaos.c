@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "common/base/mem.h"
-#include "tests/unit/coordinator/requests.h"
+#include "tests/unit/coordinator/request_helpers.h"
 
 enum {
     CLIENTS = 7,

@@ -1,5 +1,5 @@
 /* Edge cases of Kafka's classic group protocol, one rule per test. */
-#include "tests/unit/coordinator/requests.h"
+#include "tests/unit/coordinator/request_helpers.h"
 
 enum { ID_MAX = 200 };
 

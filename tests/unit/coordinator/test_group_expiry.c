@@ -1,6 +1,6 @@
 /* Expiry of committed offsets (KIP-211). */
 #include "broker/coordinator/group_internal.h"
-#include "tests/unit/coordinator/requests.h"
+#include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };
 

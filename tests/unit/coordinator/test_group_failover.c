@@ -1,7 +1,7 @@
 /* Replication and failover of a __consumer_offsets partition with two replicas. The test acts as
  * the follower, broker 2. */
 #include "broker/coordinator/group_internal.h"
-#include "tests/unit/coordinator/requests.h"
+#include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };
 

@@ -1,6 +1,6 @@
 /* Membership, leader choice and rebalances of classic groups. */
 #include "common/base/mem.h"
-#include "tests/unit/coordinator/requests.h"
+#include "tests/unit/coordinator/request_helpers.h"
 
 enum { ID_MAX = 200 };
 

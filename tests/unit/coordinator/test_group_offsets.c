@@ -1,5 +1,5 @@
 /* Committing, fetching and deleting offsets. */
-#include "tests/unit/coordinator/requests.h"
+#include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };
 

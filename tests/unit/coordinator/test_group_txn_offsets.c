@@ -1,9 +1,10 @@
 /* Loading transactional offset commits. The rules are those of OffsetMetadataManager in Apache
- * Kafka 4.3.1; tests/interop/data_dir_swap.py checks the main cases against Kafka 4.4.0. */
+ * Kafka 4.3.1; tests/interop/data_dir_compatibility.py checks the main cases against Kafka 4.4.0.
+ */
 #include <stdlib.h>
 
 #include "broker/coordinator/group_internal.h"
-#include "tests/unit/coordinator/requests.h"
+#include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_OFFSET = -1, NO_GENERATION = -1 };
 

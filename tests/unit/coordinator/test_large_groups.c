@@ -1,6 +1,6 @@
 /* Very large groups and requests must not block the event loop. */
 #include "common/base/mem.h"
-#include "tests/unit/coordinator/requests.h"
+#include "tests/unit/coordinator/request_helpers.h"
 
 /* Joins with 32 protocols unique to this member, followed by 32 that all members share. */
 static struct test_call *join_many(struct fixture *f, int number)

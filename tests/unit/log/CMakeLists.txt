@@ -1,5 +1,5 @@
 unit_test(test_log_formats SOURCES test_log_formats.c USES log env wire base)
-unit_test(test_validator SOURCES test_validator.c USES log env wire base)
+unit_test(test_batch_validator SOURCES test_batch_validator.c USES log env wire base)
 unit_test(test_unset_max_timestamp SOURCES test_unset_max_timestamp.c keyed_log_fixture.c fixture.c USES log simenv env wire base)
 unit_test(test_log_lifecycle SOURCES test_log_lifecycle.c fixture.c USES log simenv env wire base)
 unit_test(test_log_offset_for_time SOURCES test_log_offset_for_time.c fixture.c USES log simenv env wire base)
@@ -16,7 +16,7 @@ unit_test(test_log_low_space SOURCES test_log_low_space.c fixture.c USES log sim
 unit_test(test_log_offset_gaps SOURCES test_log_offset_gaps.c keyed_log_fixture.c fixture.c USES log simenv env wire base)
 unit_test(test_log_retention SOURCES test_log_retention.c keyed_log_fixture.c fixture.c USES log simenv env wire base)
 unit_test(test_log_many_partitions SOURCES test_log_many_partitions.c fixture.c file_format_checker.c USES log simenv env wire base)
-unit_test(test_log_corruption SOURCES test_log_corruption.c disk_images.c fixture.c file_format_checker.c
+unit_test(test_log_corruption SOURCES test_log_corruption.c dir_save_restore.c fixture.c file_format_checker.c
   USES log simenv env wire base)
 unit_test(test_log_segment_manifest SOURCES test_log_segment_manifest.c fixture.c file_format_checker.c USES log simenv env wire base)
 unit_test(test_log_reads SOURCES test_log_reads.c fixture.c USES log simenv env wire base)
@@ -28,8 +28,8 @@ unit_test(test_log_writeback SOURCES test_log_writeback.c fixture.c USES log sim
 unit_test(test_log_flush SOURCES test_log_flush.c fixture.c USES log simenv env wire base)
 unit_test(test_log_transactions SOURCES test_log_transactions.c txn_batches.c fixture.c USES log simenv env wire base)
 unit_test(test_log_write_batching SOURCES test_log_write_batching.c fixture.c USES log simenv env wire base)
-unit_test(test_log_multi_log SOURCES test_log_multi_log.c multi_log_reads.c multi_log_compaction.c multi_log_idle.c reference_model.c
+unit_test(test_log_random_ops SOURCES test_log_random_ops.c random_ops_reads.c random_ops_compaction.c random_ops_idle_checks.c reference_model.c
   fixture.c USES log simenv env wire base)
 program(write_log_for_kafka SOURCES write_log_for_kafka.c txn_batches.c fixture.c compaction_checker.c USES log simenv env wire base LINKS PkgConfig::CMOCKA)
 program(read_log_from_kafka SOURCES read_log_from_kafka.c USES log simenv env wire base)
-set_tests_properties(test_log_crash_points test_log_multi_log PROPERTIES TIMEOUT 900)
+set_tests_properties(test_log_crash_points test_log_random_ops PROPERTIES TIMEOUT 900)

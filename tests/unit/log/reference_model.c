@@ -122,7 +122,7 @@ void model_reconcile(struct reference_model *m, int64_t start, int64_t durable, 
         assert_int_equal(batch_parse(data + at, size - at, &b, NULL), ERR_NONE);
         const struct model_batch *entry = find(&m->history, data + at, b.size);
         if (entry == NULL) {
-            /* About one seed in thousands fails here without a bug (test_log_multi_log 5207 1). A
+            /* About one seed in thousands fails here without a bug (test_log_random_ops 5207 1). A
              * simulated power loss can tear a write inside the leader epoch, which the CRC does not
              * cover. */
             fail_msg("the batch at offset %lld was never appended", (long long)b.base_offset);

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/log/disk_images.h"
+#include "tests/unit/log/dir_save_restore.h"
 #include "tests/unit/log/fixture.h"
 
 #define PARTITION "/data/logs/topic-3/"

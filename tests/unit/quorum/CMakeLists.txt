@@ -29,6 +29,6 @@ unit_test(test_quorum_random_voter_changes
 unit_test(test_quorum_random_messages
   SOURCES test_quorum_random_messages.c fake_peers.c
   USES quorum log simenv env wire base)
-unit_test(test_quorum_malformed
-  SOURCES test_quorum_malformed.c fake_peers.c
+unit_test(test_quorum_malformed_responses
+  SOURCES test_quorum_malformed_responses.c fake_peers.c
   USES quorum log simenv env wire base)

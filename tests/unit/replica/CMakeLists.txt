@@ -1,6 +1,6 @@
 unit_test(test_replica SOURCES test_replica.c fixture.c ../metadata/record_builders.c
   USES coordinator replica log metadata simenv env wire base)
-set(CLUSTER cluster.c cluster_transport.c cluster_handlers.c cluster_controller.c cluster_invariants.c
+set(CLUSTER cluster_fixture.c fake_transport.c fake_request_handlers.c fake_controller.c cluster_invariants.c
   ../metadata/record_builders.c)
 unit_test(test_replication_chaos SOURCES test_replication_chaos.c ${CLUSTER}
   USES replica log metadata simenv env wire base)

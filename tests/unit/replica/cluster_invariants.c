@@ -1,7 +1,7 @@
 /* The producers and invariant checks of the simulated cluster. */
 #include <stdlib.h>
 
-#include "tests/unit/replica/cluster.h"
+#include "tests/unit/replica/cluster_fixture.h"
 
 struct produce {
     struct list node; /* Entry in the broker's list of unacknowledged appends. */

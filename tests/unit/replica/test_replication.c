@@ -1,5 +1,5 @@
 /* Replication rules, tested one at a time on three brokers with a fake controller. */
-#include "tests/unit/replica/cluster.h"
+#include "tests/unit/replica/cluster_fixture.h"
 
 /* Indexes into cluster.parts of two test partitions: HARD has flush.messages=1, and SOFT is not
  * fsynced on append. Broker 1 initially leads HARD, with brokers 2 and 3 in the ISR. */

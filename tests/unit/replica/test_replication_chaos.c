@@ -2,7 +2,7 @@
  * and connection resets. REPLICATION_FIRST and REPLICATION_SEEDS select the seeds. */
 #include <stdlib.h>
 
-#include "tests/unit/replica/cluster.h"
+#include "tests/unit/replica/cluster_fixture.h"
 
 enum { FAULTS_MS = 3000, HEAL_MS = 20000, LAST_MS = 500 };
 

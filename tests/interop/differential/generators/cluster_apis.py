@@ -1,9 +1,9 @@
 """Generates requests for the cluster, quorum and log directory admin APIs. None of them changes the one-node
 cluster.
 """
-from ..id_aliases import LOG_DIR, UNKNOWN_UUID
-from ..nodes import CLUSTER_ID, NODE_ID, TIMEOUT_MS
-from ..protocol import ZERO_UUID
+from ..normalize_ids import LOG_DIR, UNKNOWN_UUID
+from ..broker_fixtures import CLUSTER_ID, NODE_ID, TIMEOUT_MS
+from ..protocol_codec import ZERO_UUID
 from ..scenario import generator
 from .random_values import INT32_MAX, topic_partitions
 

@@ -1,7 +1,7 @@
 """Generates requests that describe and alter topic and broker configs. These scenarios write no records, so
 changing retention or compaction has no side effects.
 """
-from ..nodes import NODE_ID
+from ..broker_fixtures import NODE_ID
 from ..scenario import Changes, family, generator
 from .random_values import INT32_MAX, INT64_MAX, create_topic, maybe_repeat, pick_topic
 

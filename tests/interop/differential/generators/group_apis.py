@@ -4,7 +4,7 @@ Session and rebalance timeouts are far longer than a scenario, so only requests 
 """
 import struct
 
-from ..nodes import GROUP_MAX_SIZE
+from ..broker_fixtures import GROUP_MAX_SIZE
 from ..scenario import Changes, family, generator
 from .random_values import INT64_MAX, create_topic, maybe_repeat, pick_partitions, pick_topics, repetition
 

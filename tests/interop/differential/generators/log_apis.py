@@ -1,8 +1,8 @@
 """Generates requests that read partition logs, with and without fetch sessions (KIP-227), and that delete records."""
 import collections
 
-from .. import batches
-from ..nodes import TIMEOUT_MS
+from .. import batch_codec
+from ..broker_fixtures import TIMEOUT_MS
 from ..scenario import Changes, family, generator
 from .random_values import (HOUR_MS, INT32_MAX, INT64_MAX, create_topic, maybe_repeat, past_timestamp, pick_partitions, pick_topics,
                      topic_partitions)
@@ -14,7 +14,7 @@ LATEST, EARLIEST, MAX_TIMESTAMP = -1, -2, -3
 class LogState:
     def __init__(self, compressed):
         self.compressed = compressed
-        self.codecs = range(batches.ZSTD + 1) if compressed else [batches.NONE]
+        self.codecs = range(batch_codec.ZSTD + 1) if compressed else [batch_codec.NONE]
         self.end_offsets = collections.Counter()  # Maps (topic id, partition) to the log end offset.
         self.misnumbered = set()  # The partitions that accepted a batch in which a record has a wrong offset delta.
         self.trimmed = set()  # The partitions for which a DeleteRecords request was sent.

@@ -3,8 +3,8 @@ as faulty clients send.
 """
 import time
 
-from .. import batches
-from ..nodes import TIMEOUT_MS
+from .. import batch_codec
+from ..broker_fixtures import TIMEOUT_MS
 from ..scenario import Changes, generator
 from .random_values import HOUR_MS, INT32_MAX, START_MS, past_timestamp, pick_partition, pick_partitions, pick_topic, pick_topics
 
@@ -22,9 +22,9 @@ MISTAKES = {
     'leader epoch': lambda s, batch: batch.update(PartitionLeaderEpoch=s.pick(0, 5)),
     'wrong checksum': lambda s, batch: batch.update(CrcValid=False),
     'undecodable': lambda s, batch: batch.update(Payload=b'\x02plain text instead of records'),
-    'control batch': lambda s, batch: batch.update(Attributes=batch['Attributes'] | batches.CONTROL),
+    'control batch': lambda s, batch: batch.update(Attributes=batch['Attributes'] | batch_codec.CONTROL),
     'log append time flag': lambda s, batch: batch.update(
-        Attributes=batch['Attributes'] | batches.LOG_APPEND_TIME, BaseTimestamp=batch['MaxTimestamp'],
+        Attributes=batch['Attributes'] | batch_codec.LOG_APPEND_TIME, BaseTimestamp=batch['MaxTimestamp'],
         Entries=[dict(record, Timestamp=batch['MaxTimestamp']) for record in batch['Entries']]),
     'no sequence': lambda s, batch: batch.update(BaseSequence=-1),
 }
@@ -45,7 +45,7 @@ def new_record(s):
 
 
 def new_batch(s, topic, partition, producer):
-    batch = batches.new_batch([new_record(s) for _ in range(s.pick(1, 1, 2, 3, 6))], s.choice(s.state.codecs))
+    batch = batch_codec.new_batch([new_record(s) for _ in range(s.pick(1, 1, 2, 3, 6))], s.choice(s.state.codecs))
     batch['Xerial'] = s.chance(0.5)
     if producer:
         accepted = producer.accepted.get((topic.id, partition), [])

@@ -3,7 +3,7 @@ invalid values.
 """
 import time
 
-from ..id_aliases import UNKNOWN_UUID
+from ..normalize_ids import UNKNOWN_UUID
 from ..scenario import Topic
 
 INT32_MAX = 2 ** 31 - 1

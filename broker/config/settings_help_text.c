@@ -1,0 +1,141 @@
+/* Generates --help=settings and the settings sections of the manual page from the tables. */
+#include "broker/config/broker_config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/manpage_generator.h"
+
+enum { HELP_INDENT = 4 };
+
+size_t help_line_length(const char *text, size_t width)
+{
+    if (strlen(text) <= width) {
+        return strlen(text);
+    }
+    size_t length = width;
+    while (length > 0 && text[length] != ' ' && text[length - 1] != ',') {
+        length--;
+    }
+    return length > 0 ? length : width;
+}
+
+/* Emits `text` wrapped. The first line is indented by `indent` and the others by HELP_INDENT. */
+static void wrap(const char *text, int indent, void (*line)(void *ctx, const char *line), void *ctx)
+{
+    char out[HELP_COLUMNS + 1];
+    for (; *text != '\0'; indent = HELP_INDENT) {
+        size_t length = help_line_length(text, (size_t)(HELP_COLUMNS - indent));
+        snprintf(out, sizeof out, "%*s%.*s", indent, "", (int)length, text);
+        line(ctx, out);
+        text += length + strspn(text + length, " ");
+    }
+}
+
+/* Formats a setting's heading, such as "log.dirs = ./data (list: directories)". */
+static void head_of(const struct setting_def *def, char *out, size_t size)
+{
+    char expected[128];
+    const char *shown = def->default_text != NULL ? def->default_text : "";
+    setting_expected(def, expected, sizeof expected);
+    snprintf(out, size, "%s = %s%s(%s: %s)", def->name, shown, shown[0] != '\0' ? "  " : " ",
+             setting_type_name(def->type), expected);
+}
+
+const char *setting_documentation(const struct setting_def *def, struct arena *arena)
+{
+    if (def->effect == EFFECT_UNSUPPORTED) {
+        return arena_printf(arena, "%s Barnabas accepts only the default: %s.", def->doc,
+                            def->unsupported_reason);
+    }
+    return def->effect == EFFECT_IGNORED
+               ? arena_printf(arena, "%s Barnabas ignores this setting.", def->doc)
+               : def->doc;
+}
+
+/* Formats a setting's description as "[CLASS, UPDATE MODE] Description." */
+static const char *body_of(const struct setting_def *def, bool of_topic, struct arena *arena)
+{
+    static const char *const CLASSES[] = {[EFFECT_IMPLEMENTED] = "implemented",
+                                          [EFFECT_IGNORED] = "ignored",
+                                          [EFFECT_UNSUPPORTED] = "unsupported"};
+    const char *mode = of_topic                               ? "per-topic"
+                       : def->flags & SETTING_DYNAMIC_CLUSTER ? "cluster-wide"
+                       : def->flags & SETTING_DYNAMIC_BROKER  ? "per-broker"
+                                                              : "read-only";
+    return arena_printf(arena, "[%s, %s%s] %s", CLASSES[def->effect], mode,
+                        def->flags & SETTING_INTERNAL ? ", internal" : "",
+                        def->effect == EFFECT_IGNORED ? def->doc
+                                                      : setting_documentation(def, arena));
+}
+
+/* The destination of the help text: the manual page buffer `page` if it is set, otherwise the
+ * `line` callback. */
+struct output {
+    struct bytes *page;
+    void (*line)(void *ctx, const char *line);
+    void *ctx;
+};
+
+static void write_table(const struct settings_table *table, bool of_topic, const struct output *out)
+{
+    static const enum setting_effect ORDER[] = {EFFECT_IMPLEMENTED, EFFECT_UNSUPPORTED,
+                                                EFFECT_IGNORED};
+    struct arena arena = {0};
+    for (size_t k = 0; k < sizeof ORDER / sizeof ORDER[0]; k++) {
+        for (size_t i = 0; i < settings_table_count(table); i++) {
+            const struct setting_def *def = settings_table_at(table, i);
+            if (def->effect != ORDER[k]) {
+                continue;
+            }
+            char head[512];
+            head_of(def, head, sizeof head);
+            if (out->page != NULL) {
+                man_term(out->page, head, body_of(def, of_topic, &arena));
+            } else {
+                wrap(head, 0, out->line, out->ctx);
+                wrap(body_of(def, of_topic, &arena), HELP_INDENT, out->line, out->ctx);
+            }
+        }
+    }
+    arena_free(&arena);
+}
+
+static const char BROKER_INTRO[] =
+    "Each setting is marked as implemented, unsupported or ignored. Implemented settings take "
+    "effect. Unsupported settings enable a security feature, policy, limit or data guarantee that "
+    "Barnabas does not provide, so any value other than the default is an error. Ignored settings "
+    "tune Kafka's internals or features that Barnabas does not offer; they are accepted and listed "
+    "in one log line at startup. Changing a read-only setting requires a restart; kafka-configs "
+    "can change the other settings per broker or cluster-wide.";
+static const char TOPIC_INTRO[] =
+    "Topic settings can be given when a topic is created, or changed later with kafka-configs. A "
+    "topic that does not override a setting uses the value of the corresponding broker setting.";
+
+void broker_settings_help(const struct broker_settings *bs,
+                          void (*line)(void *ctx, const char *line), void *ctx)
+{
+    const struct output out = {.line = line, .ctx = ctx};
+    line(ctx, "BROKER SETTINGS");
+    wrap(BROKER_INTRO, HELP_INDENT, line, ctx);
+    line(ctx, "");
+    write_table(bs->broker_table, false, &out);
+    line(ctx, "");
+    line(ctx, "TOPIC SETTINGS");
+    wrap(TOPIC_INTRO, HELP_INDENT, line, ctx);
+    line(ctx, "");
+    write_table(bs->topic_table, true, &out);
+}
+
+void broker_settings_man(const struct broker_settings *bs, struct bytes *to)
+{
+    const struct output out = {.page = to};
+    man_text(to, BROKER_INTRO);
+    /* Turn off text justification, which troff cannot apply to a line that holds one long Java
+     * class name. */
+    bytes_printf(to, ".na\n");
+    write_table(bs->broker_table, false, &out);
+    man_heading(to, "TOPIC SETTINGS");
+    man_text(to, TOPIC_INTRO);
+    write_table(bs->topic_table, true, &out);
+}

@@ -1,0 +1,57 @@
+/* An ordered, copy-on-write map from byte strings to reference-counted values, implemented as a
+ * persistent AVL tree.
+ *
+ * pmap_clone is O(1). A later change copies only the path from the root to the changed node.
+ * Reference counts are not atomic, so all cloning and modification must happen on one thread.
+ * Lookups and iteration do not touch the counts. */
+#ifndef BROKER_METADATA_COPY_ON_WRITE_MAP_H
+#define BROKER_METADATA_COPY_ON_WRITE_MAP_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Every value embeds this header as its first member. */
+struct pmap_value {
+    uint32_t refs;
+    void (*free)(struct pmap_value *value);
+};
+
+static inline void pmap_value_unref(struct pmap_value *value)
+{
+    if (--value->refs == 0) {
+        value->free(value);
+    }
+}
+
+struct pmap_node;
+
+/* A zero-initialised map is empty. */
+struct pmap {
+    struct pmap_node *root;
+    size_t count;
+};
+
+struct pmap_key {
+    const void *data;
+    size_t size;
+};
+
+struct pmap pmap_clone(const struct pmap *map);
+void pmap_clear(struct pmap *map);
+/* Returns the value without adding a reference, or NULL if the key is absent. */
+struct pmap_value *pmap_get(const struct pmap *map, struct pmap_key key);
+/* Takes over one reference to `value` and releases any value that it replaces. Copies the key. */
+void pmap_put(struct pmap *map, struct pmap_key key, struct pmap_value *value);
+/* Copies any shared nodes on the path to `key` and returns the slot that holds its value, or NULL
+ * if the key is absent. If the value has one reference, the caller may modify it in place.
+ * Otherwise the caller must store a copy in the slot and release the original. The slot is valid
+ * until the next call on this map. */
+struct pmap_value **pmap_unshare(struct pmap *map, struct pmap_key key);
+bool pmap_remove(struct pmap *map, struct pmap_key key);
+/* Visits values in lexicographic key order, from the first key >= `from`. `each` returns false to
+ * stop. */
+void pmap_each(const struct pmap *map, struct pmap_key from,
+               bool (*each)(void *ctx, struct pmap_value *value), void *ctx);
+
+#endif

@@ -1,0 +1,233 @@
+/* Verifies that a broker's advertised endpoint leads to that broker.
+ *
+ * Happy path: when a broker is unfenced, the controller connects to one of its plaintext endpoints.
+ * It confirms the cluster id with DescribeCluster, and the broker id with DescribeConfigs, which a
+ * broker accepts only for its own id. The check repeats every RECHECK_MS.
+ *
+ * Failure modes: after a failure the next endpoint is tried, with exponential backoff once all have
+ * failed. An endpoint stays verified after a single failure, because the broker may have just
+ * crashed, which is when the liveness probe needs the endpoint. */
+#include "broker/server/endpoint_reachability.h"
+
+#include "broker/server/node_client.h"
+#include "broker/server/server_internal.h"
+#include "common/base/mem.h"
+
+enum { ATTEMPT_TIMEOUT_MS = 3000, BACKOFF_MIN_MS = 100, RECHECK_MS = 10000 };
+enum { PROTOCOL_PLAINTEXT = 0, RESOURCE_BROKER = 4 };
+
+struct endpoint_check {
+    UT_hash_handle hh; /* Entry in broker->endpoint_checks. */
+    int32_t broker_id;
+    int64_t broker_epoch;
+    struct broker *broker;
+    int32_t endpoint_index; /* Index into the endpoints of the broker's registration. */
+    bool verified;
+    int32_t failures; /* The number of failed attempts since the last success or backoff. */
+    int64_t backoff_ms;
+    struct env_timer timer; /* Ends the current verification attempt, or starts the next one. */
+
+    /* The connection to the broker, or NULL between verification attempts. */
+    struct node_client *client;
+    bool identified;    /* The current attempt reached the expected broker. */
+    struct arena arena; /* Holds the requests of the current attempt. */
+};
+
+static struct endpoint_check *find_check(const struct broker *broker, int32_t broker_id)
+{
+    struct endpoint_check *check = NULL;
+    HASH_FIND(hh, broker->endpoint_checks, &broker_id, sizeof broker_id, check);
+    return check;
+}
+
+static void disconnect(struct endpoint_check *check)
+{
+    node_client_free(check->client);
+    check->client = NULL;
+    arena_free(&check->arena);
+}
+
+static void free_check(struct endpoint_check *check)
+{
+    disconnect(check);
+    env_timer_cancel(check->broker->env, &check->timer);
+    HASH_DEL(check->broker->endpoint_checks, check);
+    mem_free(check);
+}
+
+/* Records whether the endpoint led to the expected broker. Cleanup is deferred to the timer,
+ * because a node_client cannot be freed from its own callback. */
+static void set_result(struct endpoint_check *check, bool identified)
+{
+    check->identified = identified;
+    env_timer_after(check->broker->env, &check->timer, 0);
+}
+
+static void on_configs_response(void *ctx, const struct client_result *reply)
+{
+    const struct describe_configs_response *response = reply->response;
+    set_result(ctx, response != NULL && response->results.count == 1 &&
+                        response->results.items[0].error_code == KAFKA_NONE);
+}
+
+static void on_cluster_response(void *ctx, const struct client_result *reply)
+{
+    struct endpoint_check *check = ctx;
+    const struct describe_cluster_response *response = reply->response;
+    if (response == NULL || response->error_code != KAFKA_NONE ||
+        !wire_str_is(response->cluster_id, check->broker->cluster_id)) {
+        set_result(check, false);
+        return;
+    }
+    struct arena *arena = &check->arena;
+    struct wire_str *key = arena_alloc(arena, sizeof *key);
+    struct describe_configs_request_resource *resource = arena_alloc(arena, sizeof *resource);
+    struct describe_configs_request *body = arena_alloc(arena, sizeof *body);
+    *key = wire_str("node.id");
+    *resource = (struct describe_configs_request_resource){
+        .resource_type = RESOURCE_BROKER,
+        .resource_name = wire_str(arena_printf(arena, "%d", check->broker_id)),
+        .configuration_keys = {key, 1}};
+    *body = (struct describe_configs_request){.resources = {resource, 1}};
+    struct client_request request = client_request_of(
+        WIRE_DESCRIBE_CONFIGS, body, ATTEMPT_TIMEOUT_MS, on_configs_response, check);
+    node_client_send(check->client, &request);
+}
+
+static void begin_attempt(struct endpoint_check *check, const struct image_endpoint *endpoint)
+{
+    struct env *env = check->broker->env;
+    struct describe_cluster_request *body = arena_alloc(&check->arena, sizeof *body);
+    wire_defaults(&wire_describe_cluster_request, body);
+    struct client_request request = client_request_of(
+        WIRE_DESCRIBE_CLUSTER, body, ATTEMPT_TIMEOUT_MS, on_cluster_response, check);
+    check->identified = false;
+    check->client = node_client_new(env, endpoint->host, endpoint->host, endpoint->port);
+    node_client_send(check->client, &request);
+    env_timer_after(env, &check->timer, ATTEMPT_TIMEOUT_MS);
+}
+
+static void record_success(struct endpoint_check *check, const struct image_endpoint *endpoint)
+{
+    if (!check->verified) {
+        logger_info(env_logger(check->broker->env), "broker %d is reachable at %s:%u (listener %s)",
+                    check->broker_id, endpoint->host, endpoint->port, endpoint->listener);
+    }
+    check->verified = true;
+    check->failures = 0;
+    check->backoff_ms = BACKOFF_MIN_MS;
+}
+
+/* Records a failed verification attempt and selects the endpoint to try next. Returns the delay
+ * before the next attempt, in milliseconds. */
+static int64_t record_failure(struct endpoint_check *check, int32_t endpoint_count)
+{
+    check->failures++;
+    if (check->verified && check->failures == 1) {
+        return RECHECK_MS;
+    }
+    check->verified = false;
+    check->endpoint_index = (check->endpoint_index + 1) % endpoint_count;
+    if (check->failures < endpoint_count) {
+        return 0;
+    }
+    check->failures = 0;
+    if (check->backoff_ms < RECHECK_MS) {
+        check->backoff_ms *= 2;
+        if (check->backoff_ms >= RECHECK_MS) {
+            logger_warn(env_logger(check->broker->env),
+                        "this controller cannot reach broker %d at any of its plaintext "
+                        "advertised.listeners, so it will detect a crash of that broker only after "
+                        "broker.session.timeout.ms has passed; advertise a reachable listener for "
+                        "faster failover",
+                        check->broker_id);
+        }
+    }
+    return check->backoff_ms;
+}
+
+static void on_timer(struct env_timer *timer)
+{
+    struct endpoint_check *check = CONTAINER_OF(timer, struct endpoint_check, timer);
+    if (check->broker->phase >= BROKER_STOPPING) {
+        /* Stop verifying endpoints during shutdown, because the broker to verify may no longer be
+         * in the metadata image. */
+        return;
+    }
+    const struct image_broker *peer = image_broker(check->broker->image, check->broker_id);
+    const struct image_endpoint *endpoint = &peer->endpoints[check->endpoint_index];
+    if (check->client == NULL && endpoint->security_protocol == PROTOCOL_PLAINTEXT) {
+        begin_attempt(check, endpoint);
+        return;
+    }
+    int64_t delay_ms = RECHECK_MS;
+    if (check->identified) {
+        record_success(check, endpoint);
+    } else {
+        delay_ms = record_failure(check, peer->endpoint_count);
+    }
+    disconnect(check);
+    env_timer_after(check->broker->env, timer, delay_ms);
+}
+
+static void add_check(struct broker *broker, const struct image_broker *peer)
+{
+    const struct image_endpoint *preferred =
+        image_broker_endpoint(peer, broker->settings->inter_broker_listener);
+    struct endpoint_check *check = mem_zalloc(sizeof *check);
+    check->broker = broker;
+    check->broker_id = peer->id;
+    check->broker_epoch = peer->epoch;
+    check->endpoint_index = preferred != NULL ? (int32_t)(preferred - peer->endpoints) : 0;
+    check->backoff_ms = BACKOFF_MIN_MS;
+    check->timer.fire = on_timer;
+    HASH_ADD(hh, broker->endpoint_checks, broker_id, sizeof check->broker_id, check);
+    env_timer_after(broker->env, &check->timer, 0);
+}
+
+/* Returns true if `check` still matches the broker's registration. The endpoint index is checked
+ * too, because a broker can re-register with different endpoints and keep its epoch. */
+static bool check_applies(const struct endpoint_check *check, const struct image_broker *peer)
+{
+    return check->broker_epoch == peer->epoch && check->endpoint_index < peer->endpoint_count;
+}
+
+void endpoint_verifier_update(struct broker *broker, const struct image_delta *delta)
+{
+    if (!(broker->settings->roles & BROKER_ROLE_CONTROLLER)) {
+        return;
+    }
+    for (size_t i = 0; i < delta->broker_count; i++) {
+        const struct image_broker *peer = image_broker(broker->image, delta->brokers[i]);
+        struct endpoint_check *check = find_check(broker, delta->brokers[i]);
+        bool needed = peer != NULL && !peer->fenced && peer->id != broker->node_id &&
+                      peer->endpoint_count > 0;
+        if (check != NULL && !(needed && check_applies(check, peer))) {
+            free_check(check);
+            check = NULL;
+        }
+        if (check == NULL && needed) {
+            add_check(broker, peer);
+        }
+    }
+}
+
+const struct image_endpoint *endpoint_verifier_lookup(const struct broker *broker,
+                                                      const struct image_broker *peer)
+{
+    const struct endpoint_check *check = find_check(broker, peer->id);
+    if (check == NULL || !check->verified || !check_applies(check, peer)) {
+        return NULL;
+    }
+    return &peer->endpoints[check->endpoint_index];
+}
+
+void endpoint_verifier_stop(struct broker *broker)
+{
+    struct endpoint_check *check = NULL;
+    struct endpoint_check *next = NULL;
+    HASH_ITER(hh, broker->endpoint_checks, check, next)
+    {
+        free_check(check);
+    }
+}

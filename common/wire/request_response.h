@@ -1,0 +1,49 @@
+/* A decoded Kafka request that one module submits to another, together with its response. The
+ * request handlers, the controller and the quorum all use this struct. */
+#ifndef COMMON_WIRE_REQUEST_RESPONSE_H
+#define COMMON_WIRE_REQUEST_RESPONSE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/list.h"
+
+struct arena;
+struct buf;
+struct request;
+
+/* A request and its response, passed between modules of the same process. The caller owns this
+ * struct, zeroes the fields that it does not set, and keeps it at the same address until `done`
+ * runs or the request is cancelled. The caller performs any authorization. */
+struct api_call {
+    int16_t api_key;
+    int16_t version;
+    const void *request;   /* The API's request struct. */
+    void *response;        /* The API's response struct, which is filled in before `done` runs. */
+    struct arena *arena;   /* Holds the memory that the response points to. */
+    const char *principal; /* Identifies the client in log messages. May be NULL. */
+    /* The client request to forward in an Envelope, or NULL if the broker created the request. */
+    struct request *client;
+    /* If true, the request goes to this node's own controller and is never forwarded to the active
+     * one. */
+    bool local_only;
+    /* The completion callback. It runs once, asynchronously, and may submit further requests, but
+     * must not free the module that handled this request. */
+    void (*done)(struct api_call *call);
+    void *ctx;
+
+    /* Result: the Kafka error code if the whole request was rejected, else 0. */
+    int16_t error_code;
+    /* Result: the buffer that holds the records of a Fetch or FetchSnapshot response, or NULL.
+     * The caller must release this reference. */
+    struct buf *records;
+
+    void *forward; /* Used internally while the request is forwarded to the active controller. */
+    void *waiting; /* Used internally by the KRaft quorum while it delays the response. */
+    /* The remaining fields are private to the controller. */
+    struct list node;
+    int64_t wait_offset;
+    bool submitted;
+};
+
+#endif

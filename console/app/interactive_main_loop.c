@@ -1,0 +1,562 @@
+/* The event loop of the interactive console.
+ *
+ * Happy path: keys, signals, responses and timers update the UI. on_prepare then draws at most one
+ * frame per loop iteration, and skips it while terminal output is backed up.
+ * Failure modes: if the terminal disconnects, the console exits with status 1. On SIGTERM or SIGINT
+ * it restores the terminal and exits. An unreachable cluster never blocks the keyboard. */
+#include "console/app/interactive_main_loop.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <uv.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "console/app/multi_cluster_monitor.h"
+#include "console/mock/mock.h"
+#include "console/model/clock.h"
+#include "console/actions/requests/action_executor.h"
+#include "console/cluster/admin_client.h"
+#include "console/cluster/poller.h"
+#include "console/app/message_view_loader.h"
+#include "console/app/journal_lookup.h"
+#include "console/app/recording_playback.h"
+#include "console/term/screen.h"
+#include "console/app/ui_script_runner.h"
+#include "console/app/export_table.h"
+#include "console/ui/ui.h"
+#include "console/app/select_data_to_poll.h"
+
+enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 250, SIGNAL_COUNT = 6 };
+
+/* Scripts use long timeouts, so that their output does not depend on machine load. */
+enum { SCRIPT_ROWS = 24, SCRIPT_COLUMNS = 80, SCRIPT_STAGE_MS = 30000, SCRIPT_TIMEOUT_MS = 120000 };
+static const int64_t script_begins_ms = 1767225600000; /* Mock clock start: 2026-01-01 00:00 UTC. */
+
+struct app {
+    uv_loop_t loop;
+    uv_poll_t keys;
+    uv_timer_t clock;
+    /* Redraws the screen later if the terminal was too slow to accept the last output. */
+    uv_timer_t retry;
+    uv_timer_t tick; /* With --replay, advances to the next recorded cluster snapshot. */
+    uv_prepare_t prepare;
+    uv_signal_t signals[SIGNAL_COUNT];
+    struct screen *screen;
+    struct poll *poll;
+    struct ui ui;
+    /* A separate client for actions and record fetches. A broker handles each connection's requests
+     * in order, so a slow request on the poller's connection would delay polling. */
+    struct admin_client *admin;
+    struct executor executor; /* Executes the current action. */
+    struct record_loader loader;
+    /* Monitors all configured clusters; NULL until the user first opens the cluster list. */
+    struct context_monitor *contexts;
+    /* Saves poll results to disk for later playback; NULL if that is disabled. */
+    struct recorder *recorder;
+    struct playback playback;
+    struct mock *mock;
+    struct script *script;        /* The --script input, or NULL for keyboard input. */
+    uv_timer_t script_timer;      /* Limits the duration of a script step. */
+    struct err_text script_error; /* The script's error message, or "". */
+    char mock_bootstrap[MOCK_BOOTSTRAP_BYTES];
+    const char *bootstrap; /* The bootstrap servers. */
+    struct journal *journal;
+    /* True once the console has checked for an interrupted admin action to resume. */
+    bool resume_offered;
+    /* True once the terminal's window title has been set. title_health is the cluster health that
+     * it shows. */
+    bool title_set;
+    enum model_health title_health;
+    bool dirty;
+    bool shutting_down;
+    int status;
+};
+
+static void close_handle(uv_handle_t *handle, void *unused)
+{
+    (void)unused;
+    if (!uv_is_closing(handle)) {
+        uv_close(handle, NULL);
+    }
+}
+
+static void begin_shutdown(struct app *app, int status)
+{
+    if (app->shutting_down) {
+        return;
+    }
+    app->shutting_down = true;
+    executor_stop(&app->executor);
+    app->status = status;
+    uv_stop(&app->loop);
+}
+
+static void process_ui_output(struct app *app);
+
+static void update_poll_scope(struct app *app)
+{
+    struct poll_scope scope = poll_scope_for_ui(&app->ui, screen_rows(app->screen));
+    poll_set_scope(app->poll, &scope);
+}
+
+static void on_action_response(void *ctx, const struct action_response *response)
+{
+    struct app *app = ctx;
+    app->ui.now_ms = clock_ms();
+    ui_deliver_response(&app->ui, response);
+    process_ui_output(app);
+}
+
+static void on_read(void *ctx)
+{
+    process_ui_output(ctx);
+}
+
+/* Polls the health of all clusters in console.ini, but only while the cluster list is on screen. */
+static void update_context_monitor(struct app *app)
+{
+    bool visible = ui_view(&app->ui)->id == VIEW_CONTEXTS;
+    if (visible && app->contexts == NULL) {
+        app->contexts = context_monitor_new(&app->loop, on_read, app);
+    }
+    if (app->contexts != NULL) {
+        context_monitor_pause(app->contexts, !visible);
+        ui_show_contexts(&app->ui, context_monitor_rows(app->contexts));
+    }
+}
+
+static void schedule_replay(struct app *app);
+
+static void process_ui_output(struct app *app)
+{
+    /* During shutdown, send no more requests, but still write a finished action's result to the
+     * action journal. */
+    if (app->shutting_down) {
+        if (app->journal != NULL) {
+            journal_write_outcome(app->journal, &app->ui.action);
+        }
+        return;
+    }
+    app->dirty = true;
+    playback_update(&app->playback, &app->ui);
+    export_run_pending(&app->ui, app->screen);
+    if (app->ui.quit) {
+        begin_shutdown(app, 0);
+    }
+    if (app->playback.replay) {
+        schedule_replay(app);
+        return;
+    }
+    journal_lookup_run(&app->ui, app->journal);
+    update_poll_scope(app);
+    executor_advance(&app->executor);
+    record_loader_update(&app->loader);
+    update_context_monitor(app);
+    poll_set_interval(app->poll, app->ui.interval_ms);
+    poll_set_paused(app->poll, app->ui.paused);
+    if (app->ui.refresh) {
+        app->ui.refresh = false;
+        poll_now(app->poll);
+    }
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    struct app *app = timer->data;
+    app->ui.now_ms = clock_ms();
+    app->ui.step = 1;
+    process_ui_output(app);
+}
+
+/* With --replay, starts the timer that shows the next recorded cluster snapshot, using the delay
+ * between the original polls. */
+static void schedule_replay(struct app *app)
+{
+    int64_t gap_ms = playback_gap_ms(&app->playback);
+    app->ui.refresh = false;
+    if (app->ui.paused || gap_ms < 0) {
+        uv_timer_stop(&app->tick);
+    } else {
+        uv_timer_start(&app->tick, on_tick, (uint64_t)gap_ms, 0);
+    }
+}
+
+static void on_snapshot(void *ctx, const struct model *m)
+{
+    struct app *app = ctx;
+    app->ui.now_ms = clock_ms();
+    ui_show(&app->ui, m);
+    /* Record any finished admin action in the journal first. Otherwise the check below would
+     * mistake it for an interrupted action. */
+    process_ui_output(app);
+    app->resume_offered =
+        app->resume_offered || journal_lookup_offer_resume(&app->ui, app->journal);
+}
+
+static void on_poll_ended(void *ctx, const char *why)
+{
+    struct app *app = ctx;
+    app->ui.now_ms = clock_ms();
+    ui_set_poll_error(&app->ui, why);
+    record_loader_tick(&app->loader);
+    process_ui_output(app);
+}
+
+static void on_keys(uv_poll_t *handle, int status, int events)
+{
+    struct app *app = handle->data;
+    (void)events;
+    if (status < 0) {
+        begin_shutdown(app, 1);
+        return;
+    }
+    for (;;) {
+        int key = 0;
+        enum screen_input got = screen_next_key(app->screen, &key);
+        if (got == SCREEN_GONE) {
+            begin_shutdown(app, 1);
+            return;
+        }
+        if (got == SCREEN_EMPTY) {
+            break;
+        }
+        app->ui.now_ms = clock_ms();
+        if (got == SCREEN_PASTED) {
+            ui_paste(&app->ui, key);
+        } else {
+            ui_key(&app->ui, key, screen_rows(app->screen));
+        }
+    }
+    process_ui_output(app);
+}
+
+static void on_signal(uv_signal_t *handle, int number);
+
+/* Handles Ctrl+Z: restores the terminal and raises SIGTSTP with its default action. */
+static void suspend(struct app *app, uv_signal_t *handle)
+{
+    if (app->script != NULL) {
+        return;
+    }
+    screen_suspend(app->screen);
+    uv_signal_stop(handle);
+    raise(SIGTSTP);
+    uv_signal_start(handle, on_signal, SIGTSTP);
+    screen_resume(app->screen);
+    app->title_set = false;
+    app->dirty = true;
+}
+
+static void on_signal(uv_signal_t *handle, int number)
+{
+    struct app *app = handle->data;
+    switch (number) {
+    case SIGWINCH:
+        screen_resized(app->screen);
+        app->dirty = true;
+        break;
+    case SIGTSTP:
+        suspend(app, handle);
+        break;
+    case SIGCONT:
+        app->ui.repaint = true;
+        app->dirty = true;
+        break;
+    case SIGINT:
+        app->ui.now_ms = clock_ms();
+        ui_key(&app->ui, KEY_CTRL('c'), screen_rows(app->screen));
+        process_ui_output(app);
+        break;
+    case SIGHUP:
+        begin_shutdown(app, 1);
+        break;
+    default:
+        begin_shutdown(app, 128 + number);
+        break;
+    }
+}
+
+/* Saves the latest poll result to disk for later playback. This runs from a timer, because
+ * compressing a large result right after decoding it would delay keyboard input. */
+static void record_snapshot(struct app *app)
+{
+    struct err_text text = {""};
+    if (app->recorder != NULL && app->ui.model != NULL &&
+        recorder_add(app->recorder, app->ui.model, &text) != ERR_NONE) {
+        ui_set_message(&app->ui, STYLE_WARNING, "%s", text.text);
+    }
+}
+
+static void on_clock(uv_timer_t *timer)
+{
+    struct app *app = timer->data;
+    app->dirty = true; /* Redraw to update the displayed age of the data. */
+    record_snapshot(app);
+}
+
+/* Shows the cluster's health in the window title, and rings the bell if the UI requested it. */
+static void update_title_and_bell(struct app *app)
+{
+    char title[TEXT_MAX] = "";
+    char safe[TEXT_MAX];
+    const struct model *m = app->ui.model;
+    enum model_health health = m == NULL ? MODEL_HEALTH_UNKNOWN : model_evaluate_health(m);
+    const char *cluster = app->ui.context != NULL              ? app->ui.context
+                          : m == NULL || m->cluster_id == NULL ? app->bootstrap
+                                                               : m->cluster_id;
+    if (health != app->title_health || !app->title_set) {
+        text_add(title, "barnabas: %s, %s", model_health_name(health),
+                 text_sanitize(cluster, safe));
+        screen_title(app->screen, title);
+        app->title_health = health;
+        app->title_set = true;
+    }
+    if (app->ui.bell) {
+        app->ui.bell = false;
+        screen_bell(app->screen);
+    }
+}
+
+static bool is_idle(const struct app *app)
+{
+    enum action_state state = app->ui.action.state;
+    return app->poll == NULL || (poll_is_idle(app->poll) && record_loader_is_idle(&app->loader) &&
+                                 (state < ACTION_CHECKING || state == ACTION_OUTCOME));
+}
+
+static void on_script_timeout(uv_timer_t *timer)
+{
+    struct app *app = timer->data;
+    script_format_error(app->script, "timed out waiting for a response from the cluster",
+                        &app->script_error);
+    begin_shutdown(app, 1);
+}
+
+static void run_script_steps(struct app *app)
+{
+    while (!app->shutting_down && is_idle(app)) {
+        uv_timer_start(&app->script_timer, on_script_timeout, SCRIPT_TIMEOUT_MS, 0);
+        switch (script_step(app->script, &app->ui, app->screen, &app->script_error)) {
+        case SCRIPT_RUNNING:
+            process_ui_output(app);
+            ui_draw(&app->ui, app->screen, clock_ms());
+            break;
+        case SCRIPT_WAITING:
+            return;
+        case SCRIPT_ENDED:
+            begin_shutdown(app, 0);
+            break;
+        case SCRIPT_FAILED:
+            screen_dump(app->screen, stderr);
+            begin_shutdown(app, 1);
+            break;
+        }
+    }
+}
+
+static void on_prepare(uv_prepare_t *handle)
+{
+    struct app *app = handle->data;
+    if (!app->dirty || app->shutting_down) {
+        return;
+    }
+    if (screen_has_pending_output(app->screen)) {
+        uv_timer_start(&app->retry, on_clock, REDRAW_RETRY_MS, 0);
+        return;
+    }
+    app->dirty = false;
+    update_title_and_bell(app);
+    ui_draw(&app->ui, app->screen, clock_ms());
+    if (screen_has_pending_output(app->screen)) {
+        uv_timer_start(&app->retry, on_clock, REDRAW_RETRY_MS, 0);
+    }
+    if (app->script != NULL) {
+        run_script_steps(app);
+    }
+}
+
+static void start_handles(struct app *app)
+{
+    static const int numbers[SIGNAL_COUNT] = {SIGWINCH, SIGCONT, SIGINT, SIGHUP, SIGTERM, SIGTSTP};
+    for (int i = 0; i < SIGNAL_COUNT; i++) {
+        uv_signal_init(&app->loop, &app->signals[i]);
+        app->signals[i].data = app;
+        uv_signal_start(&app->signals[i], on_signal, numbers[i]);
+    }
+    uv_timer_init(&app->loop, &app->clock);
+    uv_timer_init(&app->loop, &app->retry);
+    uv_timer_init(&app->loop, &app->tick);
+    uv_prepare_init(&app->loop, &app->prepare);
+    app->clock.data = app;
+    app->retry.data = app;
+    app->tick.data = app;
+    app->prepare.data = app;
+    uv_timer_start(&app->clock, on_clock, CLOCK_MS, CLOCK_MS);
+    uv_prepare_start(&app->prepare, on_prepare);
+    if (app->script != NULL) {
+        uv_timer_init(&app->loop, &app->script_timer);
+        app->script_timer.data = app;
+        return;
+    }
+    uv_poll_init(&app->loop, &app->keys, screen_fd(app->screen));
+    app->keys.data = app;
+    uv_poll_start(&app->keys, UV_READABLE | UV_DISCONNECT, on_keys);
+}
+
+static enum theme_palette palette(void)
+{
+    const char *no_color = getenv("NO_COLOR");
+    return no_color != NULL && no_color[0] != '\0' ? THEME_MONO : THEME_COLOR;
+}
+
+/* Creates the poller and the admin client, and starts the mock cluster if --mock was given. Does
+ * nothing with --replay, which needs no cluster. */
+static enum err open_cluster(struct app *app, const struct options *o, struct err_text *text)
+{
+    static const struct poll_events events = {on_snapshot, on_poll_ended};
+    struct connection_options *connection = o->mock == NULL ? o->target.connection : NULL;
+    app->bootstrap = o->target.bootstrap;
+    if (o->replay != NULL) {
+        return ERR_NONE;
+    }
+    if (o->mock != NULL) {
+        if (o->script != NULL) {
+            clock_freeze(script_begins_ms);
+        }
+        enum err mock_error =
+            mock_start(&app->loop, o->mock, 0, &app->mock, app->mock_bootstrap, text);
+        if (mock_error != ERR_NONE) {
+            return mock_error;
+        }
+        app->bootstrap = app->mock_bootstrap;
+    }
+    bool scripted = o->script != NULL;
+    enum err e =
+        poll_new(&app->loop, app->bootstrap, connection, scripted ? SCRIPT_STAGE_MS : POLL_STAGE_MS,
+                 scripted ? SCRIPT_STAGE_MS : POLL_REQUEST_MS, &events, app, &app->poll, text);
+    if (e == ERR_NONE) {
+        if (clock_is_frozen()) {
+            poll_on_demand(app->poll);
+        }
+        e = admin_client_new(&app->loop, app->bootstrap, connection, &app->admin, text);
+        /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
+        ASSERT(e == ERR_NONE);
+        if (o->target.read_only) {
+            admin_client_set_read_only(app->admin);
+        }
+        app->journal = journal_new();
+        executor_init(&app->executor, app->journal, app->admin, &app->ui.action, on_action_response,
+                      app);
+        record_loader_init(&app->loader, &app->ui, app->admin, on_read, app);
+        if (app->playback.folder != NULL && !o->no_history && o->mock == NULL) {
+            app->recorder = recorder_new(app->playback.folder, o->redact);
+        }
+    }
+    return e;
+}
+
+static void close_cluster(struct app *app)
+{
+    recorder_free(app->recorder);
+    mock_free(app->mock);
+    if (app->poll != NULL) {
+        poll_free(app->poll);
+        admin_client_free(app->admin);
+        executor_free(&app->executor);
+        record_loader_free(&app->loader);
+        journal_free(app->journal);
+    }
+}
+
+static void load_context_names(struct ui *ui)
+{
+    char names[CONTEXT_MONITOR_MAX][CONTEXT_NAME_BYTES];
+    int count = context_names(names, CONTEXT_MONITOR_MAX);
+    for (int i = 0; i < count; i++) {
+        text_add(ui->context_names, "%s%s", i == 0 ? "" : ", ", names[i]);
+    }
+}
+
+static void run(struct app *app, const struct options *o, const char *notice,
+                char next[APP_NEXT_BYTES])
+{
+    struct err_text text = {""};
+    ui_init(&app->ui, app->bootstrap, (int)o->interval_ms);
+    load_context_names(&app->ui);
+    app->ui.context = o->target.context;
+    app->ui.read_only = o->target.read_only;
+    app->ui.command_config = o->target.command_config;
+    app->ui.protected_name = o->target.is_protected ? o->target.context : NULL;
+    if (o->replay != NULL &&
+        playback_replay(&app->playback, o->replay, &app->ui, &text) != ERR_NONE) {
+        app->shutting_down = true;
+        app->status = 2;
+    } else {
+        ui_set_message(&app->ui, STYLE_WARNING, "%s",
+                       notice[0] != '\0' ? notice : o->target.notice);
+        start_handles(app);
+        process_ui_output(app);
+        uv_run(&app->loop, UV_RUN_DEFAULT);
+        if (app->script == NULL) {
+            uv_close((uv_handle_t *)&app->keys, NULL);
+        }
+        uv_run(&app->loop, UV_RUN_NOWAIT);
+        /* Save the final poll result, which the periodic timer may not have saved yet. */
+        record_snapshot(app);
+    }
+    ASSERT(app->shutting_down);
+    snprintf(next, APP_NEXT_BYTES, "%s", app->ui.switch_to);
+    screen_close(app->screen);
+    ui_free(&app->ui);
+    if (text.text[0] != '\0') {
+        fprintf(stderr, "barnabas: %s\n", text.text);
+    }
+}
+
+/* Opens the terminal, or loads the script and opens a headless screen. */
+static enum err open_screen(struct app *app, const struct options *o, struct err_text *notice,
+                            struct err_text *text)
+{
+    err_set(notice, "%s", "");
+    if (o->script == NULL) {
+        return screen_open(palette(), &app->screen, notice, text);
+    }
+    enum err e = script_open(o->script, &app->script, text);
+    if (e == ERR_NONE) {
+        app->screen = screen_open_headless(palette(), SCRIPT_ROWS, SCRIPT_COLUMNS);
+    }
+    return e;
+}
+
+int app_run(const struct options *o, char next[APP_NEXT_BYTES])
+{
+    struct app app;
+    struct err_text notice;
+    struct err_text text;
+    memset(&app, 0, sizeof app);
+    uv_loop_init(&app.loop);
+    char *folder = playback_folder();
+    playback_init(&app.playback, folder);
+    mem_free(folder);
+    if (open_cluster(&app, o, &text) != ERR_NONE ||
+        open_screen(&app, o, &notice, &text) != ERR_NONE) {
+        fprintf(stderr, "barnabas: %s\n", text.text);
+        app.status = 2;
+    } else {
+        run(&app, o, notice.text, next);
+    }
+    if (app.script_error.text[0] != '\0') {
+        fprintf(stderr, "barnabas: %s\n", app.script_error.text);
+    }
+    script_free(app.script);
+    close_cluster(&app);
+    context_monitor_stop(app.contexts);
+    playback_free(&app.playback);
+    uv_walk(&app.loop, close_handle, NULL);
+    uv_run(&app.loop, UV_RUN_DEFAULT);
+    uv_loop_close(&app.loop);
+    context_monitor_free(app.contexts);
+    return app.status;
+}

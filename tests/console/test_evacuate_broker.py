@@ -1,0 +1,281 @@
+"""Broker maintenance with the console: evacuating and restoring leaders, draining, and resuming interrupted
+actions.
+
+Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
+"""
+import json
+import os
+import signal
+import subprocess
+import threading
+import time
+import unittest
+
+import apache_kafka_fixture
+import cluster_fixture
+from tmux_driver import STATE, Terminal
+
+TOPIC = 'aa-orders'
+# Each broker leads 60 partitions. The console moves 50 leaders at a time, so an evacuation takes two steps.
+PARTITIONS = 180
+SETTINGS = ['num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'offsets.topic.replication.factor=3',
+            'min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'broker.session.timeout.ms=6000',
+            'group.initial.rebalance.delay.ms=0']
+
+
+class Load:
+    """Produces numbered records with acks=all until end() is called."""
+
+    def __init__(self, bootstrap):
+        self.bootstrap = bootstrap
+        self.written = 0
+        self.done = threading.Event()
+        self.thread = threading.Thread(target=self.run)
+        self.thread.start()
+
+    def run(self):
+        # kcat exits with an error if a record is not delivered within two minutes.
+        self.process = subprocess.Popen(['kcat', '-b', self.bootstrap, '-P', '-t', TOPIC, '-X', 'acks=all', '-X', 'linger.ms=0',
+                                         '-X', 'message.timeout.ms=120000'], stdin=subprocess.PIPE, stderr=subprocess.PIPE)
+        while not self.done.wait(0.01):
+            self.process.stdin.write(b'%d\n' % self.written)
+            self.process.stdin.flush()
+            self.written += 1
+
+    def end(self):
+        """Stops the producer and returns the record count. Raises if any delivery failed."""
+        self.done.set()
+        self.thread.join()
+        errors = self.process.communicate(timeout=150)[1]
+        if self.process.returncode != 0:
+            raise AssertionError('kcat: %s' % errors.decode())
+        return self.written
+
+
+class Maintenance(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+        cls.servers = kind(3, *SETTINGS).start()
+        cls.servers.kcat('-P', '-t', TOPIC, data=b'first\n')
+        cls.servers.wait_in_sync(TOPIC, PARTITIONS)
+
+    @classmethod
+    def tearDownClass(cls):
+        cls.servers.close()
+
+    def barnabas(self, *args):
+        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, *args], capture_output=True, text=True)
+        return done.returncode, done.stdout + done.stderr
+
+    def assignments(self):
+        """Returns {partition: (replicas, leader)}."""
+        return {number: ([r['broker'] for r in row['replicas']], row['leader'])
+                for number, row in self.servers.partitions(TOPIC).items()}
+
+    def leaders(self):
+        counts = {}
+        for _, leader in self.assignments().values():
+            counts[leader] = counts.get(leader, 0) + 1
+        return counts
+
+    def audit(self):
+        with open(os.path.join(STATE.name, 'barnabas', 'audit.jsonl')) as file:
+            return [json.loads(line) for line in file]
+
+    def test_a_broker_is_restarted_under_load(self):
+        before = self.assignments()
+        load = Load(self.servers.bootstrap)
+        try:
+            status, text = self.barnabas('evacuate', '1', '--dry-run')
+            self.assertIn('60 to reorder, 60 to change leader, 0 skipped; no data is copied', text)
+            self.assertEqual((status, self.assignments()), (0, before))
+            status, text = self.barnabas('evacuate', '1')
+            self.assertRegex(text, 'Evacuated: 60 partitions')
+            self.assertRegex(text, 'Current state: broker 1 leads 0 partitions')
+            self.assertEqual((status, self.leaders()), (0, {2: 90, 3: 90}))
+            for number, (replicas, _) in self.assignments().items():
+                self.assertEqual(set(replicas), set(before[number][0]))
+            self.servers.broker(1).stop()
+            status, text = self.barnabas('restore', '1')
+            self.assertRegex(text, 'the target leader is not in the ISR')
+            self.assertEqual((status, self.leaders()), (1, {2: 90, 3: 90}))
+            self.servers.broker(1).start()
+            self.servers.wait_in_sync(TOPIC, PARTITIONS)
+            status, text = self.barnabas('restore', '1')
+            self.assertRegex(text, 'Undone: 60 partitions')
+            self.assertEqual((status, self.assignments()), (0, before))
+        finally:
+            written = load.end()
+        read = self.servers.kcat('-C', '-t', TOPIC, '-e', '-o', 'beginning').split()
+        numbers = [int(n) for n in read if n != b'first']
+        self.assertEqual(set(numbers), set(range(written)))
+        status, text = self.barnabas('restore', '1')
+        self.assertRegex(text, 'no active evacuation of broker 1 is recorded')
+        self.assertEqual(status, 1)
+        lines = self.audit()
+        self.assertEqual({line['event'] for line in lines}, {'sending', 'answered'})
+        self.assertEqual({line['result'] for line in lines if line['event'] == 'answered'}, {'done'})
+
+    def test_the_terminal_is_lost_in_the_middle(self):
+        before = self.assignments()
+        command = '%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.servers.bootstrap)
+        terminal = Terminal(command)
+        terminal.expect('barnabas overview')
+        terminal.keys('2')
+        terminal.expect('^ *1 +127.0.0.1')
+        terminal.keys('g', 'E')
+        terminal.expect('^Evacuate the leaders of broker 1$')
+        terminal.expect('^rows 1 to ')
+        for _ in range(60):
+            if 'y: evacuate' in terminal.screen():
+                break
+            terminal.keys('PageDown')
+            time.sleep(0.05)
+        terminal.keys('y')
+        terminal.expect('^done +50 of 60')
+        terminal.close()  # Simulates a dropped SSH connection.
+        self.servers.until('the console releases its plan lock', lambda: len(self.plans_locked()) == 0)
+        leaders = self.leaders()
+        self.assertIn(leaders.get(1), range(1, 11), leaders)
+
+        terminal = Terminal(command)
+        self.addCleanup(terminal.close)
+        terminal.expect('^Interrupted action: Evacuate the leaders of broker 1$')
+        terminal.expect('^r: resume')
+        terminal.keys('r')
+        terminal.expect('^Resume: Evacuate the leaders of broker 1$')
+        terminal.expect('(^rows 1 to |^y: apply)')
+        for _ in range(60):
+            if 'y: apply' in terminal.screen():
+                break
+            terminal.keys('PageDown')
+            time.sleep(0.05)
+        terminal.keys('y')
+        terminal.expect('^Completed: ')
+        self.assertEqual(self.leaders(), {2: 90, 3: 90})
+        terminal.keys('Enter')
+        terminal.keys('2')
+        terminal.expect('^ *1 +127.0.0.1.* 0 +180')
+        terminal.keys('g', 'E')  # On a broker whose leadership was moved away, the E key moves it back.
+        terminal.expect('^Undo: Evacuate the leaders of broker 1$')
+        for _ in range(60):
+            if 'y: apply' in terminal.screen():
+                break
+            terminal.keys('PageDown')
+            time.sleep(0.05)
+        terminal.keys('y')
+        terminal.expect('^Undone: 60 partitions')
+        self.assertEqual(self.assignments(), before)
+
+    def test_write_protection(self):
+        before = self.assignments()
+        status, text = self.barnabas('evacuate', '1', '--read-only')
+        self.assertRegex(text, 'this console is read-only')
+        self.assertEqual(status, 1)
+        folder = os.path.join(STATE.name, 'config', 'barnabas')
+        os.makedirs(folder)
+        with open(os.path.join(folder, 'console.ini'), 'w') as file:
+            file.write('[prod]\nbootstrap.servers = %s\nprotected = true\n' % self.servers.bootstrap)
+        for args, wanted in (((), 1), (('--confirm', 'test'), 1), (('--confirm', 'prod'), 0)):
+            self.assertEqual(self.assignments(), before)
+            # Without -c, the console connects to the only cluster that console.ini defines.
+            done = subprocess.run([cluster_fixture.BARNABAS, 'elect', *args], capture_output=True, text=True)
+            # The exit code is 0 if no partition needs an election.
+            self.assertIn(done.returncode, (wanted, 0), done.stderr)
+            done = subprocess.run([cluster_fixture.BARNABAS, '-c', 'prod', 'evacuate', '2', *args], capture_output=True, text=True)
+            self.assertEqual(done.returncode, wanted, done.stdout + done.stderr)
+            if wanted == 1:
+                self.assertRegex(done.stderr, 'nothing was changed: this action requires --confirm prod')
+        self.assertEqual(self.leaders().get(2), None)
+        self.assertEqual(self.barnabas('undo', 'last')[0], 0)
+        self.assertEqual(self.assignments(), before)
+
+    def done(self, *args):
+        status, text = self.barnabas(*args, '--format', 'json')
+        self.assertEqual(status, 0, text)
+        return json.loads(text)
+
+    def test_topics_settings_groups_and_leaders(self):
+        self.assertEqual(self.done('topic', 'create', 'shop', '2', '3')['now'], '2 partitions')
+        status, text = self.barnabas('topic', 'grow', 'shop', '3')
+        self.assertRegex(text, 'this action requires --confirm shop')
+        self.assertEqual((status, len(self.servers.partitions('shop'))), (1, 2))
+        self.done('topic', 'grow', 'shop', '3', '--confirm', 'shop')
+        self.servers.wait_in_sync('shop', 3)
+        changed = self.done('config', 'topic', 'shop', 'retention.ms=600000', '--confirm', 'shop')
+        self.assertEqual(changed['now'], 'retention.ms = 600000')
+        self.assertEqual(changed['changes'], [{'name': 'retention.ms', 'old': None, 'new': '600000', 'stays': None}])
+        # The undo removes the topic's retention.ms override. It needs --confirm because the inherited retention
+        # is unknown and may be shorter, which would delete records.
+        self.assertEqual(self.done('undo', changed['id'], '--confirm', 'shop')['now'], 'retention.ms = not set')
+        self.assertRegex(self.done('throttle', '20MB')['now'], '^3 brokers and [23] topics')
+        self.assertRegex(self.done('throttle', 'off')['now'], '^0 brokers and 0 topics')
+        row = self.servers.partitions('shop')[0]
+        replicas = [r['broker'] for r in row['replicas']]
+        led = self.done('lead', 'shop:0', str(replicas[2]))
+        self.assertEqual(self.servers.partitions('shop')[0]['leader'], replicas[2])
+        self.done('undo', led['id'])
+        self.assertEqual(self.servers.partitions('shop')[0]['leader'], replicas[0])
+        fewer = self.done('topic', 'replicas', 'shop', '2')
+        self.servers.wait_in_sync('shop', 3, replicas=2)
+        self.assertEqual(self.servers.partitions('shop')[0]['leader'], replicas[0])
+        self.done('undo', fewer['id'])
+        self.servers.wait_in_sync('shop', 3)
+        self.servers.kcat('-P', '-t', 'shop', data=b'x\n')
+        self.servers.kcat('-G', 'clerks', '-X', 'auto.offset.reset=earliest', '-c', '1', 'shop')
+        self.servers.until('a group without members',
+                           lambda: [g for g in self.servers.console('groups') if g['group'] == 'clerks' and g['members'] == []])
+        self.done('group', 'delete', 'clerks', '--confirm', 'clerks')
+        self.done('topic', 'delete', 'shop', '--confirm', 'shop')
+        self.assertEqual(self.servers.partitions('shop'), {})
+
+    def test_a_broker_is_drained(self):
+        """Moves all replicas off broker 1 under a replication throttle, and follows the progress on the screen.
+        Partitions that have a replica on every broker cannot move.
+        """
+        self.done('topic', 'create', 'carts', '6', '2')
+        self.servers.wait_in_sync('carts', 6, replicas=2)
+        for number in range(6):  # Fill every partition, because an empty one would move instantly.
+            self.servers.kcat('-P', '-t', 'carts', '-p', str(number), data=b'\n'.join([b'x' * 999] * 3000))
+        before = {number: [r['broker'] for r in row['replicas']] for number, row in self.servers.partitions('carts').items()}
+        leaving = sum(1 in replicas for replicas in before.values())
+        self.assertGreater(leaving, 0)
+        self.done('throttle', '100KB')  # At this rate the drain would take a minute; the test raises it later.
+        terminal = Terminal('%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.servers.bootstrap))
+        self.addCleanup(terminal.close)
+        terminal.expect('barnabas overview')
+        terminal.keys('8')
+        terminal.expect('^barnabas reassignments')
+        drain = subprocess.Popen([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, 'drain', '1', '--format', 'json'],
+                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        try:
+            terminal.expect('^copying; throttled to 100.0 KiB/s')
+            terminal.expect(r'^carts +\d ')
+        except AssertionError as error:
+            drain.send_signal(signal.SIGINT)  # On SIGINT the command prints its progress.
+            raise AssertionError('%s\ndrain output:\n%s%s' % (error, *drain.communicate(timeout=30))) from None
+        self.done('throttle', '100MB')
+        drained = json.loads(drain.communicate(timeout=100)[0])
+        self.assertEqual((drain.returncode, drained['result'], drained['done']), (0, 'done', leaving), drained)
+        for change in drained['changes']:  # Each new leader must be one of the new replicas.
+            self.assertIn(change['after'], change['replicas_after'] + [None], change)
+        terminal.expect('no reassignments in progress')
+        terminal.expect(r'^throttled topics: \d; remove with :throttle off$')
+        for number, row in self.servers.partitions('carts').items():
+            replicas = [r['broker'] for r in row['replicas']]
+            self.assertEqual((1 in replicas, len(replicas), all(r['in_sync'] for r in row['replicas'])), (False, 2, True), row)
+            self.assertIn(row['leader'], (2, 3))
+        self.assertEqual(len(self.servers.kcat('-C', '-t', 'carts', '-e', '-o', 'beginning').split()), 18000)
+        self.done('throttle', 'off')
+        self.done('topic', 'delete', 'carts', '--confirm', 'carts')
+
+    def plans_locked(self):
+        status, text = self.barnabas('plans')
+        self.assertEqual(status, 0)
+        return [line for line in text.splitlines() if line.endswith('running')]
+
+
+if __name__ == '__main__':
+    cluster_fixture.need('tmux', 'kcat')
+    unittest.main()

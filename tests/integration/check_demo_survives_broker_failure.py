@@ -1,0 +1,86 @@
+"""Runs the demo on a pseudo-terminal and kills, stops and restarts a broker, as in the README's tour."""
+import json
+import os
+import pty
+import re
+import subprocess
+import sys
+import threading
+import time
+
+BARNABAS = 'build/release/console/barnabas'
+
+
+class Demo:
+    def __init__(self):
+        self.master, slave = pty.openpty()
+        self.output = b''
+        self.process = subprocess.Popen(['conf/demo.sh'], stdin=slave, stdout=slave, stderr=slave, start_new_session=True,
+                                        env=dict(os.environ, TERM='xterm-256color'))
+        os.close(slave)
+        threading.Thread(target=self.watch, daemon=True).start()
+
+    def watch(self):
+        try:
+            while True:
+                self.output += os.read(self.master, 65536)
+        except OSError:
+            pass
+
+    def type(self, keys):
+        os.write(self.master, keys)
+
+
+def until(description, condition, seconds=120):
+    end = time.monotonic() + seconds
+    while True:
+        result = condition()
+        if result:
+            return result
+        if time.monotonic() > end:
+            sys.exit('timed out after %d s waiting for: %s' % (seconds, description))
+        time.sleep(0.1)
+
+
+def second_terminal(*args, code=0):
+    done = subprocess.run(['conf/demo.sh'] + list(args), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=90)
+    if done.returncode != code:
+        sys.exit('conf/demo.sh %s ended with %d: %s%s' % (' '.join(args), done.returncode, done.stdout, done.stderr))
+    return done.stdout + done.stderr
+
+
+def letters(addresses):
+    """Returns [(leader, ISR)] for the topic `letters`, or [] if the cluster is unreachable."""
+    done = subprocess.run([BARNABAS, '-b', addresses, '--once', 'partitions', '--format', 'json'], capture_output=True, timeout=60)
+    rows = json.loads(done.stdout) if done.returncode == 0 else []
+    return [(row['leader'], {r['broker'] for r in row['replicas'] if r['in_sync']}) for row in rows if row['topic'] == 'letters']
+
+
+def main():
+    demo = Demo()
+    try:
+        found = until('the brokers', lambda: re.search(rb'brokers +(127\S+)\r', demo.output))
+        addresses = found.group(1).decode()
+        all_in_sync = lambda: len(letters(addresses)) == 6 and all(isr == {1, 2, 3} for _, isr in letters(addresses))
+        until('the ISR has three replicas', all_in_sync)
+        until('the console', lambda: b'\x1b[?1049h' in demo.output)
+        for ending in ('kill', 'stop'):
+            assert 'conf/demo.sh start 2' in second_terminal(ending, '2')
+            until('broker 2 is neither a leader nor in any ISR', lambda: all(l in (1, 3) and isr == {1, 3} for l, isr in letters(addresses)))
+            assert 'not running' in second_terminal(ending, '2', code=1)
+            assert 'is ready at' in second_terminal('start', '2')
+            assert 'already running' in second_terminal('start', '2', code=1)
+            until('the ISR has three replicas again', all_in_sync)
+        demo.type(b'q')
+        until('the end of the demo', lambda: demo.process.poll() is not None, 30)
+        assert demo.process.returncode == 0, demo.process.returncode
+        assert b'Killed' not in demo.output, 'a shell job message corrupted the screen'
+    finally:
+        if demo.process.poll() is None:
+            demo.process.terminate()
+            demo.process.wait(60)
+    assert 'No demo is running' in second_terminal('kill', '2', code=1)
+    second_terminal('kill', '4', code=2)
+
+
+main()

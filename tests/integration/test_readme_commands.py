@@ -1,0 +1,56 @@
+"""Runs the README's command blocks, in order, as one bash script that stops at the first failure.
+
+A private network namespace makes the default ports available, and a PID namespace ends any leftover processes. The
+script uses the binaries under test: cmake, package installation and tests/run.sh are replaced by stubs. A command
+followed by "# prints TEXT" must print exactly TEXT.
+"""
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import cluster_fixture
+
+ROOT = Path(__file__).resolve().parents[2]
+UNSHARE = ['unshare', '--net', '--pid', '--kill-child', '--mount-proc'] + (['--map-root-user'] if os.geteuid() else [])
+
+
+def readme_script():
+    blocks = re.findall(r'^```sh\n(.*?)^```', (ROOT / 'README.md').read_text(), re.MULTILINE | re.DOTALL)
+    script, checks = re.subn(r'(?m)^(.*?) +# prints (.*)$', r'output=$(\1); test "$output" = "\2"', ''.join(blocks))
+    assert checks > 0, 'README.md has no command with a "# prints" comment'
+    return script
+
+
+def create_checkout(work):
+    """Fills `work` with the parts of a built checkout that the README's commands use."""
+    for folder in ('bin', 'conf', 'tests', 'build/release/broker', 'build/release/console'):
+        (work / folder).mkdir(parents=True)
+    for path in ('README.md', 'LICENSE', 'broker', 'conf/demo.sh', 'conf/demo'):
+        (work / path).symlink_to(ROOT / path)
+    for stub in ('bin/cmake', 'tests/run.sh'):
+        (work / stub).symlink_to(shutil.which('true'))
+    (work / 'conf/debian_packages.sh').write_text((ROOT / 'conf/debian_packages.sh').read_text() + 'packages_need() { :; }\n')
+    (work / 'build/release/broker/barnabasd').symlink_to(os.path.abspath(cluster_fixture.BARNABASD))
+    (work / 'build/release/console/barnabas').symlink_to(os.path.abspath(cluster_fixture.BARNABAS))
+
+
+def main():
+    cluster_fixture.need('kcat', 'unshare', 'ip')
+    probe = subprocess.run(UNSHARE + ['ip', 'link', 'set', 'lo', 'up'], capture_output=True, text=True)
+    if probe.returncode != 0:
+        print('SKIPPED: cannot create namespaces: ' + probe.stderr.strip())
+        return 77
+    with tempfile.TemporaryDirectory(prefix='barnabas-readme.') as work:
+        create_checkout(Path(work))
+        env = dict(os.environ, PATH=work + '/bin:' + os.environ['PATH'], HOME=work, TMPDIR=work, XDG_STATE_HOME=work,
+                   XDG_CONFIG_HOME=work)
+        command = UNSHARE + ['bash', '-exo', 'pipefail', '-c', 'ip link set lo up\n' + readme_script()]
+        return subprocess.run(command, cwd=work, env=env, stdin=subprocess.DEVNULL, timeout=240).returncode
+
+
+if __name__ == '__main__':
+    sys.exit(main())

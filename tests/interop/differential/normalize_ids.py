@@ -1,0 +1,98 @@
+"""Replaces the values that each broker chooses for itself (ids, ports, paths, times) with placeholders, called
+aliases, so that the responses of Kafka and Barnabas can be compared.
+
+The request generators and the comparison see only aliases. Ids are numbered in the order in which they first
+appear in a broker's responses, so a broker that reuses an id, or returns the wrong one, still shows a
+difference.
+"""
+import collections
+import os
+import re
+import time
+import uuid
+
+from .batch_codec import decode_batches, encode_batch
+from .protocol_codec import ZERO_UUID
+
+UNKNOWN_UUID = uuid.UUID(int=0xbad << 64 | 0xbad)
+MEMBER_ID = re.compile(r'(.*)-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}', re.DOTALL)
+MESSAGE_FIELDS = {'ErrorMessage', 'BatchIndexErrorMessage', 'Documentation'}
+# These response fields depend on the machine, the compression library or the history of the metadata log, so only
+# the sign of their values is compared.
+MEASURED_FIELDS = {'DescribeLogDirs': {'TotalBytes', 'UsableBytes', 'PartitionSize'}, 'ApiVersions': {'FinalizedFeaturesEpoch'},
+                   'DescribeQuorum': {'HighWatermark', 'LogEndOffset', 'LeaderEpoch'}}
+
+with open(os.path.join(os.path.dirname(__file__), '../../../common/wire/kafka_error.h')) as header:
+    ERROR_NAMES = {int(code): name for name, code in re.findall(r'X\((\w+), (-?\d+)', header.read())}
+
+
+class Alias(str):
+    """A placeholder for a value, such as a topic id, that is expected to differ between Kafka and Barnabas."""
+
+
+LOG_DIR = Alias('<log dir>')
+BROKER_TIME = Alias('<broker time>')
+
+
+class Aliases:
+    def __init__(self, node):
+        self.started_ms = node.started_ms
+        self.locations = {node.process.data: LOG_DIR, str(node.process.port): '<port>', str(node.controller_port): '<controller port>'}
+        self.values = {LOG_DIR: node.process.data}
+        self.aliases = {}
+        self.counts = collections.Counter()
+
+    def resolve(self, value, name=None):
+        """Returns the request `value` with each placeholder replaced by this broker's real value, and its record
+        batches encoded.
+        """
+        if isinstance(value, dict):
+            return {key: self.resolve(item, key) for key, item in value.items()}
+        if isinstance(value, list):
+            items = [self.resolve(item) for item in value]
+            return b''.join(map(encode_batch, items)) if name == 'Records' else items
+        return self.values[value] if isinstance(value, Alias) else value
+
+    def normalize(self, api, struct):
+        """Prepares the response `struct` for comparison: replaces broker-specific values with placeholders and
+        error codes with names, decodes the record batches, and drops the error messages.
+        """
+        return {name: self._normalize_field(api, struct, name, value) for name, value in struct.items() if name not in MESSAGE_FIELDS}
+
+    def _alias(self, kind, value, label=''):
+        if (kind, value) not in self.aliases:
+            self.counts[kind, label] += 1
+            alias = Alias('<%s %s#%d>' % (kind, label, self.counts[kind, label]))
+            self.aliases[kind, value], self.values[alias] = alias, value
+        return self.aliases[kind, value]
+
+    def _normalize_field(self, api, struct, name, value):
+        if name == 'AbortedTransactions' and not struct['Records']:
+            # When a Fetch returns no records, Kafka sends either a null or an empty AbortedTransactions. Treat
+            # them as equal.
+            value = value or None
+        if value is None:
+            return None
+        if name == 'Records':
+            value = decode_batches(value)
+        if isinstance(value, dict):
+            return self.normalize(api, value)
+        if isinstance(value, list):
+            return [self.normalize(api, item) if isinstance(item, dict) else item for item in value]
+        if name.endswith('ErrorCode'):
+            return ERROR_NAMES.get(value, value)
+        if isinstance(value, uuid.UUID) and value not in (ZERO_UUID, UNKNOWN_UUID):
+            return self._alias('id', value, struct.get('Name'))
+        if name in ('MemberId', 'Leader') and (match := MEMBER_ID.fullmatch(value)):
+            return self._alias('member', value, match[1])
+        if name == 'ProducerId' and value >= 0:
+            return self._alias('producer', value)
+        if name == 'SessionId' and value != 0:
+            return self._alias('session', value)
+        if name.endswith(('Timestamp', 'AppendTimeMs')) and self.started_ms <= value <= time.time() * 1000 + 1000:
+            return BROKER_TIME
+        if name in MEASURED_FIELDS.get(api, ()) and value > 0:
+            return '<positive>'
+        if name in ('Port', 'LogDir'):
+            return self.locations.get(str(value), value)
+        return value

@@ -1,0 +1,540 @@
+#!/usr/bin/env python3
+"""Tests a three-broker cluster with third-party clients, Kafka's tools and Apache Kafka brokers.
+
+    three_broker_compatibility.py tools                 run Kafka's tools against each broker and controller
+    three_broker_compatibility.py failover CLIENT...    kill a broker under clients (java, python, go, node)
+    three_broker_compatibility.py apache                add a Kafka broker to a Barnabas cluster
+    three_broker_compatibility.py joins                 add a Barnabas broker to a Kafka cluster
+
+run.sh sets the environment: BARNABASD, SEQUENCE_PRODUCER, LOG_IMPORT, JARS (Kafka's jar directory), CLASSES
+(compiled Java tests) and CACHE (installed clients).
+"""
+import concurrent.futures
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+
+sys.dont_write_bytecode = True
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, '..', 'integration'))
+
+import cluster_fixture  # noqa: E402
+from cluster_fixture import Broker, Cluster  # noqa: E402
+from test_multi_node_cluster import create  # noqa: E402
+
+SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/asan/tests/integration/sequence_producer')
+LOG_IMPORT = os.environ.get('LOG_IMPORT', 'build/asan/tests/unit/log/read_log_from_kafka')
+JAVA = ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.showDateTime=true',
+        '-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS']
+
+
+# These configs trim the metadata log quickly, so that a joining node must fetch a snapshot.
+TRIMMED = ('metadata.log.max.record.bytes.between.snapshots=1500', 'metadata.max.retention.bytes=1',
+           'internal.metadata.log.segment.bytes=20000', 'controller.quorum.fetch.snapshot.max.bytes=1000')
+
+
+def java_command(level):
+    path = os.environ['CLASSES'] + ':' + os.environ['JARS'] + '/*'
+    return JAVA + ['-Dorg.slf4j.simpleLogger.defaultLogLevel=' + level, '-cp', path]
+
+
+def java(level, *args, **options):
+    return subprocess.Popen(java_command(level) + list(args), **options)
+
+
+def checkpoints(data):
+    return sorted(name for name in os.listdir(os.path.join(data, '__cluster_metadata-0')) if name.endswith('.checkpoint'))
+
+
+def trim_metadata_log(servers):
+    for i in range(10):
+        assert create(servers.brokers[0], 'early%d' % i, 3, 2) == 0
+    servers.until('metadata logs are trimmed', lambda: all('earlier records are covered by a snapshot' in b.log() for b in servers.brokers))
+
+
+class Tools:
+    """Kafka's command line tools, in one JVM."""
+
+    def __init__(self):
+        self.process = java('off', 'Tools', stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def call(self, name, *args):
+        """Runs a tool and returns (exit code, output)."""
+        name = name if name.startswith('kafka.') else 'org.apache.kafka.tools.' + name
+        self.process.stdin.write('\t'.join([name, *args]) + '\n')
+        self.process.stdin.flush()
+        output = []
+        for line in self.process.stdout:
+            if line.startswith('=== exit '):
+                return int(line.split()[2]), ''.join(output)
+            output.append(line)
+        raise AssertionError('the tools JVM exited: ' + ''.join(output))
+
+    def __call__(self, expected, name, *args, code=0):
+        """Runs a tool, checks its exit code and that its output matches `expected`, and returns the output."""
+        got, output = self.call(name, *args)
+        assert got == code and re.search(expected, output), '%s %s: exit %d, wanted %d and "%s":\n%s' % (
+            name, ' '.join(args), got, code, expected, output)
+        return output
+
+    def until(self, expected, name, *args, seconds=30):
+        end = time.monotonic() + seconds
+        while True:
+            output = self.call(name, *args)[1]
+            if re.search(expected, output):
+                return output
+            assert time.monotonic() < end, '%s %s: no "%s" within %d s:\n%s' % (name, ' '.join(args), expected, seconds, output)
+            time.sleep(0.3)
+
+    def close(self):
+        self.process.stdin.close()
+        assert self.process.wait(20) == 0
+
+
+def replicas_of_quorum(output):
+    """Parses the output of kafka-metadata-quorum describe --replication into a dict keyed by node id."""
+    rows = {}
+    for line in output.splitlines():
+        fields = line.split()
+        if len(fields) == 7 and fields[0].isdigit():
+            rows[int(fields[0])] = dict(zip(('directory', 'end', 'lag', 'fetched', 'caught_up', 'status'), fields[1:]))
+    return rows
+
+
+def check_quorum(tools, where, servers, observers=()):
+    """Checks that kafka-metadata-quorum lists every voter and observer with low lag and a recent fetch."""
+    leader = servers.active_controller().node_id
+    output = tools(r'LeaderId: +%d\b' % leader, 'MetadataQuorumCommand', *where, 'describe', '--status')
+    for broker in servers.brokers:
+        assert re.search(r'CurrentVoters:.*"id": *%d\b' % broker.node_id, output), output
+    for observer in observers:
+        assert re.search(r'CurrentObservers:.*"id": *%d\b' % observer, output), output
+    assert int(re.search(r'MaxFollowerLag: +(-?\d+)', output).group(1)) in range(50), output
+    output = tools('Leader', 'MetadataQuorumCommand', *where, 'describe', '--replication')
+    rows = replicas_of_quorum(output)
+    assert sorted(rows) == sorted([b.node_id for b in servers.brokers] + list(observers)), output
+    directories = set()
+    for node_id, row in rows.items():
+        status = 'Leader' if node_id == leader else 'Observer' if node_id in observers else 'Follower'
+        assert row['status'] == status, output
+        assert int(row['end']) > 0 and int(row['lag']) in range(50), output
+        for when in 'fetched', 'caught_up':
+            assert abs(time.time() * 1000 - int(row[when])) < 10000, output
+        directories.add(row['directory'])
+    assert len(directories) == len(rows) and 'A' * 22 not in directories, output
+
+
+def test_tools():
+    servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=2', 'num.partitions=2').start()
+    tools = Tools()
+    bootstrap = ['--bootstrap-server', servers.bootstrap]
+    tools.until('(?s)(id: [123] .*){3}', 'BrokerApiVersionsCommand', *bootstrap)
+    # Every broker must forward admin requests, and every controller must serve DescribeQuorum.
+    for broker in servers.brokers:
+        at, topic = ['--bootstrap-server', broker.address], 'made-%d' % broker.node_id
+        for i in range(3):  # Repeat, because the admin client chooses which broker receives the request.
+            tools('Created topic', 'TopicCommand', *at, '--create', '--topic', '%s-%d' % (topic, i), '--partitions', '3',
+                  '--replication-factor', '3')
+        tools(r'PartitionCount: 3\s+ReplicationFactor: 3.*min.insync.replicas=2', 'TopicCommand', *at, '--describe', '--topic', topic + '-0')
+        tools('Produce', 'BrokerApiVersionsCommand', *at)
+        check_quorum(tools, at, servers)
+        check_quorum(tools, ['--bootstrap-controller', broker.controller_address], servers)
+        tools('', 'TopicCommand', *at, '--delete', '--topic', topic + '-[12]')
+    names = tools('made-1-0', 'TopicCommand', *bootstrap, '--list').split()
+    assert sorted(n for n in names if n.startswith('made')) == ['made-1-0', 'made-2-0', 'made-3-0'], names
+    tools('topic made-1-0 already exists', 'TopicCommand', *bootstrap, '--create', '--topic', 'made-1-0', code=1)
+    tools("reserved for the metadata log", 'TopicCommand', *bootstrap, '--create', '--topic', '__cluster_metadata', code=1)
+    tools('4 replica.s. per partition were requested', 'TopicCommand', *bootstrap, '--create', '--topic', 'four', '--replication-factor', '4', code=1)
+
+    # Kill a broker. Its partitions get new leaders and are under-replicated until it restarts.
+    whole = tools.until('', 'TopicCommand', *bootstrap, '--describe', '--under-replicated-partitions').strip()
+    assert whole == '', whole
+    victim = servers.active_controller()
+    victim.kill9()
+    under = tools.until(r'(?s)(Topic: made.*){9}', 'TopicCommand', *bootstrap, '--describe', '--under-replicated-partitions')
+    assert not re.search(r'Leader: (%d|none)\b' % victim.node_id, under), under
+    assert tools('', 'TopicCommand', *bootstrap, '--describe', '--unavailable-partitions').strip() == ''
+    victim.start()
+    tools.until(r'^\s*$', 'TopicCommand', *bootstrap, '--describe', '--under-replicated-partitions')
+
+    # Elect preferred leaders for one partition, from a JSON file, and for all partitions.
+    elect = ['LeaderElectionCommand', *bootstrap, '--election-type', 'preferred']
+    moved = {}
+    for topic, partition, leader, preferred in re.findall(r'Topic: (\S+)\s+Partition: (\d+)\s+Leader: (\d+)\s+Replicas: (\d+)',
+                                                          tools('made', 'TopicCommand', *bootstrap, '--describe')):
+        if leader != preferred:
+            moved[(topic, int(partition))] = int(preferred)
+    assert len(moved) == 3 and set(moved.values()) == {victim.node_id}, moved
+    (topic, partition), (in_file, its_partition), last = sorted(moved)
+    tools('Successfully completed leader election', *elect, '--topic', topic, '--partition', str(partition))
+    tools('Valid replica already elected', *elect, '--topic', topic, '--partition', str(partition))
+    path = os.path.join(servers.root, 'elect.json')
+    with open(path, 'w') as file:
+        json.dump({'partitions': [{'topic': in_file, 'partition': its_partition}]}, file)
+    tools('Successfully completed leader election', *elect, '--path-to-json-file', path)
+    tools('Successfully completed leader election.*%s-%d' % last, *elect, '--all-topic-partitions')
+    for topic, partition in sorted(moved):
+        tools(r'Topic: %s\s+Partition: %d\s+Leader: %d\b' % (topic, partition, victim.node_id), 'TopicCommand', *bootstrap,
+              '--describe', '--topic', topic)
+    tools('does not exist|UNKNOWN_TOPIC', *elect, '--topic', 'nowhere', '--partition', '0', code=1)
+    check_other_tool_options(servers, tools)
+    tools.close()
+    stop_all(servers)
+
+
+def check_other_tool_options(servers, tools):
+    """Covers the remaining tool options that README.md lists."""
+    at, controllers = ['--bootstrap-server', servers.bootstrap], ['--bootstrap-controller', servers.brokers[0].controller_address]
+    topic = 'made-1-0'
+    tools(r'^\s*$', 'TopicCommand', *at, '--create', '--topic', topic, '--if-not-exists')
+    tools(r'^\s*$', 'TopicCommand', *at, '--delete', '--topic', 'nowhere', '--if-exists')
+    tools(r'^\s*$', 'TopicCommand', *at, '--alter', '--topic', topic, '--partitions', '4', '--replica-assignment', '1:2:3,1:2:3,1:2:3,3:1:2')
+    tools(r'Partition: 3\s+Leader: 3\s+Replicas: 3,1,2\s+Isr: 3,1,2\s+Elr:\s+LastKnownElr:\s*$', 'TopicCommand', *at, '--describe', '--topic', topic)
+    for option in ('--under-min-isr-partitions', '--at-min-isr-partitions', '--unavailable-partitions'):
+        tools(r'^\s*$', 'TopicCommand', *at, '--describe', option)
+    tools('does not exist', 'TopicCommand', *at, '--describe', '--topic-id', 'AAAAAAAAAAAAAAAAAAAAAQ', code=1)
+    tools(topic, 'TopicCommand', *at, '--list', '--exclude-internal')
+
+    for where in at, controllers:
+        tools('Cluster ID: ', 'ClusterTool', 'cluster-id', *where)
+        tools(r'Feature: eligible.leader.replicas.version.*FinalizedVersionLevel: 1\b', 'FeatureCommand', *where, 'describe')
+        tools('min.insync.replicas=2', 'ConfigCommand', *where, '--describe', '--entity-type', 'brokers', '--entity-name', '1', '--all')
+        tools('No partition reassignments found', 'reassign.ReassignPartitionsCommand', *where, '--list')
+    tools(r'(?s)(\d +127.0.0.1 .*unfenced +broker.*){3}', 'ClusterTool', 'list-endpoints', *at, '--include-fenced-brokers')
+    tools(r'(?s)(\d +127.0.0.1 .*controller.*){3}', 'ClusterTool', 'list-endpoints', *controllers)
+    tools('metadata.version=30', 'FeatureCommand', *at, 'version-mapping', '--release-version', '4.3-IV0')
+    tools('requires:', 'FeatureCommand', *at, 'feature-dependencies', '--feature', 'eligible.leader.replicas.version=1')
+    features = ['FeatureCommand', *at]
+    tools('can be downgraded to 0', *features, 'downgrade', '--feature', 'eligible.leader.replicas.version=0', '--dry-run')
+    tools('was disabled', *features, 'disable', '--feature', 'eligible.leader.replicas.version')
+    tools('FinalizedVersionLevel: 0', *features, 'describe')
+    tools('was upgraded to 1', *features, 'upgrade', '--feature', 'eligible.leader.replicas.version=1')
+
+    # With eligible leader replicas enabled, min.insync.replicas cannot be set per broker (KIP-966).
+    configs = ['ConfigCommand', *at, '--alter', '--entity-type', 'brokers']
+    tools('min.insync.replicas cannot be changed for a single broker', *configs, '--entity-name', '1', '--add-config', 'min.insync.replicas=1', code=1)
+    tools('cannot be removed', *configs, '--entity-default', '--delete-config', 'min.insync.replicas', code=1)
+    tools('Completed updating', *configs, '--entity-default', '--add-config', 'min.insync.replicas=2')
+
+    subprocess.run(['kcat', '-P', '-b', servers.bootstrap, '-t', topic, '-p', '3'], input=b'a\nb\n', check=True)
+    offsets = ['GetOffsetShell', *at, '--topic-partitions', topic + ':3']
+    for time_, offset in (('latest', 2), ('earliest', 0), ('max-timestamp', '[01]'), ('earliest-local', 0), ('0', 0), ('-1', 2)):
+        tools(r'^%s:3:%s\s*$' % (topic, offset), *offsets, '--time', time_)
+    tools(r'^(%s:\d:\d\s+){4}$' % topic, 'GetOffsetShell', *at, '--topic', topic, '--exclude-internal-topics')
+    tools(r'"broker":1.*"partition":"%s-0"' % topic, 'LogDirsCommand', *at, '--describe', '--broker-list', '1', '--topic-list', topic)
+    tools('do not exist', 'LogDirsCommand', *at, '--describe', '--broker-list', '9', code=1)
+    unclean = ['LeaderElectionCommand', *at, '--election-type', 'unclean']
+    tools(r'^\s*$', *unclean, '--all-topic-partitions')
+    tools('Valid replica already elected', *unclean, '--topic', topic, '--partition', '3')
+
+
+def start_failover_client(client, *args):
+    """Starts the failover client for the given language."""
+    cache = os.environ.get('CACHE', '')
+    if client == 'java':
+        return java('error', 'FailoverClient', *args, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    program = {'python': [cache + '/python/bin/python', '-B', os.path.join(HERE, 'python', 'failover_client.py')],
+               'go': [cache + '/go/bin/failover_client'], 'node': ['node', cache + '/node/failover_client.js']}[client]
+    return subprocess.Popen(program + list(args), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+
+def test_failover(*clients):
+    count, per_second = 5000, 500
+    servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.replication.factor=3',
+                      'offsets.topic.num.partitions=3', 'group.initial.rebalance.delay.ms=200').start()
+    tools = Tools()
+    for client in clients:
+        tools('Created topic', 'TopicCommand', '--bootstrap-server', servers.bootstrap, '--create', '--topic', client,
+              '--partitions', '3')
+    running = [(client, start_failover_client(client, servers.bootstrap, client, 'group-' + client, str(count), str(per_second)))
+               for client in clients]
+
+    time.sleep(3)
+    victim = servers.active_controller()
+    victim.kill9()
+    time.sleep(3)
+    victim.start()
+    for client, process in running:
+        output = process.communicate(timeout=120)[0]
+        print(client, output.splitlines()[-1] if output else '')
+        assert process.returncode == 0, '%s: %s\n%s' % (client, output, servers.logs())
+    for client in clients:
+        servers.wait_in_sync(client, 3)
+        for partition in range(3):
+            read = servers.kcat('-C', '-t', client, '-p', str(partition), '-o', 'beginning', '-e', '-q').split()
+            assert read == [b'%d' % n for n in range(partition, count, 3)], '%s-%d: %d records' % (client, partition, len(read))
+        output = tools('GROUP', 'consumer.group.ConsumerGroupCommand', '--bootstrap-server', servers.bootstrap, '--describe', '--group',
+                     'group-' + client)
+        ends = re.findall(r'^group-%s +%s +\d +(\d+) +(\d+) +0 ' % (client, client), output, re.M)
+        assert len(ends) == 3 and sum(int(committed) for committed, _ in ends) == count, output
+    tools.close()
+    stop_all(servers)
+
+
+def first_segment(data, topic, partition):
+    return os.path.join(data, '%s-%d' % (topic, partition), '%020d.log' % 0)
+
+
+class Apache:
+    """An Apache Kafka node with two log directories."""
+
+    def __init__(self, node_id, cluster_id, tools, *settings, features=(), args=()):
+        self.node_id, self.process, self.starts = node_id, None, 0
+        self.port, = cluster_fixture.free_ports(1)
+        self.address = '127.0.0.1:%d' % self.port
+        self.root = tempfile.mkdtemp(prefix='barnabas-test.')
+        self.data = [os.path.join(self.root, name) for name in ('data-a', 'data-b')]
+        self.settings = os.path.join(self.root, 'server.properties')
+        listener = 'PLAINTEXT://' + self.address
+        with open(self.settings, 'w') as file:
+            file.write('\n'.join(['node.id=%d' % node_id, 'controller.listener.names=CONTROLLER', 'log.dirs=' + ','.join(self.data),
+                                  'listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT',
+                                  'offsets.topic.num.partitions=4', 'group.initial.rebalance.delay.ms=200', '']
+                                 + [setting.replace('LISTENER', listener).replace('ADDRESS', self.address) + '\n' for setting in settings]))
+        levels = [word for feature in features for word in ('--feature', feature)]
+        tools('Formatting', 'kafka.tools.StorageTool', 'format', '-t', cluster_id, '-c', self.settings, *levels, *args)
+        cluster_fixture.LIVE.append(self)
+
+    def start(self):
+        self.starts += 1
+        self.log_path = os.path.join(self.root, 'log.%d' % self.starts)
+        with open(self.log_path, 'w') as log:
+            self.process = java('info', 'kafka.Kafka', self.settings, stdout=log, stderr=log)
+        end = time.monotonic() + 60
+        while 'Kafka Server started' not in self.log():
+            assert self.process.poll() is None and time.monotonic() < end, 'Apache Kafka did not start:\n' + self.log()[-5000:]
+            time.sleep(0.1)
+
+    def log(self):
+        return cluster_fixture.read(self.log_path)
+
+    def segment(self, topic, partition):
+        """The path of the partition's first segment."""
+        return next(path for path in (first_segment(data, topic, partition) for data in self.data) if os.path.exists(path))
+
+    def errors(self):
+        """Returns the logged errors, except those expected when a broker is killed."""
+        return [line for line in self.log().splitlines() if re.search(r'\] ERROR |\w*Exception\b', line)
+                and not re.search('onnection|DuplicateBrokerRegistration|Client was shutdown', line)]
+
+    def kill9(self):
+        self.process.kill()
+        self.process.wait()
+
+    def stop(self):
+        self.process.send_signal(signal.SIGTERM)
+        return self.process.wait(60)
+
+    def close(self):
+        if self.process is not None:
+            self.kill9()
+        shutil.rmtree(self.root, ignore_errors=True)
+        cluster_fixture.LIVE.remove(self)
+
+
+class Load:
+    """An idempotent acks=all producer that sends consecutive numbers, alternating between two partitions."""
+
+    def __init__(self, bootstrap, topic):
+        self.bootstrap, self.topic = bootstrap, topic
+        self.acked = tempfile.NamedTemporaryFile('r', prefix='barnabas-test.')
+        with open(self.acked.name, 'w') as out:
+            self.process = subprocess.Popen([SEQUENCE_PRODUCER, bootstrap, topic, '1000000', '1000', '2'], stdout=out, stderr=subprocess.DEVNULL)
+        cluster_fixture.LIVE.append(self)
+
+    def close(self):
+        self.process.kill()
+        self.process.wait()
+        cluster_fixture.LIVE.remove(self)
+
+    def end(self):
+        """Stops the producer, checks that every record is stored once and in order, and returns the record count."""
+        end = time.monotonic() + 60
+        while len(cluster_fixture.read(self.acked.name).split()) <= 2000 and time.monotonic() < end:
+            time.sleep(0.05)  # Let the producer reach 2000 acknowledged records before stopping it.
+        self.process.send_signal(signal.SIGTERM)
+        assert self.process.wait(60) == 0
+        numbers = sorted(int(line) for line in self.acked.read().split())
+        assert numbers == list(range(len(numbers))) and len(numbers) > 2000, len(numbers)
+        for partition in range(2):
+            done = subprocess.run(['kcat', '-b', self.bootstrap, '-C', '-t', self.topic, '-p', str(partition), '-o', 'beginning', '-e', '-q'],
+                                  capture_output=True, timeout=60, check=True)
+            read = [int(n) for n in done.stdout.split()]
+            assert read == numbers[partition::2], '%s-%d: %d records' % (self.topic, partition, len(read))
+        return len(numbers)
+
+
+def check_same(paths):
+    assert len({open(path, 'rb').read() for path in paths}) == 1, 'segments differ: ' + ' '.join(paths)
+
+
+def group_in(partition, partitions):
+    """Returns a group id that Java's String.hashCode maps to the given __consumer_offsets partition."""
+    number = 0
+    while True:
+        name, value = 'group-%d' % number, 0
+        for char in name:
+            value = (31 * value + ord(char)) & 0xffffffff
+        if (value & 0x7fffffff) % partitions == partition:
+            return name
+        number += 1
+
+
+def check_groups(tools, bootstrap, topic, count, coordinator):
+    """Consumes and commits with one group per __consumer_offsets partition. The broker `coordinator` must be the
+    coordinator of at least one of these groups.
+    """
+    at = ['--bootstrap-server', bootstrap]
+    members = [(group_in(partition, 4), partition) for partition in range(4)]
+    running = [subprocess.Popen(['kcat', '-b', bootstrap, '-X', 'auto.offset.reset=earliest', '-q', '-c', str(count), '-G', group, topic],
+                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) for group, _ in members]
+    with concurrent.futures.ThreadPoolExecutor(len(running)) as pool:
+        for process, (read, output) in zip(running, pool.map(lambda process: process.communicate(timeout=60), running)):
+            assert process.returncode == 0 and sorted(int(n) for n in read.split()) == list(range(count)), output
+    output = tools('', 'TopicCommand', *at, '--describe', '--topic', '__consumer_offsets')
+    leaders = dict(re.findall(r'Partition: (\d+)\s+Leader: (\d+)', output))
+    assert coordinator in leaders.values(), output
+    for group, partition in members:
+        output = tools('', 'consumer.group.ConsumerGroupCommand', *at, '--describe', '--group', group)
+        committed = re.findall(r'^%s +%s +\d +(\d+) +\d+ +0 ' % (group, topic), output, re.M)
+        assert sum(int(n) for n in committed) == count, 'group of broker %s: %s' % (leaders[str(partition)], output)
+
+
+def test_kafka_joins_barnabas():
+    servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.replication.factor=3',
+                      'offsets.topic.num.partitions=4', 'group.initial.rebalance.delay.ms=200', *TRIMMED).start()
+    tools = Tools()
+    trim_metadata_log(servers)
+    cluster_id = re.search(r'^cluster\.id=(.+)$', cluster_fixture.read(os.path.join(servers.brokers[0].data, 'meta.properties')), re.M)
+    apache = Apache(4, cluster_id.group(1), tools, 'process.roles=broker', 'listeners=LISTENER', 'min.insync.replicas=2',
+                    'controller.quorum.voters=' + ','.join('%d@%s' % (b.node_id, b.controller_address) for b in servers.brokers),
+                    'offsets.topic.replication.factor=3')
+    apache.start()
+    at = ['--bootstrap-server', servers.bootstrap]
+    tools.until(r'id: 4 ', 'BrokerApiVersionsCommand', *at)
+    check_quorum(tools, at, servers, observers=[4])
+    fetched = [name for name in checkpoints(apache.data[0]) if not name.startswith('0' * 20)]
+    assert fetched and fetched[0][:20] + '.log' in os.listdir(os.path.join(apache.data[0], '__cluster_metadata-0')), fetched
+    read = subprocess.run(java_command('off') + ['org.apache.kafka.tools.DumpLogSegments', '--cluster-metadata-decoder', '--files', os.path.join(
+        servers.brokers[0].data, '__cluster_metadata-0', checkpoints(servers.brokers[0].data)[-1])], capture_output=True, text=True)
+    for word in ('SnapshotHeader', 'FEATURE_LEVEL_RECORD', 'REGISTER_BROKER_RECORD', 'REGISTER_CONTROLLER_RECORD', 'TOPIC_RECORD',
+                 'PARTITION_RECORD', 'SnapshotFooter'):
+        assert word in read.stdout, read.stdout[-2000:] + read.stderr[-2000:]
+    # The Kafka broker follows one partition and leads the other. It forwards CreateTopics in an Envelope.
+    tools('Created topic', 'TopicCommand', '--bootstrap-server', apache.address, '--create', '--topic', 'mixed', '--replica-assignment',
+          '1:4:2,4:2:3')
+    isr = r'(?s)Partition: 0\s+Leader: %s\s.*Isr: (1,4,2|1,2,4|2,1,4|2,4,1|4,1,2|4,2,1)\s.*Partition: 1\s+Leader: %s\s.*Isr: (4,2,3|4,3,2|2,3,4|2,4,3|3,2,4|3,4,2)\s'
+    describe = ['TopicCommand', *at, '--describe', '--topic', 'mixed']
+    tools.until(isr % (1, 4), *describe)
+    load = Load(servers.bootstrap, 'mixed')
+    time.sleep(1)
+    apache.kill9()
+    tools.until(r'(?s)Partition: 1\s+Leader: [23]\s.*Isr: (2,3|3,2)\s', *describe)
+    apache.start()
+    tools.until(isr % (1, '[23]'), *describe)
+    tools('mixed-1', 'LeaderElectionCommand', *at, '--election-type', 'preferred', '--topic', 'mixed', '--partition', '1')
+    tools.until(isr % (1, 4), *describe)
+    servers.broker(1).kill9()
+    tools.until(r'Partition: 0\s+Leader: [24]\s', *describe)
+    servers.broker(1).start()
+    tools.until(isr % ('[24]', '[234]'), *describe)
+    count = load.end()
+    for partition, replicas in enumerate(([1, 4, 2], [4, 2, 3])):
+        check_same([apache.segment('mixed', partition) if n == 4 else first_segment(servers.broker(n).data, 'mixed', partition)
+                    for n in replicas])
+    check_groups(tools, servers.bootstrap, 'mixed', count, '4')
+    assert not apache.errors(), apache.errors()[:10]
+    assert any('broker 4 assigned log directories to' in output for broker in servers.brokers for output in logs_of(broker))
+    assert apache.stop() in (0, 143), apache.log()[-3000:]
+    check_log_import(apache, 'mixed', (0, 1), count)
+    tools.close()
+    stop_all(servers)
+
+
+def check_log_import(apache, topic, partitions, count):
+    """Checks that Barnabas opens Kafka's cleanly closed logs without recovery and finds every record."""
+    found = 0
+    for partition in partitions:
+        data = os.path.dirname(os.path.dirname(apache.segment(topic, partition)))
+        output = subprocess.run([LOG_IMPORT, data, topic, str(partition)], capture_output=True, text=True)
+        assert output.returncode == 0, output.stderr
+        start, end, records, recovered, cut = [int(word) for word in output.stdout.split()]
+        assert (start, end, recovered, cut) == (0, records, 0, 0), output.stdout
+        found += records
+    assert found == count, '%d records of %d' % (found, count)
+
+
+def test_barnabas_joins_kafka():
+    """Adds a Barnabas broker to a cluster with an Apache Kafka controller."""
+    tools = Tools()
+    controller = '127.0.0.1:%d' % cluster_fixture.free_ports(1)[0]
+    cluster_id = 'MkU3OEVBNTcwNTJENDM2Qg'
+    lowered = ['group.version', 'transaction.version', 'share.version', 'streams.version']
+    apache = Apache(1, cluster_id, tools, 'process.roles=broker,controller', 'listeners=LISTENER,CONTROLLER://' + controller,
+                    'controller.quorum.voters=1@' + controller, 'offsets.topic.replication.factor=2', 'broker.session.timeout.ms=4000',
+                    features=['metadata.version=30'] + [name + '=0' for name in lowered])
+    apache.start()
+    ours = Broker('node.id=2', 'process.roles=broker', 'controller.listener.names=CONTROLLER', 'cluster.id=' + cluster_id,
+                  'controller.quorum.voters=1@' + controller, 'group.initial.rebalance.delay.ms=200', 'offsets.topic.num.partitions=4').start()
+    at = ['--bootstrap-server', ours.address]
+    tools('Created topic', 'TopicCommand', *at, '--create', '--topic', 'mixed', '--replica-assignment', '1:2,2:1')
+    isr = r'(?s)Partition: 0\s+Leader: %s\s.*Isr: (1,2|2,1)\s.*Partition: 1\s+Leader: %s\s.*Isr: (1,2|2,1)\s'
+    describe = ['TopicCommand', '--bootstrap-server', apache.address, '--describe', '--topic', 'mixed']
+    tools.until(isr % (1, 2), *describe)
+    rows = replicas_of_quorum(tools('Leader', 'MetadataQuorumCommand', *at, 'describe', '--replication'))
+    assert rows[2]['status'] == 'Observer' and int(rows[2]['lag']) in range(50), rows
+    load = Load(apache.address + ',' + ours.address, 'mixed')
+    time.sleep(2)
+    assert ours.stop() == 0
+    tools.until(r'(?s)Partition: 0\s+Leader: 1\s.*Isr: 1\s.*Partition: 1\s+Leader: 1\s.*Isr: 1\s', *describe)
+    ours.start()
+    tools.until(isr % (1, 1), *describe)
+    tools('mixed-1', 'LeaderElectionCommand', *at, '--election-type', 'preferred', '--all-topic-partitions')
+    tools.until(isr % (1, 2), *describe)
+    ours.kill9()
+    ours.start()
+    tools.until(isr % (1, '[12]'), *describe)
+    count = load.end()
+    for partition in range(2):
+        check_same([apache.segment('mixed', partition), first_segment(ours.data, 'mixed', partition)])
+    check_groups(tools, ours.address, 'mixed', count, '2')
+    assert not apache.errors(), apache.errors()[:10]
+    # Registration is rejected until the killed broker's session expires. The retries must back off.
+    assert 0 < ours.log().count('DUPLICATE_BROKER_REGISTRATION') < 30, ours.log()
+    tools.close()
+    stop_and_check(ours)
+    assert apache.stop() in (0, 143), apache.log()[-3000:]
+
+
+def logs_of(broker):
+    """Returns the broker's log output, as one string for each time that it was started."""
+    return [cluster_fixture.read(os.path.join(broker.root, 'log.%d' % start)) for start in range(1, broker.starts + 1)]
+
+
+def stop_and_check(broker):
+    """Stops the broker and checks its exit code and that it logged no errors or sanitizer reports."""
+    assert broker.stop() == 0, broker.log()[-5000:]
+    for output in logs_of(broker):
+        errors = [line for line in output.splitlines() if re.search(r'\bERROR\b|runtime error', line)]
+        assert not errors, errors[:20]
+
+
+def stop_all(servers):
+    for broker in servers.brokers:
+        stop_and_check(broker)
+    servers.close()
+
+
+TESTS = {'tools': test_tools, 'failover': test_failover, 'apache': test_kafka_joins_barnabas, 'joins': test_barnabas_joins_kafka}
+
+if __name__ == '__main__':
+    if len(sys.argv) < 2 or sys.argv[1] not in TESTS:
+        sys.exit(__doc__)
+    TESTS[sys.argv[1]](*sys.argv[2:])
+    print('OK')
