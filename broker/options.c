@@ -113,7 +113,8 @@ static enum err apply(const struct option_row *row, const char *value, struct op
         out->help_settings = value != NULL && strcmp(value, "settings") == 0;
         out->help_man = value != NULL && strcmp(value, "man") == 0;
         if (value != NULL && !out->help_settings && !out->help_man) {
-            err_set(text, "--help=%.80s: expected settings or man", value);
+            err_set(text, "--help=%.80s: unknown help topic; use --help=settings or --help=man",
+                    value);
             return ERR_INVALID;
         }
         break;
@@ -141,7 +142,8 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
             code = FIRST_ROW;
         }
         if (code == ':') {
-            err_set(text, "%s needs %s", argument, rows[optopt - FIRST_ROW].argument);
+            err_set(text, "option %s requires a value (%s)", argument,
+                    rows[optopt - FIRST_ROW].argument);
             return ERR_INVALID;
         }
         if (code < FIRST_ROW) {

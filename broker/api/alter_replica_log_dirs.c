@@ -44,8 +44,8 @@ static int16_t assign_dir(struct request *request, struct log_dir *dir, struct w
     if (replica_dir(replica) != dir) {
         logger_warn(
             env_logger(api->env),
-            "partition %s-%d stays in %s: moving a replica between the log directories of a "
-            "broker is not supported; move it to another broker and back",
+            "partition %s-%d stays in %s: moving a replica between the log directories of a broker "
+            "is not supported; reassign the replica to another broker and back instead",
             topic->name, partition, log_dir_path(replica_dir(replica)));
         return MOVE_UNSUPPORTED;
     }

@@ -53,7 +53,8 @@ static void describe_unformatted(struct fill *fill)
     const struct voter_list *voters = &fill->request->api->settings->voters;
     struct describe_cluster_response *response = fill->response;
     response->error_code = KAFKA_BROKER_NOT_AVAILABLE;
-    response->error_message = wire_str("this node is waiting for the cluster id");
+    response->error_message =
+        wire_str("this node is waiting for the cluster id from the quorum voters; retry later");
     response->controller_id = fill->request->api->broker_id;
     API_ARRAY(fill->request, response->brokers, voters->count);
     response->brokers.count = 0;

@@ -93,7 +93,8 @@ enum err listener_protocol_find(const char *map, const char *name, enum security
         size_t size = strcspn(at, ",");
         const char *colon = memchr(at, ':', size);
         if (size > 0 && colon == NULL) {
-            err_set(text, "'%.*s' is not NAME:PROTOCOL", (int)(size < 80 ? size : 80), at);
+            err_set(text, "'%.*s' is not in the format NAME:PROTOCOL", (int)(size < 80 ? size : 80),
+                    at);
             return ERR_INVALID;
         }
         if (size > 0 && (size_t)(colon - at) == name_size &&
@@ -125,7 +126,7 @@ static enum err endpoint_parse(const char *item, const char *map, struct endpoin
     const char *sign = strstr(item, "://");
     if (sign == NULL || !name_parse(item, (size_t)(sign - item), out->name) ||
         !host_port_parse(sign + 3, out->host, &out->port)) {
-        err_set(text, "'%.100s' is not NAME://HOST:PORT", item);
+        err_set(text, "'%.100s' is not in the format NAME://HOST:PORT", item);
         return ERR_INVALID;
     }
     enum err error = listener_protocol_find(map, out->name, &out->protocol, text);
@@ -209,7 +210,7 @@ enum err voters_parse(struct setting_list voters, struct voter_list *out, struct
         struct voter voter = {.id = 0};
         bool valid = voter_parse(voters.items[i], &voter);
         if (!valid) {
-            err_set(text, "'%.100s' is not ID@HOST:PORT", voters.items[i]);
+            err_set(text, "'%.100s' is not in the format ID@HOST:PORT", voters.items[i]);
         } else if (voters_find(out, voter.id) != NULL) {
             err_set(text, "voter %d is given twice", (int)voter.id);
             valid = false;

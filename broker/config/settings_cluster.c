@@ -5,12 +5,12 @@
 
 const struct setting_def table_cluster[] = {
     NUMBER("alter.log.dirs.replication.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-           "The number of sample windows that are kept to measure the rate for the throttle on "
-           "replica moves between log directories."),
-    NUMBER("alter.log.dirs.replication.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s",
-           IGNORED, 0,
-           "The length of each sample window that is used to measure the rate for the throttle on "
-           "replica moves between log directories."),
+           "The number of rate samples that are kept for throttling replica moves between log "
+           "directories."),
+    NUMBER(
+        "alter.log.dirs.replication.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s",
+        IGNORED, 0,
+        "The duration of each rate sample for throttling replica moves between log directories."),
     TEXT("auto.leader.rebalance.enable", BOOL, "true", IMPLEMENTED, 0,
          "Controls whether the controller periodically moves leadership back to preferred "
          "replicas."),
@@ -77,11 +77,11 @@ const struct setting_def table_cluster[] = {
          "The voters of the metadata quorum, as a list of ID@HOST:PORT. If neither this nor "
          "controller.quorum.bootstrap.servers is set, a controller forms a quorum on its own."),
     NUMBER("controller.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-           "The number of sample windows that are kept to measure the rate for controller mutation "
-           "quotas, which limit the creation and deletion of partitions."),
+           "The number of rate samples that are kept for controller mutation quotas. These quotas "
+           "limit how fast clients create and delete partitions."),
     NUMBER("controller.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IGNORED, 0,
-           "The length of each sample window that is used to measure the rate for controller "
-           "mutation quotas, which limit the creation and deletion of partitions."),
+           "The duration of each rate sample for controller mutation quotas. These quotas limit "
+           "how fast clients create and delete partitions."),
     NUMBER("controller.socket.timeout.ms", INT, "30000", 0, 0, "ms", IGNORED, 0,
            "The socket timeout for connections from the controller to brokers."),
     TEXT("early.start.listeners", LIST, NULL, IGNORED, 0,
@@ -129,7 +129,8 @@ const struct setting_def table_cluster[] = {
            "Specifies how often the active controller appends a no-op record to an idle metadata "
            "log. A value of 0 disables these records."),
     NUMBER("metadata.max.retention.bytes", LONG, "104857600", 0, 0, "bytes", IMPLEMENTED, 0,
-           "The total size of metadata segments and snapshots above which the oldest are deleted."),
+           "The maximum total size of the metadata log and its snapshots. When this size is "
+           "exceeded, the oldest segments and snapshots are deleted."),
     NUMBER("metadata.max.retention.ms", LONG, "604800000", 0, 0, "ms", IMPLEMENTED, 0,
            "The age at which metadata segments and snapshots are deleted."),
     NUMBER("node.id", INT, "1", 0, INT32_MAX, "", IMPLEMENTED, 0,
@@ -177,12 +178,10 @@ const struct setting_def table_cluster[] = {
            "from leaders."),
     NUMBER("replica.socket.timeout.ms", INT, "30000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long a follower waits for the partition leader to respond to a request."),
-    NUMBER(
-        "replication.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-        "The number of sample windows that are kept to measure the rate for replication quotas."),
+    NUMBER("replication.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
+           "The number of rate samples that are kept for enforcing replication quotas."),
     NUMBER("replication.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IGNORED, 0,
-           "The length of each sample window that is used to measure the rate for replication "
-           "quotas."),
+           "The duration of each rate sample for enforcing replication quotas."),
     NUMBER(
         "server.max.startup.time.ms", LONG, "9223372036854775807", 0, INT64_MAX, "ms", IGNORED,
         HIDDEN,

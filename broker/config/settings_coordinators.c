@@ -113,8 +113,8 @@ const struct setting_def table_group[] = {
     NUMBER("group.share.max.heartbeat.interval.ms", INT, "15000", 1, INT32_MAX, "ms", IGNORED, 0,
            "The maximum heartbeat interval that may be configured for an individual share group."),
     NUMBER("group.share.max.partition.max.record.locks", INT, "4000", 2000, 10000, "", IGNORED, 0,
-           "The maximum number of locked records per partition that may be configured for an "
-           "individual share group."),
+           "The highest record lock limit per partition that may be configured for an individual "
+           "share group."),
     NUMBER(
         "group.share.max.record.lock.duration.ms", INT, "60000", 30000, 3600000, "ms", IGNORED, 0,
         "The maximum record lock duration that may be configured for an individual share group."),
@@ -133,8 +133,8 @@ const struct setting_def table_group[] = {
     NUMBER("group.share.min.heartbeat.interval.ms", INT, "5000", 1, INT32_MAX, "ms", IGNORED, 0,
            "The minimum heartbeat interval that may be configured for an individual share group."),
     NUMBER("group.share.min.partition.max.record.locks", INT, "100", 100, 2000, "", IGNORED, 0,
-           "The minimum number of locked records per partition that may be configured for an "
-           "individual share group."),
+           "The lowest record lock limit per partition that may be configured for an individual "
+           "share group."),
     NUMBER(
         "group.share.min.record.lock.duration.ms", INT, "15000", 1000, 30000, "ms", IGNORED, 0,
         "The minimum record lock duration that may be configured for an individual share group."),
@@ -198,8 +198,8 @@ const struct setting_def table_group[] = {
            "The minimum session timeout that may be configured for an individual streams group."),
     NUMBER("group.streams.min.task.offset.interval.ms", INT, "15000", 1, INT32_MAX, "ms", IGNORED,
            HIDDEN,
-           "The shortest interval for reporting task changelog offsets that may be configured for "
-           "an individual streams group."),
+           "Members of a streams group periodically report their changelog offsets. This is the "
+           "shortest reporting interval that a group may configure."),
     NUMBER(
         "group.streams.num.standby.replicas", INT, "0", 0, INT32_MAX, "", IGNORED, 0,
         "The number of standby replicas that are kept for each stateful task of a streams group."),

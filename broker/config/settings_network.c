@@ -88,9 +88,9 @@ const struct setting_def table_server[] = {
            "The maximum number of requests that may be queued for processing before the broker "
            "stops reading from its sockets."),
     NUMBER("quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-           "The number of sample windows that are kept to measure the rate for client quotas."),
+           "The number of rate samples that are kept for enforcing client quotas."),
     NUMBER("quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IGNORED, 0,
-           "The length of each sample window that is used to measure the rate for client quotas."),
+           "The duration of each rate sample for enforcing client quotas."),
     NUMBER("request.timeout.ms", INT, "30000", 0, 0, "ms", IGNORED, 0,
            "Specifies how long this node waits for the response to a request that it sent to "
            "another node."),

@@ -62,7 +62,7 @@ const struct setting_def table_security[] = {
            "The timeout for reading the response of the OAuth token endpoint during a SASL login."),
     NUMBER("sasl.login.refresh.buffer.seconds", SHORT, "300", 0, 0, "s", IGNORED,
            PER_BROKER | LISTENER,
-           "Specifies how long before an OAuth token expires it must be refreshed at the latest."),
+           "An OAuth token is refreshed at least this many seconds before it expires."),
     NUMBER("sasl.login.refresh.min.period.seconds", SHORT, "60", 0, 0, "s", IGNORED,
            PER_BROKER | LISTENER, "The minimum time between two refreshes of an OAuth token."),
     REAL("sasl.login.refresh.window.factor", "0.8", 0, 0, "", IGNORED, PER_BROKER | LISTENER,
@@ -95,8 +95,8 @@ const struct setting_def table_security[] = {
          "token endpoint."),
     NUMBER("sasl.oauthbearer.assertion.claim.exp.seconds", INT, "300", 0, 86400, "s",
            UNSUPPORTED(NO_AUTHENTICATION), LISTENER,
-           "The number of seconds until the expiration time (exp claim) of the JWT assertion that "
-           "is sent to the OAuth token endpoint."),
+           "The lifetime, in seconds, of the JWT assertion that is sent to the OAuth token "
+           "endpoint. It determines the expiration (exp) claim."),
     TEXT("sasl.oauthbearer.assertion.claim.iss", STRING, NULL, UNSUPPORTED(NO_AUTHENTICATION),
          LISTENER,
          "The value of the issuer (iss) claim in the JWT assertion that is sent to the OAuth token "
@@ -107,8 +107,8 @@ const struct setting_def table_security[] = {
          "sent to the OAuth token endpoint."),
     NUMBER("sasl.oauthbearer.assertion.claim.nbf.seconds", INT, "60", 0, 3600, "s",
            UNSUPPORTED(NO_AUTHENTICATION), LISTENER,
-           "The number of seconds by which the not-before (nbf) claim is backdated in the JWT "
-           "assertion that is sent to the OAuth token endpoint."),
+           "The number of seconds by which the not-before (nbf) claim of the OAuth JWT assertion "
+           "is backdated to allow for clock skew."),
     TEXT("sasl.oauthbearer.assertion.claim.sub", STRING, NULL, UNSUPPORTED(NO_AUTHENTICATION),
          LISTENER,
          "The value of the subject (sub) claim in the JWT assertion that is sent to the OAuth "
@@ -122,8 +122,7 @@ const struct setting_def table_security[] = {
          "OAuth token endpoint."),
     TEXT("sasl.oauthbearer.assertion.private.key.passphrase", PASSWORD, NULL,
          UNSUPPORTED(NO_AUTHENTICATION), LISTENER,
-         "The passphrase of the private key that is used to sign the JWT assertion that is sent to "
-         "the OAuth token endpoint."),
+         "The passphrase of the private key that signs OAuth JWT assertions."),
     TEXT("sasl.oauthbearer.assertion.template.file", STRING, NULL, UNSUPPORTED(NO_AUTHENTICATION),
          LISTENER,
          "The path of a template file with additional claims for the JWT assertion that is sent to "

@@ -14,8 +14,8 @@ const struct setting_def table_remote[] = {
            "Specifies how long segments are kept on local disk when tiered storage is enabled. A "
            "value of -2 means that log.retention.ms is used."),
     NUMBER("log.remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, "bytes", IGNORED, CLUSTER,
-           "The number of bytes that must be appended to the log after a segment before that "
-           "segment is copied to remote storage."),
+           "Delays copying a segment to remote storage until the log contains this many bytes of "
+           "newer data."),
     NUMBER("log.remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IGNORED, CLUSTER,
            "The age that a log segment must reach before it is copied to remote storage."),
     NUMBER("remote.fetch.max.wait.ms", INT, "500", 1, INT32_MAX, "ms", IGNORED, CLUSTER,
@@ -39,24 +39,19 @@ const struct setting_def table_remote[] = {
            INT64_MAX, "bytes per second", IGNORED, CLUSTER,
            "The maximum number of bytes per second that are copied to remote storage."),
     NUMBER("remote.log.manager.copy.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-           "The number of sample windows that are kept to measure the rate for the quota on "
-           "copying segments to remote storage."),
+           "The number of rate samples that are kept for throttling copies to remote storage."),
     NUMBER("remote.log.manager.copy.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s",
-           IGNORED, 0,
-           "The length of each sample window that is used to measure the rate for the quota on "
-           "copying segments to remote storage."),
+           IGNORED, 0, "The duration of each rate sample for throttling copies to remote storage."),
     NUMBER("remote.log.manager.expiration.thread.pool.size", INT, "10", 1, INT32_MAX, "", IGNORED,
            CLUSTER, "The number of threads that delete expired segments from remote storage."),
     NUMBER("remote.log.manager.fetch.max.bytes.per.second", LONG, "9223372036854775807", 1,
            INT64_MAX, "bytes per second", IGNORED, CLUSTER,
            "The maximum number of bytes per second that are read from remote storage."),
     NUMBER("remote.log.manager.fetch.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-           "The number of sample windows that are kept to measure the rate for the quota on "
-           "reading from remote storage."),
+           "The number of rate samples that are kept for throttling reads from remote storage."),
     NUMBER("remote.log.manager.fetch.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s",
            IGNORED, 0,
-           "The length of each sample window that is used to measure the rate for the quota on "
-           "reading from remote storage."),
+           "The duration of each rate sample for throttling reads from remote storage."),
     NUMBER("remote.log.manager.follower.thread.pool.size", INT, "2", 1, INT32_MAX, "", IGNORED,
            CLUSTER,
            "The number of threads that look up the highest offset in remote storage for the "

@@ -81,8 +81,8 @@ const struct setting_def table_topic[] = {
         "preallocate", BOOL, "false", IGNORED, 0,
         "Controls whether the broker preallocates the file of a new log segment at its full size."),
     NUMBER("remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, "bytes", IGNORED, 0,
-           "The number of bytes that must be appended to the log after a segment before that "
-           "segment is copied to remote storage."),
+           "Delays copying a segment to remote storage until the log contains this many bytes of "
+           "newer data."),
     NUMBER("remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IGNORED, 0,
            "The age that a log segment must reach before it is copied to remote storage."),
     TEXT("remote.log.copy.disable", BOOL, "false", IGNORED, 0,

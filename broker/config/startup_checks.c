@@ -194,11 +194,10 @@ static enum err check_listener_roles(struct broker_settings *bs, struct err_text
     bool is_controller = (bs->roles & BROKER_ROLE_CONTROLLER) != 0;
     struct setting_list names = bs->controller_listeners;
     if (!(is_broker && is_controller) && !settings_is_set(bs->values, "listeners")) {
-        err_set(
-            text,
-            "the default is for a combined broker and controller, but this node is only a %s: set "
-            "listeners=%s://HOST:PORT",
-            is_broker ? "broker" : "controller", is_broker ? "PLAINTEXT" : names.items[0]);
+        err_set(text,
+                "the default listeners are for a combined broker and controller, but this node is "
+                "only a %s: set listeners=%s://HOST:PORT",
+                is_broker ? "broker" : "controller", is_broker ? "PLAINTEXT" : names.items[0]);
         return at(bs, "listeners", text);
     }
     if (is_broker && controllers == bs->listeners.count) {
@@ -377,7 +376,7 @@ static enum err check_bootstrap_servers(struct broker_settings *bs, struct err_t
         struct endpoint server = {.name = ""};
         if (!host_port_parse(list.items[i], server.host, &server.port) || server.host[0] == '\0' ||
             server.port == 0) {
-            err_set(text, "'%.100s' is not HOST:PORT", list.items[i]);
+            err_set(text, "'%.100s' is not in the format HOST:PORT", list.items[i]);
             return at(bs, key, text);
         }
         add_endpoint(&bs->bootstrap_servers, &server);
@@ -410,7 +409,8 @@ static enum err check_voters(struct broker_settings *bs, struct err_text *text)
     bool among = voters_find(&bs->voters, bs->node_id) != NULL;
     if (is_controller != among) {
         err_set(text,
-                is_controller ? "node %d is a controller but not among the voters: add it"
+                is_controller ? "node %d is a controller but not among the voters: add it to "
+                                "controller.quorum.voters"
                               : "node %d is among the voters but not a controller: add controller "
                                 "to process.roles",
                 (int)bs->node_id);
@@ -452,8 +452,8 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
             return ERR_NONE;
         }
     }
-    err_set(text, "a separate metadata directory is not supported: name the entry of log.dirs that "
-                  "holds __cluster_metadata-0, without a trailing slash");
+    err_set(text, "a separate metadata directory is not supported: set metadata.log.dir to the "
+                  "entry of log.dirs that holds __cluster_metadata-0 (without a trailing slash)");
     return at(bs, "metadata.log.dir", text);
 }
 

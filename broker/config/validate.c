@@ -62,13 +62,15 @@ static const struct {
     const char *expected;
 } CONSTRAINTS[] = {
     {"follower.replication.throttled.replicas", is_replica_list, "PARTITION:BROKER,... or *"},
-    {"group.coordinator.rebalance.protocols", includes_classic, "a list that includes classic"},
+    {"group.coordinator.rebalance.protocols", includes_classic,
+     "a list of protocols that includes 'classic'"},
     {"leader.replication.throttled.replicas", is_replica_list, "PARTITION:BROKER,... or *"},
     {"log.cleaner.io.max.bytes.per.second", is_positive_real, "a rate above 0"},
     {"log.retention.hours", is_nonzero, "1 or more, or -1 for no limit"},
     {"log.retention.minutes", is_nonzero, "1 or more, or -1 for no limit"},
     {"log.retention.ms", is_nonzero, "1 or more, or -1 for no limit"},
-    {"security.inter.broker.protocol", is_plaintext, "PLAINTEXT: TLS and SASL are not implemented"},
+    {"security.inter.broker.protocol", is_plaintext,
+     "PLAINTEXT, because TLS and SASL are not implemented"},
 };
 
 /* Returns true if `value` is the setting's default or is empty. Unsupported settings may be empty,

@@ -228,10 +228,9 @@ static int16_t alter_isr(struct isr_update *isr_update,
                 ids_text(current->isr).text, ids_text(after.isr).text);
     }
     if (after.leader != current->leader) {
-        return reject_partition(
-            isr_update, KAFKA_NEW_LEADER_ELECTED,
-            "a new leader was elected because of a reassignment, or an offline or full log "
-            "directory");
+        return reject_partition(isr_update, KAFKA_NEW_LEADER_ELECTED,
+                                "a new leader was elected because a reassignment completed or the "
+                                "old leader's log directory is offline or full");
     }
     ASSERT(after.leader_epoch >= current->leader_epoch && ids_contain(after.isr, after.leader));
     out->leader_id = after.leader;

@@ -109,7 +109,7 @@ size_t failover_restore_broker(struct controller *controller, int32_t broker_id,
     if (failover.empty > 0) {
         logger_warn(controller_logger(controller),
                     "controller: %zu partition(s) restart with an empty log: broker %" PRId32
-                    " returned without the log directory that held them",
+                    " restarted without the log directory that held their data",
                     failover.empty, broker_id);
     }
     if (failover.blocked > 0) {

@@ -192,7 +192,7 @@ static int16_t add_partitions(struct growth *growth,
     if (requested->count <= first) {
         err_set(&growth->text,
                 "the topic already has %" PRId32 " partition(s); the requested count of %" PRId32
-                " is not an increase",
+                " must be greater than the current count",
                 first, requested->count);
         return KAFKA_INVALID_PARTITIONS;
     }

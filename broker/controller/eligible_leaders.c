@@ -220,8 +220,8 @@ void elr_add_required_configs(struct controller *controller, struct record_list 
         add_config_record(records, IMAGE_RESOURCE_BROKER, wire_str(""), wire_str(min_isr_key),
                           wire_str(value));
         logger_info(controller_logger(controller),
-                    "controller: set cluster-wide %s=%s (required by eligible leader replicas); it "
-                    "overrides local settings",
+                    "controller: set cluster-wide %s=%s because eligible leader replicas (KIP-966) "
+                    "require a cluster-wide value. It overrides each broker's configuration file",
                     min_isr_key, value);
     }
     struct override_removal removal = {controller, records};

@@ -48,7 +48,7 @@ static int32_t rebalance_leaders(struct controller *controller)
         logger_info(controller_logger(controller),
                     "controller: automatic leader rebalance moved %" PRId32
                     " partition(s) to their preferred leader; skipped %" PRId32
-                    " whose preferred replica is unavailable",
+                    " partition(s) whose preferred replica is unavailable",
                     balance.moved, balance.waiting);
         if (controller_append(controller, &records, false) != ERR_NONE) {
             balance.moved = -1;

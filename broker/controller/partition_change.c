@@ -388,7 +388,7 @@ static void log_change(const struct partition_change *change, const struct image
                     change->topic->name, before->partition, after->replicas.count,
                     before->replicas.count - after->replicas.count,
                     adds ? "all added replicas are in the ISR"
-                         : "the added replicas were removed again");
+                         : "the new replicas were dropped from the assignment");
     }
     logger_debug(logger,
                  "controller: %s-%" PRId32 ": leader %" PRId32 " -> %" PRId32

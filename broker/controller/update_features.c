@@ -71,7 +71,7 @@ static bool check_broker(void *ctx, const struct image_broker *broker)
     struct update *update = ctx;
     if (!supports(update, broker->features, broker->feature_count)) {
         char reason[64];
-        snprintf(reason, sizeof reason, "broker %" PRId32 " does not support this level",
+        snprintf(reason, sizeof reason, "broker %" PRId32 " does not support this feature level",
                  broker->id);
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
     }
@@ -83,8 +83,8 @@ static bool check_controller(void *ctx, const struct image_controller *controlle
     struct update *update = ctx;
     if (!supports(update, controller->features, controller->feature_count)) {
         char reason[64];
-        snprintf(reason, sizeof reason, "controller %" PRId32 " does not support this level",
-                 controller->id);
+        snprintf(reason, sizeof reason,
+                 "controller %" PRId32 " does not support this feature level", controller->id);
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
     }
     return update->error == 0;
@@ -102,7 +102,7 @@ static void check_voters(struct update *update)
             char reason[96];
             snprintf(reason, sizeof reason,
                      "controller %" PRId32
-                     " has never registered, so its supported levels are unknown",
+                     " has never registered, so its supported feature levels are unknown",
                      id);
             reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
         }
@@ -128,12 +128,13 @@ static void check_direction(struct update *update, int16_t current)
 {
     bool metadata = strcmp(update->name, "metadata.version") == 0;
     if (update->level < current && update->type == UPGRADE) {
-        reject_update(
-            update, KAFKA_INVALID_UPDATE_VERSION,
-            "the level is lower than the current one, but the request is not a downgrade");
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
+                      "the requested feature level is lower than the current one; request a "
+                      "downgrade instead");
     } else if (update->level > current && update->type != UPGRADE) {
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
-                      "the level is higher than the current one, but the request is a downgrade");
+                      "the requested feature level is higher than the current one; request an "
+                      "upgrade instead");
     } else if (metadata && update->level < current && records_changed(update->level, current)) {
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
                       update->type == UNSAFE_DOWNGRADE
@@ -159,7 +160,7 @@ static void check_dependencies(struct update *update, const struct controller_fe
 {
     if (update->level > 0 && metadata_version_after(update) < feature->min_metadata_version) {
         char reason[64];
-        snprintf(reason, sizeof reason, "this level requires metadata.version %d or later",
+        snprintf(reason, sizeof reason, "this feature level requires metadata.version %d or later",
                  feature->min_metadata_version);
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
     }
@@ -218,7 +219,8 @@ static void update_one(struct update *update)
     if (update->type < UPGRADE || update->type > UNSAFE_DOWNGRADE) {
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION, "unknown upgrade type");
     } else if (update->level < 0) {
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, "the level must not be negative");
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
+                      "the feature level must not be negative");
     } else if (feature == NULL && current == 0 && !is_kafka_feature(update->name)) {
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
                       "there is no such feature; check its spelling");
@@ -229,7 +231,7 @@ static void update_one(struct update *update)
             "--feature");
     } else if (feature != NULL && (update->level < feature->min || update->level > feature->max)) {
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
-                      "this version of Barnabas does not support this level");
+                      "this version of Barnabas does not support this feature level");
     } else {
         check_direction(update, current);
     }

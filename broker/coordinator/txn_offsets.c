@@ -97,10 +97,10 @@ void txn_offsets_warn_open(const struct group_shard *shard)
             CONTAINER_OF(txn->commits.next, struct txn_commit, txn_node);
         logger_warn(
             env_logger(shard->service->env),
-            "__consumer_offsets-%d: producer %lld has an open transaction with offsets for "
-            "group %.300s, starting with %s-%d; consumers receive UNSTABLE_OFFSET_COMMIT and "
-            "compaction stops at the transaction. Let Apache Kafka complete it, or reset "
-            "the offsets to unblock the consumers",
+            "__consumer_offsets-%d: producer %lld has an open transaction with offsets for group "
+            "%.300s, starting with %s-%d. Barnabas cannot complete transactions, so consumers "
+            "receive UNSTABLE_OFFSET_COMMIT and compaction is blocked. Run Apache Kafka to "
+            "complete the transaction, or reset the group's offsets to unblock the consumers",
             shard->partition, (long long)txn->producer_id, first->group->id, first->offset->topic,
             first->offset->partition);
     }

@@ -145,7 +145,7 @@ static void read_run(struct task *task, struct env_fs *fs)
         e = env_fs_read(fs, t->file, t->bytes->data, (size_t)t->size, t->at, &t->bytes->size,
                         &task->text);
         if (e == ERR_NONE && t->bytes->size != (size_t)t->size) {
-            err_set(&task->text, "the file of segment %lld is shorter than expected",
+            err_set(&task->text, "the segment file with base offset %lld is shorter than expected",
                     (long long)t->base_offset);
             e = ERR_CORRUPT;
         }

@@ -190,7 +190,7 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
     enum err e = segment_scan(fs, file, size, below, true, load->index_interval_bytes, summary,
                               rebuild_epochs ? on_batch : NULL, load, &reason);
     if (e == ERR_NONE && summary->size < size) {
-        err_set(&reason, "a batch reaches offset %lld, where the next segment begins",
+        err_set(&reason, "a batch overlaps the next segment, which begins at offset %lld",
                 (long long)below);
         e = ERR_CORRUPT;
     }

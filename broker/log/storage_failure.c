@@ -39,7 +39,8 @@ void log_fail(struct log *log, enum err error, const struct err_text *text)
     }
     logger_error(env_logger(log->env),
                  "%s is corrupt and now returns KAFKA_STORAGE_ERROR; its files are unchanged. "
-                 "Restore the file and restart, or move leadership and delete this replica: %s",
+                 "Restore the damaged file and restart the broker, or move leadership and delete "
+                 "this replica. Cause: %s",
                  log->name, text->text);
 }
 

@@ -84,11 +84,11 @@ bool quorum_join_poll(struct quorum *quorum, struct quorum_peer *leader)
         return false;
     }
     const struct quorum_voter *old = quorum_set_find(quorum_voters(quorum), quorum->config.node_id);
-    logger_info(env_logger(quorum->env),
-                "quorum: node %" PRId32 " is asking leader %" PRId32 " to %s",
-                quorum->config.node_id, quorum->election.leader_id,
-                old != NULL ? "remove the voter entry with its previous directory ID"
-                            : "add it as a voter");
+    logger_info(
+        env_logger(quorum->env), "quorum: node %" PRId32 " is asking leader %" PRId32 " to %s",
+        quorum->config.node_id, quorum->election.leader_id,
+        old != NULL ? "remove this node's outdated voter entry, which has an old directory ID"
+                    : "add it as a voter");
     if (old != NULL) {
         send_remove_voter(quorum, leader, old);
     } else {

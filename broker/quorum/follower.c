@@ -74,8 +74,9 @@ static void truncate_diverged_log(struct quorum *quorum, int32_t epoch, int64_t 
     if (end < quorum_committed_end(quorum)) {
         struct err_text text = {{0}};
         err_set(&text,
-                "node %" PRId32 ", leader of epoch %" PRId32 ", lacks committed metadata: it ends "
-                "epoch %" PRId32 " at offset %" PRId64 ", but the local high watermark is %" PRId64,
+                "node %" PRId32 ", leader of epoch %" PRId32
+                ", lacks committed metadata: the leader's records for epoch %" PRId32
+                " end at offset %" PRId64 ", but the local high watermark is %" PRId64,
                 quorum->election.leader_id, quorum->election.epoch, epoch, end_offset,
                 quorum_committed_end(quorum));
         quorum_fail(quorum, ERR_CORRUPT, &text);
@@ -125,7 +126,7 @@ static bool apply_voter_records(struct quorum *quorum, const struct wire_records
     enum err error =
         quorum_history_read(quorum, records->data, size_below(records, next), INT64_MIN, &text);
     if (error != ERR_NONE) {
-        err_wrap(&text, "apply the control records fetched from leader %" PRId32,
+        err_wrap(&text, "cannot apply the control records fetched from leader %" PRId32,
                  quorum->election.leader_id);
         quorum_fail(quorum, error, &text);
         return false;
@@ -182,7 +183,7 @@ void quorum_follower_update_watermark(struct quorum *quorum)
     int64_t durable = log_durable_end(quorum->log);
     if (!quorum->voting_enabled && durable >= quorum->follower.leader_watermark &&
         all_epochs_known(quorum)) {
-        quorum_enable_voting(quorum, "it has replicated all committed records");
+        quorum_enable_voting(quorum, "this node has replicated all committed records");
     }
     int64_t end =
         quorum->follower.leader_watermark < durable ? quorum->follower.leader_watermark : durable;
@@ -301,7 +302,7 @@ void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enu
     if (leader_refused && quorum_can_be_candidate(quorum) &&
         !quorum->follower.tried_fast_election) {
         logger_info(env_logger(quorum->env),
-                    "quorum: node %" PRId32 " requests pre-votes: leader %" PRId32
+                    "quorum: node %" PRId32 " is starting a pre-vote because leader %" PRId32
                     " refused the connection",
                     quorum->config.node_id, peer->voter.id);
         /* A refused connection suggests that the leader is dead, so start an election without

@@ -324,14 +324,14 @@ void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pe
          quorum_voters(quorum)->count == 1)) {
         err_set(&why,
                 voter == NULL ? "node %" PRId32 " is not a voter"
-                              : "voter %" PRId32
-                                " has a different directory ID or is the only voter",
+                              : "voter %" PRId32 " cannot be removed: its directory ID does not "
+                                                 "match the request, or it is the only voter",
                 request->voter_id);
         error = KAFKA_VOTER_NOT_FOUND;
     }
     if (error == KAFKA_NONE && !has_live_majority(quorum, request->voter_id)) {
-        err_set(&why, "the remaining voters would have no live majority; restart or remove the "
-                      "offline voters first");
+        err_set(&why, "removing this voter would leave the quorum without a live majority; restart "
+                      "or remove the offline voters first");
         error = KAFKA_REQUEST_TIMED_OUT;
     }
     if (error != KAFKA_NONE) {
@@ -443,6 +443,6 @@ void quorum_change_poll(struct quorum *quorum)
         send_api_versions(quorum);
     }
     if (!quorum_self_is_voter(quorum) && voter_set_is_committed(quorum)) {
-        quorum_step_down(quorum, "it was removed from the voter set");
+        quorum_step_down(quorum, "this node was removed from the voter set");
     }
 }

@@ -20,7 +20,7 @@ static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
     struct log_append_result result = {0};
     log_append_as_leader(quorum->log, buf, 0, buf->size, quorum->election.epoch, &result);
     if (result.error != 0) {
-        err_set(text, "append %zu bytes to the metadata log: %s (%d)", buf->size,
+        err_set(text, "cannot append %zu bytes to the metadata log: %s (%d)", buf->size,
                 result.message == NULL ? "refused" : result.message, result.error);
         buf_unref(buf);
         return ERR_IO;

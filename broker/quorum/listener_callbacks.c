@@ -43,7 +43,7 @@ static void complete_read(struct quorum *quorum)
         return;
     }
     if (read->error != ERR_NONE || read->bytes == NULL || read->next_offset <= read->offset) {
-        err_wrap(&read->text, "read the metadata log at offset %" PRId64, read->offset);
+        err_wrap(&read->text, "cannot read the metadata log at offset %" PRId64, read->offset);
         buf_unref(read->bytes);
         read->bytes = NULL;
         quorum_fail(quorum, read->error == ERR_NONE ? ERR_CORRUPT : read->error, &read->text);

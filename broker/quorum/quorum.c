@@ -54,7 +54,7 @@ static void log_opened(void *ctx, struct log *log, const struct log_open_result 
     }
     if (opened->error != ERR_NONE) {
         struct err_text text = opened->text;
-        err_wrap(&text, "open the metadata log");
+        err_wrap(&text, "cannot load the metadata log segments");
         quorum_fail(quorum, opened->error, &text);
         return;
     }
@@ -176,7 +176,7 @@ void quorum_close(struct quorum *quorum, void (*done)(void *ctx), void *ctx)
     ASSERT(!quorum->closing);
     quorum_snapshot_on_close(quorum);
     if (quorum->role == QUORUM_LEADER && quorum_has_remote_voters(quorum)) {
-        quorum_step_down(quorum, "it is shutting down"); /* sends EndQuorumEpoch */
+        quorum_step_down(quorum, "this node is shutting down"); /* sends EndQuorumEpoch */
     }
     quorum_change_end(quorum, KAFKA_NOT_LEADER_OR_FOLLOWER, "this node is shutting down");
     quorum->closing = true;

@@ -79,7 +79,7 @@ static enum err parse_state(const char *json, size_t size, struct quorum_electio
     } else if (!get_int(root, "leaderEpoch", true, -1, &state->epoch) || state->epoch < 0 ||
                !get_int(root, "leaderId", false, -1, &state->leader_id) ||
                !get_int(root, "votedId", false, -1, &state->voted_id)) {
-        err_set(text, "leaderEpoch, leaderId or votedId is not a number in range");
+        err_set(text, "leaderEpoch, leaderId or votedId is not a number or is out of range");
         error = ERR_CORRUPT;
     }
     if (error == ERR_NONE && !get_directory(root, &state->voted_directory_id)) {
@@ -174,7 +174,7 @@ static void on_job_done(struct env_job *job)
         return;
     }
     if (file->error != ERR_NONE) {
-        err_wrap(&file->text, "write the quorum state");
+        err_wrap(&file->text, "cannot write the quorum state");
         quorum_fail(quorum, file->error, &file->text);
         return;
     }

@@ -300,8 +300,9 @@ static void enter_initial_role(struct quorum *quorum)
     if (!quorum->voting_enabled) {
         logger_info(env_logger(quorum->env),
                     "quorum: node %" PRId32
-                    " has no quorum-state file; it will not vote until all other voters report "
-                    "empty logs or it has replicated all committed records",
+                    " has no quorum-state file, so any earlier votes are unknown. It will not vote "
+                    "until it has replicated all committed records, or all other voters report "
+                    "empty logs (a new cluster)",
                     quorum->config.node_id);
         /* This node has an empty disk, so start a pre-vote early. A new cluster can elect a leader
          * only after the voters have learned, from each other's Vote requests, that all their logs

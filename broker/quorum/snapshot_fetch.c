@@ -91,7 +91,7 @@ static void chunk_finished(struct quorum_task *task)
             quorum->download.not_before_ms = env_now_ms(quorum->env) + DROPPED_RETRY_MS;
         }
     } else if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "write a fetched snapshot");
+        err_wrap(&task->text, "cannot write a fetched snapshot");
         quorum_fail(quorum, task->error, &task->text);
         return;
     } else if (chunk->snapshot.size_bytes >= 0) {

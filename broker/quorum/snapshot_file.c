@@ -108,7 +108,7 @@ static enum err validate_batches(const struct buf *buf, int64_t at, size_t *whol
             e = ERR_CORRUPT;
         }
         if (e != ERR_NONE) {
-            err_wrap(text, "the batch at byte %" PRId64, at + (int64_t)*whole);
+            err_wrap(text, "invalid snapshot batch at byte %" PRId64, at + (int64_t)*whole);
             return e;
         }
         *last = batch;

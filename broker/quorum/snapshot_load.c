@@ -41,7 +41,7 @@ static void load_finished(struct quorum_task *task)
         return;
     }
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "read a metadata snapshot");
+        err_wrap(&task->text, "cannot read a metadata snapshot");
         quorum_fail(quorum, task->error, &task->text);
         return;
     }

@@ -280,7 +280,7 @@ static bool load_snapshot_voters(struct quorum *quorum, int64_t end_offset, cons
     quorum_history_clear(&quorum->history);
     enum err error = quorum_history_read(quorum, head->data, head->size, end_offset - 1, &text);
     if (error != ERR_NONE) {
-        err_wrap(&text, "the snapshot that ends at offset %" PRId64, end_offset);
+        err_wrap(&text, "cannot use the snapshot that ends at offset %" PRId64, end_offset);
         quorum_fail(quorum, error, &text);
         return false;
     }
@@ -417,7 +417,7 @@ static void open_finished(struct quorum_task *task)
         return;
     }
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "load the list of metadata snapshots");
+        err_wrap(&task->text, "cannot load the list of metadata snapshots");
         quorum_fail(quorum, task->error, &task->text);
         return;
     }

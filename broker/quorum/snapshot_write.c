@@ -38,7 +38,9 @@ static enum err check_free_space(struct write_job *job, struct env_fs *fs)
     struct err_text *text = &job->task.text;
     enum err e = env_fs_space(fs, job->dir.path, &free_bytes, &total, text);
     if (e == ERR_NONE && free_bytes < log_reserved_bytes(total)) {
-        err_set(text, "the last %lld bytes of the disk are reserved for the metadata log",
+        err_set(text,
+                "not enough disk space for a snapshot: %lld free bytes are reserved for the "
+                "metadata log",
                 (long long)log_reserved_bytes(total));
         e = ERR_NO_SPACE;
     }
@@ -92,7 +94,7 @@ static void write_finished(struct quorum_task *task)
         return;
     }
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "write a metadata snapshot");
+        err_wrap(&task->text, "cannot write a metadata snapshot");
         quorum_fail(quorum, task->error, &task->text);
         return;
     }

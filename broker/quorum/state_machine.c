@@ -34,10 +34,12 @@ static void majority_lost(struct quorum *quorum)
 {
     struct err_text why = {{0}};
     if (quorum_disk_is_full(quorum)) {
-        quorum_step_down(quorum, "its disk is full, so it cannot write metadata");
+        quorum_step_down(quorum, "this node's disk is full, so it cannot write metadata");
         return;
     }
-    err_set(&why, "no majority of the voters has fetched for %" PRId64 " ms",
+    err_set(&why,
+            "the leader has not received Fetch requests from a majority of the voters for %" PRId64
+            " ms",
             quorum_majority_timeout_ms(quorum));
     quorum_step_down(quorum, why.text);
 }

@@ -25,7 +25,7 @@ static void process_chunk(struct quorum *quorum)
     struct err_text text = read->text;
     enum err error = read->error;
     if (error == ERR_NONE && (buf == NULL || read->next_offset <= read->offset)) {
-        err_set(&text, "no records found below the log end offset");
+        err_set(&text, "a read returned no records although the log end offset was not reached");
         error = ERR_CORRUPT;
     }
     if (error == ERR_NONE) {
@@ -33,7 +33,7 @@ static void process_chunk(struct quorum *quorum)
     }
     buf_unref(buf);
     if (error != ERR_NONE) {
-        err_wrap(&text, "scan the metadata log for voter records");
+        err_wrap(&text, "cannot scan the metadata log for voter records");
         quorum_fail(quorum, error, &text);
         return;
     }

@@ -160,15 +160,14 @@ static struct log_dir *choose_dir(const struct replica *replica,
     bool lost = is_reserved_id(assigned, DIRECTORY_LOST);
     bool relied = !allow_empty && is_relied_upon(replica, partition);
     if (any_offline(manager) && (lost || is_unassigned(assigned) ? relied : !allow_empty)) {
-        *reason =
-            "its data may be in an offline log directory; repair the directory and restart, or "
-            "reassign the partition to other brokers";
+        *reason = "the replica's data may be in an offline log directory; repair the directory and "
+                  "restart, or reassign the partition to other brokers";
         return NULL;
     }
     if (lost && relied && partition->replicas.count > 1) {
-        *reason =
-            "its directory is missing and no other replica is known to have all its records; "
-            "restore the files and restart, or accept data loss with an unclean leader election";
+        *reason = "the partition's directory is missing and no other replica is known to have all "
+                  "its records; restore the files and restart, or accept data loss with an unclean "
+                  "leader election";
         return NULL;
     }
     *reason = "every log directory is offline";
@@ -474,8 +473,9 @@ void replica_handle_open_failure(struct replica *replica, const struct image_par
 static void on_stray(void *ctx, const char *topic, int32_t partition, const struct uuid *topic_id)
 {
     struct log_dir *dir = ctx;
-    const char *reason = uuid_is_zero(topic_id) ? "it has no topic ID"
-                                                : "the metadata does not assign it to this broker";
+    const char *reason = uuid_is_zero(topic_id)
+                             ? "the replica has no topic ID"
+                             : "the cluster metadata does not assign the replica to this broker";
     if (strcmp(topic, "__cluster_metadata") != 0) {
         log_dir_rename_stray(dir, topic, partition, reason, NULL, NULL);
     }

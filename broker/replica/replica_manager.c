@@ -314,7 +314,8 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
     if (opened->error == ERR_STALE && !replica->stray_removed && manager->closed == NULL) {
         /* Rename the old directory to "-stray" only once, to avoid an endless loop. */
         replica->stray_removed = true;
-        replica_rename_to_stray(replica, "it belongs to a deleted topic with the same name");
+        replica_rename_to_stray(replica,
+                                "the replica belongs to a deleted topic with the same name");
         return;
     }
     if (opened->error != ERR_NONE) {

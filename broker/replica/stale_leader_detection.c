@@ -61,8 +61,9 @@ bool replica_is_isolated(const struct replica *replica)
     if (isolation->detected_ms < 0) {
         isolation->detected_ms = now;
         logger_warn(env_logger(replica->manager->env),
-                    "no controller response for %lld ms and no follower fetches; this broker may "
-                    "have lost leadership, so it rejects acks=all and redirects clients for %d ms",
+                    "no controller response for %lld ms, and followers have stopped fetching, so "
+                    "this broker may have lost leadership. It now rejects acks=all writes, and "
+                    "will redirect clients to other brokers for %d ms",
                     (long long)(now - isolation->expires_ms + isolation->session_ms), REDIRECT_MS);
     }
     return true;

@@ -38,7 +38,9 @@ void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records
     }
     if (lacks_metadata_version(out)) {
         out->error = ERR_INVALID;
-        err_set(&out->text, "the file sets no metadata.version; format the directory again");
+        err_set(
+            &out->text,
+            "the bootstrap checkpoint file sets no metadata.version; format the directory again");
     }
 }
 

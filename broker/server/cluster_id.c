@@ -141,7 +141,8 @@ static const char *read_response(const struct voter_list *voters, int32_t voter_
     /* An unformatted Barnabas node responds with this error; see api/describe_cluster.c. */
     if (response->error_code == KAFKA_BROKER_NOT_AVAILABLE) {
         if (response->controller_id != voter_id) {
-            return "the node at this address has another node.id";
+            return "the node at this address has a node.id that differs from the configured voter "
+                   "id";
         }
         if (!lists_same_voters(response, voters)) {
             return "the node at this address has different voter ids in controller.quorum.voters";
@@ -150,7 +151,7 @@ static const char *read_response(const struct voter_list *voters, int32_t voter_
         return NULL;
     }
     if (response->error_code == KAFKA_MISMATCHED_ENDPOINT_TYPE) {
-        return "this is a broker listener, not a controller listener";
+        return "the voter's address points to a broker listener, not a controller listener";
     }
     if (response->error_code != KAFKA_NONE) {
         return kafka_error_name(response->error_code);
@@ -159,7 +160,8 @@ static const char *read_response(const struct voter_list *voters, int32_t voter_
         return "the node at this address reported an invalid cluster id";
     }
     if (response->brokers.count > 0 && !lists_node(response, voter_id)) {
-        return "the cluster at this address has no registered controller with this id";
+        return "the voter's address points to a cluster that has no registered controller with "
+               "this id";
     }
     report->state = response->brokers.count > 0 ? VOTER_REGISTERED : VOTER_FORMATTED;
     snprintf(report->cluster_id, sizeof report->cluster_id, "%.*s", (int)id.size, id.data);
@@ -197,7 +199,7 @@ static void warn_waiting(struct cluster_id_resolver *resolver)
         snprintf(list + used, sizeof list - used, "%svoter %d: %s", i > 0 ? ", " : "",
                  voters->items[i].id,
                  report->state == VOTER_UNKNOWN       ? "not reached"
-                 : report->state == VOTER_UNFORMATTED ? "no id yet"
+                 : report->state == VOTER_UNFORMATTED ? "no cluster id yet"
                                                       : report->cluster_id);
     }
     logger_warn(env_logger(env),

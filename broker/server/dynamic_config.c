@@ -16,8 +16,8 @@ static void warn_not_applied(const struct broker *broker, const struct image_con
                              const char *key, const struct err_text *text)
 {
     logger_warn(env_logger(broker->env),
-                "settings: a value in the cluster metadata is not applied: %s (kafka-configs "
-                "--alter --entity-type %s --entity-%s%s --delete-config %s)",
+                "settings: cannot apply a dynamic config: %s. To remove it, run: kafka-configs "
+                "--alter --entity-type %s --entity-%s%s --delete-config %s",
                 text->text, configs->type == IMAGE_RESOURCE_TOPIC ? "topics" : "brokers",
                 configs->name[0] == '\0' ? "default" : "name ", configs->name, key);
 }

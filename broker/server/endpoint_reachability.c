@@ -137,9 +137,9 @@ static int64_t record_failure(struct endpoint_check *check, int32_t endpoint_cou
         if (check->backoff_ms >= RECHECK_MS) {
             logger_warn(env_logger(check->broker->env),
                         "this controller cannot reach broker %d at any of its plaintext "
-                        "advertised.listeners, so it will detect a crash of that broker only after "
-                        "broker.session.timeout.ms has passed; advertise a reachable listener for "
-                        "faster failover",
+                        "advertised.listeners. If that broker crashes, failover will start only "
+                        "after broker.session.timeout.ms has passed. For faster failover, "
+                        "advertise a listener that the controller can reach",
                         check->broker_id);
         }
     }

@@ -102,8 +102,8 @@ static bool parse_voters(struct node_format *format, const char *text)
         valid = parse_voter(format, item);
         if (!valid) {
             node_fail(format->broker, BROKER_EXIT_USAGE,
-                      "format: --initial-controllers: '%s' is not ID@HOST:PORT:DIRECTORY-ID, or "
-                      "has a duplicate id",
+                      "format: --initial-controllers: '%s' is not in the format "
+                      "ID@HOST:PORT:DIRECTORY-ID, or has a duplicate id",
                       shown);
         }
     }

@@ -69,7 +69,8 @@ static void on_timer(struct env_timer *timer)
         return;
     }
     logger_info(env_logger(probe->broker->env),
-                "broker %" PRId32 " still accepts connections at %s; keeping its session",
+                "broker %" PRId32
+                " still accepts connections at %s, so it is not fenced before its session expires",
                 probe->broker_id, probe->address);
     env_close(probe->broker->env, probe->conn, false);
     probe_free(probe);
@@ -103,8 +104,8 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
                                probe->since_ms, text.text);
     } else {
         logger_info(env_logger(broker->env),
-                    "broker %" PRId32
-                    " could not be probed (%s); waiting for a heartbeat or the session timeout",
+                    "broker %" PRId32 " could not be probed for liveness (%s); waiting for a "
+                                      "heartbeat or the session timeout",
                     probe->broker_id, why);
     }
     probe_free(probe);

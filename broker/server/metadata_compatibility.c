@@ -69,9 +69,10 @@ bool metadata_require_features(struct broker *broker, const struct image *image,
 
 void metadata_reject_record(struct broker *broker, const char *source, const char *cause)
 {
-    node_fail(broker, BROKER_EXIT_REFUSED,
-              "%s has an unsupported record: %s. Run this node with Apache Kafka, delete what the "
-              "record describes, and let the node write a new metadata snapshot (lower "
-              "metadata.log.max.snapshot.interval.ms); then start barnabasd again",
-              source, cause);
+    node_fail(
+        broker, BROKER_EXIT_REFUSED,
+        "%s has an unsupported record: %s. Run this node with Apache Kafka and delete the resource "
+        "that the record defines. Wait for a new metadata snapshot (lower "
+        "metadata.log.max.snapshot.interval.ms to get one sooner), then start barnabasd again",
+        source, cause);
 }

@@ -109,9 +109,8 @@ static void log_mismatch(void *ctx, const struct client_result *reply)
     struct err_text name = name_of(peer->id, peer->host, peer->port);
     logger_error(env_logger(peer->peers->env),
                  "INCONSISTENT_CLUSTER_ID: %s belongs to cluster %.*s, but this node belongs to "
-                 "cluster %s (meta.properties). If the address is wrong, correct %s. Otherwise "
-                 "restart the node that has the wrong id with new log.dirs, and with cluster.id "
-                 "corrected or unset",
+                 "cluster %s (meta.properties). If the address is wrong, correct %s. If a node has "
+                 "the wrong id, correct or unset its cluster.id and restart it with new log.dirs",
                  name.text, (int)theirs.size, theirs.data, peer->peers->cluster_id,
                  setting_of(peer->id));
 }

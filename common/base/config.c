@@ -109,7 +109,10 @@ static enum err prepare_slot(struct settings *s, const char *name, const char *v
     }
     bool exists = find_slot(s, name, index);
     if (!exists && s->count - settings_table_count(s->table) >= SCOPED_MAX) {
-        err_set(text, "%.100s: more than %d settings have a prefix: remove some", name, SCOPED_MAX);
+        err_set(text,
+                "%.100s: more than %d settings have a prefix such as listener.name.NAME; remove "
+                "some of them",
+                name, SCOPED_MAX);
         return ERR_INVALID;
     }
     enum err error = value != NULL ? setting_parse(def, value, parsed, text) : ERR_NONE;

@@ -89,8 +89,8 @@ static bool validate_line(struct ini_reader *r, const char *line, size_t size)
         return true;
     }
     if (has_inline_comment(line, size)) {
-        reject_line(r, "\" ;\" would truncate the value: put a comment on its own line, or give "
-                       "the value with --set");
+        reject_line(r, "inline comments (\" ;\") are not allowed: put the comment on its own line, "
+                       "or use --set if the ';' is part of the value");
         return false;
     }
     return true;
@@ -114,8 +114,8 @@ static char *next_line(char *to, int capacity, void *ctx)
     size_t size = (size_t)(stop - line);
     ASSERT(capacity > LINE_MAX_BYTES);
     if (size > LINE_MAX_BYTES) {
-        reject_line(r, "the line is longer than 199 bytes: put further items of a list on indented "
-                       "lines below, or give the value with --set");
+        reject_line(r, "the line is longer than 199 bytes: split a long list across indented "
+                       "lines, or give the value with --set");
         return NULL;
     }
     if (!validate_line(r, line, size)) {
@@ -147,14 +147,13 @@ static void append_list_items(struct ini_reader *r, const char *more)
 {
     const char *key = (const char *)r->key.data;
     if (!r->pending) {
-        reject_line(r, "an indented line continues a list, but no key precedes it: start the line "
-                       "in the first column");
+        reject_line(
+            r, "unexpected indentation before the first key: start the line in the first column");
         return;
     }
     if (!r->visitor->is_list(r->visitor->ctx, key)) {
-        reject_line(r,
-                    "an indented line continues a list, but the key above it is not a list: start "
-                    "the line in the first column");
+        reject_line(r, "only list settings can continue on an indented line, and the previous "
+                       "setting is not a list: start the line in the first column");
         return;
     }
     ASSERT(r->value.size > 0 && r->value.data[r->value.size - 1] == '\0');

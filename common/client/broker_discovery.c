@@ -293,7 +293,8 @@ static void coordinator_done(void *ctx, const struct client_result *result)
     }
     if (found.error_code != KAFKA_NONE) {
         struct err_text why;
-        err_set(&why, "coordinator of group %s: %s", co->group, kafka_error_name(found.error_code));
+        err_set(&why, "cannot find the coordinator of group %s: %s", co->group,
+                kafka_error_name(found.error_code));
         fail_group(co, error_of_code(found.error_code), found.error_code, why.text);
         return;
     }

@@ -243,8 +243,8 @@ static void link_fail(struct cluster_link *link, enum err error, const char *why
     if (error == ERR_CLOSED && client_conn_outstanding(conn) > 0 &&
         client_conn_may_need_sasl(conn)) {
         err_set(&sasl_hint,
-                "%s at the first request: the listener may require SASL (set security.protocol to "
-                "SASL_PLAINTEXT or SASL_SSL)",
+                "%s after the first request was sent: the listener may require SASL (set "
+                "security.protocol to SASL_PLAINTEXT or SASL_SSL)",
                 why);
         why = sasl_hint.text;
     }

@@ -38,10 +38,11 @@ static void pause_accepting(struct net_listener *l, int errnum)
     if (!net->warned || now - net->warned_ms >= NET_WARNING_INTERVAL_MS) {
         net->warned = true;
         net->warned_ms = now;
-        logger_warn(net->logger,
-                    "listener %s: accept: %s; new connections wait until others close (if this "
-                    "persists, raise the open file limit: LimitNOFILE= in the systemd unit)",
-                    l->name, strerror(errnum));
+        logger_warn(
+            net->logger,
+            "listener %s: cannot accept a connection: %s. New connections wait until others close. "
+            "If this persists, raise the open file limit (LimitNOFILE= in the systemd unit)",
+            l->name, strerror(errnum));
     }
     net_socket_poll(l->socket, 0, NULL);
     net_deadline_set(net, &l->retry, NET_ACCEPT_RETRY_MS);

@@ -202,7 +202,7 @@ static void output_failed(struct net_conn *c, bool range, int errnum)
 {
     char why[160];
     bool file_fault = range && errnum != EPIPE && errnum != ECONNRESET && errnum != ETIMEDOUT;
-    snprintf(why, sizeof why, file_fault ? "send from file: %s" : "connection lost: %s",
+    snprintf(why, sizeof why, file_fault ? "cannot send from file: %s" : "connection lost: %s",
              strerror(errnum));
     net_conn_fail(c, err_from_errno(errnum), why);
 }
@@ -211,10 +211,10 @@ static void fail_short_file(struct net_conn *c)
 {
     const struct net_piece *p = piece_at(c, 0);
     char why[160];
-    snprintf(why, sizeof why,
-             "cannot send file range: the file ends at or before byte %lld, %lu bytes short of the "
-             "range",
-             (long long)p->at, (unsigned long)p->size);
+    snprintf(
+        why, sizeof why,
+        "cannot send file range: unexpected end of file at byte %lld, with %lu bytes left to send",
+        (long long)p->at, (unsigned long)p->size);
     net_conn_fail(c, ERR_TRUNCATED, why);
 }
 

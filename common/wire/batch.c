@@ -36,7 +36,7 @@ enum err batch_parse_header(const void *data, size_t size, struct batch *out, st
     out->records_count = wire_get_i32(&in);
     ASSERT(in.error == ERR_NONE);
     if (out->magic != 2) {
-        err_set(text, "record batch of magic %d, expected 2", out->magic);
+        err_set(text, "record batch has unsupported magic %d, expected 2", out->magic);
         return ERR_UNSUPPORTED;
     }
     if (length < BATCH_HEADER_BYTES - BATCH_PREFIX_BYTES ||
@@ -47,7 +47,8 @@ enum err batch_parse_header(const void *data, size_t size, struct batch *out, st
     out->size = (uint32_t)length + BATCH_PREFIX_BYTES;
     if (out->base_offset < 0 || out->last_offset_delta < 0 || out->records_count < 0 ||
         out->base_offset > INT64_MAX - INT32_MAX - 1) {
-        err_set(text, "invalid record batch with base offset %lld, last delta %d, %d records",
+        err_set(text,
+                "invalid record batch with base offset %lld, last offset delta %d, %d records",
                 (long long)out->base_offset, out->last_offset_delta, out->records_count);
         return ERR_CORRUPT;
     }
@@ -87,7 +88,7 @@ int16_t batch_check_produced(const struct batch *b, const char **message)
         return KAFKA_INVALID_RECORD;
     }
     if (b->producer_id >= 0 && (b->base_sequence < 0 || b->producer_epoch < 0)) {
-        *message = "a batch with a producer id needs an epoch and a sequence";
+        *message = "a batch with a producer id must also have a producer epoch and a base sequence";
         return KAFKA_INVALID_RECORD;
     }
     return KAFKA_NONE;

@@ -67,7 +67,8 @@ static enum err length_complete(struct framer *f, struct err_text *text)
         return ERR_UNSUPPORTED;
     }
     if ((uint32_t)length > f->max_frame_bytes) {
-        err_set(text, "frame of %d bytes is larger than %u", length, f->max_frame_bytes);
+        err_set(text, "frame of %d bytes exceeds the limit of %u bytes", length,
+                f->max_frame_bytes);
         return ERR_TOO_LARGE;
     }
     f->frame_size = (uint32_t)length;

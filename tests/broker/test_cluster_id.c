@@ -123,8 +123,8 @@ static void correcting_a_typo_is_enough(void **state)
     } typos[] = {
         {1, "1@host1:9093,2@host2:9039,3@host3:9093", "cannot reach voter 2 at host2:9039"},
         {2, "1@hots1:9093,2@host2:9093,3@host3:9039", "cannot reach voter 1 at hots1:9093"},
-        {2, "11@host1:9093,2@host2:9093,3@host3:9093", "has another node.id"},
-        {2, "2@host2:9093,3@host3:9093", "host3:9093: the node at this address is configured"},
+        {2, "11@host1:9093,2@host2:9093,3@host3:9093", "has a node.id that differs"},
+        {2, "2@host2:9093,3@host3:9093", "host3:9093: the node at this address has different"},
         {3, "1@host5:9093,2@host2:9093,3@host3:9093", "voter 1: foreign"},
         {BROKER, "1@host1:1,2@host2:2,3@host3:3", "cannot reach voter 3 at host3:3"},
         {BROKER, "1@host5:9093,2@host2:2,3@host3:3", "voter 1: foreign"},

@@ -30,7 +30,7 @@ class ConnectionLimit(unittest.TestCase):
             self.assertEqual(set(produce(conn, range(2), batch)), {0})
             idle = [socket.create_connection(conn.sock.getpeername()) for _ in range(2 * FILES)]
             until = time.monotonic() + 60
-            while 'new connections wait' not in self.broker.log():
+            while 'New connections wait' not in self.broker.log():
                 self.assertLess(time.monotonic(), until)
                 time.sleep(0.01)
             for _ in range(5):  # These writes need descriptors for new partition directories and segments.

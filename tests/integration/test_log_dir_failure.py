@@ -234,7 +234,8 @@ class SingleBroker(unittest.TestCase):
         wait('the directory is renamed to -stray', lambda: not os.path.exists(stray), b.log)
         self.assertEqual(len(b.stray_dirs('unheard-of-0')), 1)
         self.assertEqual(sorted(os.listdir(b.stray_dirs('unheard-of-0')[0])), ['%020d.log' % 0, 'partition.metadata'])
-        wait('the reason is logged', lambda: 'unheard-of-0: the metadata does not assign it' in b.log(), b.log)
+        wait('the reason is logged',
+             lambda: 'unheard-of-0: the cluster metadata does not assign' in b.log(), b.log)
         self.assertEqual(b.stop(), 0)
         b.start()
         self.assertEqual(len(b.stray_dirs('unheard-of-0')), 1)

@@ -29,7 +29,8 @@ class Arguments(unittest.TestCase):
             self.assertLessEqual(max(map(len, run(option).stdout.splitlines())), 80, option)
 
     def test_malformed_arguments(self):
-        for argument, message in (('--config', '--config needs FILE'), ('--verbose=1', "'--verbose=1'"),
+        for argument, message in (('--config', 'option --config requires a value (FILE)'),
+                                  ('--verbose=1', "'--verbose=1'"),
                                   ('-xy', "'-xy'"), ('--ver', "'--ver'"), ('formats', "'formats'")):
             done = run('--check-config', argument)
             self.assertEqual(done.returncode, 2, argument)
@@ -186,7 +187,7 @@ class BadInput(unittest.TestCase):
         self.closes_with(struct.pack('>i', -5), ['negative'])
 
     def test_oversized_length(self):
-        self.closes_with(struct.pack('>i', 0x7fffffff), ['2147483647', 'larger'])
+        self.closes_with(struct.pack('>i', 0x7fffffff), ['2147483647', 'exceeds the limit'])
 
     def test_unknown_api(self):
         self.closes_with(self.request(999, 0, b''), ['999'])
@@ -201,7 +202,7 @@ class BadInput(unittest.TestCase):
         self.closes_with(self.request(1, 4, struct.pack('>iiiibi', -1, 0, 0, 0, 0, 0x7ffffff0)), ['Fetch'])
 
     def test_http_request(self):
-        self.closes_with(b'GET / HTTP/1.1\r\n\r\n', ['larger'])
+        self.closes_with(b'GET / HTTP/1.1\r\n\r\n', ['exceeds the limit'])
 
     def test_api_versions_of_the_future(self):
         """An unknown ApiVersions version gets a v0 response with UNSUPPORTED_VERSION and the valid range

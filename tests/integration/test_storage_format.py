@@ -62,7 +62,7 @@ class Format(unittest.TestCase):
         self.assertIn('cluster.id', err)
         self.assertFalse(os.path.exists(self.data))
         code, _, err = run('format', '--cluster-id')
-        self.assertEqual((code, 'barnabasd: --cluster-id needs ID\n'), (2, err))
+        self.assertEqual((code, 'barnabasd: option --cluster-id requires a value (ID)\n'), (2, err))
 
 
 if __name__ == '__main__':

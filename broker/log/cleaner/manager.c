@@ -318,12 +318,11 @@ static void finish_compaction(struct log *log)
                 (long long)c->written_bytes, (long long)c->kept_records,
                 (long long)c->dropped_records);
     if (c->skipped_batches > 0) {
-        logger_warn(
-            env_logger(log->env),
-            "compaction of %s kept %lld batches unchanged, and all later tombstones, because "
-            "their records are malformed or have keys above 64 MiB; consumers may fail to read "
-            "them too",
-            log->name, (long long)c->skipped_batches);
+        logger_warn(env_logger(log->env),
+                    "compaction of %s kept %lld batches unchanged because their records are "
+                    "malformed or have keys above 64 MiB. Consumers may fail to read these "
+                    "batches. Tombstones that follow them were not removed",
+                    log->name, (long long)c->skipped_batches);
     }
     log->entry->first_dirty_offset = c->map_end;
     dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);

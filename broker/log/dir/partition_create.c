@@ -73,8 +73,8 @@ static void reject_existing_directory(struct log *log)
 {
     struct err_text text;
     err_set(&text,
-            "directory %s appeared with segments in it while the broker was running and was left "
-            "unchanged: move it away, or restart the broker to load it",
+            "cannot create partition directory %s: a directory with log segments appeared at that "
+            "path after startup. Move it away, or restart the broker to load it",
             log->path);
     /* Record that the unexpected directory exists, so that it can later be renamed as a stray
      * replica. */

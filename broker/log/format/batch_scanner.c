@@ -54,7 +54,7 @@ enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_
         return ERR_NOT_FOUND;
     }
     if (left < BATCH_HEADER_BYTES) {
-        err_set(text, "the %lld bytes at position %lld are too few for a batch header",
+        err_set(text, "incomplete batch header: only %lld bytes remain at file position %lld",
                 (long long)left, (long long)s->at);
         return ERR_CORRUPT;
     }
@@ -66,7 +66,8 @@ enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_
     const uint8_t *head = s->chunk + (s->at - s->chunk_at);
     e = batch_parse_header(head, BATCH_HEADER_BYTES, &out->batch, &reason);
     if (e == ERR_NONE && (int64_t)out->batch.size > left) {
-        err_set(&reason, "the batch claims %u bytes, but only %lld remain in the file",
+        err_set(&reason,
+                "the batch header specifies a size of %u bytes, but only %lld remain in the file",
                 out->batch.size, (long long)left);
         e = ERR_CORRUPT;
     }

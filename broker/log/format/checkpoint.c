@@ -122,7 +122,8 @@ enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
     }
     if (in.at < in.end) {
         checkpoint_free(out);
-        return bad_line(&in, "the end of the file, according to the entry count in line 2", text);
+        return bad_line(&in, "the end of the file, but found more entries than line 2 declares",
+                        text);
     }
     return ERR_NONE;
 }
@@ -160,8 +161,8 @@ enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct 
             in.line -= good;
             epochs_free(out);
             return bad_line(&in,
-                            "an \"epoch start_offset\" entry with both values above those of the "
-                            "previous entry",
+                            "an \"epoch start_offset\" entry with a higher epoch and start offset "
+                            "than the previous entry",
                             text);
         }
         *MEM_PUSH(out->entries, out->count, out->capacity) =
@@ -169,7 +170,8 @@ enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct 
     }
     if (in.at < in.end) {
         epochs_free(out);
-        return bad_line(&in, "the end of the file, according to the entry count in line 2", text);
+        return bad_line(&in, "the end of the file, but found more entries than line 2 declares",
+                        text);
     }
     return ERR_NONE;
 }

@@ -120,8 +120,8 @@ enum err meta_parse(const void *data, size_t size, struct log_dir_meta *meta, st
     }
     meta->node_id = (int32_t)node_id;
     if (version == 0) {
-        err_set(text, "version=0 belongs to a ZooKeeper-based cluster; migrate it to KRaft with "
-                      "Apache Kafka 3.9 first");
+        err_set(text, "version=0 means that this directory belongs to a ZooKeeper-based cluster; "
+                      "migrate it to KRaft with Apache Kafka 3.9 first");
         return ERR_CORRUPT;
     }
     const char *missing = version != 1                  ? "version=1"

@@ -118,7 +118,7 @@ enum err producers_restore(struct producers *p, const void *data, size_t size,
     int16_t version = wire_get_i16(&in);
     uint32_t crc = (uint32_t)wire_get_i32(&in);
     if (version != VERSION) {
-        err_set(text, "producer snapshot version %d, expected %d", version, VERSION);
+        err_set(text, "unsupported producer snapshot version %d, expected %d", version, VERSION);
         return ERR_UNSUPPORTED;
     }
     if (crc32c((const uint8_t *)data + COUNT_AT, size - COUNT_AT) != crc) {

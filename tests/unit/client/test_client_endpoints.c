@@ -62,9 +62,9 @@ static void early_disconnect_suggests_sasl(void **state)
     fixture_send(fx, cluster_any(), &t, 5000);
     fixture_accept(fx, "a:1");
     fixture_disconnect(fx, "a:1", ERR_CLOSED, "peer closed the connection");
-    assert_completed(
-        &t, ERR_CLOSED,
-        "a:1: peer closed the connection at the first request: the listener may require SASL");
+    assert_completed(&t, ERR_CLOSED,
+                     "a:1: peer closed the connection after the first request was sent: the "
+                     "listener may require SASL");
     fixture_send(fx, cluster_any(), &t, 5000);
     fixture_accept(fx, "b:2");
     fixture_respond_describe(fx, "b:2", "c");

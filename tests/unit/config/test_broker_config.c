@@ -129,8 +129,9 @@ static const struct {
      "--set: unknown setting 'log.segmnt.bytes': did you mean "
      "'log.segment.bytes'?"},
     {{"metadata.log.dir=/elsewhere"},
-     "--set: metadata.log.dir: a separate metadata directory is not supported: name the entry of "
-     "log.dirs that holds __cluster_metadata-0, without a trailing slash"},
+     "--set: metadata.log.dir: a separate metadata directory is not supported: set "
+     "metadata.log.dir to the entry of log.dirs that holds __cluster_metadata-0 (without a "
+     "trailing slash)"},
     {{"nonsense"}, "--set nonsense: expected KEY=VALUE"},
     {{"process.roles="},
      "--set: process.roles: no role is given (expected broker, controller or "
@@ -164,9 +165,8 @@ static const struct {
      "--set: listeners: a broker needs a listener for clients: add PLAINTEXT://HOST:PORT"},
     {{"listeners="}, "--set: listeners: no listener is given (expected NAME://HOST:PORT)"},
     {{"process.roles=broker"},
-     "default: listeners: the default is for a combined broker and controller, but this node is "
-     "only a "
-     "broker: set listeners=PLAINTEXT://HOST:PORT"},
+     "default: listeners: the default listeners are for a combined broker and controller, but this "
+     "node is only a broker: set listeners=PLAINTEXT://HOST:PORT"},
     {{"process.roles=broker", "listeners=PLAINTEXT://a:1,CONTROLLER://a:2"},
      "--set: listeners: a broker-only node cannot have a controller listener: remove "
      "CONTROLLER"},
@@ -175,11 +175,10 @@ static const struct {
      "set controller.quorum.voters=ID@HOST:PORT,... or "
      "controller.quorum.bootstrap.servers=HOST:PORT,..."},
     {{"controller.quorum.bootstrap.servers=a:1,b"},
-     "--set: controller.quorum.bootstrap.servers: 'b' is not HOST:PORT"},
+     "--set: controller.quorum.bootstrap.servers: 'b' is not in the format HOST:PORT"},
     {{"process.roles=controller"},
-     "default: listeners: the default is for a combined broker and controller, but this node is "
-     "only a "
-     "controller: set listeners=CONTROLLER://HOST:PORT"},
+     "default: listeners: the default listeners are for a combined broker and controller, but this "
+     "node is only a controller: set listeners=CONTROLLER://HOST:PORT"},
     {{"process.roles=controller", "listeners=PLAINTEXT://a:1,CONTROLLER://a:2"},
      "--set: listeners: a controller-only node cannot have client listeners: keep only those "
      "named in controller.listener.names"},
@@ -190,7 +189,8 @@ static const struct {
      "--set: listeners: a controller in a multi-node cluster needs a controller listener: add "
      "CONTROLLER://HOST:PORT"},
     {{"node.id=4", "controller.quorum.voters=1@a:2,2@b:2"},
-     "--set: controller.quorum.voters: node 4 is a controller but not among the voters: add it"},
+     "--set: controller.quorum.voters: node 4 is a controller but not among the voters: add it to "
+     "controller.quorum.voters"},
     {{"inter.broker.listener.name=X"},
      "--set: inter.broker.listener.name: no advertised broker listener is named X: set "
      "inter.broker.listener.name to an existing listener"},

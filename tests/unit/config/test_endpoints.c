@@ -66,9 +66,9 @@ static void rejects_invalid_listeners(void **state)
         const char *item;
         const char *text;
     } wrong[] = {
-        {"PLAINTEXT//x:1", "'PLAINTEXT//x:1' is not NAME://HOST:PORT"},
-        {"://x:1", "'://x:1' is not NAME://HOST:PORT"},
-        {"PLAINTEXT://x", "'PLAINTEXT://x' is not NAME://HOST:PORT"},
+        {"PLAINTEXT//x:1", "'PLAINTEXT//x:1' is not in the format NAME://HOST:PORT"},
+        {"://x:1", "'://x:1' is not in the format NAME://HOST:PORT"},
+        {"PLAINTEXT://x", "'PLAINTEXT://x' is not in the format NAME://HOST:PORT"},
         {"OTHER://x:1", "listener OTHER has no protocol: add OTHER:PLAINTEXT (or another protocol) "
                         "to listener.security.protocol.map"},
         {"ODD://x:1",
@@ -106,7 +106,7 @@ static void voters(void **state)
                                         "1@b:0", "1@:9",  "9999999999@b:1"};
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         assert_int_equal(voters_parse(list_of(&wrong[i], 1), &list, &text), ERR_INVALID);
-        assert_non_null(strstr(text.text, "is not ID@HOST:PORT"));
+        assert_non_null(strstr(text.text, "is not in the format ID@HOST:PORT"));
     }
     const char *twice[] = {"1@a:1", "1@b:1"};
     assert_int_equal(voters_parse(list_of(twice, 2), &list, &text), ERR_INVALID);

@@ -318,7 +318,7 @@ static void accept_pauses_at_fd_limit_and_recovers(void **state)
     UNTIL(f, uv_now(&f->loop) - start >= 350);
     assert_int_equal(f->accepted, 0);
     assert_int_equal(f->lines, 1);
-    assert_non_null(strstr(f->line, "accept: Too many open files"));
+    assert_non_null(strstr(f->line, "accept a connection: Too many open files"));
     assert_in_range(rounds_seen, 1, 40);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
     UNTIL(f, f->accepted == 1);

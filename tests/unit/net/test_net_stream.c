@@ -232,7 +232,7 @@ static void a_file_shorter_than_its_range_ends_the_connection(void **state)
     net_send(f->server.conn, pieces, 3);
     UNTIL(f, f->server.closed && f->client.closed);
     assert_int_equal(f->server.reason, ERR_TRUNCATED);
-    assert_non_null(strstr(f->server.why, "ends at or before byte 1000, 1000 bytes short"));
+    assert_non_null(strstr(f->server.why, "end of file at byte 1000, with 1000 bytes left"));
     assert_int_equal(released, 2);
     assert_int_equal(f->client.frames, 0);
     close(fd);

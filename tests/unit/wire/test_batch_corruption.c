@@ -176,7 +176,7 @@ static void test_invalid_headers(void **state)
         {AT_LENGTH, 4, 49, ERR_NONE, ""},
         {0, 8, -1, ERR_CORRUPT, "base offset -1"},
         {0, 8, INT64_MAX, ERR_CORRUPT, "base offset 9223372036854775807"},
-        {AT_LAST_DELTA, 4, -1, ERR_CORRUPT, "last delta -1"},
+        {AT_LAST_DELTA, 4, -1, ERR_CORRUPT, "last offset delta -1"},
         {AT_LAST_DELTA, 4, INT32_MAX, ERR_NONE, ""},
         {AT_COUNT, 4, -1, ERR_CORRUPT, "-1 records"},
         {AT_COUNT, 4, 0, ERR_NONE, ""},

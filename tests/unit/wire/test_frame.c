@@ -58,7 +58,7 @@ static void test_invalid_lengths(void **state)
     } rows[] = {
         {"80000000", ERR_INVALID, "-2147483648"},
         {"ffffffff", ERR_INVALID, "-1"},
-        {"00000401", ERR_TOO_LARGE, "1025 bytes is larger than 1024"},
+        {"00000401", ERR_TOO_LARGE, "1025 bytes exceeds the limit of 1024"},
         {"7fffffff", ERR_TOO_LARGE, "2147483647"},
         {"15030300", ERR_UNSUPPORTED, "received TLS data on a plaintext connection"},
         {"16030102", ERR_UNSUPPORTED, "received TLS data"},
