@@ -21,7 +21,9 @@ enum err action_spec_undo_config(struct action_spec *spec, const struct journal_
                             used == 0 ? "" : "\n", row->topic, row->from_text == NULL ? "" : "=",
                             row->from_text == NULL ? "" : row->from_text);
         if (size >= (int)(sizeof spec->configs - used)) {
-            err_set(text, "cannot undo action %s: its previous config values are too long",
+            err_set(text,
+                    "cannot undo action %s: its previous config values are too long; restore them "
+                    "manually",
                     entry->id);
             return ERR_TOO_LARGE;
         }
@@ -95,7 +97,7 @@ static const char *add_setting(struct action_plan *plan, const struct model_sett
         return "unknown config name";
     }
     if (now->sensitive) {
-        return "sensitive values cannot be journaled; use kafka-configs.sh";
+        return "the console does not change sensitive configs; use kafka-configs.sh";
     }
     if (from == NULL) {
         row->from_inherited =

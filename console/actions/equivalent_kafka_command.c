@@ -224,8 +224,8 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
         add_group(out, a);
         break;
     case ACTION_THROTTLE:
-        text_add(out, "kafka-reassign-partitions.sh --throttle to set, --verify to remove; or "
-                      "kafka-configs.sh for each broker and topic");
+        text_add(out, "kafka-reassign-partitions.sh (--throttle sets a throttle, --verify removes "
+                      "it), or kafka-configs.sh for each broker and topic");
         break;
     case ACTION_UNREGISTER:
         add_unregister(out, a);

@@ -189,9 +189,8 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              (int)a->spec.broker);
 }
 
-static const char unknown_advice[] =
-    "The batch may have started and will not be retried. Resuming is safe: "
-    "completed partitions are skipped.";
+static const char unknown_advice[] = "The last request may have succeeded and will not be retried. "
+                                     "Resuming is safe: completed partitions are skipped.";
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {

@@ -41,7 +41,7 @@ static enum err parse_partition_command(struct action_spec *spec, enum command_i
                    ? ERR_INVALID
                    : action_spec_set_leader(spec, topic, partition, broker, text);
     default:
-        UNREACHABLE("the command does not take a partition");
+        UNREACHABLE("unexpected command type while parsing a partition command");
     }
 }
 

@@ -43,8 +43,9 @@ enum err action_spec_reassign(struct action_spec *spec, const char *topic, int32
         return ERR_INVALID;
     }
     if (strcmp(words, "cancel") != 0 && !parse_replicas(spec, words)) {
-        err_set(text,
-                "expected distinct broker ids, preferred leader first (reassign 2,3,1), or cancel");
+        err_set(
+            text,
+            "expected distinct broker ids with the preferred leader first (2,3,1), or 'cancel'");
         return ERR_INVALID;
     }
     return ERR_NONE;

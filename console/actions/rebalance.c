@@ -271,7 +271,7 @@ static void describe_changes(struct action_plan *plan, const struct broker_load 
     char age[TEXT_MAX];
     if (l->deletes > 0) {
         text_add(action_add_detail(plan, "deletes"),
-                 "%d replica%s, %s%s in total, once the others are in sync", l->deletes,
+                 "%d replica%s, %s%s in total, once the remaining replicas are in sync", l->deletes,
                  action_plural(l->deletes), l->unknown ? "more than " : "",
                  text_size(l->deleted_bytes, size));
     }
@@ -335,8 +335,8 @@ static void warn_blocked(struct action_plan *plan, const struct model *m)
     }
     if (blocked > 0) {
         text_add(plan->notice,
-                 "%s%d partition%s will reject acks=all writes until copied, because "
-                 "min.insync.replicas exceeds the current replica count.",
+                 "%s%d partition%s will reject acks=all writes until the new replicas catch up, "
+                 "because min.insync.replicas exceeds the current replica count.",
                  plan->notice[0] == '\0' ? "" : " ", blocked, action_plural(blocked));
     }
 }
@@ -373,8 +373,9 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
     int64_t moved = m->counted[MODEL_REASON_NOT_PREFERRED];
     if (spec->id == ACTION_BALANCE_LEADERS && plan->change_count > 0 && moved > 0) {
         text_add(plan->notice,
-                 "%" PRId64 " partition%s not on the preferred leader: run elect first, or "
-                 "automatic leader rebalancing will upset the balance.",
+                 "%" PRId64
+                 " partition%s not on the preferred leader. Run `elect` first, or automatic leader "
+                 "rebalancing will later make the leaders uneven again.",
                  moved, action_plural(moved));
         plan->possible = true;
         return;
@@ -458,7 +459,7 @@ static bool plan_rebalance(struct action_plan *plan, const struct action_spec *s
     if (spec->broker != MODEL_NO_BROKER) {
         text_add(plan->title,
                  spec->id == ACTION_DRAIN ? "Drain broker %d of all replicas"
-                                          : "Spread replicas to broker %d",
+                                          : "Move an even share of replicas to broker %d",
                  (int)spec->broker);
         if (model_find_broker(m, spec->broker) == NULL) {
             err_set(text, "broker %d does not exist", (int)spec->broker);
@@ -505,13 +506,12 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline, "Done: %d partition%s reassigned. Run elect to restore preferred leaders.",
+    text_add(headline, "Done: %d partition%s reassigned. Run `elect` to restore preferred leaders.",
              action_progress(a).done, action_plural(action_progress(a).done));
 }
 
-static const char unknown_advice[] =
-    "The batch may have started and will not be retried. Resuming is safe: "
-    "completed partitions are skipped.";
+static const char unknown_advice[] = "The last request may have succeeded and will not be retried. "
+                                     "Resuming is safe: completed partitions are skipped.";
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {

@@ -107,8 +107,9 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
     text_add(action_add_detail(plan, "rate"), "%s%s", off ? "none" : text_size(spec->offset, size),
              off ? "" : "/s per broker, for both leader and follower traffic");
     if (!off) {
-        text_add(action_add_detail(plan, "note"),
-                 "this also slows follower recovery; run throttle off after the reassignment");
+        text_add(
+            action_add_detail(plan, "note"),
+            "a throttle also slows follower recovery; run `throttle off` after the reassignment");
     }
     bool read = add_brokers(plan, m, off ? NULL : rate);
     for (int i = 0; read && i < m->topic_count; i++) {
@@ -118,7 +119,8 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
     plan->possible = read && plan->change_count > 0;
     plan->already_applied = read && plan->change_count == 0;
     text_add(plan->notice, "%s",
-             plan->already_applied ? "Nothing to do: the throttles already match." : "");
+             plan->already_applied ? "Nothing to do: the throttles are already set as requested."
+                                   : "");
     if (read) {
         warn_down_brokers(plan, m);
     }

@@ -13,7 +13,7 @@
 #include "console/model/time_format.h"
 
 #define USAGE                                                                                      \
-    "expected earliest, latest, an offset, +N, -N, " TIME_FORMAT_USAGE                             \
+    "expected a reset target: earliest, latest, an offset, +N, -N, " TIME_FORMAT_USAGE             \
     ", @FILE or none; then optionally TOPIC or TOPIC:PARTITION"
 
 static bool parse_number(const char *word, int64_t *out)
@@ -232,14 +232,14 @@ static const char *add_row(struct action_plan *plan, const struct action_spec *s
                             .end = p == NULL ? MODEL_UNKNOWN : p->high_watermark};
     plan->change_count += after != o->committed;
     if (p == NULL) {
-        return "Cannot reset: a listed partition no longer exists. Reset the other topics one at a "
-               "time.";
+        return "Cannot reset: one of the partitions no longer exists. Reset each remaining topic "
+               "separately.";
     }
     if (after != MODEL_UNKNOWN) {
         return NULL;
     }
     if (p->leader == MODEL_NO_BROKER) {
-        return "Cannot reset: a listed partition is offline, so its log offsets are unknown.";
+        return "Cannot reset: one of the partitions is offline, so its log offsets are unknown.";
     }
     plan->pending = true;
     return "Waiting for the log start and end offsets.";
@@ -317,8 +317,8 @@ static void warn_created_offsets(char notice[TEXT_MAX], const struct journal_ent
     }
     if (created > 0) {
         text_add(notice,
-                 "%s%d partition%s had no committed offset before and will keep the current one. "
-                 "Reset to none to delete it.",
+                 "%s%d partition%s had no committed offset before the reset. Undo keeps such "
+                 "offsets; delete them with `reset-offsets GROUP none TOPIC:PARTITION`.",
                  notice[0] == '\0' ? "" : " ", created, action_plural(created));
     }
 }

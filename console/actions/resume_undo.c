@@ -16,7 +16,7 @@ enum { MOVES = 1 << ACTION_PHASE_REPLICAS };
 static const char skip_unchanged[] = "not changed by the original action";
 static const char skip_deleted[] = "the partition was deleted";
 static const char skip_recreated[] = "the topic was deleted and recreated";
-static const char skip_modified[] = "the replicas have changed since the action";
+static const char skip_modified[] = "the replicas have changed since the original action";
 
 /* Returns true if the journaled action consists of a single request, and so cannot be resumed. This
  * covers offset, topic, group and config changes, where the console cannot tell whether the request
@@ -100,7 +100,7 @@ static const char *blocker(const struct model_partition *p, const struct action_
         return skip_recreated;
     }
     if ((entry->phases & MOVES) != 0 && (order.count == 0 || source.count == 0)) {
-        return "a cancelled reassignment cannot be restored";
+        return "cancelling a reassignment cannot be undone";
     }
     if (model_is_reassigning(p) && !(spec->undo && action_has_target_replicas(p, source))) {
         return "a reassignment is in progress";
@@ -186,8 +186,9 @@ static bool is_obsolete(const struct action_plan *plan)
 static void validate(struct action_plan *plan, int matching)
 {
     int skipped = plan->row_count - plan->change_count - matching;
-    text_add(action_add_detail(plan, "partitions"), "%d: %d to change, %d already done, %d skipped",
-             plan->row_count, plan->change_count, matching, skipped);
+    text_add(action_add_detail(plan, "partitions"),
+             "%d in total: %d to change, %d already done, %d skipped", plan->row_count,
+             plan->change_count, matching, skipped);
     plan->possible = plan->change_count > 0;
     plan->already_applied = plan->change_count == 0 && skipped == 0;
     plan->obsolete = !plan->already_applied && is_obsolete(plan);
@@ -235,8 +236,8 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
 }
 
 static const char unknown_advice[] =
-    "The batch may have started and will not be retried. Repeating the command is "
-    "safe: completed partitions are skipped.";
+    "The last request may have succeeded and will not be retried. Repeating the command is safe: "
+    "completed partitions are skipped.";
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
@@ -248,8 +249,8 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
                     action_has_target_replicas(p, row->to_replicas) &&
                     (p->leader == row->after || row->before == row->after);
     }
-    text_add(now, "%d of %d partition%s as planned", matching, a->plan.change_count,
-             action_plural(a->plan.change_count));
+    text_add(now, "%d of %d partition%s with the planned replicas and leader", matching,
+             a->plan.change_count, action_plural(a->plan.change_count));
     return matching == a->plan.change_count;
 }
 

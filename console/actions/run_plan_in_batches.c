@@ -390,7 +390,7 @@ static enum batch_step stop_at(struct action *a, int index, char why[TEXT_MAX])
     char safe[TEXT_MAX];
     struct action_row *row = &a->plan.rows[index];
     row->state = ACTION_ROW_FAILED;
-    text_add(why, "%s-%d changed after it was previewed", text_sanitize(row->topic, safe),
+    text_add(why, "partition %s-%d changed after it was previewed", text_sanitize(row->topic, safe),
              (int)row->partition);
     return BATCH_STEP_STOP;
 }
@@ -423,7 +423,7 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         }
         int64_t since_ms = a->copied_ms > a->response_ms ? a->copied_ms : a->response_ms;
         if (m->taken_ms - since_ms > ACTION_VERIFY_TIMEOUT_MS) {
-            text_add(why, "the metadata does not match the plan %d s after %s",
+            text_add(why, "cluster metadata still does not show the change %d s after %s",
                      ACTION_VERIFY_TIMEOUT_MS / 1000,
                      since_ms == a->response_ms ? "the request was accepted"
                                                 : "the reassignment ended");

@@ -24,7 +24,7 @@ static void look_up_evacuation(struct ui *ui, struct journal *journal, bool rest
         }
     } else if (restores) {
         ui_set_message(ui, STYLE_WARNING,
-                       "no active evacuation of broker %d is recorded on this machine",
+                       "nothing to restore: this machine has no record that broker %d is evacuated",
                        (int)ui->lookup_broker);
     } else {
         ui_evacuate(ui, ui->lookup_broker);

@@ -66,7 +66,8 @@ static bool parse_seconds(const char *value, double min, double max, int64_t *ou
 
 static const char *parse_timeout(struct options *o, const char *value)
 {
-    return parse_seconds(value, 0.1, 3600, &o->timeout_ms) ? NULL : "seconds, 0.1 to 3600";
+    return parse_seconds(value, 0.1, 3600, &o->timeout_ms) ? NULL
+                                                           : "a number of seconds from 0.1 to 3600";
 }
 
 static const char *parse_interval(struct options *o, const char *value)
@@ -74,7 +75,7 @@ static const char *parse_interval(struct options *o, const char *value)
     return parse_seconds(value, UI_MIN_INTERVAL_MS / 1000.0, UI_MAX_INTERVAL_MS / 1000.0,
                          &o->interval_ms)
                ? NULL
-               : "seconds, 0.5 to 600";
+               : "a number of seconds from 0.5 to 600";
 }
 
 static const char *parse_help(struct options *o, const char *value)
@@ -135,12 +136,13 @@ static const struct option_row {
      .parse = parse_wait_healthy},
     {"dry-run", 0, NULL, "preview a command without changing anything", FIELD(dry_run)},
     {"confirm", 0, "NAME",
-     "confirm a destructive command by repeating the name of its topic, group or broker; on a "
-     "protected cluster, give the cluster's name first",
+     "confirm a destructive command by repeating the name of its topic, group or broker. If "
+     "console.ini marks the cluster as protected, first pass another --confirm with the cluster's "
+     "name",
      .parse = parse_confirm},
     {"format", 0, "table|json|csv",
-     "output format (default: table). CSV works with --once and prints unscaled numbers. The JSON "
-     "format is described in console/docs/json.md",
+     "output format (default: table). CSV works with --once and prints raw numbers without units. "
+     "The JSON format is described in console/docs/json.md",
      .parse = parse_format},
     {"timeout", 0, "SECONDS", "how long to wait for the cluster (default: 5)",
      .parse = parse_timeout},
@@ -170,7 +172,7 @@ static const char *help_of(const struct option_row *row)
 static const char *store_setting(struct options *o, const struct option_row *row, const char *value)
 {
     if (o->target.set_count == TARGET_MAX_SET) {
-        return "fewer connection options";
+        return "fewer connection options on the command line; move some to console.ini";
     }
     o->target.set[o->target.set_count++] = (struct target_option){row->name, row->setting, value};
     return value[0] == '\0' ? row->value : NULL;
@@ -326,8 +328,8 @@ static const struct status_row {
      "broker responded in time, or the named object does not exist"},
     {"--check, --wait-healthy",
      "0: ok; 1: warning; 2: critical; 3: health unknown, or invalid arguments"},
-    {"commands", "0: done, already in that state, or feasible (--dry-run); 1: not applied or "
-                 "partly applied; 2: invalid arguments; 3: outcome unknown"},
+    {"commands", "0: the change was applied, was not needed, or passed --dry-run; 1: not applied "
+                 "or partly applied; 2: invalid arguments; 3: outcome unknown"},
 };
 
 static const char summary[] = "monitor and administer a Kafka-compatible cluster";

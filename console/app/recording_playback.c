@@ -100,7 +100,7 @@ static bool open_recording(struct playback *r, struct ui *ui)
     char path[4096];
     const struct model *m = ui->model;
     if (r->folder == NULL || m == NULL || m->cluster_id == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "no recording is available");
+        ui_set_message(ui, STYLE_NORMAL, "no cluster history is available to play back");
         return false;
     }
     snprintf(path, sizeof path, "%s/%s", r->folder, m->cluster_id);
@@ -110,7 +110,7 @@ static bool open_recording(struct playback *r, struct ui *ui)
     }
     r->index = recording_index_before(r->recording, m->taken_ms) + 1;
     if (r->index == 0) {
-        ui_set_message(ui, STYLE_NORMAL, "no earlier snapshot was recorded");
+        ui_set_message(ui, STYLE_NORMAL, "no earlier cluster state was recorded");
         return_to_live(r, ui);
     }
     return r->index > 0;
@@ -153,7 +153,8 @@ static void go_to(struct playback *r, struct ui *ui, int to)
     }
     if (to != clamped) {
         ui_set_message(ui, STYLE_NORMAL, "%s",
-                       to < 0 ? "no earlier snapshot was recorded" : "the recording ends here");
+                       to < 0 ? "no earlier cluster state was recorded"
+                              : "the recording ends here");
     }
 }
 

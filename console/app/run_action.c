@@ -115,8 +115,8 @@ static enum err find_evacuation(struct action_run *p, struct err_text *text)
     struct journal_entry *entry = journal_find_evacuation(p->journal, id, broker);
     if (entry == NULL) {
         err_set(text,
-                "no active evacuation of broker %d is recorded on this machine; try: barnabas "
-                "balance leaders",
+                "nothing to restore: this machine has no record that broker %d is evacuated; try: "
+                "barnabas balance leaders",
                 (int)broker);
         return ERR_NOT_FOUND;
     }

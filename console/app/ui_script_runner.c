@@ -233,7 +233,7 @@ static const char *check_pass(const char *args)
     long seconds = strtol(args, &end, 10);
     return end != args && *end == '\0' && seconds > 0 && seconds <= MAX_PASS_SECONDS
                ? NULL
-               : "seconds, 1 to 3600";
+               : "a number of seconds from 1 to 3600";
 }
 
 static enum script_state do_pass(struct script *s, const char *args)
@@ -312,8 +312,9 @@ static enum script_state save_styles(struct script *s, const char *args)
 
 static enum script_state save_model(struct script *s, const char *args)
 {
-    return ui_displayed_model(s->ui) == NULL ? fail(s, "no snapshot has been received yet")
-                                             : save(s, args, print_model, s->ui);
+    return ui_displayed_model(s->ui) == NULL
+               ? fail(s, "cannot save the cluster state: the cluster has not responded yet")
+               : save(s, args, print_model, s->ui);
 }
 
 static const struct script_verb verbs[] = {
@@ -321,8 +322,9 @@ static const struct script_verb verbs[] = {
     {"keys", "KEY...", "press keys, named as on the help screen"},
     {"type", "TEXT", "type the text, one key at a time"},
     {"wait", "for SCREEN FIELD=VALUE...",
-     "wait until a row of the screen has these JSON field values"},
-    {"pass", "SECONDS", "advance the clock, polling at the refresh interval; requires --mock"},
+     "wait until SCREEN has a row in which each FIELD (named as in the JSON output) equals VALUE"},
+    {"pass", "SECONDS",
+     "advance the simulated clock by SECONDS, refreshing as usual; requires --mock"},
     {"save-screen", "FILE", "save the screen's text"},
     {"save-looks", "FILE",
      "save the screen's text, with a line of colour and style codes below each line"},

@@ -64,7 +64,7 @@ static void read_brokers(struct parser *r, const json_t *root)
                        ? json_array_size(list)
                        : (size_t)get_int(r, root, "file", 0, "brokers", 3, MAX_BROKERS);
     if (count == 0 || count > MAX_BROKERS) {
-        fail(r, "brokers", 0, "expected a count or an array of 1 to 64 brokers");
+        fail(r, "brokers", 0, "expected the number of brokers or an array of brokers (1 to 64)");
         return;
     }
     r->c->brokers = arena_array(&r->c->arena, count, sizeof *r->c->brokers);
@@ -87,7 +87,7 @@ static void read_lagging(struct parser *r, const json_t *root)
         struct mock_broker *b =
             mock_broker_of(r->c, (int32_t)get_int(r, o, "lagging", i, "broker", -1, INT32_MAX));
         if (b == NULL) {
-            fail(r, "lagging", i, "broker must be the id of a defined broker");
+            fail(r, "lagging", i, "\"broker\" must be the id of a broker defined in this file");
             return;
         }
         b->lag = get_int(r, o, "lagging", i, "records", 0, INT64_MAX / 2);
@@ -153,8 +153,8 @@ static void read_topic(struct parser *r, const json_t *o, size_t index, size_t o
     t->rate = json_number_value(json_object_get(o, "rate"));
     if (replicas == 0 || replicas > r->c->broker_count || t->rate < 0 || t->end < t->start) {
         fail(r, "topics", index,
-             "replicas must be between 1 and the number of brokers, rate must not be negative, and "
-             "end must not be less than start");
+             "\"replicas\" must be between 1 and the number of brokers, \"rate\" must not be "
+             "negative, and the \"end\" offset must not be below \"start\"");
         return;
     }
     t->partitions = arena_array(&r->c->arena, (size_t)t->partition_count, sizeof *t->partitions);
@@ -175,7 +175,8 @@ static void read_topics(struct parser *r, const json_t *root)
     const json_t *list = json_object_get(root, "topics");
     size_t total = total_of(r, list, "topics", MAX_TOPICS);
     if (total > MAX_TOPICS) {
-        fail(r, "topics", 0, "the count fields of all entries must add up to at most 100000");
+        fail(r, "topics", 0,
+             "too many topics or groups: the \"count\" fields must add up to at most 100000");
         return;
     }
     r->c->topics = arena_array(&r->c->arena, total + 1, sizeof *r->c->topics);
@@ -196,7 +197,8 @@ static void read_groups(struct parser *r, const json_t *root)
     const json_t *list = json_object_get(root, "groups");
     size_t total = total_of(r, list, "groups", MAX_GROUPS);
     if (total > MAX_GROUPS) {
-        fail(r, "groups", 0, "the count fields of all entries must add up to at most 100000");
+        fail(r, "groups", 0,
+             "too many topics or groups: the \"count\" fields must add up to at most 100000");
         return;
     }
     r->c->groups = arena_array(&r->c->arena, total + 1, sizeof *r->c->groups);
@@ -215,7 +217,7 @@ static void read_groups(struct parser *r, const json_t *root)
             g->lag = get_int(r, o, "groups", i, "lag", 0, INT64_MAX / 4);
             g->error = (int16_t)get_int(r, o, "groups", i, "error", 0, INT16_MAX);
             if (g->topic == NULL && topic[0] != '\0') {
-                fail(r, "groups", i, "topic must be the name of a defined topic");
+                fail(r, "groups", i, "\"topic\" must be the name of a topic defined in this file");
             }
         }
     }

@@ -20,7 +20,7 @@ static const struct command table[] = {
     {"evacuate ", COMMAND_EVACUATE, 1, 1, "BROKER",
      "move leadership off a broker without moving data", NULL},
     {"restore ", COMMAND_RESTORE, 1, 1, "BROKER",
-     "give a broker back the leaderships that evacuate moved away", NULL},
+     "move partition leadership back to an evacuated broker", NULL},
     {"lead ", COMMAND_LEAD, 2, 2, "TOPIC:PARTITION BROKER",
      "make a broker the preferred leader of a partition and elect it", NULL},
     {"drain ", COMMAND_REBALANCE, 1, 1, "BROKER", "move all replicas off a broker", NULL},

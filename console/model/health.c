@@ -294,9 +294,9 @@ char *model_reason_text(const struct model_reason *r, char *out, size_t size)
 static int add_unread(const struct model *m, struct model_reason *out)
 {
     static const char *const unread_messages[MODEL_PART_COUNT] = {
-        [MODEL_CLUSTER] = "cluster not read yet",
-        [MODEL_CONFIGS] = "settings not read yet",
-        [MODEL_QUORUM] = "quorum not read yet"};
+        [MODEL_CLUSTER] = "waiting for metadata",
+        [MODEL_CONFIGS] = "waiting for configs",
+        [MODEL_QUORUM] = "no quorum status yet"};
     int count = 0;
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         const struct model_part *p = &m->parts[i];

@@ -100,7 +100,7 @@ static const struct key_binding table[] = {
     {INPUT_REPAINT, "repaint", "redraw the screen", {KEY_CTRL('l')}, 0},
     {INPUT_SWAP_COLUMNS,
      "columns",
-     "switch to the columns that do not fit on the screen",
+     "show the columns that do not fit on the screen",
      {KEY_CTRL('w')},
      0},
     {INPUT_TOGGLE_TITLE, "bare", "show or hide the title line", {KEY_CTRL('e')}, 0},

@@ -20,7 +20,7 @@ static bool is_forbidden(struct ui *ui)
         ui_set_message(
             ui, STYLE_WARNING, "%s",
             ui->model == NULL
-                ? "actions are disabled in a recording"
+                ? "actions are disabled while replaying recorded cluster state"
                 : "actions are disabled during playback; press Esc to return to live data");
     }
     return ui->recorded != NULL;
@@ -81,8 +81,7 @@ static bool reject_multiple_marks(struct ui *ui, const char *what)
 {
     size_t count = marked_count(ui);
     if (count > 1) {
-        ui_set_message(ui, STYLE_WARNING, "%s, but %zu rows are marked (U: unmark all)", what,
-                       count);
+        ui_set_message(ui, STYLE_WARNING, "%s; press U to unmark the %zu rows", what, count);
     }
     return count > 1;
 }
@@ -126,15 +125,14 @@ static void elect(struct ui *ui)
     bool many = marked_count(ui) > 1;
     if (v->ops->elects == VIEW_ELECTS_NONE || (row == NULL && !many) ||
         ui_displayed_model(ui) == NULL) {
-        ui_set_message(
-            ui, STYLE_NORMAL,
-            "to elect leaders, select a row in the overview, brokers, topics or partitions");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "to elect leaders, select a broker, topic, partition or overview row");
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_ALL && marked_count(ui) > 0) {
         ui_set_message(
             ui, STYLE_WARNING,
-            "this view elects leaders cluster-wide, but rows are marked (U: unmark all)");
+            "an election from this view covers the whole cluster; press U to unmark rows");
         return;
     }
     if (many) {
@@ -171,7 +169,7 @@ static void prompt_reassign(struct ui *ui)
     const struct view *v = ui_view(ui);
     const struct row *row = selected_row(ui);
     const struct model_partition *p = NULL;
-    if (reject_multiple_marks(ui, "reassign takes one partition")) {
+    if (reject_multiple_marks(ui, "select only one partition to reassign")) {
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_PARTITION && row != NULL && ui_displayed_model(ui) != NULL) {
@@ -206,7 +204,7 @@ static const char *selected_group(const struct ui *ui)
 static void prompt_reset(struct ui *ui)
 {
     bool of_rows = ui_view(ui)->scope.group != NULL;
-    if (!of_rows && reject_multiple_marks(ui, "reset-offsets takes one group")) {
+    if (!of_rows && reject_multiple_marks(ui, "select only one group to reset offsets")) {
         return;
     }
     if (selected_group(ui) == NULL) {
@@ -252,7 +250,8 @@ static void queue_broker_lookup(struct ui *ui, enum ui_lookup lookup, const char
     char *end = NULL;
     long long id = -1;
     if (is_forbidden(ui) ||
-        (word == NULL && reject_multiple_marks(ui, "evacuate and restore take one broker"))) {
+        (word == NULL &&
+         reject_multiple_marks(ui, "select only one broker to evacuate or restore"))) {
         return;
     }
     if (word != NULL && word[0] >= '0' && word[0] <= '9') {
@@ -354,7 +353,7 @@ static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_
 {
     const struct row *row = selected_row(ui);
     char what[64];
-    snprintf(what, sizeof what, "%s takes one partition", command);
+    snprintf(what, sizeof what, "select only one partition for :%s", command);
     if (reject_multiple_marks(ui, what)) {
         return false;
     }
@@ -373,7 +372,7 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
 {
     const char *group = selected_group(ui);
     *of_rows = ui_view(ui)->scope.group != NULL && marked_count(ui) > 0;
-    if (!*of_rows && reject_multiple_marks(ui, "reset-offsets takes one group")) {
+    if (!*of_rows && reject_multiple_marks(ui, "select only one group to reset offsets")) {
         return false;
     }
     if (group == NULL) {

@@ -60,10 +60,10 @@ static void add_preview(struct lines *l, const struct action *a)
     if (!a->plan.possible) {
         text_add(last, "Press any key to close. Nothing will be changed.");
     } else if (unseen && a->confirmed_early) {
-        text_add(last, "Only %d of %d rows were shown. Press End, then y to confirm.", a->rows_seen,
+        text_add(last, "You have seen %d of %d rows. Press End, then y to confirm.", a->rows_seen,
                  action_row_count(a));
     } else if (unseen) {
-        text_add(last, "Scroll to the end (End), then y to confirm. Esc cancels.");
+        text_add(last, "Press End to see the rest, then y to confirm. Esc cancels.");
     } else {
         text_add(last, "%s%s   Any other key: cancel", action_ops_of(a)->confirm_hint,
                  a->plan.confirm_name[0] == '\0' ? "" : " (then type the name to confirm)");

@@ -99,7 +99,7 @@ static const char *empty_table_text(const struct view *v)
 {
     if (v->model != NULL && v->table.row_count == 0 && v->ops->parts != 0 &&
         v->model->parts[v->ops->rows_from].read_ms == 0) {
-        return v->model->parts[v->ops->rows_from].error == NULL ? "(not read yet)"
+        return v->model->parts[v->ops->rows_from].error == NULL ? "(not loaded yet)"
                                                                 : "(failed to load)";
     }
     return v->table.row_count == 0      ? "(nothing to show)"
@@ -428,7 +428,7 @@ static void draw_too_small(struct screen *s)
     text_add(text, "This window is %dx%d.", screen_columns(s), screen_rows(s));
     screen_put(s, 0, 0, STYLE_NORMAL, text);
     text[0] = '\0';
-    text_add(text, "barnabas needs %dx%d.", UI_MIN_COLUMNS, UI_MIN_ROWS);
+    text_add(text, "The minimum size is %dx%d.", UI_MIN_COLUMNS, UI_MIN_ROWS);
     screen_put(s, 1, 0, STYLE_NORMAL, text);
     screen_put(s, 2, 0, STYLE_NORMAL, "Enlarge the window, or press q to quit.");
 }

@@ -302,9 +302,8 @@ static void next_format(struct ui *ui)
 {
     struct view *v = ui_view(ui);
     if (!v->ops->shows_records) {
-        ui_set_message(
-            ui, STYLE_NORMAL,
-            "the f key changes the format of messages; press Enter on a partition first");
+        ui_set_message(ui, STYLE_NORMAL,
+                       "the f key works only in the messages view; press Enter on a partition");
         return;
     }
     ui->format = (enum record_page_format)((ui->format + 1) % RECORD_PAGE_FORMATS);

@@ -111,7 +111,7 @@ class Maintenance(unittest.TestCase):
         numbers = [int(n) for n in read if n != b'first']
         self.assertEqual(set(numbers), set(range(written)))
         status, text = self.barnabas('restore', '1')
-        self.assertRegex(text, 'no active evacuation of broker 1 is recorded')
+        self.assertRegex(text, 'no record that broker 1 is evacuated')
         self.assertEqual(status, 1)
         lines = self.audit()
         self.assertEqual({line['event'] for line in lines}, {'sending', 'answered'})

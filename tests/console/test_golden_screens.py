@@ -82,7 +82,8 @@ class Scripts(unittest.TestCase):
     def test_a_wrong_line_is_named(self):
         for line, expected in (('frobnicate', 'unknown script command frobnicate'), ('keys Hyper+X', 'keys expects key names from the help screen'),
                                ('size big', 'size expects COLUMNSxROWS'), ('wait for nothing', 'wait expects for SCREEN'),
-                               ('pass -1', 'pass expects seconds'), ('save-screen', 'save-screen expects the name of a file')):
+                               ('pass -1', 'pass expects a number of seconds'),
+                               ('save-screen', 'save-screen expects the name of a file')):
             status, errors = self.run_script('# first\n%s\n' % line)
             self.assertEqual(status, 2, errors)
             self.assertIn('script:2: ' + expected, errors)

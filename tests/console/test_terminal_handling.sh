@@ -46,7 +46,7 @@ gone() {
 }
 start() { # Starts the console with the environment assignments in $1 and the arguments in $2.
     keys "clear; $1 $console -b $where $2; echo left-with-\$?" Enter
-    expect 'barnabas (overview|brokers|topics|partitions|groups)' || expect 'needs 60x15'
+    expect 'barnabas (overview|brokers|topics|partitions|groups)' || expect 'minimum size is 60x15'
 }
 flags() { # Saves the terminal modes and file descriptor flags to the file $1.
     keys "clear; stty -a > $scratch/$1; grep flags /proc/self/fdinfo/[012] >> $scratch/$1; echo flags-written" Enter
@@ -77,7 +77,7 @@ expect 'barnabas topics'
 keys Z
 expect 'PAUSED'
 mux resize-window -t test -x 50 -y 12
-expect 'needs 60x15'
+expect 'minimum size is 60x15'
 mux resize-window -t test -x 120 -y 40
 expect 'barnabas topics'
 # After many rapid resizes, the screen must match a full repaint.

@@ -282,7 +282,7 @@ class ThreeBrokers(unittest.TestCase):
         # Playback must reach the second recorded poll result without a key press.
         replay.expect('PLAYBACK .* 2 of \\d+')
         replay.keys('g', 'e')
-        replay.expect('actions are disabled in a recording')
+        replay.expect('actions are disabled while replaying')
         replay.close()
 
     def test_message_browser(self):
@@ -446,7 +446,7 @@ class ThreeBrokers(unittest.TestCase):
                                     (('reassign', partition, 'x'), 2, 'expected distinct broker ids'),
                                     (('elect', TOPIC + ':x'), 2, 'expected TOPIC:PARTITION'),
                                     (('reset-offsets', name), 2, 'usage: reset-offsets GROUP TO'),
-                                    (('reset-offsets', name, 'soon'), 2, 'expected earliest, latest'),
+                                    (('reset-offsets', name, 'soon'), 2, 'expected a reset target: earliest, latest'),
                                     (('evict', partition), 2, 'unknown command evict; see --help'),
                                     (('topics',), 2, 'use --once topics'),
                                     (('messages', partition), 2, 'use --once messages'),

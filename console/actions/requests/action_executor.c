@@ -78,7 +78,7 @@ static void on_cluster_id(void *ctx, const struct client_result *from)
         return;
     }
     if (has_id) {
-        text_add(why, "%s now points to a different cluster",
+        text_add(why, "bootstrap address %s now points to a different cluster",
                  text_sanitize(executor->action->bootstrap, safe));
     } else {
         text_add(why, "%s", from->error_message);

@@ -44,8 +44,8 @@ static void on_response(void *ctx, const struct client_result *from)
         r->read_response(r, from->response);
         if (r->result_count != r->partition_count && r->result.code == KAFKA_NONE) {
             r->result.code = KAFKA_UNKNOWN_SERVER_ERROR;
-            err_set(&r->message, "the response covers %d of %d partition%s", r->result_count,
-                    r->partition_count, action_plural(r->partition_count));
+            err_set(&r->message, "the broker returned results for %d of %d requested partition%s",
+                    r->result_count, r->partition_count, action_plural(r->partition_count));
         }
     } else if (from->kafka_error != KAFKA_NONE) {
         /* The request was not sent because FindCoordinator failed; report that error code. */

@@ -9,8 +9,9 @@ enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
 
 static void set_missing_result(struct admin_request *o)
 {
-    admin_request_set_error(o, KAFKA_UNKNOWN_SERVER_ERROR,
-                            wire_str("the response has no result for the resource"));
+    admin_request_set_error(
+        o, KAFKA_UNKNOWN_SERVER_ERROR,
+        wire_str("the broker's response has no result for the requested change"));
 }
 
 static void read_response(struct admin_request *o, const void *body)
@@ -63,7 +64,7 @@ static void read_response(struct admin_request *o, const void *body)
         break;
     }
     default:
-        UNREACHABLE("the action is not a topic, group, broker or config change");
+        UNREACHABLE("unexpected action type in an admin request");
     }
 }
 
@@ -316,6 +317,6 @@ void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
         send_unregister(o, a, spec);
         break;
     default:
-        UNREACHABLE("the action is not a topic, group, broker or config change");
+        UNREACHABLE("unexpected action type in an admin request");
     }
 }

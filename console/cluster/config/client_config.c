@@ -24,7 +24,8 @@ const struct setting_def client_config_defs[] = {
         "addresses to connect to instead of those that brokers advertise, written as "
         "ADVERTISED=REACHABLE, where each side is HOST or HOST:PORT"),
     ROW("protected", SETTING_BOOL, "false", NULL, SETTING_BARNABAS_ONLY,
-        "require the user to type the cluster's name in console.ini to confirm every change"),
+        "require the user to confirm every change by typing the cluster's name (its section name "
+        "in console.ini)"),
     ROW("read.only", SETTING_BOOL, "false", NULL, SETTING_BARNABAS_ONLY,
         "reject all changes to the cluster"),
     ROW("password.file", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,

@@ -153,7 +153,7 @@ static enum err parse_mapping(struct address_mapping *m, const char *item, struc
     char from[CLIENT_HOST_BYTES + 8];
     size_t size = middle != NULL ? (size_t)(middle - item) : 0;
     if (size == 0 || size >= sizeof from) {
-        err_set(text, "expected ADVERTISED=REACHABLE, each HOST or HOST:PORT");
+        err_set(text, "expected ADVERTISED=REACHABLE, where each address is HOST or HOST:PORT");
         return ERR_INVALID;
     }
     memcpy(from, item, size);

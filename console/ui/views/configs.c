@@ -146,7 +146,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     if (index > 0 || (s != NULL && s->error == NULL && s->read_ms != 0)) {
         return false;
     }
-    text_add(line->text, "%s", s == NULL || s->error == NULL ? "not read yet" : s->error);
+    text_add(line->text, "%s", s == NULL || s->error == NULL ? "waiting for configs" : s->error);
     line->style = s == NULL || s->error == NULL ? STYLE_DIM : STYLE_WARNING;
     return true;
 }

@@ -436,7 +436,8 @@ static void test_throttle_previews(void **state)
         assert_int_equal(action_spec_throttle(&spec, bad[i], &why), ERR_INVALID);
     }
     open_throttle(defaults, "off");
-    assert_true(panel_contains(&action, "Nothing to do: the throttles already match."));
+    assert_true(
+        panel_contains(&action, "Nothing to do: the throttles are already set as requested."));
     struct cluster_state s = defaults;
     s.settings_unread = true;
     /* Until the broker configs are fetched, the console cannot know which throttles to remove. */
@@ -447,7 +448,8 @@ static void test_throttle_previews(void **state)
     deliver_snapshot(s);
     assert_false(panel_contains(&action, "The cluster has changed"));
     deliver_snapshot(defaults);
-    assert_true(panel_contains(&action, "Nothing to do: the throttles already match."));
+    assert_true(
+        panel_contains(&action, "Nothing to do: the throttles are already set as requested."));
     open_throttle(defaults, "2KB");
     assert_true(panel_contains(&action, "1  broker: not throttled -> 2048"));
     assert_true(panel_contains(&action, "orders  topic: not throttled -> *"));

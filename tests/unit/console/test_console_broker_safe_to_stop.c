@@ -175,7 +175,7 @@ static void test_unread_list_is_not_shown_empty(void **state)
     ui_show(&ui, m);
     model_unref(m);
     keys("5");
-    assert_true(shows("(not read yet)"));
+    assert_true(shows("(not loaded yet)"));
     assert_false(shows("(nothing to show)"));
 }
 

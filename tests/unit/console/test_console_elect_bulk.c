@@ -229,8 +229,9 @@ static void test_request_and_responses(void **state)
     send(&e);
     respond_with(KAFKA_NONE, 1);
     assert_int_equal(in_flight.result, ACTION_UNKNOWN);
-    assert_true(panel_contains(&in_flight,
-                               "the response covers 3 of 4 partitions; 3 other changes succeeded"));
+    assert_true(panel_contains(
+        &in_flight,
+        "the broker returned results for 3 of 4 requested partitions; 3 other changes succeeded"));
     action_free(&in_flight);
 }
 
@@ -304,7 +305,7 @@ static void test_elections_are_resumed(void **state)
     const struct model *m = model_of(s);
     assert_int_equal(action_spec_replay(&spec, written("elect-many"), false, &why), ERR_NONE);
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
-    assert_true(panel_contains(&a, "2: 1 to change, 1 already done, 0 skipped"));
+    assert_true(panel_contains(&a, "2 in total: 1 to change, 1 already done, 0 skipped"));
     assert_true(panel_contains(&a, "a-1  leader 1 -> 2"));
     assert_true(a.plan.possible);
     action_free(&a);

@@ -241,9 +241,8 @@ static void test_stops_when_partition_changes(void **state)
      * evacuation. */
     cluster.p[150].leader = 2;
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
-    assert_true(panel_contains(
-        &action,
-        "Stopped: orders-150 changed after it was previewed. 50 done, 1 failed, 9 not attempted."));
+    assert_true(panel_contains(&action, "Stopped: partition orders-150 changed after it was "
+                                        "previewed. 50 done, 1 failed, 9 not attempted."));
     first_batch();
     /* The evacuation must also stop if a partition's intended new leader drops out of the ISR. */
     cluster.p[153].out_of_sync = action.plan.rows[51].after == 2 ? 2 : 3;
@@ -307,7 +306,7 @@ static void test_unapplied_batch_times_out(void **state)
     assert_int_equal(action.state, ACTION_VERIFYING);
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS + ACTION_VERIFY_TIMEOUT_MS + 1);
     assert_true(
-        panel_contains(&action, "does not match the plan 30 s after the request was accepted"));
+        panel_contains(&action, "does not show the change 30 s after the request was accepted"));
 }
 
 /* The evacuation tolerates a short controller outage, but must time out during a long one so that

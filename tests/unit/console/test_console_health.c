@@ -247,7 +247,7 @@ static void test_health_reasons(void **state)
     draft->parts[MODEL_CONFIGS].state = MODEL_READ;
     draft->parts[MODEL_QUORUM] = (struct model_part){MODEL_UNREAD, 0, NULL};
     assert_int_equal(model_reasons(draft, r), 1);
-    assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "quorum not read yet"));
+    assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "no quorum status yet"));
     assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK);
     /* If a broker is unresponsive and the quorum status has not been fetched yet, the cluster's
      * health must be reported as unknown. */

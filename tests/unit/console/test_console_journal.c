@@ -456,7 +456,7 @@ static void test_undo_skips_modified_partitions(void **state)
     assert_true(panel_contains(&action,
                                "orders-3  leader 3, skipped: the target leader is not in the ISR"));
     assert_true(panel_contains(&action, "orders-6  leader 2 -> 1; replicas 2,3,1 -> 1,2,3"));
-    assert_true(panel_contains(&action, "3: 1 to change, 0 already done, 2 skipped"));
+    assert_true(panel_contains(&action, "3 in total: 1 to change, 0 already done, 2 skipped"));
     action_free(&action);
     cluster.recreated = 8;
     assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);

@@ -96,7 +96,7 @@ static void test_single_row_actions_reject_multiple_marks(void **state)
         assert_false(ui.prompt.open);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
         assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
-        assert_non_null(strstr(ui.message, "U: unmark all"));
+        assert_non_null(strstr(ui.message, "press U to unmark"));
     }
 }
 

@@ -50,7 +50,7 @@ static void test_errors_name_the_option(void **state)
         {"--check=yes", "--check takes no value"},
         {"-c", "--context needs a value: NAME"},
         {"--mock", "--mock needs a value: FILE"},
-        {"--timeout -1", "--timeout -1: expected seconds, 0.1 to 3600"},
+        {"--timeout -1", "--timeout -1: expected a number of seconds from 0.1 to 3600"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         assert_int_equal(parse(cases[i][0]), ERR_INVALID);

@@ -90,7 +90,7 @@ static void test_minutes(void **state)
     assert_int_equal(index_after_keys("}"), RECORDED - 12);
     assert_int_equal(index_after_keys("}}}"), RECORDED);
     assert_int_equal(index_after_keys("{{{{{{{{{"), 0);
-    assert_non_null(strstr(ui.message, "no earlier snapshot was recorded"));
+    assert_non_null(strstr(ui.message, "no earlier cluster state was recorded"));
 }
 
 static void test_seek_to_time(void **state)

@@ -140,7 +140,7 @@ static void test_parsing(void **state)
     assert_int_equal(w.replica_count, 0);
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         assert_int_equal(action_spec_reassign(&w, "orders", 1, bad[i], &why), ERR_INVALID);
-        assert_non_null(strstr(why.text, "reassign 2,3,1"));
+        assert_non_null(strstr(why.text, "preferred leader first (2,3,1)"));
     }
 }
 
@@ -289,7 +289,7 @@ static void test_replacing_a_reassignment(void **state)
     other.read_ms = other.moves_ms = LATER_MS;
     deliver_snapshot(&a, other);
     assert_int_equal(a.state, ACTION_OUTCOME);
-    assert_true(panel_contains(&a, "Stopped: orders-1 changed after it was previewed."));
+    assert_true(panel_contains(&a, "Stopped: partition orders-1 changed after it was previewed."));
     action_free(&a);
     s.read_ms = s.moves_ms = BEFORE_MS;
     a = opened(s, "1,2");

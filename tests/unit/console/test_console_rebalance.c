@@ -154,7 +154,8 @@ static void test_expected_under_min_isr_does_not_stop(void **state)
         cluster.p[i] = (struct bulk_partition){.leader = 1, .replicas = {1}};
     }
     preview("drain", "1");
-    assert_true(panel_contains(&action, "12 partitions will reject acks=all writes until copied"));
+    assert_true(panel_contains(&action,
+                               "12 partitions will reject acks=all writes until the new replicas"));
     action_free(&action);
     bulk_confirm(&cluster, &action, &spec);
     bulk_apply_batch(&cluster, &action);
@@ -238,7 +239,7 @@ static void test_balance(void **state)
     preview("balance", "leaders");
     assert_true(panel_contains(&action, "none; no data is copied"));
     assert_true(
-        panel_contains(&action, "8 partitions not on the preferred leader: run elect first"));
+        panel_contains(&action, "8 partitions not on the preferred leader. Run `elect` first"));
     spec = parse_spec("balance", "leaders");
     action_free(&action);
     bulk_confirm(&cluster, &action, &spec);
@@ -286,8 +287,8 @@ static void test_replication_factor_change(void **state)
     struct action_spec spec = replication_factor_spec("2");
     action_free(&action);
     bulk_confirm(&cluster, &action, &spec);
-    assert_true(
-        panel_contains(&action, "12 replicas, 12.0 MiB in total, once the others are in sync"));
+    assert_true(panel_contains(
+        &action, "12 replicas, 12.0 MiB in total, once the remaining replicas are in sync"));
     for (int i = 0; i < action.plan.row_count; i++) {
         const struct action_row *row = &action.plan.rows[i];
         assert_int_equal(row->to_replicas.count, 2);

@@ -81,7 +81,7 @@ static void test_outdated_fetch_is_ignored(void **state)
     keys("-:messages orders\n");
     assert_true(shows("usage: messages TOPIC:PARTITION"));
     keys("f");
-    assert_true(shows("the f key changes the format"));
+    assert_true(shows("the f key works only in the messages view"));
     ui_show_recorded(&ui, model, 1, 2);
     keys("4g\n"); /* Messages cannot be opened during playback. */
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);

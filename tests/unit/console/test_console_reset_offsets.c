@@ -101,7 +101,7 @@ static void test_impossible_plan_shows_reason(void **state)
     static const char *const typed[] = {"earliest", "earliest", "earliest", "50 a:0", "5 x"};
     static const char *const words[] = {
         "the group has 3 active members. Stop its consumers first",
-        "Waiting for the log start and end", "a listed partition no longer exists",
+        "Waiting for the log start and end", "one of the partitions no longer exists",
         "all offsets are already at the target", "the group has no committed offsets"};
     cases[0].members = 3;
     /* Resetting a group with active members must be rejected at once, even before the log offsets
@@ -137,10 +137,10 @@ static void test_confirmation_requires_last_row(void **state)
     struct action a = {0};
     open_with(&a, defaults, "earliest");
     action_mark_drawn(&a, true, 2);
-    assert_true(panel_contains(&a, "Scroll to the end"));
+    assert_true(panel_contains(&a, "Press End to see the rest"));
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_PREVIEW);
-    assert_true(panel_contains(&a, "Only 2 of 4 rows were shown. Press End, then y to confirm."));
+    assert_true(panel_contains(&a, "You have seen 2 of 4 rows. Press End, then y to confirm."));
     assert_true(action_handle_key(&a, KEY_CODE_END, CONFIRMED_MS));
     assert_int_equal(a.row_top, 2);
     /* `y` must not confirm yet, because the last partition in the list has not been

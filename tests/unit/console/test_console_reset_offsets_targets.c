@@ -154,9 +154,9 @@ static void test_undo_keeps_created_offsets(void **state)
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
     model_unref(m);
     assert_true(panel_contains(&a, "a-0  offset 50 -> 70"));
-    assert_true(
-        panel_contains(&a, "1 partition had no committed offset before and will keep the current "
-                           "one. Reset to none to delete it."));
+    assert_true(panel_contains(&a,
+                               "1 partition had no committed offset before the reset. Undo keeps "
+                               "such offsets; delete them with `reset-offsets GROUP none"));
     assert_true(a.plan.possible);
     action_free(&a);
 }

@@ -192,14 +192,14 @@ static void test_advice_is_not_truncated(void **state)
     ui_show(&ui, m);
     model_unref(m);
     keys("1");
-    assert_true(shows("settings not read yet"));
+    assert_true(shows("waiting for configs"));
     assert_true(shows("partitions under min ISR"));
     assert_true(shows("restore the missing followers"));
     assert_true(shows("start brokers or check logs"));
     assert_true(shows("check brokers and network"));
-    keys("/settings\n");
+    keys("/configs\n");
     /* The overview must also show the selected health problem in a line above the table. */
-    assert_true(shows("unknown  settings not read yet"));
+    assert_true(shows("unknown  waiting for configs"));
 }
 
 /* After only one poll, as with --once, the events screen has nothing to compare, so it must not
@@ -210,7 +210,7 @@ static void test_events_need_two_snapshots(void **state)
     struct model *m = model_copy(model);
     ui_show(&ui, model);
     keys("7");
-    assert_true(shows("events appear after the second poll"));
+    assert_true(shows("no events yet; use --replay last"));
     m->first_ms = m->taken_ms - 2000;
     model_freeze(m);
     ui_show(&ui, m);
@@ -235,12 +235,12 @@ static void test_too_small(void **state)
     ui_show(&ui, model);
     check("small");
     assert_int_equal(mismatches, 0);
-    assert_true(shows("barnabas needs 60x15"));
+    assert_true(shows("The minimum size is 60x15"));
     /* Pretend that the confirmation dialog was displayed before the window became too small. */
     keys("4je");
     ui.action.drawn = true;
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
-    assert_true(shows("barnabas needs 60x15"));
+    assert_true(shows("The minimum size is 60x15"));
     keys("y");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
 }
@@ -502,7 +502,7 @@ static void test_undrawn_preview_cannot_be_confirmed(void **state)
     assert_false(ui.quit);
     assert_true(shows("nothing was changed"));
     keys("5e");
-    assert_true(shows("to elect leaders, select a row in the overview"));
+    assert_true(shows("to elect leaders, select a broker, topic, partition"));
 }
 
 /* If all planned partition changes fit in the dialog, all must be shown, even if the list was
