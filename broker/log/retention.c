@@ -13,8 +13,7 @@ struct drop_task {
     int64_t *bases;
     size_t base_count;
     size_t base_capacity;
-    /* If every segment is being deleted, the base offset of the empty segment that replaces them;
-     * otherwise -1. */
+    /* The base offset of the empty segment to create if no other segment remains, or -1. */
     int64_t active_base;
     bool checkpointed; /* the new log start offset is already checkpointed */
 };

@@ -39,7 +39,7 @@ struct cell {
     bool numeric;
     /* True if `number` is an identifier, such as a broker id, rather than a quantity. */
     bool names;
-    bool plain;          /* CSV output prints `number` instead of `text`. */
+    bool plain;          /* If true, CSV output prints `number` instead of `text`. */
     bool milli;          /* `number` is in thousandths. */
     bool truncate_start; /* Text that does not fit is truncated at the start. */
     enum style style;

@@ -20,7 +20,7 @@ from kafka_client import Conn
 from cluster_fixture import read
 
 HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
-# How often to inject every fault. 0 selects a short run with only four faults.
+# How many times to inject each fault. 0 selects a short run with only four faults.
 ROUNDS = int(os.environ.get('ROUNDS', '0'))
 SEED = int(os.environ.get('SEED', '1'))
 PARTITIONS = 3

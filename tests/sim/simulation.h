@@ -302,8 +302,9 @@ void voters_wipe(struct simulation *run);
 void voters_on_server_exit(struct simulation *run, const struct server *server);
 void voters_end(struct simulation *run);
 
-void faults_wipe(struct simulation *run); /* Erases a server's disks once that cannot lose data. */
-void faults_reconnect(struct simulation *run); /* Restores all blocked and slow paths. */
+/* Erases a server's disks as soon as doing so cannot lose acknowledged data. */
+void faults_wipe(struct simulation *run);
+void faults_reconnect(struct simulation *run); /* Restores all blocked and slow network paths. */
 /* Stops a broker and flips a bit in one of its logs, once other replicas hold all of its data. */
 void faults_flip(struct simulation *run);
 void faults_flip_prepare(struct simulation *run, struct server *server);

@@ -55,8 +55,8 @@ static void poll_run(struct task *task, struct env_fs *fs)
     task->error = env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text);
 }
 
-/* Logs that the directory is full, at most once a minute. A disk that is out of inodes or quota
- * still shows free space, so writes resume and fail again every second. */
+/* Reports a full log directory, at most once a minute. Free space is rechecked every second, and a
+ * disk that is out of inodes or quota passes that check, so its writes can fail every second. */
 static void report_full(struct log_dir *dir, const char *reason)
 {
     int64_t now = env_now_ms(dir->env);

@@ -124,8 +124,8 @@ static void test_read_waits_for_truncation(void **state)
     }
 }
 
-/* If the truncation offset is inside a batch or has no record, the log ends below that offset. The
- * checkpoint files must not exceed the real log end offset, or recovery would report corruption. */
+/* After truncation to an offset inside a batch or a gap, the log ends below that offset. No
+ * checkpointed offset may exceed the new log end offset, or recovery would report corruption. */
 static void test_truncation_ends_below_target(void **state)
 {
     (void)state;
