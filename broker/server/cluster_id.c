@@ -251,6 +251,9 @@ static void query_voters(struct broker *broker, void (*then)(struct broker *brok
         mem_zalloc(sizeof *resolver + voters->count * sizeof resolver->reports[0]);
     struct uuid derived_id = hash_voters(voters);
     uuid_format(&derived_id, resolver->derived_id);
+    if (resolver->derived_id[0] == '-') {
+        resolver->derived_id[0] = 'A'; /* Kafka's tools would take the id for an option. */
+    }
     resolver->broker = broker;
     resolver->then = then;
     resolver->request.endpoint_type = ENDPOINT_CONTROLLERS;

@@ -249,6 +249,21 @@ static void a_mismatch_names_both_ids_once(void **state)
     }
 }
 
+/* kafka-storage of Apache Kafka 4.4.0 takes a cluster id that starts with '-' for an option. The
+ * first voter list below hashes to such an id. */
+static void a_new_id_does_not_start_with_a_dash(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new(1);
+    start(f, 1, "1@alias31:9093,2@host2:9093,3@host3:9093", NULL);
+    start(f, 2, VOTERS, NULL);
+    start(f, 3, VOTERS, NULL);
+    sim_run_for(f->sim, 10000);
+    assert_int_equal(strlen(f->hosts[2].broker->cluster_id), UUID_TEXT_BYTES - 1);
+    assert_int_not_equal(f->hosts[2].broker->cluster_id[0], '-');
+    fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -258,6 +273,7 @@ int main(void)
         cmocka_unit_test(empty_nodes_join_an_existing_cluster),
         cmocka_unit_test(a_formatted_node_warns_about_unreachable_voters),
         cmocka_unit_test(a_mismatch_names_both_ids_once),
+        cmocka_unit_test(a_new_id_does_not_start_with_a_dash),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
