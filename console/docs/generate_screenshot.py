@@ -75,4 +75,4 @@ def render_svg(views):
 
 if __name__ == '__main__':
     with tempfile.TemporaryDirectory() as folder:
-        Path(__file__).with_suffix('.svg').write_text(render_svg(capture_demo(folder)), encoding='utf-8')
+        Path(__file__).with_name('screenshot.svg').write_text(render_svg(capture_demo(folder)), encoding='utf-8')
