@@ -125,7 +125,8 @@ class Compare:
         array = theirs['type'].startswith('[]')
         kind = theirs['type'][2:] if array else theirs['type']
         self.check(where, 'the array flag', ours.array, array)
-        self.check(where, 'the versions', format_range(ours.range), format_range(versions(theirs['versions'])))
+        self.check(where, 'the versions', format_range(ours.range),
+                   format_range(versions(theirs.get('versions') or theirs['taggedVersions'])))
         self.check(where, 'null', format_range(ours.null), format_range(versions(theirs.get('nullableVersions'))))
         self.check(where, 'the tag', ours.tag, theirs.get('tag', -1))
         self.check(where, 'the range of the tag', format_range(ours.tag_range),

@@ -1,0 +1,3 @@
+coordinator-key consumer_group_target_assignment_member_key versions 0-0 flexible none key 7
+  group_id string 0
+  member_id string 0
