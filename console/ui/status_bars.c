@@ -6,7 +6,7 @@
 
 #include "console/term/screen.h"
 #include "console/model/text_format.h"
-#include "console/ui/ui.h"
+#include "console/ui/ui_internal.h"
 
 static void draw_title(const struct ui *ui, struct screen *s)
 {
@@ -222,166 +222,6 @@ static void draw_hints(const struct ui *ui, struct screen *s, int row)
     }
 }
 
-enum { LABEL_CELLS = 11, MIN_VISIBLE_CHANGES = 3 };
-
-/* Drawing state of the action dialog. `s` is NULL when only measuring its height. */
-struct panel {
-    struct screen *s;
-    int row;
-    int columns;
-    bool brief; /* Omit optional lines and truncate long ones. */
-    /* Wrap the description of each planned change instead of truncating it to one line. */
-    bool wrap;
-};
-
-static void panel_text(struct panel *p, const char *label, const char *text, enum style style)
-{
-    char part[TEXT_MAX];
-    int indent = label[0] == '\0' ? 0 : LABEL_CELLS;
-    if (p->s != NULL) {
-        screen_put(p->s, p->row, 0, STYLE_DIM, label);
-    }
-    for (size_t size = 0; (size = text_line(text, p->columns - indent)) > 0; text += size) {
-        snprintf(part, sizeof part, "%.*s", (int)size, text);
-        if (p->s != NULL) {
-            screen_put(p->s, p->row, indent, style, part);
-        }
-        p->row++;
-    }
-}
-
-/* Shortens a preview line such as "orders-3  leader 1 -> 2" to `cells` terminal columns. The name
- * is shortened first, so that the description of the change stays visible. */
-static char *fit_change(const char *text, int cells, char out[TEXT_MAX])
-{
-    enum { MIN_NAME_CELLS = 16 };
-    char name[TEXT_MAX];
-    char shorter[TEXT_MAX] = "";
-    const char *rest = strstr(text, "  ");
-    if (rest != NULL && text_cells(text) > cells) {
-        int available = cells - text_cells(rest);
-        snprintf(name, sizeof name, "%.*s", (int)(rest - text), text);
-        available = available < MIN_NAME_CELLS ? MIN_NAME_CELLS : available;
-        text_add(shorter, "%s%s",
-                 text_cells(name) > available ? text_fit(name, available, TEXT_NAME, out) : name,
-                 rest);
-        text = shorter;
-    }
-    return text_fit(text, cells, TEXT_LEFT, out);
-}
-
-static void panel_change(struct panel *p, const char *text)
-{
-    char part[TEXT_MAX];
-    int indent = 2;
-    for (size_t size = 0; (size = text_line(text, p->columns - indent)) > 0; text += size) {
-        snprintf(part, sizeof part, "%.*s", (int)size, text);
-        if (p->s != NULL) {
-            screen_put(p->s, p->row, indent, STYLE_NORMAL, part);
-        }
-        p->row++;
-        indent = 4;
-    }
-}
-
-/* Draws up to `available` entries of the list of planned changes, and a scroll hint if there are
- * more. */
-static void panel_changes(struct panel *p, const struct action *a, int available)
-{
-    char text[TEXT_MAX];
-    char fitted[TEXT_MAX];
-    int count = action_row_count(a);
-    for (int i = 0; i < available; i++) {
-        int row = a->row_top + i;
-        /* Long entries are wrapped only if the whole list fits on screen, so the scroll position
-         * can be ignored here. */
-        if (p->wrap) {
-            panel_change(p, action_row_text(a, i, text));
-            continue;
-        }
-        if (p->s != NULL && row < count) {
-            action_row_text(a, row, text);
-            screen_put(p->s, p->row, 2, STYLE_NORMAL, fit_change(text, p->columns - 2, fitted));
-        }
-        p->row++;
-    }
-    if (available < count) {
-        text[0] = '\0';
-        text_add(text, "rows %d to %d of %d; scroll: Down, Up, PgDn, PgUp, End", a->row_top + 1,
-                 a->row_top + available < count ? a->row_top + available : count, count);
-        panel_text(p, "", text, STYLE_DIM);
-    }
-}
-
-static void panel_lines(struct panel *p, const struct action *a, int available)
-{
-    struct action_line lines[ACTION_MAX_LINES];
-    char fitted[TEXT_MAX];
-    int rows_at = 0;
-    int count = action_lines(a, lines, &rows_at);
-    for (int i = 0; i < count; i++) {
-        if (i == rows_at) {
-            panel_changes(p, a, available);
-        }
-        if (p->brief && lines[i].one_line) {
-            text_fit(lines[i].text, p->columns - LABEL_CELLS, TEXT_LEFT, fitted);
-            panel_text(p, lines[i].label, fitted, lines[i].style);
-        } else if (!p->brief || !lines[i].optional) {
-            panel_text(p, lines[i].label, lines[i].text, lines[i].style);
-        }
-    }
-}
-
-/* Returns the height in lines of the action dialog if it lists `available` planned changes, using
- * the width and wrapping options in `layout`. */
-static int panel_height(const struct action *a, struct panel layout, int available)
-{
-    struct panel p = {.columns = layout.columns, .brief = layout.brief, .wrap = layout.wrap};
-    panel_lines(&p, a, available);
-    return p.row;
-}
-
-/* Draws the action dialog at the bottom of the screen and returns its first row. */
-static int draw_panel(struct ui *ui, struct screen *s, int top)
-{
-    const struct action *a = &ui->action;
-    int rows = screen_rows(s);
-    int count = action_row_count(a);
-    /* Each planned change takes at least one line, so list no more than the screen height. */
-    int available = count < rows ? count : rows;
-    int min_changes = available < MIN_VISIBLE_CHANGES ? available : MIN_VISIBLE_CHANGES;
-    struct panel p = {.s = s, .columns = screen_columns(s), .wrap = count < rows};
-    int height = panel_height(a, p, available);
-    if (rows - height - 1 < top) {
-        p.brief = true;
-        height = panel_height(a, p, available);
-    }
-    if (rows - height - 1 < top && p.wrap) {
-        p.wrap = false;
-        height = panel_height(a, p, available);
-    }
-    while (rows - height - 1 < top && available > min_changes) {
-        height = panel_height(a, p, --available);
-    }
-    /* The user must not confirm a preview that is not fully visible. */
-    if (rows - height - 1 < 1) {
-        screen_put(s, rows - 2, 0, STYLE_WARNING, "The preview does not fit in this window.");
-        screen_put(s, rows - 1, 0, STYLE_WARNING, "Enlarge the window, or press Esc.");
-        action_mark_drawn(&ui->action, false, 0);
-        return rows - 2;
-    }
-    action_mark_drawn(&ui->action, true, available);
-    /* Measure the dialog again, because its last line may just have changed from "scroll to the
-     * end" to the confirmation prompt. */
-    int at = rows - panel_height(a, p, available);
-    for (int i = 0; i < p.columns; i++) {
-        screen_put(s, at - 1, i, STYLE_DIM, glyph(GLYPH_BAR));
-    }
-    p.row = at;
-    panel_lines(&p, a, available);
-    return at - 1;
-}
-
 /* Draws the connection error, wrapped rather than truncated. Returns the row below it. */
 static int draw_connection_error(const struct ui *ui, struct screen *s, int row)
 {
@@ -454,7 +294,7 @@ void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
         draw_title(ui, s);
     }
     bool dialog_open = action_is_open(&ui->action);
-    int bottom = dialog_open ? draw_panel(ui, s, at) : rows - 2;
+    int bottom = dialog_open ? action_panel_draw(ui, s, at) : rows - 2;
     if (is_waiting(ui)) {
         draw_waiting(ui, s);
     } else {

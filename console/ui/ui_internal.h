@@ -32,6 +32,10 @@ void command_run(struct ui *ui, const char *text);
 const char *command_complete_line(int index);
 const char *command_complete_name(const void *names, int index);
 
+/* Draws the action dialog at the bottom of the screen, below row `top` if it fits there. Returns
+ * its first row. */
+int action_panel_draw(struct ui *ui, struct screen *s, int top);
+
 /* Sets the refresh interval, clamped to [UI_MIN_INTERVAL_MS, UI_MAX_INTERVAL_MS]. */
 void ui_set_interval(struct ui *ui, int64_t interval_ms);
 
