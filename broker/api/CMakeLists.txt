@@ -1,1 +1,1 @@
-module(api USES coordinator replica quorum log metadata config env wire base)
+module(api USES coordinator replica quorum log security metadata config env wire base)

@@ -80,7 +80,8 @@ void api_incremental_alter_configs(struct request *request)
 {
     const struct incremental_alter_configs_request *body = request->body;
     int32_t loggers = 0;
-    for (int32_t i = 0; i < body->resources.count; i++) {
+    /* The loggers in a forwarded request are those of the forwarding broker. */
+    for (int32_t i = 0; request->envelope == NULL && i < body->resources.count; i++) {
         loggers += body->resources.items[i].resource_type == API_BROKER_LOGGER;
     }
     if (loggers == 0 || loggers < body->resources.count) {

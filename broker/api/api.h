@@ -17,6 +17,7 @@
 #include "broker/metadata/image.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replica.h"
+#include "broker/security/principal.h"
 #include "broker/config/broker_config.h"
 #include "common/base/arena.h"
 #include "common/wire/request_response.h"
@@ -115,14 +116,22 @@ bool api_drain(struct api_context *api, void (*drained)(void *ctx));
  * shutdown, after the logs have been freed. */
 void api_free_orphans(struct api_context *api);
 
+/* The origin of a request. For a forwarded request, the principal and the address are those of the
+ * original client, and the port is 0. */
+struct request_context {
+    struct principal *principal; /* Never NULL. The request holds a reference. */
+    enum api_listener listener;
+    const char *listener_name; /* The listener that received the request, such as "PLAINTEXT". */
+    struct env_peer peer;
+};
+
 struct request {
     struct api_context *api;
     const struct api_row *row;
     struct wire_request_header header;
-    enum api_listener listener;
-    /* The name of the listener that received the request, such as "PLAINTEXT". */
-    const char *listener_name;
-    struct env_peer peer;
+    /* The header of the Envelope in which a broker forwarded this request, or NULL. */
+    const struct wire_request_header *envelope;
+    struct request_context context;
     void *body;         /* The API's decoded request struct. */
     struct buf *frame;  /* The raw request; strings and bytes in `body` point into it. */
     struct arena arena; /* Holds the body, the response and the handler's state. */
@@ -142,6 +151,14 @@ struct request {
     bool close_after_response;
     bool completed;
 };
+
+/* These functions decode a request from `in`, which must point into request->frame. The first sets
+ * `header` and `row`, and the second sets `body`. They return 0, or else UNSUPPORTED_VERSION or
+ * INVALID_REQUEST with a message in `why`. */
+int16_t request_decode_header(struct request *request, struct wire_in *in, struct err_text *why);
+int16_t request_decode_body(struct request *request, struct wire_in *in, struct err_text *why);
+/* Executes a decoded request, which may be completed and freed before this function returns. */
+void request_dispatch(struct request *request);
 
 /* Encodes `response` and queues it for sending to the client. The request must not be used
  * afterwards. If the response exceeds the maximum frame size, the connection is closed instead.
@@ -166,9 +183,12 @@ struct api_range {
     uint32_t size;
 };
 
+/* A broker forwards an API_FORWARDED request to the active controller in an Envelope (KIP-590). */
+enum { API_IN_ENVELOPE = 4, API_FORWARDED = API_BROKER | API_CONTROLLER | API_IN_ENVELOPE };
+
 struct api_row {
     int16_t key;
-    int listeners; /* A bit mask of the api_listener kinds that serve this API. */
+    int listeners; /* The api_listener kinds that serve this API, as a mask, or API_FORWARDED. */
     void (*handle)(struct request *request);
 };
 

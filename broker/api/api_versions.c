@@ -15,7 +15,7 @@ static void fill_ranges(struct request *request, struct api_versions_response *r
     API_ARRAY(request, response->api_keys, count);
     response->api_keys.count = 0;
     for (int i = 0; i < count; i++) {
-        if (!(rows[i].listeners & (int)request->listener)) {
+        if (!(rows[i].listeners & (int)request->context.listener)) {
             continue;
         }
         const struct wire_api *api = wire_api_of(rows[i].key);

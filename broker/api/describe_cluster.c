@@ -26,7 +26,7 @@ static bool add_broker(void *ctx, const struct image_broker *broker)
 {
     struct fill *fill = ctx;
     const struct image_endpoint *endpoint =
-        image_broker_endpoint(broker, fill->request->listener_name);
+        image_broker_endpoint(broker, fill->request->context.listener_name);
     if (endpoint != NULL && (!broker->fenced || fill->include_fenced)) {
         add(fill, broker->id, endpoint, broker->rack, broker->fenced);
     }
@@ -75,7 +75,7 @@ void api_describe_cluster(struct request *request)
     int8_t requested_type =
         request->header.api_version >= 1 ? body->endpoint_type : ENDPOINT_BROKERS;
     int8_t listener_type =
-        request->listener == API_CONTROLLER ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
+        request->context.listener == API_CONTROLLER ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
     response->endpoint_type = listener_type;
     if (requested_type != listener_type) {
         response->error_code =

@@ -11,8 +11,9 @@ void api_describe_quorum(struct request *request)
                  body->topics.items[0].partitions.count == 1 &&
                  body->topics.items[0].partitions.items[0].partition_index == 0;
     int32_t leader = quorum_leader(request->api->quorum);
-    if (known && request->listener == API_BROKER && leader >= 0 &&
-        leader != request->api->broker_id) {
+    bool leader_is_remote = leader >= 0 && leader != request->api->broker_id;
+    if (request->envelope != NULL ||
+        (known && request->context.listener == API_BROKER && leader_is_remote)) {
         api_controller_call(request);
         return;
     }

@@ -562,7 +562,7 @@ static struct fetch_set *new_sessionless_set(const struct request *request)
 
 void api_fetch(struct request *request)
 {
-    if (request->listener == API_CONTROLLER) {
+    if (request->context.listener == API_CONTROLLER) {
         api_quorum_call(request); /* A controller listener serves only the metadata log. */
         return;
     }

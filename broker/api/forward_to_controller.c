@@ -12,6 +12,10 @@ static void on_done(struct api_call *call)
 {
     struct request *request = call->ctx;
     struct forwarded_request *forwarded = request->state;
+    if (request->envelope != NULL && call->error_code == KAFKA_NOT_CONTROLLER) {
+        api_reject_envelope(request, KAFKA_NOT_CONTROLLER);
+        return;
+    }
     if (forwarded->then != NULL) {
         forwarded->then(request, call->response);
     }
@@ -54,11 +58,12 @@ void api_controller_call_then(struct request *request,
     struct api_call *call = prepare_call(request, cancel_controller_call);
     ((struct forwarded_request *)request->state)->then = then;
     call->client = request;
-    call->principal = request->peer.host;
+    call->principal = arena_printf(&request->arena, "%s at %s", request->context.principal->text,
+                                   request->context.peer.host);
     /* Do not forward a request that arrived on a controller listener to another controller. The
      * sender itself retries at the active controller, so a forwarded copy could apply the change
      * twice. */
-    call->local_only = request->listener == API_CONTROLLER;
+    call->local_only = request->context.listener == API_CONTROLLER;
     request->api->controller_submit(request->api->ctx, call);
 }
 
@@ -77,7 +82,7 @@ void api_quorum_call(struct request *request)
 /* AddRaftVoter and RemoveRaftVoter (KIP-853). A broker forwards them to the quorum leader. */
 void api_voter_call(struct request *request)
 {
-    if (request->listener == API_CONTROLLER) {
+    if (request->context.listener == API_CONTROLLER && request->envelope == NULL) {
         api_quorum_call(request);
     } else {
         api_controller_call(request);

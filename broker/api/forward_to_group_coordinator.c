@@ -21,7 +21,7 @@ void api_group_call(struct request *request)
     call->response = api_response(request);
     call->arena = &request->arena;
     call->client_id = request->header.client_id;
-    call->client_host = request->peer.host;
+    call->client_host = request->context.peer.host;
     call->done = on_done;
     call->ctx = request;
     request->state = call;

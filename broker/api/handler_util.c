@@ -72,7 +72,7 @@ const struct image_endpoint *api_endpoint(const struct request *request, int32_t
     if (broker == NULL || broker->fenced) {
         return NULL;
     }
-    return image_broker_endpoint(broker, request->listener_name);
+    return image_broker_endpoint(broker, request->context.listener_name);
 }
 
 bool api_replica_offline(const struct request *request, const struct image_partition *partition,

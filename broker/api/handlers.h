@@ -117,5 +117,7 @@ void api_describe_quorum(struct request *request);
 void api_voter_call(struct request *request);
 void api_quorum_call(struct request *request);
 void api_envelope(struct request *request);
+/* Completes a forwarded request with an error for the Envelope, and no embedded response. */
+void api_reject_envelope(struct request *request, int16_t error);
 
 #endif

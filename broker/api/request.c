@@ -10,6 +10,7 @@ void request_free(struct request *request)
         env_file_unref(request->pieces[i].file);
     }
     mem_free(request->pieces);
+    principal_unref(request->context.principal);
     buf_unref(request->frame);
     arena_free(&request->arena);
     mem_free(request);
@@ -57,17 +58,46 @@ static void drop_ranges(const struct wire_out *out)
     }
 }
 
-void request_respond(struct request *request, const void *response)
+static void encode_response(const struct wire_request_header *header, int16_t version,
+                            const void *response, struct wire_out *out)
+{
+    wire_put_response_header(out, header->api_key, header->api_version, header->correlation_id);
+    enum err error = wire_encode(wire_api_of(header->api_key)->response, version, response, out);
+    ASSERT(error == ERR_NONE);
+}
+
+static void encode_in_envelope(const struct request *request, const void *response,
+                               struct wire_out *out)
+{
+    struct wire_out embedded = {0};
+    encode_response(&request->header, request->encode_version, response, &embedded);
+    ASSERT(embedded.splice_count == 0);
+    struct envelope_response envelope = {.error_code = KAFKA_UNKNOWN_SERVER_ERROR,
+                                         .response_data = {NULL, -1}};
+    if (embedded.bytes.size < INT32_MAX) {
+        envelope = (struct envelope_response){
+            .response_data = {embedded.bytes.data, (int32_t)embedded.bytes.size}};
+    }
+    encode_response(request->envelope, request->envelope->api_version, &envelope, out);
+    wire_out_free(&embedded);
+}
+
+/* Marks a request as finished, which prevents a call to the handler's `cancel`. */
+static void complete_request(struct request *request)
 {
     ASSERT(!request->completed);
-    const struct wire_api *api = wire_api_of(request->header.api_key);
-    int16_t version = request->header.api_version;
+    request->completed = true;
+}
+
+void request_respond(struct request *request, const void *response)
+{
     struct wire_out out = {0};
     wire_put_i32(&out, 0);
-    wire_put_response_header(&out, request->header.api_key, version,
-                             request->header.correlation_id);
-    enum err error = wire_encode(api->response, request->encode_version, response, &out);
-    ASSERT(error == ERR_NONE);
+    if (request->envelope != NULL) {
+        encode_in_envelope(request, response, &out);
+    } else {
+        encode_response(&request->header, request->encode_version, response, &out);
+    }
     int64_t size = (int64_t)out.bytes.size + out.spliced_bytes - 4;
     /* A response that returns a lot of stored data can overflow the int32 size prefix of the
      * frame. */
@@ -80,20 +110,18 @@ void request_respond(struct request *request, const void *response)
     wire_patch_i32(&out, 0, (int32_t)size);
     make_pieces(request, &out);
     wire_out_free(&out);
-    request->completed = true;
+    complete_request(request);
     request->api->send_response(request->api->ctx, request);
 }
 
 void request_finish(struct request *request)
 {
-    ASSERT(!request->completed);
-    request->completed = true;
+    complete_request(request);
     request->api->send_response(request->api->ctx, request);
 }
 
 void request_close_connection(struct request *request, const char *why)
 {
-    ASSERT(!request->completed);
-    request->completed = true; /* This prevents a call to the handler's `cancel`. */
+    complete_request(request);
     request->api->drop_connection(request->api->ctx, request, why);
 }

@@ -1,1 +1,1 @@
-module(server USES client api coordinator replica controller quorum log metadata config env wire base)
+module(server USES client api coordinator replica controller quorum log security metadata config env wire base)

@@ -12,7 +12,6 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/wire/string_codec.h"
 
 enum { CONN_REQUESTS_MAX = 64, CONN_INPUT_MAX = 128 << 20, CONN_OUTPUT_MAX = 16 << 20 };
 
@@ -161,9 +160,10 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
 {
     struct request *request = mem_zalloc(sizeof *request);
     request->api = &conn->broker->api;
-    request->listener = conn->listener->kind;
-    request->listener_name = conn->listener->name;
-    request->peer = conn->peer;
+    request->context = (struct request_context){.principal = principal_ref(conn->principal),
+                                                .listener = conn->listener->kind,
+                                                .listener_name = conn->listener->name,
+                                                .peer = conn->peer};
     request->frame = frame;
     request->arrived_ms = env_now_ms(conn->broker->env);
     request->conn = conn;
@@ -171,59 +171,27 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
     return request;
 }
 
-/* Decodes the header and body. Returns NULL on success, or the reason to close the connection. */
-static const char *decode_request(struct conn *conn, struct request *request, char *why,
-                                  size_t why_size)
+/* Returns true if the state of the connection and of the node permits a request with this header.
+ * This check precedes the body, so that a rejected client cannot make the node decode anything. */
+static bool admit_request(const struct conn *conn, const struct request *request,
+                          struct err_text *why)
+{
+    int16_t key = request->header.api_key;
+    if (conn->broker->quorum == NULL && key != WIRE_API_VERSIONS && key != WIRE_DESCRIBE_CLUSTER) {
+        err_set(why, "%s is not served until the log directories are formatted",
+                wire_api_of(key)->name);
+        return false;
+    }
+    return true;
+}
+
+/* Returns false, with the reason in `why`, if the connection must be closed. */
+static bool decode_request(struct conn *conn, struct request *request, struct err_text *why)
 {
     struct wire_in in = wire_in_of(request->frame->data, request->frame->size);
-    enum err error = wire_get_request_header(&in, &request->header);
-    int16_t key = request->header.api_key;
-    int16_t version = request->header.api_version;
-    request->row = api_row_of(key);
-    if (error != ERR_NONE && !(error == ERR_UNSUPPORTED && key == WIRE_API_VERSIONS)) {
-        snprintf(why, why_size, "invalid request header for API key %d version %d: %s", key,
-                 version, err_name(error));
-        return why;
-    }
-    if (request->row == NULL || !(request->row->listeners & (int)conn->listener->kind)) {
-        snprintf(why, why_size, "API key %d is not served on listener %s", key,
-                 conn->listener->name);
-        return why;
-    }
-    request->header.client_id = wire_str_import(&request->arena, request->header.client_id);
-    if (wire_str_encoded_size(request->header.client_id) > INT16_MAX) {
-        snprintf(why, why_size, "the client id exceeds %d bytes after replacing malformed UTF-8",
-                 INT16_MAX);
-        return why;
-    }
-    const struct wire_api *api = wire_api_of(key);
-    if (conn->broker->quorum == NULL && key != WIRE_API_VERSIONS && key != WIRE_DESCRIBE_CLUSTER) {
-        snprintf(why, why_size, "%s is not served until the log directories are formatted",
-                 api->name);
-        return why;
-    }
-    request->encode_version = version;
-    request->body = arena_alloc(&request->arena, wire_message_size(api->request));
-    if (version < wire_message_min(api->request) || version > wire_message_max(api->request)) {
-        if (key != WIRE_API_VERSIONS) {
-            snprintf(why, why_size, "%s version %d is not supported (supported: %d to %d)",
-                     api->name, version, wire_message_min(api->request),
-                     wire_message_max(api->request));
-            return why;
-        }
-        request->unsupported_version = true; /* The response uses version 0 (KIP-511). */
-        request->encode_version = 0;
-        wire_defaults(api->request, request->body);
-        return NULL;
-    }
-    error = wire_decode_within(api->request, version, &in, request->body, &request->arena,
-                               API_DECODED_MAX_BYTES);
-    if (error != ERR_NONE) {
-        snprintf(why, why_size, "cannot decode %s request version %d: %s", api->name, version,
-                 err_name(error));
-        return why;
-    }
-    return NULL;
+    return request_decode_header(request, &in, why) == KAFKA_NONE &&
+           admit_request(conn, request, why) &&
+           request_decode_body(request, &in, why) == KAFKA_NONE;
 }
 
 /* Records which broker sends heartbeats on this connection, so that the controller can check
@@ -243,19 +211,19 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
     struct conn *conn = ctx;
     ASSERT(env_conn_equal(conn->id, id));
     struct request *request = request_new(conn, frame);
-    char why[200];
+    struct err_text why;
     conn->depth++;
     mark_used(conn);
-    if (decode_request(conn, request, why, sizeof why) != NULL) {
+    if (!decode_request(conn, request, &why)) {
         request_free(request);
-        conn_close(conn, LOGGER_WARN, why, false);
+        conn_close(conn, LOGGER_WARN, why.text, false);
     } else {
         list_push(&conn->requests, &request->node);
         conn->request_count++;
         conn->request_bytes += frame->size;
         conn->handling = request;
         track_heartbeat(conn, request);
-        request->row->handle(request);
+        request_dispatch(request);
         conn->handling = NULL;
         if (conn->orphaned != NULL) {
             drop_request(conn->orphaned);
@@ -331,6 +299,7 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     conn->listener = listener;
     conn->id = id;
     conn->peer = *peer;
+    conn->principal = principal_new_anonymous();
     conn->heartbeat_broker_id = -1;
     list_init(&conn->requests);
     list_init(&conn->node);
@@ -343,6 +312,7 @@ static void conn_free(struct conn *conn)
 {
     ASSERT(list_empty(&conn->requests) && conn->depth == 0);
     list_remove(&conn->node);
+    principal_unref(conn->principal);
     mem_free(conn);
 }
 

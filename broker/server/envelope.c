@@ -8,22 +8,6 @@
 
 #include "common/base/assert.h"
 
-/* Listeners do not authenticate, so every client is User:ANONYMOUS. */
-static struct wire_bytes principal_of_client(struct arena *arena)
-{
-    struct default_principal_data principal = {.type = wire_str("User"),
-                                               .name = wire_str("ANONYMOUS")};
-    struct wire_out out = {0};
-    wire_put_i16(&out, 0);
-    enum err error = wire_encode(&wire_default_principal_data, 0, &principal, &out);
-    ASSERT(error == ERR_NONE);
-    uint8_t *bytes = arena_alloc(arena, out.bytes.size);
-    memcpy(bytes, out.bytes.data, out.bytes.size);
-    struct wire_bytes written = {bytes, (int32_t)out.bytes.size};
-    wire_out_free(&out);
-    return written;
-}
-
 /* Returns the address as 4 or 16 bytes in network order, or zeros if `host` is not an IP
  * address. */
 static struct wire_bytes address_of(const char *host, struct arena *arena)
@@ -44,8 +28,8 @@ struct envelope_request *envelope_wrap(const struct api_call *call, struct arena
     struct envelope_request *envelope = arena_alloc(arena, sizeof *envelope);
     wire_defaults(&wire_envelope_request, envelope);
     envelope->request_data = (struct wire_bytes){client->frame->data, (int32_t)client->frame->size};
-    envelope->request_principal = principal_of_client(arena);
-    envelope->client_host_address = address_of(client->peer.host, arena);
+    envelope->request_principal = principal_serialize(client->context.principal, arena);
+    envelope->client_host_address = address_of(client->context.peer.host, arena);
     return envelope;
 }
 

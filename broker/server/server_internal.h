@@ -39,6 +39,8 @@ struct conn {
     struct node_listener *listener;
     env_conn id;
     struct env_peer peer;
+    /* User:ANONYMOUS until authentication replaces it. The connection holds a reference. */
+    struct principal *principal;
     struct list node; /* Entry in broker->conns, which is ordered least recently used first. */
     int64_t used_ms;
     struct list requests; /* Pending requests, in order of arrival. */

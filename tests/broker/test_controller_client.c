@@ -51,6 +51,7 @@ static void operation_free(struct operation *op)
 {
     node_controller_cancel(op->fixture->broker, &op->call);
     buf_unref(op->client.frame);
+    principal_unref(op->client.context.principal);
     arena_free(&op->arena);
     mem_free(op);
 }
@@ -91,7 +92,8 @@ static struct operation *new_forwarded_operation(struct fake_voters *t, int16_t 
                      ERR_NONE);
     op->client.frame = buf_copy(out.bytes.data, out.bytes.size);
     wire_out_free(&out);
-    snprintf(op->client.peer.host, sizeof op->client.peer.host, "10.0.0.77");
+    snprintf(op->client.context.peer.host, sizeof op->client.context.peer.host, "10.0.0.77");
+    op->client.context.principal = principal_new_user("alice");
     op->call.client = &op->client;
     return op;
 }
@@ -191,8 +193,8 @@ static void test_broker_request(void **state)
 static void test_forwarded_request(void **state)
 {
     (void)state;
-    static const uint8_t principal[] = {0,   0,   5,   'U', 's', 'e', 'r', 10, 'A', 'N',
-                                        'O', 'N', 'Y', 'M', 'O', 'U', 'S', 0,  0};
+    static const uint8_t principal[] = {0,   0,   5,   'U', 's', 'e', 'r', 6,
+                                        'a', 'l', 'i', 'c', 'e', 0,   0};
     static const uint8_t address[] = {10, 0, 0, 77};
     struct fake_voters *t = fake_voters_new(2);
     struct operation *op =

@@ -102,7 +102,7 @@ static void test_all_forwarded_apis_are_accepted(void **state)
         for (size_t k = 0; k < sizeof not_forwarded / sizeof not_forwarded[0]; k++) {
             by_brokers = by_brokers || rows[i].key == not_forwarded[k];
         }
-        if (by_brokers || rows[i].listeners != (API_BROKER | API_CONTROLLER)) {
+        if (by_brokers || (rows[i].listeners | API_IN_ENVELOPE) != API_FORWARDED) {
             continue;
         }
         struct envelope envelope;

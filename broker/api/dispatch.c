@@ -1,0 +1,65 @@
+/* The path of every request, whether it arrives directly or inside an Envelope (KIP-590):
+ *
+ *   authenticate  server/client_connection.c, between the header and the body
+ *   decode        request_decode_header() and request_decode_body()
+ *   authorize     request_dispatch()
+ *   quota         request_dispatch() before the handler, and request_respond() after it
+ *   handler       the API's row in api_table.c
+ *   metrics       complete_request() in request.c, which every finished request passes through
+ *
+ * Failure modes: decoding reports an unsupported API or version, or a malformed request, to its
+ * caller. Only ApiVersions reaches its handler with an unknown version (KIP-511). */
+#include "broker/api/handlers.h"
+#include "common/wire/string_codec.h"
+
+int16_t request_decode_header(struct request *request, struct wire_in *in, struct err_text *why)
+{
+    struct wire_request_header *header = &request->header;
+    enum err error = wire_get_request_header(in, header);
+    const struct api_row *row = api_row_of(header->api_key);
+    request->row = row;
+    request->unsupported_version = error == ERR_UNSUPPORTED && header->api_key == WIRE_API_VERSIONS;
+    request->encode_version = request->unsupported_version ? 0 : header->api_version;
+    if (error != ERR_NONE && !request->unsupported_version) {
+        err_set(why, "invalid request header for API key %d version %d: %s", header->api_key,
+                header->api_version, err_name(error));
+        bool is_unsupported = error == ERR_UNSUPPORTED && wire_api_of(header->api_key) != NULL;
+        return is_unsupported ? KAFKA_UNSUPPORTED_VERSION : KAFKA_INVALID_REQUEST;
+    }
+    int route = request->envelope != NULL ? API_IN_ENVELOPE : (int)request->context.listener;
+    if (row == NULL || !(row->listeners & route)) {
+        err_set(why, "API key %d is not served on listener %s", header->api_key,
+                request->context.listener_name);
+        /* UNSUPPORTED_VERSION makes a forwarding broker fetch this node's API versions again. */
+        return row == NULL ? KAFKA_UNSUPPORTED_VERSION : KAFKA_INVALID_REQUEST;
+    }
+    header->client_id = wire_str_import(&request->arena, header->client_id);
+    if (wire_str_encoded_size(header->client_id) > INT16_MAX) {
+        err_set(why, "the client id exceeds %d bytes after replacing malformed UTF-8", INT16_MAX);
+        return KAFKA_INVALID_REQUEST;
+    }
+    return KAFKA_NONE;
+}
+
+int16_t request_decode_body(struct request *request, struct wire_in *in, struct err_text *why)
+{
+    const struct wire_api *api = wire_api_of(request->header.api_key);
+    request->body = arena_alloc(&request->arena, wire_message_size(api->request));
+    if (request->unsupported_version) {
+        wire_defaults(api->request, request->body);
+        return KAFKA_NONE;
+    }
+    enum err error = wire_decode_within(api->request, request->header.api_version, in,
+                                        request->body, &request->arena, API_DECODED_MAX_BYTES);
+    if (error != ERR_NONE) {
+        err_set(why, "cannot decode %s request version %d: %s", api->name,
+                request->header.api_version, err_name(error));
+        return KAFKA_INVALID_REQUEST;
+    }
+    return KAFKA_NONE;
+}
+
+void request_dispatch(struct request *request)
+{
+    request->row->handle(request);
+}

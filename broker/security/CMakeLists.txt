@@ -1,0 +1,1 @@
+module(security USES metadata config wire base)
