@@ -115,7 +115,7 @@ static void on_records(struct call *c, const void *response)
 static bool needs_record(const struct model_offset *o, const struct model_partition *p)
 {
     if (!model_known(o->committed) || !model_known(p->high_watermark) ||
-        o->record_offset == o->committed || o->committed >= p->high_watermark) {
+        model_backlog_of(o)->record_ms != MODEL_UNKNOWN || o->committed >= p->high_watermark) {
         return false;
     }
     return !model_known(o->lag_ms) || o->committed + 1 == p->high_watermark;

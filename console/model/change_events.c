@@ -169,7 +169,7 @@ static void compare_partition(struct comparison *c, const struct model_partition
     char name[320];
     char from[64];
     char to[64];
-    snprintf(name, sizeof name, "%s/%d", p->topic->name, (int)p->partition);
+    snprintf(name, sizeof name, "%s-%d", p->topic->name, (int)p->partition);
     compare_leader(c, previous, p, name);
     if (!same_ids(previous, p, false) && should_list(c, CHANGE_MOVE, MODEL_HEALTH_OK)) {
         add_event(c, MODEL_HEALTH_OK, name, "replicas %s -> %s",
@@ -266,7 +266,8 @@ static void compare_groups(struct comparison *c)
             add_event(c, MODEL_HEALTH_OK, name, "members %d -> %d", previous->member_count,
                       g->member_count);
         }
-        if (previous->progress != g->progress && g->progress > MODEL_KEEPS_UP) {
+        if (previous->progress != g->progress &&
+            model_reason_of_group(MODEL_REASON_GROUP_BEHIND, g)) {
             add_event(c, MODEL_HEALTH_WARNING, name, "%s", model_progress_name(g->progress));
         }
     }

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "console/model/model.h"
+#include "console/model/freshness.h"
 
 static int64_t lag_behind(int64_t end, int64_t own)
 {
@@ -69,7 +70,8 @@ static void derive_partition(struct model *m, const struct model_partition *p, b
         struct model_broker *b = model_find_broker(m, r->broker);
         if (b != NULL) {
             b->replicas++;
-            b->out_of_sync += !r->in_sync && !r->adding && !r->added;
+            b->out_of_sync += model_replica_is_missing(r);
+            b->leader_roles += p->replica_count > 1 && (i == 0 || r->broker == p->leader);
             b->leaders += r->broker == p->leader;
             if (r->in_sync && p->leader != MODEL_NO_BROKER) {
                 count_shutdown_impact(p, silent, b);
@@ -102,7 +104,28 @@ static void derive_group(const struct model *m, struct model_group *g)
             o->ends_read_ms = p == NULL ? 0 : p->sampled_ms;
             o->end_offset = high_watermark_is_stale(g, o, p) ? MODEL_UNKNOWN : o->end_offset;
         }
-        o->lag = o->committed == MODEL_NONE ? MODEL_NONE : lag_behind(o->end_offset, o->committed);
+        if (o->committed == MODEL_NONE) {
+            o->lag = MODEL_NONE;
+        } else if (!model_group_is_share(g)) {
+            o->lag = lag_behind(o->end_offset, model_position(o));
+        }
+    }
+}
+
+static void flag_idle_brokers(struct model *m)
+{
+    int64_t leaders = 0;
+    int64_t roles = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        leaders += m->brokers[i].leaders;
+        roles += m->brokers[i].leader_roles;
+    }
+    for (int i = 0; i < m->broker_count; i++) {
+        struct model_broker *b = &m->brokers[i];
+        bool empty = b->replicas == 0 && leaders >= m->broker_count;
+        bool evacuated =
+            b->replicas > b->leaders && b->leader_roles == 0 && roles >= m->broker_count;
+        b->idle = model_broker_responds(m, b->id) && (empty || evacuated);
     }
 }
 
@@ -113,6 +136,7 @@ void model_derive(struct model *draft)
     for (int i = 0; i < draft->broker_count; i++) {
         any_silent = any_silent || draft->brokers[i].unresponsive_since_ms != 0;
         draft->brokers[i].leaders = 0;
+        draft->brokers[i].leader_roles = 0;
         draft->brokers[i].replicas = 0;
         draft->brokers[i].out_of_sync = 0;
         draft->brokers[i].stop_offline = 0;
@@ -123,9 +147,18 @@ void model_derive(struct model *draft)
     flag_critical_voters(draft);
     for (int i = 0; i < draft->topic_count; i++) {
         for (int j = 0; j < draft->topics[i].partition_count; j++) {
-            derive_partition(draft, &draft->topics[i].partitions[j], any_silent);
+            struct model_partition *p = &draft->topics[i].partitions[j];
+            derive_partition(draft, p, any_silent);
+            if (draft->unreachable_ms != 0 || p->leader == MODEL_NO_BROKER ||
+                (any_silent && is_silent(draft, p->leader))) {
+                p->rate_milli = MODEL_UNKNOWN; /* The last measured rate predates the failure. */
+            }
         }
     }
+    if (draft->unreachable_ms != 0) {
+        draft->rate_milli = MODEL_UNKNOWN;
+    }
+    flag_idle_brokers(draft);
     for (int i = 0; i < draft->group_count; i++) {
         derive_group(draft, &draft->groups[i]);
     }
@@ -165,15 +198,22 @@ bool model_below_log_start(const struct model_offset *o)
            o->committed < o->log_start_offset;
 }
 
+int64_t model_position(const struct model_offset *o)
+{
+    int64_t next = model_backlog_of(o)->next_offset;
+    next = o->log_start_offset > next ? o->log_start_offset : next;
+    return model_known(o->committed) && next > o->committed ? next : o->committed;
+}
+
 bool model_at_marker(const struct model_offset *o)
 {
-    return o->lag == 1 && o->record_marker && o->record_offset == o->committed;
+    return o->lag == 0 && o->committed < o->end_offset && !model_below_log_start(o);
 }
 
 bool model_at_open_transaction(const struct model_offset *o)
 {
     return model_known(o->committed) && model_known(o->stable_offset) &&
-           model_known(o->end_offset) && o->committed >= o->stable_offset &&
+           model_known(o->end_offset) && model_position(o) == o->stable_offset &&
            o->stable_offset < o->end_offset;
 }
 
@@ -185,27 +225,6 @@ const char *model_broker_state(const struct model_broker *b)
     return b->fenced ? "fenced" : "missing";
 }
 
-const char *model_progress_name(enum model_progress progress)
-{
-    switch (progress) {
-    case MODEL_KEEPS_UP:
-        return "ok";
-    case MODEL_FALLS_BEHIND:
-        return "falls behind";
-    case MODEL_REWOUND:
-        return "rewound";
-    case MODEL_STALLED:
-        return "stalled";
-    case MODEL_STOPPED:
-        return "stopped";
-    case MODEL_BEYOND_END:
-        return "beyond end";
-    case MODEL_PROGRESS_UNKNOWN:
-        break;
-    }
-    return NULL;
-}
-
 int model_in_sync_count(const struct model_partition *p)
 {
     int count = 0;
@@ -215,10 +234,15 @@ int model_in_sync_count(const struct model_partition *p)
     return count;
 }
 
+bool model_replica_is_missing(const struct model_replica *r)
+{
+    return !r->in_sync && !r->adding && r->added == 0;
+}
+
 bool model_under_replicated(const struct model_partition *p)
 {
     for (int i = 0; i < p->replica_count; i++) {
-        if (!p->replicas[i].in_sync && !p->replicas[i].adding && !p->replicas[i].added) {
+        if (model_replica_is_missing(&p->replicas[i])) {
             return true;
         }
     }
@@ -326,6 +350,11 @@ int64_t model_worst_lag_of_topic(const struct model_topic *t)
 bool model_group_is_consumer(const struct model_group *g)
 {
     return g->type != NULL && strcmp(g->type, "consumer") == 0;
+}
+
+bool model_group_is_share(const struct model_group *g)
+{
+    return g->type != NULL && strcmp(g->type, "share") == 0;
 }
 
 bool model_group_is_rebalancing(const struct model_group *g)

@@ -9,6 +9,7 @@
 
 #include "common/base/assert.h"
 #include "console/model/model.h"
+#include "console/model/freshness.h"
 
 enum {
     /* A voter that has not fetched for this long is considered unresponsive. */
@@ -65,12 +66,15 @@ static const struct {
     [MODEL_REASON_GROUP_BEHIND] = {"falling behind", MODEL_HEALTH_OK, "groups falling behind",
                                    "consumers are stuck or slower than producers",
                                    "check the lag per partition"},
+    [MODEL_REASON_IDLE] = {"idle", MODEL_HEALTH_OK, "brokers idle",
+                           "a broker is new, drained or evacuated",
+                           "run `spread` or `balance leaders`"},
     [MODEL_REASON_NOT_PREFERRED] = {"moved", MODEL_HEALTH_OK, "leaders not preferred",
                                     "leadership moved while a broker was down",
                                     "elect preferred leaders (e)"},
     [MODEL_REASON_THROTTLED] = {"throttled", MODEL_HEALTH_OK, "topics throttled",
                                 "a replication throttle is set and slows follower recovery",
-                                "remove with `throttle off`"},
+                                "remove it with: barnabas throttle off"},
     [MODEL_REASON_REASSIGNING] = {"moving", MODEL_HEALTH_OK, "partitions moving",
                                   "a partition reassignment is in progress",
                                   "see the reassignments view"},
@@ -121,6 +125,7 @@ bool model_reason_of_topic(enum model_reason_id id, const struct model_topic *t)
 bool model_reason_of_broker(enum model_reason_id id, const struct model_broker *b)
 {
     return id == MODEL_REASON_NONE || (id == MODEL_REASON_FENCED && b->fenced) ||
+           (id == MODEL_REASON_IDLE && b->idle) ||
            (id == MODEL_REASON_MISSING && !b->alive && !b->fenced) ||
            (id == MODEL_REASON_UNRESPONSIVE && b->alive && b->unresponsive_since_ms != 0);
 }
@@ -142,8 +147,8 @@ bool model_reason_of_dir(enum model_reason_id id, const struct model_dir *d)
 bool model_reason_of_group(enum model_reason_id id, const struct model_group *g)
 {
     return id == MODEL_REASON_NONE ||
-           (id == MODEL_REASON_GROUP_BEHIND &&
-            (g->progress == MODEL_FALLS_BEHIND || g->progress == MODEL_STALLED));
+           (id == MODEL_REASON_GROUP_BEHIND && g->progress > MODEL_STOPPED &&
+            (g->progress != MODEL_BELOW_START || g->member_count > 0));
 }
 
 /* Returns the current time by the quorum leader's clock, which may differ from the local clock. The
@@ -173,19 +178,27 @@ bool model_voter_is_active(const struct model *m, const struct model_voter *v)
 
 struct model_voters model_count_voters(const struct model *m)
 {
-    struct model_voters n = {0, 0};
+    struct model_voters n = {0};
     for (int i = 0; i < m->quorum.node_count; i++) {
         const struct model_voter *v = &m->quorum.nodes[i];
         n.all += v->voter;
         n.active += v->voter && model_voter_is_active(m, v);
+        n.unreachable +=
+            v->voter && model_find_broker(m, v->node) != NULL && !model_broker_responds(m, v->node);
     }
     return n;
+}
+
+bool model_quorum_is_lost(const struct model *m)
+{
+    return m->quorum.lost ||
+           (m->parts[MODEL_QUORUM].read_ms != 0 && m->quorum.leader == MODEL_NO_BROKER);
 }
 
 bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
                            const struct model_voter *v)
 {
-    bool follows = v->voter && v->node != m->quorum.leader;
+    bool follows = v->voter && m->quorum.leader != MODEL_NO_BROKER && v->node != m->quorum.leader;
     bool unresponsive = follows && !model_voter_is_active(m, v);
     if (id == MODEL_REASON_VOTER_UNRESPONSIVE) {
         return unresponsive;
@@ -344,7 +357,7 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
                                   .cause = m->unreachable_error == NULL ? "" : m->unreachable_error,
                                   .advice = table[MODEL_REASON_UNREACHABLE].advice};
     }
-    bool no_quorum = was_read(m, MODEL_QUORUM) && m->quorum.leader == MODEL_NO_BROKER;
+    bool no_quorum = model_quorum_is_lost(m);
     for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
         if (counts[id] > 0 || (id == MODEL_REASON_NO_QUORUM && no_quorum)) {
             out[count] = (struct model_reason){.id = (enum model_reason_id)id,
@@ -370,7 +383,7 @@ enum model_health model_evaluate_health(const struct model *m)
     struct model_reason reasons[MODEL_MAX_REASONS];
     enum model_health worst = MODEL_HEALTH_OK;
     if (!was_read(m, MODEL_CLUSTER)) {
-        return MODEL_HEALTH_UNKNOWN;
+        return model_quorum_is_lost(m) ? MODEL_HEALTH_CRITICAL : MODEL_HEALTH_UNKNOWN;
     }
     int count = model_reasons(m, reasons);
     bool unresponsive = false;

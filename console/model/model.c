@@ -144,10 +144,25 @@ struct model_offset model_offset_of(const char *topic, int32_t partition)
                                  .member = -1,
                                  .log_start_offset = MODEL_UNKNOWN,
                                  .stable_offset = MODEL_UNKNOWN,
-                                 .record_offset = MODEL_UNKNOWN,
-                                 .record_ms = MODEL_UNKNOWN,
                                  .rate_milli = MODEL_UNKNOWN,
                                  .lag_ms = MODEL_UNKNOWN};
+}
+
+static const struct model_backlog no_backlog = {
+    .next_offset = MODEL_UNKNOWN, .record_ms = MODEL_UNKNOWN, .producer_id = MODEL_UNKNOWN};
+
+const struct model_backlog *model_backlog_of(const struct model_offset *o)
+{
+    return o->backlog == NULL ? &no_backlog : o->backlog;
+}
+
+struct model_backlog *model_set_backlog(struct model *draft, struct model_offset *o)
+{
+    ASSERT(!draft->frozen);
+    if (o->backlog == NULL) {
+        o->backlog = arena_dup(&draft->arena, &no_backlog, sizeof no_backlog);
+    }
+    return o->backlog;
 }
 
 static const char *copy_text(struct arena *a, const char *s)
@@ -202,7 +217,12 @@ static void copy_group(struct arena *a, struct model_group *g)
     }
     g->offsets = copy_array(a, g->offsets, g->offset_count, sizeof *g->offsets);
     for (int i = 0; i < g->offset_count; i++) {
-        g->offsets[i].topic = copy_text(a, g->offsets[i].topic);
+        struct model_offset *o = &g->offsets[i];
+        o->topic = copy_text(a, o->topic);
+        if (o->backlog != NULL) {
+            o->backlog = arena_dup(a, o->backlog, sizeof *o->backlog);
+            o->backlog->transactional_id = copy_text(a, o->backlog->transactional_id);
+        }
     }
 }
 
@@ -265,6 +285,7 @@ struct model *model_copy(const struct model *from)
     to->rate_milli = from->rate_milli;
     to->request_rate_milli = from->request_rate_milli;
     memcpy(to->spark, from->spark, sizeof to->spark);
+    memcpy(to->spark_bytes, from->spark_bytes, sizeof to->spark_bytes);
     to->spark_count = from->spark_count;
     to->first_ms = from->first_ms;
     memcpy(to->since_ms, from->since_ms, sizeof to->since_ms);

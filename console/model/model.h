@@ -53,13 +53,15 @@ enum model_trend { MODEL_STEADY, MODEL_GROWING, MODEL_SHRINKING };
 enum model_progress {
     MODEL_PROGRESS_UNKNOWN,
     MODEL_KEEPS_UP,
+    MODEL_STOPPED,      /* The partition has lag, no assigned member and no observed commit. */
     MODEL_FALLS_BEHIND, /* The group commits, but its lag keeps growing. */
     MODEL_REWOUND,      /* The committed offset moved backwards. */
     /* The group has lag and is not committing, although it is active: the partition has a consumer,
      * or the group is rebalancing. */
     MODEL_STALLED,
-    MODEL_STOPPED,   /* The group lags, does not commit, and has no assigned member. */
-    MODEL_BEYOND_END /* The committed offset has stayed above the high watermark. */
+    MODEL_BLOCKED,     /* The group is waiting at the first offset of an open transaction. */
+    MODEL_BELOW_START, /* Records were deleted before the group consumed them. */
+    MODEL_BEYOND_END   /* The committed offset is above the high watermark. */
 };
 
 /* The outcome of the latest attempt to fetch one category of cluster data, such as offsets or
@@ -97,6 +99,7 @@ enum model_reason_id {
     MODEL_REASON_DIR_FULL,
     /* This condition and those below are informational and do not degrade the cluster's health. */
     MODEL_REASON_GROUP_BEHIND,
+    MODEL_REASON_IDLE, /* Brokers are evacuated or empty. */
     MODEL_REASON_NOT_PREFERRED,
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
     MODEL_REASON_REASSIGNING,
@@ -133,6 +136,11 @@ struct model_broker {
     int64_t leaders;     /* Number of partitions that the broker leads. */
     int64_t replicas;    /* Number of replicas that the broker hosts. */
     int64_t out_of_sync; /* Replicas outside the ISR, excluding those being added. */
+    /* Partitions with several replicas that the broker leads or is the preferred leader of. */
+    int64_t leader_roles;
+    /* True if the broker is up but evacuated (it only follows) or empty (it has no replicas),
+     * although the cluster has enough partitions for every broker. */
+    bool idle;
     /* The stop_* fields predict the impact of shutting this broker down now. They treat
      * unresponsive ISR members as already down. */
     /* The number of partitions that would go offline if this broker stopped. */
@@ -150,6 +158,7 @@ struct model_broker {
     int64_t usable_bytes;   /* Free disk space. */
     struct model_dir *dirs; /* Log directories, in response order. */
     int dir_count;
+    int64_t dirs_read_ms; /* When the directories and all sizes were read, or 0. */
 };
 
 /* A follower is considered unresponsive if the console's last reading of its log end offset is this
@@ -173,9 +182,10 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
     bool in_sync;
     bool offline;
     bool adding; /* A reassignment in progress is adding this replica. */
-    /* True if a reassignment has just finished adding this replica. The cached ISR may not include
-     * it yet. */
-    bool added;
+    /* Nonzero if the replica is new but not listed as being added. Metadata and the reassignment
+     * list are read at different times and from different nodes, so the ISR may not include it yet.
+     * The value is the number of reassignment listings for which that is still tolerated. */
+    uint8_t added;
     bool removing; /* A reassignment in progress will remove this replica. */
     bool eligible; /* An eligible leader replica (KIP-966). */
     /* True if end_offset is only a lower bound. It was inferred from the high watermark, which
@@ -208,6 +218,7 @@ struct model_partition {
     int64_t found_offset;
     struct model_replica *replicas;
     int replica_count;
+    int32_t record_bytes; /* Estimated stored bytes per new offset, or 0 if unknown. */
 };
 
 struct model_topic {
@@ -235,6 +246,18 @@ struct model_member {
     int partition_count;
 };
 
+/* What follows a group's committed offset in the log. Offsets are not records: consumers never
+ * receive transaction markers, aborted records or records that compaction has removed. */
+struct model_backlog {
+    int64_t next_offset; /* No consumable record lies between the committed offset and this one. */
+    /* The timestamp of the consumable record at next_offset. It is MODEL_UNKNOWN if none has been
+     * found yet, MODEL_NONE if the record has no timestamp, and MODEL_DENIED if it is unreadable.
+     */
+    int64_t record_ms;
+    int64_t producer_id; /* The producer whose open transaction starts there, or MODEL_UNKNOWN. */
+    const char *transactional_id; /* That producer's transactional id, or NULL. */
+};
+
 struct model_offset {
     const char *topic;
     int32_t partition;
@@ -245,6 +268,8 @@ struct model_offset {
     int64_t log_start_offset;
     int64_t stable_offset;
     int64_t ends_read_ms; /* When end_offset, log_start_offset and stable_offset were fetched. */
+    /* The offsets from model_position() to end_offset, which is an upper bound on the unread
+     * records. For a share group it is the lag that the broker reports (KIP-1226). */
     int64_t lag;
     int member;         /* Index of the assigned group member, or -1. */
     int64_t rate_milli; /* The consume rate, in thousandths of a record per second. */
@@ -253,11 +278,7 @@ struct model_offset {
     /* True if lag_ms comes from a record's timestamp; false if it is estimated from past high
      * watermarks. */
     bool lag_read;
-    /* The next three fields describe the record at the committed offset, if the poller has fetched
-     * it. */
-    int64_t record_offset;
-    int64_t record_ms;  /* The record's timestamp. */
-    bool record_marker; /* The record is a transaction marker. */
+    struct model_backlog *backlog; /* May be NULL. Read it with model_backlog_of(). */
     enum model_progress progress;
 };
 
@@ -303,6 +324,10 @@ struct model_quorum {
     int64_t high_watermark;
     struct model_voter *nodes; /* Voters, then observers, each sorted by id. */
     int node_count;
+    /* When the console sent the first DescribeQuorum request since a leader last responded, or 0.
+     */
+    int64_t unanswered_ms;
+    bool lost; /* No leader has responded for longer than an election takes. */
 };
 
 enum model_health {
@@ -336,10 +361,10 @@ struct model_settings {
 struct model_event {
     int64_t at_ms; /* The time of the poll that detected the change. */
     enum model_health severity;
-    const char *object; /* For example "orders/3", "broker 2" or "group g". */
+    const char *object; /* For example "orders-3", "broker 2" or "group g". */
     const char *what;   /* For example "leader 1 -> 2, epoch 5 -> 6". */
 };
-enum { MODEL_MAX_EVENTS = 256, MODEL_SPARK_POINTS = 60 };
+enum { MODEL_MAX_EVENTS = 256, MODEL_SPARK_POINTS = 200 };
 
 struct model {
     uint32_t refs;
@@ -369,6 +394,8 @@ struct model {
     int64_t request_rate_milli;
     /* Recent rate_milli values for the sparkline, oldest first. */
     int64_t spark[MODEL_SPARK_POINTS];
+    /* The estimated bytes per second (throughput.h) at the same times, or MODEL_UNKNOWN. */
+    int64_t spark_bytes[MODEL_SPARK_POINTS];
     int spark_count;
     /* Recent cluster changes, newest first and at most MODEL_MAX_EVENTS. Within one poll, broker
      * events precede the partition events that they cause. */
@@ -409,8 +436,14 @@ void model_sort_offsets(struct model_group *g);
 struct model_offset model_offset_of(const char *topic, int32_t partition);
 /* Returns true if the committed offset is below the log start offset. */
 bool model_below_log_start(const struct model_offset *o);
-/* Returns true if the group's only unconsumed record in the partition is a transaction marker.
- * Consumers never receive markers, so the group is in fact caught up. */
+/* Returns the offset's backlog, or a placeholder with unknown values. Never returns NULL. */
+const struct model_backlog *model_backlog_of(const struct model_offset *o);
+/* Returns the offset's writable backlog, allocating it on first use. */
+struct model_backlog *model_set_backlog(struct model *draft, struct model_offset *o);
+/* Returns the first offset, at or after the committed one, that may hold a consumable record. */
+int64_t model_position(const struct model_offset *o);
+/* Returns true if the group is caught up although its committed offset is below the high watermark,
+ * because only transaction markers and aborted records follow. */
 bool model_at_marker(const struct model_offset *o);
 /* Returns true if an open transaction blocks read_committed consumers at the committed offset. */
 bool model_at_open_transaction(const struct model_offset *o);
@@ -445,6 +478,8 @@ enum model_fault {
 };
 enum model_fault model_partition_fault(const struct model_partition *p);
 int model_in_sync_count(const struct model_partition *p);
+/* Returns true if the replica is outside the ISR and no reassignment explains that. */
+bool model_replica_is_missing(const struct model_replica *r);
 /* Returns true if a replica is outside the ISR, ignoring replicas that a reassignment is adding. */
 bool model_under_replicated(const struct model_partition *p);
 bool model_is_reassigning(const struct model_partition *p);
@@ -480,6 +515,8 @@ int64_t model_worst_lag_of_topic(const struct model_topic *t);
 int64_t model_group_lag(const struct model_group *g);
 /* Returns true if the group uses the KIP-848 consumer protocol. */
 bool model_group_is_consumer(const struct model_group *g);
+/* Returns true for a share group (KIP-932), whose `committed` offsets are its start offsets. */
+bool model_group_is_share(const struct model_group *g);
 /* Returns true if a classic group is in PreparingRebalance or CompletingRebalance. */
 bool model_group_is_rebalancing(const struct model_group *g);
 
@@ -553,7 +590,10 @@ bool model_voter_is_active(const struct model *m, const struct model_voter *v);
 struct model_voters {
     int all;
     int active;
+    int unreachable; /* Voters that are also brokers, and are down or unresponsive as such. */
 };
+/* Returns true if the cluster has no active controller. */
+bool model_quorum_is_lost(const struct model *m);
 struct model_voters model_count_voters(const struct model *m);
 /* Returns "ok", "warning", "critical" or "unknown". */
 const char *model_health_name(enum model_health v);

@@ -11,19 +11,17 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash.h"
+#include "common/base/list.h"
 #include "common/base/mem.h"
 #include "console/model/time_series.h"
+#include "console/model/throughput.h"
+#include "console/model/group_progress.h"
 
 enum {
     RATE_WINDOW_MS = 10000,
     TREND_WINDOW_MS = 30000,
     COPY_WINDOW_MS = 20000,
     TREND_POINTS = 4,
-    PROGRESS_WINDOW_MS = 30000,
-    PROGRESS_POINTS = 5,
-    /* A group must be observed for this long before it can be reported as stalled or falling
-     * behind. */
-    PROGRESS_MIN_MS = 8000,
     SPARK_EVERY_MS = 1000,
     STALE_MS = 90000,
     EXPIRY_MS = 4000000,
@@ -44,6 +42,9 @@ enum kind {
 struct entry {
     UT_hash_handle hh;
     struct time_series series;
+    /* For KIND_HIGH_WATERMARK: the log's size, and its high watermark when that size was read. */
+    int64_t size_bytes;
+    int64_t size_offset;
     char key[];
 };
 
@@ -208,10 +209,38 @@ static void update_copy_rates(struct trends *h, struct model_partition *p)
     }
 }
 
+/* Estimates the stored bytes per offset. The growth between two size readings is preferred, because
+ * the average over the whole log is too low after compaction. `history` may be NULL. */
+static void update_record_size(const struct trends *h, const struct model *m,
+                               struct model_partition *p, struct entry *history)
+{
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    const struct model_broker *b = model_find_broker(m, p->leader);
+    if (leader == NULL || b == NULL || leader->size_bytes <= 0) {
+        return;
+    }
+    int64_t bytes = leader->size_bytes;
+    int64_t offsets = 0;
+    if (model_known(p->log_start_offset) && (history == NULL || p->record_bytes == 0)) {
+        offsets = p->high_watermark - p->log_start_offset;
+    }
+    if (history != NULL && h->last != NULL && b->dirs_read_ms > h->last->taken_ms) {
+        if (history->size_bytes > 0 && bytes > history->size_bytes) {
+            bytes -= history->size_bytes;
+            offsets = p->high_watermark - history->size_offset;
+        }
+        history->size_bytes = leader->size_bytes;
+        history->size_offset = p->high_watermark;
+    }
+    if (offsets > 0 && bytes / offsets < INT32_MAX) {
+        p->record_bytes = (int32_t)(bytes / offsets);
+    }
+}
+
 /* Computes a partition's produce rate. To save memory, a history of high watermarks is kept only
  * for partitions that are polled often or consumed by a group. For the others, the rate comes from
  * the last two readings. */
-static void update_produce_rate(struct trends *h, struct model_partition *p)
+static void update_produce_rate(struct trends *h, const struct model *m, struct model_partition *p)
 {
     const struct model_partition *previous =
         h->last == NULL ? NULL : model_find_partition(h->last, p->topic->name, p->partition);
@@ -231,6 +260,8 @@ static void update_produce_rate(struct trends *h, struct model_partition *p)
     add_monotonic(h, t, p->sampled_ms, p->high_watermark);
     p->rate_milli = time_series_rate_milli(t, RATE_WINDOW_MS);
     time_series_free(&temporary);
+    update_record_size(h, m, p,
+                       watermarks == NULL ? NULL : CONTAINER_OF(watermarks, struct entry, series));
 }
 
 static void update_partition(struct trends *h, struct model *m, struct model_partition *p)
@@ -241,7 +272,7 @@ static void update_partition(struct trends *h, struct model *m, struct model_par
     if (m->taken_ms - p->sampled_ms > STALE_MS) {
         p->rate_milli = MODEL_UNKNOWN;
     } else if (p->sampled_ms >= since_ms && model_known(p->high_watermark)) {
-        update_produce_rate(h, p);
+        update_produce_rate(h, m, p);
     }
     if (leader == NULL || leader->sampled_ms < since_ms || !model_known(leader->end_offset)) {
         return;
@@ -257,142 +288,51 @@ static void update_partition(struct trends *h, struct model *m, struct model_par
 
 static void update_topics(struct trends *h, struct model *draft)
 {
-    int64_t sum = MODEL_UNKNOWN;
     for (int i = 0; i < draft->topic_count; i++) {
         struct model_topic *t = &draft->topics[i];
         for (int j = 0; name_fits_key(t->name) && j < t->partition_count; j++) {
             update_partition(h, draft, &t->partitions[j]);
-            sum = model_sum(sum, t->partitions[j].rate_milli);
         }
     }
-    draft->rate_milli = sum;
-    if (!model_known(sum) || draft->taken_ms - h->spark_ms < SPARK_EVERY_MS) {
+    struct model_throughput sum = model_broker_throughput(draft, MODEL_NO_BROKER);
+    draft->rate_milli = sum.rate_milli;
+    if (!model_known(sum.rate_milli) || draft->taken_ms - h->spark_ms < SPARK_EVERY_MS) {
         return;
     }
     if (draft->spark_count == MODEL_SPARK_POINTS) {
         draft->spark_count--;
         memmove(draft->spark, draft->spark + 1, sizeof *draft->spark * (MODEL_SPARK_POINTS - 1));
+        memmove(draft->spark_bytes, draft->spark_bytes + 1,
+                sizeof *draft->spark_bytes * (MODEL_SPARK_POINTS - 1));
     }
-    draft->spark[draft->spark_count++] = sum;
+    draft->spark_bytes[draft->spark_count] = sum.bytes_per_s;
+    draft->spark[draft->spark_count++] = sum.rate_milli;
     h->spark_ms = draft->taken_ms;
-}
-
-/* Returns true if the lag grew over the window and never decreased. */
-static bool grows_throughout(const struct time_series *lags, int first)
-{
-    for (int i = first + 1; i < lags->count; i++) {
-        if (lags->points[i].value < lags->points[i - 1].value) {
-            return false;
-        }
-    }
-    return lags->points[lags->count - 1].value > lags->points[first].value;
-}
-
-static bool reached_zero(const struct time_series *lags, int first)
-{
-    for (int i = first; i < lags->count; i++) {
-        if (lags->points[i].value == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool was_rewound(const struct time_series *commits, int first)
-{
-    for (int i = first + 1; i < commits->count; i++) {
-        if (commits->points[i].value < commits->points[i - 1].value) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns true if the committed offset has stayed above a recent high watermark. A single sample is
- * not enough, because the two offsets are read at slightly different times. */
-static bool is_beyond_end(const struct model_group *g, const struct model_offset *o,
-                          const struct time_series *commits)
-{
-    const struct time_series_point *last = time_series_last(commits);
-    if (!model_known(o->end_offset) || o->committed <= o->end_offset ||
-        g->offsets_read_ms - o->ends_read_ms > MODEL_UNRESPONSIVE_MS || last == NULL) {
-        return false;
-    }
-    const struct time_series_point *first =
-        &commits->points[time_series_window(commits, PROGRESS_WINDOW_MS, PROGRESS_POINTS)];
-    return first->value == o->committed && last->at_ms - first->at_ms >= PROGRESS_MIN_MS;
-}
-
-static enum model_progress evaluate_progress(const struct model_group *g,
-                                             const struct model_offset *o,
-                                             const struct time_series *commits,
-                                             const struct time_series *lags)
-{
-    if (is_beyond_end(g, o, commits)) {
-        return MODEL_BEYOND_END;
-    }
-    if (o->lag == 0 || model_at_marker(o)) {
-        return MODEL_KEEPS_UP;
-    }
-    int first = time_series_window(lags, PROGRESS_WINDOW_MS, PROGRESS_POINTS);
-    int first_commit = time_series_window(commits, PROGRESS_WINDOW_MS, PROGRESS_POINTS);
-    int last = lags->count - 1;
-    if (lags->count - first < PROGRESS_POINTS || commits->count < PROGRESS_POINTS ||
-        lags->points[last].at_ms - lags->points[first].at_ms < PROGRESS_MIN_MS) {
-        return MODEL_PROGRESS_UNKNOWN;
-    }
-    if (was_rewound(commits, first_commit)) {
-        return MODEL_REWOUND;
-    }
-    if (reached_zero(lags, first)) {
-        return MODEL_KEEPS_UP;
-    }
-    if (commits->points[first_commit].value == o->committed) {
-        /* A trailing transaction marker leaves a caught-up consumer with a constant lag of 1. */
-        if (o->lag == 1 && lags->points[first].value == 1) {
-            return MODEL_KEEPS_UP;
-        }
-        bool unassigned = o->member < 0 && !model_group_is_rebalancing(g);
-        return unassigned ? MODEL_STOPPED : MODEL_STALLED;
-    }
-    if (!grows_throughout(lags, first)) {
-        return MODEL_KEEPS_UP;
-    }
-    /* If the partition has no assigned member and no recent commit, its consumer may have just
-     * left. Report the status as unknown rather than as falling behind. */
-    int lately = time_series_window(commits, PROGRESS_MIN_MS / 2, 3);
-    return o->member < 0 && commits->points[lately].value == o->committed ? MODEL_PROGRESS_UNKNOWN
-                                                                          : MODEL_FALLS_BEHIND;
 }
 
 static void update_offset(struct trends *h, const struct model *m, const struct model_group *g,
                           struct model_offset *o)
 {
-    if (!model_known(o->committed)) {
-        return;
-    }
-    struct time_series *commits = get_series(h, KIND_COMMIT, o->partition, 0, g->group, o->topic);
-    time_series_add(commits, g->offsets_read_ms, o->committed, point_limit(h));
-    o->rate_milli = time_series_rate_milli(commits, RATE_WINDOW_MS);
-    const struct model_partition *p = model_find_partition(m, o->topic, o->partition);
-    if (p == NULL || !model_known(o->lag)) {
-        o->lag_ms = MODEL_UNKNOWN;
+    if (!model_known(o->committed) || !model_known(o->lag)) {
+        o->lag_ms = o->rate_milli = MODEL_UNKNOWN;
+        o->lag_read = false;
         o->progress = MODEL_PROGRESS_UNKNOWN;
         return;
     }
+    struct time_series *commits = get_series(h, KIND_COMMIT, o->partition, 0, g->group, o->topic);
     struct time_series *lags = get_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic);
     struct time_series *watermarks =
         get_series(h, KIND_HIGH_WATERMARK, o->partition, 0, o->topic, "");
+    time_series_add(commits, g->offsets_read_ms, o->committed, point_limit(h));
     time_series_add(lags, g->offsets_read_ms, o->lag, point_limit(h));
-    int64_t was_ms = time_series_time_of(watermarks, o->committed);
-    bool read = o->record_offset == o->committed && model_known(o->record_ms);
-    o->lag_ms = o->lag == 0           ? 0
-                : model_known(was_ms) ? m->taken_ms - was_ms
-                : read                ? m->taken_ms - o->record_ms
-                                      : MODEL_UNKNOWN;
-    o->lag_ms = o->lag_ms < 0 && model_known(o->lag_ms) ? 0 : o->lag_ms;
-    o->lag_read = o->lag != 0 && !model_known(was_ms) && read;
-    o->progress = evaluate_progress(g, o, commits, lags);
+    int64_t was_ms = time_series_time_of(watermarks, model_position(o));
+    int64_t record_ms = model_backlog_of(o)->record_ms;
+    o->lag_read = o->lag != 0 && !model_known(was_ms) && model_known(record_ms);
+    was_ms = o->lag_read ? record_ms : was_ms;
+    o->lag_ms = o->lag == 0 || was_ms > m->taken_ms ? 0
+                : model_known(was_ms)               ? m->taken_ms - was_ms
+                                                    : MODEL_UNKNOWN;
+    group_progress_update(g, o, commits, lags);
 }
 
 /* Estimates the time until the lag reaches 0 from its recent rate of decrease. */
@@ -417,6 +357,8 @@ static int64_t eta_of(const struct time_series *sums)
 static void sum_group(struct trends *h, struct model_group *g)
 {
     int64_t lag = model_group_lag(g);
+    bool all_statuses = true;
+    bool all_rates = true;
     g->rate_milli = g->lag_ms = g->eta_ms = MODEL_UNKNOWN;
     g->lag_trend = MODEL_STEADY;
     g->progress = MODEL_PROGRESS_UNKNOWN;
@@ -425,6 +367,14 @@ static void sum_group(struct trends *h, struct model_group *g)
         g->lag_ms = o->lag_ms > g->lag_ms ? o->lag_ms : g->lag_ms;
         g->progress = o->progress > g->progress ? o->progress : g->progress;
         g->rate_milli = model_sum(g->rate_milli, o->rate_milli);
+        if (o->committed != MODEL_NONE) {
+            all_statuses = all_statuses && o->progress != MODEL_PROGRESS_UNKNOWN;
+            all_rates = all_rates && (model_known(o->rate_milli) || o->member < 0);
+        }
+    }
+    g->rate_milli = all_rates ? g->rate_milli : MODEL_UNKNOWN;
+    if (g->progress == MODEL_KEEPS_UP && !all_statuses) {
+        g->progress = MODEL_PROGRESS_UNKNOWN;
     }
     if (model_known(lag)) {
         struct time_series *sums = get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "");
@@ -445,7 +395,7 @@ static void update_groups(struct trends *h, struct model *draft)
                 update_offset(h, draft, g, &g->offsets[j]);
             }
         }
-        if (sampled && name_fits_key(g->group)) {
+        if ((sampled || g->offset_count == 0) && name_fits_key(g->group)) {
             sum_group(h, g);
         }
     }

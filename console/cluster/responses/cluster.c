@@ -44,9 +44,10 @@ static bool contains(const int32_t *ids, int32_t count, int32_t id)
     return false;
 }
 
-/* Clears the adding and removing flags of all replicas. Replicas that were being added are flagged
- * as `added` instead. The cached ISR may predate the end of their reassignment, and the flag
- * prevents a false under-replication warning. */
+/* The initial value of model_replica.added. */
+enum { ADDED_LISTINGS = 4 };
+
+/* Clears the adding and removing flags of all replicas, and counts down their `added` values. */
 static void clear_reassignments(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
@@ -54,7 +55,9 @@ static void clear_reassignments(struct model *draft)
             struct model_partition *p = &draft->topics[i].partitions[j];
             for (int k = 0; k < p->replica_count; k++) {
                 struct model_replica *r = &p->replicas[k];
-                r->added = r->adding && !r->in_sync;
+                r->added = (uint8_t)(r->adding      ? ADDED_LISTINGS - 1
+                                     : r->added > 0 ? r->added - 1
+                                                    : 0);
                 r->adding = r->removing = false;
             }
         }
@@ -80,7 +83,6 @@ void apply_reassignments(struct model *draft, const struct list_partition_reassi
                 struct model_replica *replica = &p->replicas[k];
                 replica->adding = contains(from->adding_replicas.items, from->adding_replicas.count,
                                            replica->broker);
-                replica->added = false;
                 replica->removing = contains(from->removing_replicas.items,
                                              from->removing_replicas.count, replica->broker);
             }
@@ -118,6 +120,7 @@ static void keep_samples(struct model_partition *p, const struct model_partition
     p->found_offset = old->found_offset;
     p->sampled_ms = old->sampled_ms;
     p->rate_milli = old->rate_milli;
+    p->record_bytes = old->record_bytes;
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *previous = model_find_replica(old, p->replicas[i].broker);
         if (previous != NULL) {
@@ -131,6 +134,10 @@ static void keep_samples(struct model_partition *p, const struct model_partition
             p->replicas[i].progress = previous->progress;
             p->replicas[i].adding = previous->adding;
             p->replicas[i].removing = previous->removing;
+            p->replicas[i].added = previous->added;
+        } else if (old->replica_count > 0) {
+            /* Only a reassignment adds a replica, and a short one ends before it is ever listed. */
+            p->replicas[i].added = ADDED_LISTINGS;
         }
     }
 }

@@ -227,6 +227,7 @@ void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_l
     b->dirs = arena_array(&draft->arena, r->results.count > 0 ? (size_t)r->results.count : 1,
                           sizeof *b->dirs);
     b->dir_count = 0;
+    b->dirs_read_ms = now_ms;
     for (int32_t i = 0; r->error_code == KAFKA_NONE && i < r->results.count; i++) {
         summarize_dir(draft, &b->dirs[b->dir_count++], &r->results.items[i]);
         if (r->results.items[i].error_code == KAFKA_NONE) {

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
 
@@ -135,8 +134,15 @@ static void merge_assignments(struct model *draft, struct model_group *g)
         }
     }
     g->offsets = next.offsets;
-    g->offset_count = next.offset_count;
-    model_sort_offsets(g);
+    g->offset_count = 0;
+    model_sort_offsets(&next);
+    /* A share group assigns one partition to several members, which must not repeat its entry. */
+    for (int i = 0; i < next.offset_count; i++) {
+        const struct model_offset *o = &next.offsets[i];
+        if (i == 0 || o->partition != o[-1].partition || strcmp(o->topic, o[-1].topic) != 0) {
+            g->offsets[g->offset_count++] = *o;
+        }
+    }
 }
 
 /* Decodes a ConsumerProtocolAssignment: an int16 version, then the body. Newer versions only append
@@ -324,10 +330,16 @@ static void keep_trends(struct model_offset *o, const struct model_group *old)
         o->lag_ms = previous->lag_ms;
         o->progress = previous->progress;
         o->lag_read = previous->lag_read;
-        o->record_offset = previous->record_offset;
-        o->record_ms = previous->record_ms;
-        o->record_marker = previous->record_marker;
+        o->backlog = o->committed == previous->committed ? previous->backlog : NULL;
     }
+}
+
+static int64_t committed_of(int16_t error_code, int64_t offset)
+{
+    if (error_code != KAFKA_NONE) {
+        return is_authorization_error(error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
+    }
+    return offset < 0 ? MODEL_NONE : offset;
 }
 
 static void read_committed(struct model *draft, struct model_group *g,
@@ -349,15 +361,31 @@ static void read_committed(struct model *draft, struct model_group *g,
             const struct offset_fetch_response_group_partition *p = &t->partitions.items[j];
             struct model_offset *o = &g->offsets[g->offset_count++];
             *o = model_offset_of(topic, p->partition_index);
+            o->committed = committed_of(p->error_code, p->committed_offset);
             keep_trends(o, &old);
-            o->committed = p->committed_offset;
-            if (p->error_code != KAFKA_NONE) {
-                o->committed = is_authorization_error(p->error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
-            } else if (p->committed_offset < 0) {
-                o->committed = MODEL_NONE;
-            }
         }
     }
+}
+
+/* Records the outcome of reading a group's offsets. Returns the group, or NULL if it is unknown or
+ * the response has an error. */
+static struct model_group *begin_offsets_update(struct model *draft, const char *api,
+                                                struct wire_str name, int16_t error_code,
+                                                int64_t now_ms)
+{
+    struct model_group *g = group_named(draft, name);
+    if (g != NULL && error_code != KAFKA_NONE) {
+        g->offsets_state = is_authorization_error(error_code) ? MODEL_UNAUTHORIZED : MODEL_FAILED;
+        g->offset_count = 0;
+        set_error(draft, g, api, error_code);
+        merge_assignments(draft, g);
+        return NULL;
+    }
+    if (g != NULL) {
+        g->offsets_state = MODEL_READ;
+        g->offsets_read_ms = now_ms;
+    }
+    return g;
 }
 
 void apply_committed_offsets(struct model *draft, const struct offset_fetch_response *r,
@@ -365,21 +393,94 @@ void apply_committed_offsets(struct model *draft, const struct offset_fetch_resp
 {
     for (int32_t i = 0; i < r->groups.count; i++) {
         const struct offset_fetch_response_group *from = &r->groups.items[i];
-        struct model_group *g = group_named(draft, from->group_id);
-        if (g == NULL) {
-            continue;
-        }
-        if (from->error_code != KAFKA_NONE) {
-            g->offsets_state =
-                is_authorization_error(from->error_code) ? MODEL_UNAUTHORIZED : MODEL_FAILED;
-            g->offset_count = 0;
-            set_error(draft, g, "OffsetFetch", from->error_code);
-        } else {
-            g->offsets_state = MODEL_READ;
-            g->offsets_read_ms = now_ms;
+        struct model_group *g =
+            begin_offsets_update(draft, "OffsetFetch", from->group_id, from->error_code, now_ms);
+        if (g != NULL) {
             read_committed(draft, g, from);
+            merge_assignments(draft, g);
         }
-        merge_assignments(draft, g);
+    }
+}
+
+static struct model_member share_member_of(struct model *draft,
+                                           const struct share_group_describe_response_member *from)
+{
+    const struct share_group_describe_response_topic *topics =
+        from->assignment.topic_partitions.items;
+    struct model_member to = {.member_id = text_of(draft, from->member_id),
+                              .client_id = text_of(draft, from->client_id),
+                              .host = text_of(draft, from->client_host)};
+    size_t count = 0;
+    for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
+        count += (size_t)topics[i].partitions.count;
+    }
+    to.partitions = arena_array(&draft->arena, count + 1, sizeof *to.partitions);
+    for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
+        const char *topic = text_of(draft, topics[i].topic_name);
+        for (int32_t j = 0; j < topics[i].partitions.count; j++) {
+            to.partitions[to.partition_count++] =
+                (struct model_assigned){topic, topics[i].partitions.items[j]};
+        }
+    }
+    return to;
+}
+
+void apply_share_groups(struct model *draft, const struct share_group_describe_response *r,
+                        int64_t now_ms)
+{
+    for (int32_t i = 0; i < r->groups.count; i++) {
+        const struct share_group_describe_response_group *from = &r->groups.items[i];
+        struct model_group *g = begin_group_update(draft, "ShareGroupDescribe", from->group_id,
+                                                   from->error_code, now_ms);
+        if (g != NULL) {
+            g->state = text_of(draft, from->group_state);
+            g->protocol = text_of(draft, from->assignor_name);
+            g->member_count = from->members.count;
+            g->members =
+                arena_array(&draft->arena, (size_t)g->member_count + 1, sizeof *g->members);
+            for (int j = 0; j < g->member_count; j++) {
+                g->members[j] = share_member_of(draft, &from->members.items[j]);
+            }
+            merge_assignments(draft, g);
+        }
+    }
+}
+
+static void read_share_offsets(struct model *draft, struct model_group *g,
+                               const struct describe_share_group_offsets_response_group *from)
+{
+    const struct model_group old = *g;
+    size_t count = 0;
+    for (int32_t i = 0; i < from->topics.count; i++) {
+        count += (size_t)from->topics.items[i].partitions.count;
+    }
+    g->offsets = arena_array(&draft->arena, count + 1, sizeof *g->offsets);
+    g->offset_count = 0;
+    for (int32_t i = 0; i < from->topics.count; i++) {
+        const char *topic = text_of(draft, from->topics.items[i].topic_name);
+        for (int32_t j = 0; j < from->topics.items[i].partitions.count; j++) {
+            const struct describe_share_group_offsets_response_partition *p =
+                &from->topics.items[i].partitions.items[j];
+            struct model_offset *o = &g->offsets[g->offset_count++];
+            *o = model_offset_of(topic, p->partition_index);
+            o->committed = committed_of(p->error_code, p->start_offset);
+            o->lag = model_known(o->committed) ? model_or_unknown(p->lag) : o->committed;
+            keep_trends(o, &old);
+        }
+    }
+}
+
+void apply_share_offsets(struct model *draft, const struct describe_share_group_offsets_response *r,
+                         int64_t now_ms)
+{
+    for (int32_t i = 0; i < r->groups.count; i++) {
+        const struct describe_share_group_offsets_response_group *from = &r->groups.items[i];
+        struct model_group *g = begin_offsets_update(draft, "DescribeShareGroupOffsets",
+                                                     from->group_id, from->error_code, now_ms);
+        if (g != NULL) {
+            read_share_offsets(draft, g, from);
+            merge_assignments(draft, g);
+        }
     }
 }
 
@@ -390,72 +491,5 @@ void apply_group_error(struct model *draft, const char *group, const char *why)
         g->error = arena_printf(&draft->arena, "group %s: %s", group, why);
         g->members_state = g->members_state == MODEL_UNREAD ? MODEL_FAILED : g->members_state;
         g->offsets_state = g->offsets_state == MODEL_UNREAD ? MODEL_FAILED : g->offsets_state;
-    }
-}
-
-/* The largest batch that the console decompresses to read a record's timestamp. */
-enum { MAX_BATCH_BYTES = 8 << 20 };
-
-/* Reads the timestamp and type of the first record at or after `offset`. Returns false if there is
- * no readable record. */
-static bool first_record(struct wire_records bytes, int64_t offset, int64_t *at_ms, bool *marker)
-{
-    struct record_iterator walk;
-    struct record r;
-    bool found = false;
-    size_t size = bytes.size > 0 ? (size_t)bytes.size : 0;
-    struct batch b;
-    if (size == 0 || batch_parse(bytes.data, size, &b, NULL) != ERR_NONE ||
-        record_iterator_init(&walk, bytes.data, b.size, MAX_BATCH_BYTES, NULL) != ERR_NONE) {
-        return false;
-    }
-    while (!found && record_iterator_next(&walk, &r)) {
-        found = r.offset >= offset;
-    }
-    *at_ms = r.timestamp;
-    *marker = (b.attributes & BATCH_CONTROL) != 0;
-    record_iterator_free(&walk);
-    return found;
-}
-
-static void apply_record(struct model *draft, const char *topic,
-                         const struct fetch_request_partition *request,
-                         const struct fetch_response_partition *from)
-{
-    int64_t at_ms = 0;
-    bool marker = false;
-    if (!first_record(from->records, request->fetch_offset, &at_ms, &marker)) {
-        return;
-    }
-    for (int i = 0; i < draft->group_count; i++) {
-        struct model_group *g = &draft->groups[i];
-        struct model_offset *o = model_find_offset(g, g->offset_count, topic, request->partition);
-        if (o != NULL && o->committed == request->fetch_offset) {
-            o->record_offset = o->committed;
-            o->record_ms = at_ms;
-            o->record_marker = marker;
-        }
-    }
-}
-
-void apply_committed_records(struct model *draft, const struct fetch_request *request,
-                             const struct fetch_response *r)
-{
-    for (int32_t i = 0; i < r->responses.count && i < request->topics.count; i++) {
-        struct arena scratch = {0};
-        const char *topic = wire_str_dup(&scratch, request->topics.items[i].topic);
-        bool same = wire_str_equal(request->topics.items[i].topic, r->responses.items[i].topic);
-        for (int32_t j = 0; same && j < request->topics.items[i].partitions.count; j++) {
-            const struct fetch_request_partition *wanted =
-                &request->topics.items[i].partitions.items[j];
-            for (int32_t k = 0; k < r->responses.items[i].partitions.count; k++) {
-                const struct fetch_response_partition *from =
-                    &r->responses.items[i].partitions.items[k];
-                if (from->partition_index == wanted->partition && from->error_code == KAFKA_NONE) {
-                    apply_record(draft, topic, wanted, from);
-                }
-            }
-        }
-        arena_free(&scratch);
     }
 }

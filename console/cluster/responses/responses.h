@@ -58,8 +58,10 @@ void apply_replica_sizes(struct model *draft, int32_t broker,
 /* Applies the eligible leader replicas (KIP-966) from DescribeTopicPartitions. */
 void apply_eligible_leaders(struct model *draft,
                             const struct describe_topic_partitions_response *r);
-/* Stores the timestamp of the record at each committed offset, and whether it is a transaction
- * marker, from a Fetch response. */
+/* These name the open transaction that a group waits for: first its producer, then its id. */
+void apply_blocking_producers(struct model *draft, const struct describe_producers_response *r);
+void apply_blocking_transactions(struct model *draft, const struct list_transactions_response *r);
+/* Finds the next consumable record of each group whose position a read_committed Fetch has read. */
 void apply_committed_records(struct model *draft, const struct fetch_request *request,
                              const struct fetch_response *r);
 /* Applies a ListPartitionReassignments response that covers all topics. */
@@ -95,6 +97,11 @@ void apply_consumer_groups(struct model *draft, const struct consumer_group_desc
                            int64_t now_ms);
 void apply_committed_offsets(struct model *draft, const struct offset_fetch_response *r,
                              int64_t now_ms);
+/* These apply ShareGroupDescribe and DescribeShareGroupOffsets (KIP-932). */
+void apply_share_groups(struct model *draft, const struct share_group_describe_response *r,
+                        int64_t now_ms);
+void apply_share_offsets(struct model *draft, const struct describe_share_group_offsets_response *r,
+                         int64_t now_ms);
 /* Records that a request to the group's coordinator failed. */
 void apply_group_error(struct model *draft, const char *group, const char *why);
 

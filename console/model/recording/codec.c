@@ -213,6 +213,7 @@ static void visit_broker(struct codec *c, struct model_broker *b)
     visit_int64(c, &b->size_bytes);
     visit_int64(c, &b->total_bytes);
     visit_int64(c, &b->usable_bytes);
+    visit_time(c, &b->dirs_read_ms);
     b->dir_count = visit_count(c, b->dir_count, 7);
     b->dirs = visit_array(c, b->dirs, b->dir_count, sizeof *b->dirs);
     for (int i = 0; i < b->dir_count && !c->failed; i++) {
@@ -247,6 +248,7 @@ static void visit_replica(struct codec *c, struct model_replica *r)
     visit_bool(c, &r->in_sync);
     visit_bool(c, &r->offline);
     visit_bool(c, &r->adding);
+    r->added = (uint8_t)visit_enum(c, r->added, UINT8_MAX + 1);
     visit_bool(c, &r->removing);
     visit_bool(c, &r->eligible);
     visit_bool(c, &r->end_is_lower_bound);
@@ -266,6 +268,7 @@ static void visit_partition(struct codec *c, struct model_partition *p)
     visit_int64(c, &p->stable_offset);
     visit_time(c, &p->sampled_ms);
     visit_int64(c, &p->rate_milli);
+    p->record_bytes = visit_enum(c, p->record_bytes, INT32_MAX);
     p->replica_count = visit_count(c, p->replica_count, 11);
     p->replicas = visit_array(c, p->replicas, p->replica_count, sizeof *p->replicas);
     for (int i = 0; i < p->replica_count && !c->failed; i++) {
@@ -319,9 +322,16 @@ static void visit_offset(struct codec *c, struct model_offset *o, int members)
     visit_int64(c, &o->lag_ms);
     o->progress = (enum model_progress)visit_enum(c, (int)o->progress, MODEL_BEYOND_END + 1);
     visit_bool(c, &o->lag_read);
-    visit_int64(c, &o->record_offset);
-    visit_int64(c, &o->record_ms);
-    visit_bool(c, &o->record_marker);
+    visit_int64(c, &o->lag);
+    bool has_backlog = o->backlog != NULL;
+    visit_bool(c, &has_backlog);
+    if (has_backlog) {
+        struct model_backlog *b = is_decoding(c) ? model_set_backlog(c->m, o) : o->backlog;
+        visit_int64(c, &b->next_offset);
+        visit_int64(c, &b->record_ms);
+        visit_int64(c, &b->producer_id);
+        visit_string(c, &b->transactional_id);
+    }
 }
 
 static void visit_group(struct codec *c, struct model_group *g)
@@ -351,7 +361,7 @@ static void visit_group(struct codec *c, struct model_group *g)
         visit_member(c, &g->members[i]);
     }
     g->members_behind = visit_enum(c, g->members_behind, g->member_count + 1);
-    g->offset_count = visit_count(c, g->offset_count, 15);
+    g->offset_count = visit_count(c, g->offset_count, 14);
     g->offsets = visit_array(c, g->offsets, g->offset_count, sizeof *g->offsets);
     for (int i = 0; i < g->offset_count && !c->failed; i++) {
         visit_offset(c, &g->offsets[i], g->member_count);
@@ -363,6 +373,8 @@ static void visit_quorum(struct codec *c, struct model_quorum *q)
     visit_int32(c, &q->leader);
     visit_int64(c, &q->leader_epoch);
     visit_int64(c, &q->high_watermark);
+    visit_time(c, &q->unanswered_ms);
+    visit_bool(c, &q->lost);
     q->node_count = visit_count(c, q->node_count, 5);
     q->nodes = visit_array(c, q->nodes, q->node_count, sizeof *q->nodes);
     for (int i = 0; i < q->node_count && !c->failed; i++) {
@@ -381,6 +393,7 @@ static void visit_trends(struct codec *c, struct model *m)
     m->spark_count = visit_enum(c, m->spark_count, MODEL_SPARK_POINTS + 1);
     for (int i = 0; i < m->spark_count; i++) {
         visit_int64(c, &m->spark[i]);
+        visit_int64(c, &m->spark_bytes[i]);
     }
     visit_time(c, &m->first_ms);
     for (int i = 0; i < MODEL_REASON_COUNT; i++) {

@@ -63,23 +63,29 @@ static void redact_group(const struct redactor *r, struct model_group *g)
     }
     for (int i = 0; i < g->offset_count; i++) {
         redact_topic(r, &g->offsets[i].topic);
+        if (g->offsets[i].backlog != NULL) {
+            redact_name(r, "txn", &g->offsets[i].backlog->transactional_id);
+        }
     }
 }
 
-/* Redacts event subjects such as "orders/3", "orders" and "group readers". The subjects "broker 2",
+/* Redacts event subjects such as "orders-3", "orders" and "group readers". The subjects "broker 2",
  * "quorum" and "partitions" contain no names. */
 static void redact_event(const struct redactor *r, struct model_event *e)
 {
-    const char *slash = strrchr(e->object, '/');
+    /* A topic name can itself end in "-3", so only the kind of change identifies a partition. */
+    bool of_partition = strncmp(e->what, "leader ", 7) == 0 || strncmp(e->what, "ISR ", 4) == 0 ||
+                        strncmp(e->what, "replicas ", 9) == 0;
+    const char *dash = of_partition ? strrchr(e->object, '-') : NULL;
     const char *name = e->object;
     if (strncmp(e->object, "group ", 6) == 0) {
         name = e->object + 6;
         redact_name(r, "group", &name);
         e->object = arena_printf(&r->m->arena, "group %s", name);
-    } else if (slash != NULL) {
-        name = arena_printf(&r->m->arena, "%.*s", (int)(slash - e->object), e->object);
+    } else if (dash != NULL) {
+        name = arena_printf(&r->m->arena, "%.*s", (int)(dash - e->object), e->object);
         redact_topic(r, &name);
-        e->object = arena_printf(&r->m->arena, "%s%s", name, slash);
+        e->object = arena_printf(&r->m->arena, "%s%s", name, dash);
     } else if (strncmp(e->object, "broker ", 7) != 0 && strcmp(e->object, "quorum") != 0 &&
                strcmp(e->object, "partitions") != 0) {
         redact_topic(r, &e->object);

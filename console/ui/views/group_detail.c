@@ -4,10 +4,13 @@
 
 #include "common/base/mem.h"
 #include "console/ui/views/view.h"
+#include "console/model/causes.h"
+#include "console/model/freshness.h"
 
 struct line {
     const struct model_offset *offset; /* NULL for a member without partitions. */
     const struct model_member *member; /* NULL if the partition is unassigned. */
+    bool stale;                        /* The group's offsets are too old to have a status. */
 };
 
 static void topic_value(const struct row *row, struct cell *c)
@@ -63,23 +66,20 @@ static void status_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     const struct model_offset *o = l->offset;
+    char status[TEXT_MAX];
     if (o == NULL) {
-        cell_text(c, "idle");
+        cell_text(c, l->member->partition_count == 0 ? "idle" : "sharing");
         c->style = STYLE_DIM;
     } else if (o->committed == MODEL_NONE) {
         cell_text(c, "no commit");
         c->style = STYLE_WARNING;
-    } else if (model_below_log_start(o)) {
-        cell_text(c, "below log start");
-        c->style = STYLE_CRITICAL;
+    } else if (l->stale) {
+        cell_text(c, NULL);
     } else if (model_at_marker(o)) {
         cell_text(c, "ok (txn marker)");
         c->style = STYLE_GOOD;
-    } else if (o->progress != MODEL_KEEPS_UP && model_at_open_transaction(o)) {
-        cell_text(c, "transaction");
-        c->style = STYLE_CRITICAL;
     } else {
-        cell_text(c, model_progress_name(o->progress));
+        cell_text(c, model_offset_status(o, status));
         c->style = view_progress_style(o->progress);
     }
 }
@@ -111,7 +111,7 @@ static const struct column columns[] = {
     {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
     {"behind", 6, 0, TEXT_RIGHT, 2, behind_value},
     {"rec/s", 5, 0, TEXT_RIGHT, 3, rate_value},
-    {"verdict", 12, 15, TEXT_LEFT, 0, status_value},
+    {"status", 12, 48, TEXT_LEFT, 0, status_value},
     {"client", 8, 32, TEXT_LEFT, 1, client_value},
     {"host", 8, 32, TEXT_LEFT, 5, host_value},
     {"member", 8, 64, TEXT_LEFT, 4, member_value},
@@ -130,11 +130,17 @@ static void load(struct view *v)
         const struct model_offset *o = &g->offsets[i];
         struct line *l = &lines[count++];
         l->offset = o;
+        l->stale = model_is_stale(v->model, g->offsets_read_ms);
         l->member = o->member < 0 ? NULL : &g->members[o->member];
         table_add(&v->table, (struct row){{o->topic, o->partition}, l, g});
     }
     for (int i = 0; i < g->member_count; i++) {
-        if (g->members[i].partition_count == 0) {
+        /* A partition's row names one member, but a share group may assign it to several. */
+        bool listed = false;
+        for (int j = 0; j < g->offset_count && !listed; j++) {
+            listed = g->offsets[j].member == i;
+        }
+        if (!listed) {
             struct line *l = &lines[count++];
             l->member = &g->members[i];
             table_add(&v->table, (struct row){{l->member->member_id, -1}, l, g});
@@ -161,38 +167,20 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
 }
 
 /* Explains the group's most serious problem. Returns NULL if it has none. */
-static const char *describe_problem(const struct model_group *g)
+static const char *describe_problem(const struct model_group *g, char out[TEXT_MAX])
 {
+    struct model_cause cause;
     bool uncommitted = false;
-    bool blocked = false;
     for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
-        if (model_below_log_start(o)) {
-            return "unread records were deleted; consumers will fall back to auto.offset.reset";
-        }
-        uncommitted = uncommitted || o->committed == MODEL_NONE;
-        blocked = blocked || (o->progress != MODEL_KEEPS_UP && model_at_open_transaction(o));
-    }
-    if (blocked) {
-        return "an open transaction is blocking read_committed consumers";
+        uncommitted = uncommitted || g->offsets[i].committed == MODEL_NONE;
     }
     if (model_group_is_rebalancing(g)) {
         return "rebalance in progress: consumption is paused until membership is stable";
     }
-    switch (g->progress) {
-    case MODEL_BEYOND_END:
-        return "a committed offset is past the log end (data loss?); auto.offset.reset applies";
-    case MODEL_STOPPED:
-        return "partitions have lag but no consumer; start the group's consumers";
-    case MODEL_STALLED:
-        return "a member has partitions but is not committing; check whether it is stuck";
-    case MODEL_FALLS_BEHIND:
-        return "the group is consuming more slowly than records are produced";
-    case MODEL_REWOUND:
-        return "committed offsets moved backwards; the group is rereading records";
-    case MODEL_KEEPS_UP:
-    case MODEL_PROGRESS_UNKNOWN:
-        break;
+    if (model_group_cause(g, &cause)) {
+        out[0] = '\0';
+        text_add(out, "%s; %s", cause.what, cause.remedy);
+        return out;
     }
     if (g->epoch != g->assigned_epoch) {
         return "members or subscriptions changed; a new assignment is pending";
@@ -207,15 +195,16 @@ static bool header_line(const struct view *v, int index, struct cell *line)
 {
     const struct model_group *g = model_find_group(v->model, v->scope.group);
     char number[TEXT_MAX];
-    struct cell age = {.text = ""};
-    if (index == 1 && g != NULL && view_add_age(&age, g->offsets_read_ms, v->model)) {
-        text_add(line->text, "data is %s old: the group coordinator is not responding",
-                 age.text + 1);
+    if (index == 1 && g != NULL && model_is_stale(v->model, g->offsets_read_ms)) {
+        text_add(line->text, "data is %s old: waiting for the group coordinator",
+                 text_age(model_age_ms(v->model, g->offsets_read_ms), number));
         line->style = STYLE_WARNING;
         return true;
     }
-    if (index == 1 && g != NULL && describe_problem(g) != NULL) {
-        text_add(line->text, "%s", describe_problem(g));
+    char text[TEXT_MAX];
+    const char *problem = index == 1 && g != NULL ? describe_problem(g, text) : NULL;
+    if (problem != NULL) {
+        text_add(line->text, "%s", problem);
         line->style = STYLE_WARNING;
         return true;
     }
@@ -233,7 +222,9 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     text_add(line->text, "state %.40s, members %s",
              g->state == NULL ? glyph(GLYPH_MISSING) : g->state,
              text_number(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN, number));
-    text_add(line->text, ", lag %s", text_number(model_group_lag(g), number));
+    text_add(line->text, ", lag %s%s",
+             model_group_lag(g) > 0 && !model_group_lag_is_complete(g) ? ">=" : "",
+             text_number(model_group_lag(g), number));
     text_add(line->text, ", coordinator %d, type %.40s, protocol %.60s", (int)g->coordinator,
              g->type == NULL ? glyph(GLYPH_MISSING) : g->type,
              g->protocol == NULL      ? glyph(GLYPH_MISSING)

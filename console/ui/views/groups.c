@@ -1,4 +1,6 @@
 #include "console/ui/views/view.h"
+#include "console/model/causes.h"
+#include "console/model/freshness.h"
 
 static void name_value(const struct row *row, struct cell *c)
 {
@@ -43,6 +45,10 @@ static void lag_value(const struct row *row, struct cell *c)
     const struct model_group *g = row->item;
     cell_number(c, model_group_lag(g));
     if (model_known(c->number) && c->number > 0) {
+        if (!model_group_lag_is_complete(g)) {
+            c->text[0] = '\0';
+            text_add(c->text, ">=%lld", (long long)c->number);
+        }
         text_add(c->text, "%s", view_trend_arrow(g->lag_trend));
     }
     if (model_known(c->number)) {
@@ -50,32 +56,36 @@ static void lag_value(const struct row *row, struct cell *c)
     }
 }
 
+static int64_t if_current(const struct row *row, int64_t value)
+{
+    const struct model_group *g = row->item;
+    return model_is_stale(row->owner, g->offsets_read_ms) ? MODEL_UNKNOWN : value;
+}
+
 static void rate_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
-    cell_rate(c, g->rate_milli);
+    cell_rate(c, if_current(row, g->rate_milli));
 }
 
 static void behind_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
-    cell_estimate(c, g->lag_ms);
+    cell_estimate(c, if_current(row, g->lag_ms));
 }
 
 static void eta_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
-    cell_estimate(c, g->eta_ms);
+    cell_estimate(c, if_current(row, g->eta_ms));
 }
 
 static void progress_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
-    struct cell age = {.text = ""};
-    /* Stale offsets say nothing about the group's current progress. */
-    bool stale = view_add_age(&age, g->offsets_read_ms, row->owner);
-    enum model_progress progress = stale ? MODEL_PROGRESS_UNKNOWN : g->progress;
-    cell_text(c, model_progress_name(progress));
+    char status[TEXT_MAX];
+    enum model_progress progress = model_current_progress(row->owner, g);
+    cell_text(c, model_group_status(row->owner, g, status));
     c->number = (int64_t)progress;
     c->numeric = true;
     c->style = view_progress_style(progress);
@@ -92,7 +102,7 @@ static const struct column columns[] = {
     {"behind", 6, 0, TEXT_RIGHT, 2, behind_value},
     {"rec/s", 5, 0, TEXT_RIGHT, 5, rate_value},
     {"ETA", 4, 0, TEXT_RIGHT, 5, eta_value},
-    {"verdict", 12, 12, TEXT_LEFT, 1, progress_value},
+    {"status", 12, 48, TEXT_LEFT, 1, progress_value},
 };
 
 static void load(struct view *v)

@@ -194,6 +194,7 @@ static enum view_id detail_view(enum model_reason_id id)
         return VIEW_LOG_DIRS;
     case MODEL_REASON_MISSING:
     case MODEL_REASON_FENCED:
+    case MODEL_REASON_IDLE:
     case MODEL_REASON_UNRESPONSIVE:
         return VIEW_BROKERS;
     case MODEL_REASON_GROUP_BEHIND:

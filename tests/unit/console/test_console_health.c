@@ -138,7 +138,7 @@ static void test_health_counts_match_predicates(void **state)
             r[i] = (struct model_replica){.broker = i + 1,
                                           .in_sync = bits >> (4 + i) & 1,
                                           .adding = bits >> 6 & (unsigned)i,
-                                          .added = bits >> 7 & (unsigned)i,
+                                          .added = (uint8_t)(bits >> 7 & (unsigned)i),
                                           .removing = bits >> 8 & (unsigned)i};
         }
         m->parts[MODEL_CLUSTER].read_ms = 1;

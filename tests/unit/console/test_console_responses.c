@@ -430,9 +430,10 @@ static void test_completed_reassignment_is_not_under_replicated(void **state)
     assert_false(model_under_replicated(p));
     list_reassignments(m, -1);
     assert_false(model_under_replicated(p));
-    /* If the new replica is still outside the ISR one poll later, the partition is
-     * under-replicated. */
-    list_reassignments(m, -1);
+    /* A new replica that stays outside the ISR makes the partition under-replicated. */
+    for (int i = 0; i < 3; i++) {
+        list_reassignments(m, -1);
+    }
     assert_true(model_under_replicated(p));
     model_unref(m);
 }
@@ -535,6 +536,7 @@ static void put_batch(struct bytes *out, int64_t offset, int64_t at_ms, uint16_t
     batch_builder_init(&b);
     b.base_offset = offset;
     b.flags = flags;
+    b.producer_id = 7;
     batch_builder_add(&b, at_ms, (struct wire_bytes){NULL, -1}, (struct wire_bytes){NULL, -1}, NULL,
                       0);
     assert_int_equal(batch_build(&b, out, NULL), ERR_NONE);
@@ -568,16 +570,25 @@ static void test_record_at_committed_offset(void **state)
      * Fetch response is empty, that record must remain unknown. */
     apply_committed_records(m, &q, &r);
     const struct model_offset *o = &model_find_group(m, "a")->offsets[0];
-    assert_int_equal(o->record_offset, MODEL_UNKNOWN);
-    put_batch(&data, 30, 555, BATCH_CONTROL | BATCH_TRANSACTIONAL);
+    assert_int_equal(model_backlog_of(o)->record_ms, MODEL_UNKNOWN);
+    /* One producer wrote: 30 commit marker, 31 aborted record, 32 abort marker. Compaction removed
+     * 33 and 34, and 35 is a committed record. */
+    struct fetch_response_aborted_transaction aborted = {.producer_id = 7, .first_offset = 31};
+    fetched.aborted_transactions.items = &aborted;
+    fetched.aborted_transactions.count = 1;
+    put_batch(&data, 30, 111, BATCH_CONTROL | BATCH_TRANSACTIONAL);
+    put_batch(&data, 31, 222, BATCH_TRANSACTIONAL);
+    put_batch(&data, 32, 333, BATCH_CONTROL | BATCH_TRANSACTIONAL);
+    put_batch(&data, 35, 555, BATCH_TRANSACTIONAL);
     fetched.records = (struct wire_records){data.data, (int32_t)data.size, NULL};
     apply_committed_records(m, &q, &r);
-    assert_int_equal(o->record_offset, 30);
-    assert_int_equal(o->record_ms, 555);
-    assert_true(o->record_marker);
-    /* After a new commit, the record fetched for offset 30 must not be attributed to offset 31. */
-    commit(m, "a", KAFKA_NONE, 31);
-    assert_int_not_equal(model_find_group(m, "a")->offsets[0].record_offset, 31);
+    assert_int_equal(model_position(o), 35);
+    assert_int_equal(model_backlog_of(o)->record_ms, 555);
+    /* The result applies only to the committed offset for which it was fetched. */
+    commit(m, "a", KAFKA_NONE, 30);
+    assert_int_equal(model_position(&model_find_group(m, "a")->offsets[0]), 35);
+    commit(m, "a", KAFKA_NONE, 20);
+    assert_int_equal(model_position(&model_find_group(m, "a")->offsets[0]), 20);
     model_unref(m);
     bytes_free(&data);
 }

@@ -1,0 +1,160 @@
+/* Applies the responses that explain a group's lag (struct model_backlog). */
+#include "common/wire/batch.h"
+#include "common/wire/kafka_error.h"
+#include "console/cluster/responses/responses.h"
+
+/* The largest batch that the console decompresses to read a record's timestamp. */
+enum { MAX_BATCH_BYTES = 8 << 20 };
+
+/* Returns true if batch `b`, which starts at byte `at` of the response, was aborted: an aborted
+ * transaction of its producer began at or before it, and no marker has ended that one (KIP-98). */
+static bool is_aborted(const struct fetch_response_partition *from, const struct batch *b,
+                       size_t at)
+{
+    int64_t began = -1;
+    struct batch earlier;
+    for (int32_t i = 0; i < from->aborted_transactions.count; i++) {
+        int64_t first = from->aborted_transactions.items[i].first_offset;
+        if (from->aborted_transactions.items[i].producer_id == b->producer_id &&
+            first <= b->base_offset && first > began) {
+            began = first;
+        }
+    }
+    for (size_t i = 0;
+         began >= 0 && batch_parse(from->records.data + i, at - i, &earlier, NULL) == ERR_NONE;
+         i += earlier.size) {
+        if ((earlier.attributes & BATCH_CONTROL) != 0 && earlier.producer_id == b->producer_id &&
+            earlier.base_offset >= began) {
+            return false;
+        }
+    }
+    return began >= 0 && (b->attributes & BATCH_TRANSACTIONAL) != 0;
+}
+
+/* Looks for a record at or after found->next_offset in one batch. Returns true if the search is
+ * over, which includes a batch that cannot be decoded. */
+static bool find_record(const uint8_t *data, const struct batch *b, struct model_backlog *found)
+{
+    struct record_iterator records;
+    struct record r;
+    record_iterator_stream(&records, data, b,
+                           (struct record_stream_options){.budget_bytes = MAX_BATCH_BYTES});
+    while (found->record_ms == MODEL_UNKNOWN && record_iterator_next(&records, &r)) {
+        if (r.offset >= found->next_offset) {
+            found->next_offset = r.offset;
+            found->record_ms = r.timestamp < 0 ? MODEL_NONE : r.timestamp;
+        }
+    }
+    if (records.in.error != ERR_NONE) {
+        found->record_ms = MODEL_NONE;
+    }
+    record_iterator_free(&records);
+    return found->record_ms != MODEL_UNKNOWN;
+}
+
+/* Skips what a read_committed consumer would not receive, starting at `offset`. */
+static struct model_backlog scan(const struct fetch_response_partition *from, int64_t offset)
+{
+    struct model_backlog found = {
+        .next_offset = offset,
+        .record_ms = is_authorization_error(from->error_code) ? MODEL_DENIED : MODEL_UNKNOWN,
+        .producer_id = MODEL_UNKNOWN};
+    size_t size =
+        from->error_code == KAFKA_NONE && from->records.size > 0 ? (size_t)from->records.size : 0;
+    struct batch b;
+    for (size_t at = 0;
+         at < size && batch_parse(from->records.data + at, size - at, &b, NULL) == ERR_NONE;
+         at += b.size) {
+        if ((b.attributes & BATCH_CONTROL) == 0 && !is_aborted(from, &b, at) &&
+            find_record(from->records.data + at, &b, &found)) {
+            break;
+        }
+        found.next_offset = batch_next_offset(&b) > offset ? batch_next_offset(&b) : offset;
+    }
+    return found;
+}
+
+/* Returns the group's entry for a partition if the group's position there is `offset`, or NULL. */
+static struct model_offset *offset_at(const struct model_group *g, const char *topic,
+                                      int32_t partition, int64_t offset)
+{
+    struct model_offset *o = model_find_offset(g, g->offset_count, topic, partition);
+    return o != NULL && model_position(o) == offset ? o : NULL;
+}
+
+static void apply_record(struct model *draft, const char *topic,
+                         const struct fetch_request_partition *request,
+                         const struct fetch_response_partition *from)
+{
+    const struct model_backlog found = scan(from, request->fetch_offset);
+    for (int i = 0; i < draft->group_count; i++) {
+        struct model_offset *o =
+            offset_at(&draft->groups[i], topic, request->partition, request->fetch_offset);
+        if (o != NULL) {
+            *model_set_backlog(draft, o) = found;
+        }
+    }
+}
+
+void apply_committed_records(struct model *draft, const struct fetch_request *request,
+                             const struct fetch_response *r)
+{
+    for (int32_t i = 0; i < r->responses.count && i < request->topics.count; i++) {
+        struct arena scratch = {0};
+        const char *topic = wire_str_dup(&scratch, request->topics.items[i].topic);
+        bool same = wire_str_equal(request->topics.items[i].topic, r->responses.items[i].topic);
+        for (int32_t j = 0; same && j < request->topics.items[i].partitions.count; j++) {
+            const struct fetch_request_partition *wanted =
+                &request->topics.items[i].partitions.items[j];
+            for (int32_t k = 0; k < r->responses.items[i].partitions.count; k++) {
+                const struct fetch_response_partition *from =
+                    &r->responses.items[i].partitions.items[k];
+                if (from->partition_index == wanted->partition) {
+                    apply_record(draft, topic, wanted, from);
+                }
+            }
+        }
+        arena_free(&scratch);
+    }
+}
+
+static void apply_partition_producers(struct model *draft, const char *topic,
+                                      const struct describe_producers_response_partition *from)
+{
+    for (int32_t i = 0; i < from->active_producers.count; i++) {
+        int64_t first = from->active_producers.items[i].current_txn_start_offset;
+        for (int j = 0; first >= 0 && j < draft->group_count; j++) {
+            struct model_offset *o =
+                offset_at(&draft->groups[j], topic, from->partition_index, first);
+            if (o != NULL) {
+                model_set_backlog(draft, o)->producer_id =
+                    from->active_producers.items[i].producer_id;
+            }
+        }
+    }
+}
+
+void apply_blocking_producers(struct model *draft, const struct describe_producers_response *r)
+{
+    for (int32_t i = 0; i < r->topics.count; i++) {
+        const char *topic = wire_str_dup(&draft->arena, r->topics.items[i].name);
+        for (int32_t j = 0; topic != NULL && j < r->topics.items[i].partitions.count; j++) {
+            apply_partition_producers(draft, topic, &r->topics.items[i].partitions.items[j]);
+        }
+    }
+}
+
+void apply_blocking_transactions(struct model *draft, const struct list_transactions_response *r)
+{
+    for (int i = 0; i < draft->group_count; i++) {
+        for (int j = 0; j < draft->groups[i].offset_count; j++) {
+            struct model_backlog *b = draft->groups[i].offsets[j].backlog;
+            for (int32_t k = 0; b != NULL && k < r->transaction_states.count; k++) {
+                if (r->transaction_states.items[k].producer_id == b->producer_id) {
+                    b->transactional_id = wire_str_dup(
+                        &draft->arena, r->transaction_states.items[k].transactional_id);
+                }
+            }
+        }
+    }
+}

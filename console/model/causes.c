@@ -1,0 +1,299 @@
+/* Each broker has at most one fault, and the brokers with the same fault form one cause. An
+ * unhealthy partition is a symptom of the most basic fault among its missing replicas, so it is
+ * counted once. Conditions that no fault explains become causes of their own. */
+#include "console/model/causes.h"
+
+#include "common/base/assert.h"
+#include "console/model/freshness.h"
+
+/* Broker faults, the most basic first. */
+enum fault { DOWN, UNRESPONSIVE, DIR_FAILED, DISK_FULL, LAGGING, EVACUATED, EMPTY, NO_FAULT };
+
+static const struct {
+    enum model_reason_id reason;
+    const char *singular;
+    const char *plural;
+    const char *remedy;
+} faults[NO_FAULT] = {
+    [DOWN] = {MODEL_REASON_FENCED, "is down", "are down",
+              "start the broker, or check why it sends no heartbeats"},
+    [UNRESPONSIVE] = {MODEL_REASON_UNRESPONSIVE, "is not responding", "are not responding",
+                      "check the process, the network and advertised.listeners"},
+    [DIR_FAILED] = {MODEL_REASON_DIR_FAILED, "has a failed log directory",
+                    "have failed log directories", "repair the disk, then restart the broker"},
+    [DISK_FULL] = {MODEL_REASON_DIR_FULL, "is low on disk space", "are low on disk space",
+                   "free space, lower retention or move replicas"},
+    [LAGGING] = {MODEL_REASON_OUT_OF_SYNC, "has lagging replicas", "have lagging replicas",
+                 "check the broker's disk and network, and any replication throttle"},
+    [EVACUATED] = {MODEL_REASON_IDLE, "leads no replicated partitions",
+                   "lead no replicated partitions",
+                   "after maintenance, run: barnabas balance leaders"},
+    [EMPTY] = {MODEL_REASON_IDLE, "has no replicas", "have no replicas",
+               "to use a new broker, run: barnabas spread BROKER"},
+};
+
+struct diagnosis {
+    const struct model *m;
+    struct model_cause *causes;
+    int count;
+    int64_t partitions[NO_FAULT + 1][MODEL_OFFLINE + 1]; /* By broker fault and partition fault. */
+    int64_t at_min_isr[NO_FAULT + 1];
+};
+
+static const struct model_dir *find_dir(const struct model_broker *b, enum model_reason_id reason)
+{
+    for (int i = 0; i < b->dir_count; i++) {
+        if (model_reason_of_dir(reason, &b->dirs[i])) {
+            return &b->dirs[i];
+        }
+    }
+    return NULL;
+}
+
+static enum fault fault_of(const struct model_broker *b)
+{
+    return b == NULL                                      ? NO_FAULT
+           : !b->alive                                    ? DOWN
+           : b->unresponsive_since_ms != 0                ? UNRESPONSIVE
+           : find_dir(b, MODEL_REASON_DIR_FAILED) != NULL ? DIR_FAILED
+           : find_dir(b, MODEL_REASON_DIR_FULL) != NULL   ? DISK_FULL
+           : b->out_of_sync > 0                           ? LAGGING
+           : !b->idle                                     ? NO_FAULT
+           : b->replicas > 0                              ? EVACUATED
+                                                          : EMPTY;
+}
+
+static void attribute_partition(struct diagnosis *d, const struct model_partition *p)
+{
+    enum model_fault state = model_partition_fault(p);
+    enum fault cause = NO_FAULT;
+    if (state == MODEL_HEALTHY) {
+        return;
+    }
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        enum fault fault = fault_of(model_find_broker(d->m, r->broker));
+        bool explains = state == MODEL_OFFLINE ? fault < LAGGING
+                                               : fault <= LAGGING && model_replica_is_missing(r);
+        cause = explains && fault < cause ? fault : cause;
+    }
+    d->partitions[cause][state]++;
+    d->at_min_isr[cause] += model_reason_of_partition(MODEL_REASON_AT_MIN_ISR, p);
+}
+
+static struct model_cause *add_cause(struct diagnosis *d, enum model_reason_id reason,
+                                     enum model_health severity, const char *remedy)
+{
+    ASSERT(d->count < MODEL_MAX_CAUSES);
+    struct model_cause *c = &d->causes[d->count++];
+    *c = (struct model_cause){
+        .reason = reason, .severity = severity, .since_ms = d->m->since_ms[reason]};
+    text_add(c->remedy, "%s", remedy);
+    return c;
+}
+
+static const char *separator(const char *list)
+{
+    return list[0] == '\0' ? "" : ", ";
+}
+
+static void add_partitions(char out[TEXT_MAX], int64_t count, const char *state)
+{
+    if (count > 0) {
+        text_add(out, "%s%lld partition%s %s", separator(out), (long long)count,
+                 count == 1 ? "" : "s", state);
+    }
+}
+
+static void add_partition_symptoms(const struct diagnosis *d, enum fault fault,
+                                   struct model_cause *c, char out[TEXT_MAX])
+{
+    const int64_t *counts = d->partitions[fault];
+    add_partitions(out, counts[MODEL_OFFLINE], "offline");
+    add_partitions(out, counts[MODEL_UNDER_MIN_ISR], "under min ISR");
+    add_partitions(out, counts[MODEL_UNDER_REPLICATED], "under-replicated");
+    if (d->at_min_isr[fault] > 0) {
+        text_add(out, " (%lld at min ISR)", (long long)d->at_min_isr[fault]);
+    }
+    if (counts[MODEL_OFFLINE] + counts[MODEL_UNDER_MIN_ISR] > 0) {
+        c->severity = MODEL_HEALTH_CRITICAL;
+    }
+}
+
+/* Counts the unresponsive voters that are also brokers with this fault. */
+static int count_lost_voters(const struct model *m, enum fault fault)
+{
+    int count = 0;
+    for (int i = 0; fault <= UNRESPONSIVE && i < m->quorum.node_count; i++) {
+        const struct model_voter *v = &m->quorum.nodes[i];
+        count += model_reason_of_voter(MODEL_REASON_VOTER_UNRESPONSIVE, m, v) &&
+                 fault_of(model_find_broker(m, v->node)) == fault;
+    }
+    return count;
+}
+
+static void add_broker_cause(struct diagnosis *d, enum fault fault)
+{
+    const struct model_broker *first = NULL;
+    char ids[TEXT_MAX] = "";
+    int count = 0;
+    int64_t leaders = 0;
+    enum { MAX_LISTED = 6 };
+    for (int i = 0; i < d->m->broker_count; i++) {
+        const struct model_broker *b = &d->m->brokers[i];
+        if (fault_of(b) == fault) {
+            first = first == NULL ? b : first;
+            leaders += b->leaders;
+            if (++count <= MAX_LISTED) {
+                text_add(ids, "%s%d", separator(ids), (int)b->id);
+            }
+        }
+    }
+    if (first == NULL) {
+        return;
+    }
+    if (count > MAX_LISTED) {
+        text_add(ids, " and %d more", count - MAX_LISTED);
+    }
+    struct model_cause *c =
+        add_cause(d, fault == DOWN && !first->fenced ? MODEL_REASON_MISSING : faults[fault].reason,
+                  fault <= LAGGING ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK, faults[fault].remedy);
+    text_add(c->what, "broker%s %s %s", count == 1 ? "" : "s", ids,
+             count == 1 ? faults[fault].singular : faults[fault].plural);
+    add_partition_symptoms(d, fault, c, c->symptoms);
+    add_partitions(c->symptoms, fault == UNRESPONSIVE ? leaders : 0, "without a reachable leader");
+    const struct model_dir *dir = count == 1 ? find_dir(first, c->reason) : NULL;
+    if (dir != NULL && fault == DISK_FULL) {
+        text_add(c->symptoms, "%s%lld%% used in %s", separator(c->symptoms),
+                 (long long)model_dir_used_percent(dir), dir->path);
+    } else if (dir != NULL) {
+        text_add(c->symptoms, "%s%s is offline", separator(c->symptoms), dir->path);
+    }
+    if (count_lost_voters(d->m, fault) > 0) {
+        struct model_voters n = model_count_voters(d->m);
+        text_add(c->symptoms, "%s%d of %d voters up", separator(c->symptoms), n.active, n.all);
+    }
+}
+
+static void add_broker_causes(struct diagnosis *d)
+{
+    for (int i = 0; i < d->m->topic_count; i++) {
+        for (int j = 0; j < d->m->topics[i].partition_count; j++) {
+            attribute_partition(d, &d->m->topics[i].partitions[j]);
+        }
+    }
+    for (int fault = 0; fault < NO_FAULT; fault++) {
+        add_broker_cause(d, (enum fault)fault);
+    }
+    const int64_t *rest = d->partitions[NO_FAULT];
+    if (rest[MODEL_OFFLINE] + rest[MODEL_UNDER_MIN_ISR] + rest[MODEL_UNDER_REPLICATED] > 0) {
+        struct model_cause *c = add_cause(
+            d, rest[MODEL_OFFLINE] > 0 ? MODEL_REASON_OFFLINE : MODEL_REASON_UNDER_MIN_ISR,
+            MODEL_HEALTH_WARNING, "check the replicas of these partitions");
+        add_partition_symptoms(d, NO_FAULT, c, c->what);
+    }
+}
+
+static void add_quorum_cause(struct diagnosis *d)
+{
+    struct model_voters n = model_count_voters(d->m);
+    struct model_cause *c = add_cause(d, MODEL_REASON_NO_QUORUM, MODEL_HEALTH_CRITICAL,
+                                      "start or reconnect a majority of the controllers");
+    text_add(c->what, "no controller");
+    if (n.unreachable > 0) {
+        text_add(c->symptoms, "%d of %d voters unreachable, ", n.unreachable, n.all);
+    }
+    text_add(c->symptoms, "the metadata quorum is lost");
+}
+
+static void add_group_causes(struct diagnosis *d, const struct model_reason *r)
+{
+    char age[TEXT_MAX];
+    int listed = 0;
+    for (int i = 0; i < d->m->group_count && listed < MODEL_MAX_GROUP_CAUSES; i++) {
+        const struct model_group *g = &d->m->groups[i];
+        struct model_cause *c = &d->causes[d->count];
+        if (model_reason_of_group(r->id, g) && model_group_cause(g, c)) {
+            c->since_ms = r->count == 1 ? r->since_ms : 0;
+            if (model_is_stale(d->m, g->offsets_read_ms)) {
+                text_add(c->symptoms, " (%s ago)",
+                         text_age(model_age_ms(d->m, g->offsets_read_ms), age));
+            }
+            d->count++;
+            listed++;
+        }
+    }
+    if (r->count > listed) {
+        text_add(add_cause(d, r->id, r->severity, r->advice)->what,
+                 "other groups with problems: %lld", (long long)(r->count - listed));
+    }
+}
+
+/* Returns true if the condition is a symptom of a broker fault or of a lost quorum. */
+static bool is_symptom(const struct model *m, const struct model_reason *r)
+{
+    switch ((int)r->id) {
+    case MODEL_REASON_VOTER_UNRESPONSIVE:
+        return count_lost_voters(m, DOWN) + count_lost_voters(m, UNRESPONSIVE) == r->count;
+    case MODEL_REASON_UNREAD:
+        return model_quorum_is_lost(m) || (m->counted[MODEL_REASON_UNRESPONSIVE] > 0 &&
+                                           model_evaluate_health(m) != MODEL_HEALTH_UNKNOWN);
+    case MODEL_REASON_DIR_FULL:
+    case MODEL_REASON_IDLE:
+        return true;
+    default:
+        return r->id >= MODEL_REASON_OFFLINE && r->id <= MODEL_REASON_OUT_OF_SYNC;
+    }
+}
+
+/* Missing data ranks between warnings and notices. */
+static int rank_of(const struct model_cause *c)
+{
+    return c->severity == MODEL_HEALTH_OK ? -1 : (int)c->severity;
+}
+
+int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES])
+{
+    struct diagnosis d = {.m = m, .causes = out};
+    struct model_reason reasons[MODEL_MAX_REASONS];
+    int count = model_reasons(m, reasons);
+    if (m->unreachable_ms != 0) {
+        count = 1; /* All other conditions come from data that predates the outage. */
+    } else if (count > 0) {
+        if (model_quorum_is_lost(m)) {
+            add_quorum_cause(&d);
+        }
+        add_broker_causes(&d);
+    }
+    for (int i = 0; i < count; i++) {
+        const struct model_reason *r = &reasons[i];
+        if (r->id == MODEL_REASON_GROUP_BEHIND) {
+            add_group_causes(&d, r);
+        } else if (!is_symptom(m, r)) {
+            struct model_cause *c = add_cause(&d, r->id, r->severity, r->advice);
+            c->since_ms = r->since_ms;
+            if (r->count > 0 && r->named[0] == '\0') {
+                text_add(c->what, "%s (%lld)", r->what, (long long)r->count);
+            } else {
+                model_reason_text(r, c->what, sizeof c->what);
+            }
+            text_add(c->symptoms, "%s", r->cause);
+        }
+    }
+    /* The sort must be stable, so that the most basic cause of each severity stays first. */
+    for (int i = 1; i < d.count; i++) {
+        for (int j = i; j > 0 && rank_of(&out[j]) > rank_of(&out[j - 1]); j--) {
+            struct model_cause moved = out[j];
+            out[j] = out[j - 1];
+            out[j - 1] = moved;
+        }
+    }
+    return d.count;
+}
+
+char *model_cause_text(const struct model_cause *c, char out[TEXT_MAX])
+{
+    out[0] = '\0';
+    text_add(out, "%s%s%s", c->what, c->symptoms[0] == '\0' ? "" : ": ", c->symptoms);
+    return out;
+}

@@ -1,0 +1,39 @@
+/* Groups the health conditions of a snapshot under their causes. One dead broker raises several
+ * conditions, but the operator needs one line: "broker 2 is down: 56 partitions under-replicated".
+ *
+ * The texts contain names from the cluster and must be sanitized before they are displayed. */
+#ifndef CONSOLE_MODEL_CAUSES_H
+#define CONSOLE_MODEL_CAUSES_H
+
+#include "console/model/model.h"
+#include "console/model/text_format.h"
+
+struct model_cause {
+    enum model_reason_id reason; /* The condition that selects the affected objects in a view. */
+    enum model_health severity;  /* That of the worst symptom. OK means a notice. */
+    int64_t since_ms;            /* When the console first saw the condition, or 0. */
+    const char *group;           /* The affected group, owned by the snapshot, or NULL. */
+    char what[TEXT_MAX];         /* For example "broker 2 is down". */
+    char symptoms[TEXT_MAX];     /* For example "56 partitions under-replicated", or "". */
+    char remedy[TEXT_MAX];       /* May be "". */
+};
+enum { MODEL_MAX_GROUP_CAUSES = 8, MODEL_MAX_CAUSES = MODEL_MAX_REASONS + MODEL_MAX_GROUP_CAUSES };
+
+/* Fills `out` with the causes in the frozen snapshot `m`, most severe first, and returns their
+ * number. A healthy cluster has none. */
+int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]);
+/* Formats "what: symptoms" and returns `out`. */
+char *model_cause_text(const struct model_cause *c, char out[TEXT_MAX]);
+
+/* Describes the group's worst partition. Returns false if the group has no known problem. */
+bool model_group_cause(const struct model_group *g, struct model_cause *out);
+/* Format a status for a table cell, such as "ok", "stalled" or "blocked by txn payments-1". They
+ * return `out`, or NULL if the status is unknown or stale. */
+const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX]);
+const char *model_group_status(const struct model *m, const struct model_group *g,
+                               char out[TEXT_MAX]);
+/* Returns the offset of a group that an open transaction blocks on `p`, or NULL. */
+const struct model_offset *model_blocked_offset(const struct model *m,
+                                                const struct model_partition *p);
+
+#endif

@@ -1,0 +1,129 @@
+#include "console/model/freshness.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "console/model/text_format.h"
+
+int64_t model_age_ms(const struct model *m, int64_t read_ms)
+{
+    int64_t now_ms = model_now_ms(m);
+    return read_ms == 0 ? MODEL_UNKNOWN : now_ms > read_ms ? now_ms - read_ms : 0;
+}
+
+bool model_is_stale(const struct model *m, int64_t read_ms)
+{
+    return model_age_ms(m, read_ms) > MODEL_UNRESPONSIVE_MS;
+}
+
+/* Returns true if the cluster has objects for which the category must be read. Offsets and full
+ * configs are read only for selected rows, and each of those values has its own time. */
+static bool is_expected(const struct model *m, enum model_part_id part)
+{
+    return part == MODEL_CONFIGS   ? m->topic_count > 0
+           : part == MODEL_MEMBERS ? m->group_count > 0
+                                   : part != MODEL_OFFSETS && part != MODEL_SETTINGS;
+}
+
+static int64_t older(int64_t a_ms, int64_t b_ms)
+{
+    return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
+}
+
+struct model_freshness model_freshness_of(const struct model *m, unsigned parts)
+{
+    const unsigned from_every_broker =
+        1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_LOG_DIRS;
+    struct model_freshness f = {0};
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        const struct model_part *p = &m->parts[i];
+        if ((parts >> i & 1) != 0 && (p->error != NULL || is_expected(m, (enum model_part_id)i))) {
+            f.read_ms = older(f.read_ms, p->read_ms);
+            if (f.why == NULL && p->state != MODEL_READ) {
+                f.why = p->error != NULL ? p->error : "not loaded yet";
+            }
+        }
+    }
+    if (m->unreachable_ms != 0) {
+        f.why = "no broker is responding";
+    } else if (model_quorum_is_lost(m) && (parts & 1u << MODEL_CLUSTER) != 0) {
+        /* Brokers keep serving the metadata that they last received from a controller. */
+        f.read_ms = older(f.read_ms, m->parts[MODEL_QUORUM].read_ms);
+        f.why = "no controller: leaders and ISRs may be out of date";
+    } else if (f.why == NULL && (parts & from_every_broker) != 0 &&
+               m->counted[MODEL_REASON_UNRESPONSIVE] > 0) {
+        f.why = "not every broker is responding";
+    }
+    f.complete = f.why == NULL;
+    return f;
+}
+
+bool model_broker_responds(const struct model *m, int32_t broker)
+{
+    const struct model_broker *b = model_find_broker(m, broker);
+    return m->unreachable_ms == 0 && b != NULL && b->alive && b->unresponsive_since_ms == 0;
+}
+
+enum model_progress model_current_progress(const struct model *m, const struct model_group *g)
+{
+    return model_is_stale(m, g->offsets_read_ms) ? MODEL_PROGRESS_UNKNOWN : g->progress;
+}
+
+bool model_group_lag_is_complete(const struct model_group *g)
+{
+    for (int i = 0; i < g->offset_count; i++) {
+        if (!model_known(g->offsets[i].lag) && g->offsets[i].lag != MODEL_NONE) {
+            return false;
+        }
+    }
+    return g->offsets_state == MODEL_READ;
+}
+
+static void explain(struct model_restart *r, const char *brief, const char *why)
+{
+    snprintf(r->brief, sizeof r->brief, "%s", brief);
+    snprintf(r->why, sizeof r->why, "%s", why);
+}
+
+static void explain_count(struct model_restart *r, int64_t count, const char *brief,
+                          const char *effect)
+{
+    snprintf(r->brief, sizeof r->brief, "no: %lld %s", (long long)count, brief);
+    snprintf(r->why, sizeof r->why, "%lld partition%s would %s", (long long)count,
+             count == 1 ? "" : "s", effect);
+}
+
+struct model_restart model_restart_of(const struct model *m, const struct model_broker *b)
+{
+    struct model_freshness f =
+        model_freshness_of(m, 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM);
+    struct model_restart r = {.safety = MODEL_RESTART_UNSAFE, .read_ms = f.read_ms};
+    char age[TEXT_MAX];
+    if (model_quorum_is_lost(m)) {
+        explain(&r, "no: no controller", "there is no controller to elect new leaders");
+        return r;
+    }
+    if (b->stop_no_quorum) {
+        explain(&r, "no: quorum loss", "the metadata quorum would lose its majority");
+    } else if (b->stop_offline > 0) {
+        explain_count(&r, b->stop_offline, "would go offline", "go offline");
+    } else if (b->stop_under_min_isr > 0) {
+        explain_count(&r, b->stop_under_min_isr, "at min ISR", "fall below min.insync.replicas");
+    } else if (!f.complete || !b->stop_known || m->quorum.unanswered_ms != 0) {
+        r.safety = MODEL_RESTART_UNKNOWN;
+        explain(&r, "unknown",
+                !f.complete     ? f.why
+                : b->stop_known ? "the controller has not responded"
+                                : "min.insync.replicas is not known for every topic");
+        return r;
+    } else {
+        r.safety = MODEL_RESTART_SAFE;
+        explain(&r, "yes", "its partitions and the metadata quorum have enough other replicas");
+    }
+    if (model_is_stale(m, r.read_ms)) {
+        size_t at = strlen(r.brief);
+        snprintf(r.brief + at, sizeof r.brief - at, " (%.8s ago)",
+                 text_age(model_age_ms(m, r.read_ms), age));
+    }
+    return r;
+}

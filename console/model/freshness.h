@@ -1,0 +1,39 @@
+/* Decides whether the data in a snapshot is current and complete. Views, --once and --check all use
+ * these functions, so that none of them presents old or partial data as the cluster's state. */
+#ifndef CONSOLE_MODEL_FRESHNESS_H
+#define CONSOLE_MODEL_FRESHNESS_H
+
+#include "console/model/model.h"
+
+/* Returns the age at the latest poll of a value read at `read_ms`, or MODEL_UNKNOWN if `read_ms` is
+ * 0 (never read). */
+int64_t model_age_ms(const struct model *m, int64_t read_ms);
+/* Returns true if a value read at `read_ms` is old enough that it must be shown with its age. */
+bool model_is_stale(const struct model *m, int64_t read_ms);
+
+struct model_freshness {
+    int64_t
+        read_ms;   /* When the oldest of the categories was last current, or 0 if none was read. */
+    bool complete; /* False if rows or values may be missing or wrong. */
+    const char *why; /* Why the data is incomplete, or NULL. Valid as long as the snapshot. */
+};
+/* Describes the categories in `parts`, which has one bit per enum model_part_id. */
+struct model_freshness model_freshness_of(const struct model *m, unsigned parts);
+
+/* Returns true if the broker is registered, unfenced and responding to the console. */
+bool model_broker_responds(const struct model *m, int32_t broker);
+/* Returns the group's status, or MODEL_PROGRESS_UNKNOWN if its offsets are stale. */
+enum model_progress model_current_progress(const struct model *m, const struct model_group *g);
+/* Returns false if model_group_lag() omits a partition and is therefore only a lower bound. */
+bool model_group_lag_is_complete(const struct model_group *g);
+
+/* Whether a broker can be stopped now without making partitions or the quorum unavailable. */
+struct model_restart {
+    enum { MODEL_RESTART_SAFE, MODEL_RESTART_UNKNOWN, MODEL_RESTART_UNSAFE } safety;
+    int64_t read_ms; /* When the oldest input to the conclusion was read, or 0. */
+    char brief[48];  /* For a table cell: "yes" or "no: 3 at min ISR", with the age if stale. */
+    char why[200];   /* The reason in full. It may contain unsanitized text from the cluster. */
+};
+struct model_restart model_restart_of(const struct model *m, const struct model_broker *b);
+
+#endif

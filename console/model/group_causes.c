@@ -1,0 +1,125 @@
+/* Describes the status of a group in words. */
+#include "console/model/causes.h"
+#include "console/model/freshness.h"
+
+static const struct {
+    const char *name;
+    const char *predicate; /* Completes "group NAME ...". */
+    const char *remedy;
+} statuses[MODEL_BEYOND_END + 1] = {
+    [MODEL_KEEPS_UP] = {"ok", NULL, NULL},
+    [MODEL_STOPPED] = {"no member", "has lag but no assigned member",
+                       "start its consumers, unless they assign partitions themselves"},
+    [MODEL_FALLS_BEHIND] = {"falls behind", "is falling behind",
+                            "add consumers or speed up their processing"},
+    [MODEL_REWOUND] = {"rewound", "was rewound", "expect records to be processed again"},
+    [MODEL_STALLED] = {"stalled", "is stalled", "check why the consumer is not committing"},
+    [MODEL_BLOCKED] = {"blocked", "is blocked by open transaction",
+                       "make the producer commit or abort, or wait for transaction.timeout.ms"},
+    [MODEL_BELOW_START] = {"below log start", "lost unread records to deletion",
+                           "reset its offsets, or auto.offset.reset applies"},
+    [MODEL_BEYOND_END] = {"beyond end", "has committed beyond the log end",
+                          "check for data loss, then reset its offsets"},
+};
+
+const char *model_progress_name(enum model_progress progress)
+{
+    return statuses[progress].name;
+}
+
+/* No coordinator lists a hanging transaction (KIP-664), so only its producer id is known. */
+static void add_transaction(const struct model_offset *o, char out[TEXT_MAX])
+{
+    const struct model_backlog *b = model_backlog_of(o);
+    if (b->transactional_id != NULL) {
+        text_add(out, " %s", b->transactional_id);
+    } else if (model_known(b->producer_id)) {
+        text_add(out, " of producer %lld", (long long)b->producer_id);
+    }
+}
+
+const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX])
+{
+    if (o->progress == MODEL_PROGRESS_UNKNOWN) {
+        return NULL;
+    }
+    out[0] = '\0';
+    text_add(out, "%s", statuses[o->progress].name);
+    if (o->progress == MODEL_BLOCKED) {
+        text_add(out, " by txn");
+        add_transaction(o, out);
+    }
+    return out;
+}
+
+/* Returns the partition with the most lag among the *count that have the group's status. */
+static const struct model_offset *worst_offset(const struct model_group *g, int *count)
+{
+    const struct model_offset *worst = NULL;
+    *count = 0;
+    for (int i = 0; i < g->offset_count; i++) {
+        const struct model_offset *o = &g->offsets[i];
+        if (o->progress == g->progress) {
+            worst = worst == NULL || o->lag > worst->lag ? o : worst;
+            ++*count;
+        }
+    }
+    return worst;
+}
+
+const char *model_group_status(const struct model *m, const struct model_group *g,
+                               char out[TEXT_MAX])
+{
+    int count;
+    const struct model_offset *worst = worst_offset(g, &count);
+    struct model_offset shown = worst != NULL ? *worst : model_offset_of("", 0);
+    shown.progress = model_current_progress(m, g);
+    return model_offset_status(&shown, out);
+}
+
+bool model_group_cause(const struct model_group *g, struct model_cause *out)
+{
+    char number[TEXT_MAX];
+    int count;
+    const struct model_offset *o = worst_offset(g, &count);
+    if (g->progress <= MODEL_KEEPS_UP || o == NULL) {
+        return false;
+    }
+    *out = (struct model_cause){
+        .reason = MODEL_REASON_GROUP_BEHIND, .severity = MODEL_HEALTH_OK, .group = g->group};
+    text_add(out->what, "group %s %s", g->group, statuses[g->progress].predicate);
+    if (g->progress == MODEL_BLOCKED) {
+        add_transaction(o, out->what);
+    }
+    text_add(out->symptoms, "%s-%d at offset %s", o->topic, (int)o->partition,
+             text_number(o->committed, number));
+    if (g->progress == MODEL_BEYOND_END) {
+        text_add(out->symptoms, ", log end %s", text_number(o->end_offset, number));
+    } else if (g->progress == MODEL_BELOW_START) {
+        text_add(out->symptoms, ", log start %s", text_number(o->log_start_offset, number));
+    } else {
+        text_add(out->symptoms, ", lag %s", text_number(o->lag, number));
+    }
+    if (count > 1) {
+        text_add(out->symptoms, ", and %d more partition%s", count - 1, count == 2 ? "" : "s");
+    }
+    text_add(out->remedy, "%s", statuses[g->progress].remedy);
+    return true;
+}
+
+const struct model_offset *model_blocked_offset(const struct model *m,
+                                                const struct model_partition *p)
+{
+    bool open = model_known(p->stable_offset) && p->stable_offset < p->high_watermark;
+    for (int i = 0; open && i < m->group_count; i++) {
+        const struct model_group *g = &m->groups[i];
+        const struct model_offset *o =
+            g->progress < MODEL_BLOCKED
+                ? NULL
+                : model_find_offset(g, g->offset_count, p->topic->name, p->partition);
+        if (o != NULL && o->progress == MODEL_BLOCKED && o->stable_offset == p->stable_offset) {
+            return o;
+        }
+    }
+    return NULL;
+}

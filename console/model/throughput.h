@@ -1,0 +1,22 @@
+/* Produce rates of topics, brokers and the cluster, without replication traffic.
+ *
+ * The Kafka protocol reports no rates. The record rate is the growth of the high watermarks, so it
+ * includes transaction markers and aborted records. The byte rate is an estimate, and should be
+ * shown as one: the record rate times the stored (compressed) bytes per offset. */
+#ifndef CONSOLE_MODEL_THROUGHPUT_H
+#define CONSOLE_MODEL_THROUGHPUT_H
+
+#include "console/model/model.h"
+
+struct model_throughput {
+    int64_t rate_milli;  /* Thousandths of a record per second, or MODEL_UNKNOWN. */
+    int64_t bytes_per_s; /* MODEL_UNKNOWN if no partition with traffic has a known record size. */
+    bool complete;       /* False if a partition is missing from a sum, which is then too low. */
+};
+
+struct model_throughput model_topic_throughput(const struct model_topic *t);
+/* Sums the partitions that `broker` leads, or all partitions for MODEL_NO_BROKER. This visits every
+ * partition, so call it when a view loads and not for every cell. */
+struct model_throughput model_broker_throughput(const struct model *m, int32_t broker);
+
+#endif
