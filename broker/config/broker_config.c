@@ -1,6 +1,8 @@
 #include "broker/config/broker_config.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "broker/config/config_internal.h"
 #include "broker/config/settings_tables.h"
@@ -57,6 +59,30 @@ enum err broker_settings_set(struct broker_settings *bs, const char *assignment,
         settings_set(bs->values, key, equals + 1, SETTING_FROM_ARGUMENT, "--set", text);
     mem_free(key);
     return error;
+}
+
+struct channel_config channel_config_of(const struct broker_settings *bs, const char *listener,
+                                        enum security_protocol protocol)
+{
+    struct channel_config channel = {.settings = bs, .protocol = protocol};
+    snprintf(channel.listener, sizeof channel.listener, "%s", listener);
+    return channel;
+}
+
+const char *listener_setting_key(const struct broker_settings *bs, const char *listener,
+                                 const char *mechanism, const char *name)
+{
+    char wanted[256];
+    snprintf(wanted, sizeof wanted, "listener.name.%s.%s%s%s", listener,
+             mechanism != NULL ? mechanism : "", mechanism != NULL ? "." : "", name);
+    /* The search runs backwards, so that a later spelling of the same key takes precedence. */
+    for (size_t i = settings_count(bs->values); i-- > settings_table_count(bs->broker_table);) {
+        const char *key = settings_info(bs->values, i).name;
+        if (strcasecmp(key, wanted) == 0) {
+            return key;
+        }
+    }
+    return mechanism != NULL ? listener_setting_key(bs, listener, NULL, name) : name;
 }
 
 void broker_settings_clear_dynamic(struct broker_settings *bs)

@@ -23,6 +23,14 @@ enum { BROKER_LISTENERS_MAX = 8, BROKER_VOTERS_MAX = 15 };
 
 enum broker_role { BROKER_ROLE_BROKER = 1 << 0, BROKER_ROLE_CONTROLLER = 1 << 1 };
 
+/* How this node secures its connections to one listener of other nodes. A zeroed struct means
+ * PLAINTEXT. Source: Kafka's ChannelBuilders.clientChannelBuilder. */
+struct channel_config {
+    const struct broker_settings *settings;
+    char listener[ENDPOINT_NAME_BYTES]; /* Selects this node's listener.name.NAME.* settings. */
+    enum security_protocol protocol;
+};
+
 struct broker_settings {
     struct settings *values;
     /* This field and the following ones are valid only after broker_settings_check() has
@@ -48,6 +56,8 @@ struct broker_settings {
     const char *inter_broker_listener;
     /* The names of the controller listeners. The list may be empty in a single-node cluster. */
     struct setting_list controller_listeners;
+    struct channel_config inter_broker_channel; /* Zeroed on a controller-only node. */
+    struct channel_config controller_channel;   /* Zeroed if there is no controller listener. */
     struct setting_list log_dirs;
     int metadata_dir_index; /* The index of metadata.log.dir in log_dirs, or 0 if it is unset. */
     const char *cluster_id; /* The value of cluster.id, or "" if it is not set. */
@@ -59,6 +69,15 @@ struct broker_settings {
 
 /* Returns true if `name` is a controller listener. Valid after broker_settings_check. */
 bool broker_settings_is_controller_listener(const struct broker_settings *bs, const char *name);
+
+struct channel_config channel_config_of(const struct broker_settings *bs, const char *listener,
+                                        enum security_protocol protocol);
+/* Returns the key under which `listener` reads the setting `name`, for use with the getters of
+ * common/base/config.h and in messages. That is listener.name.LISTENER.MECHANISM.NAME if it is set,
+ * else listener.name.LISTENER.NAME if it is set, else `name` itself. `mechanism` may be NULL. Case
+ * is ignored in the prefix. The result is valid until the settings change (KIP-103). */
+const char *listener_setting_key(const struct broker_settings *bs, const char *listener,
+                                 const char *mechanism, const char *name);
 
 struct broker_settings *broker_settings_new(void);
 void broker_settings_free(struct broker_settings *bs);

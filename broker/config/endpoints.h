@@ -18,6 +18,16 @@ enum security_protocol {
     SECURITY_SASL_SSL = 3,
 };
 
+static inline bool security_protocol_uses_tls(enum security_protocol protocol)
+{
+    return protocol == SECURITY_SSL || protocol == SECURITY_SASL_SSL;
+}
+
+static inline bool security_protocol_uses_sasl(enum security_protocol protocol)
+{
+    return protocol == SECURITY_SASL_PLAINTEXT || protocol == SECURITY_SASL_SSL;
+}
+
 enum { ENDPOINT_NAME_BYTES = 64, ENDPOINT_HOST_BYTES = 256 };
 
 struct endpoint {

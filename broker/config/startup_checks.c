@@ -146,9 +146,10 @@ static bool is_protocol_supported(const char *listener, enum security_protocol p
 
 /* Checks that the controller listener's security protocol is supported. This also matters on a
  * broker-only node, which uses that protocol to connect to the controllers. */
-static enum err check_controller_protocol(const struct broker_settings *bs, const char *map,
+static enum err check_controller_protocol(struct broker_settings *bs, const char *map,
                                           struct err_text *text)
 {
+    bs->controller_channel = (struct channel_config){0};
     if (bs->controller_listeners.count == 0) {
         return ERR_NONE;
     }
@@ -159,6 +160,7 @@ static enum err check_controller_protocol(const struct broker_settings *bs, cons
         !is_protocol_supported(name, protocol, text)) {
         return at(bs, "listener.security.protocol.map", text);
     }
+    bs->controller_channel = channel_config_of(bs, name, protocol);
     return ERR_NONE;
 }
 
@@ -320,6 +322,7 @@ static enum err check_advertised(struct broker_settings *bs, const char *map, st
 static enum err check_inter_broker(struct broker_settings *bs, struct err_text *text)
 {
     bs->inter_broker_listener = "";
+    bs->inter_broker_channel = (struct channel_config){0};
     if (!(bs->roles & BROKER_ROLE_BROKER)) {
         return ERR_NONE;
     }
@@ -346,6 +349,7 @@ static enum err check_inter_broker(struct broker_settings *bs, struct err_text *
         return at(bs, key, text);
     }
     bs->inter_broker_listener = e->name;
+    bs->inter_broker_channel = channel_config_of(bs, e->name, e->protocol);
     return ERR_NONE;
 }
 

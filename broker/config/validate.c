@@ -49,11 +49,6 @@ static bool is_positive_real(const struct setting_value *value)
     return value->real > 0;
 }
 
-static bool is_plaintext(const struct setting_value *value)
-{
-    return strcmp(value->string, "PLAINTEXT") == 0;
-}
-
 /* Additional validation rules for settings whose type, range and allowed values are not a
  * sufficient check. */
 static const struct {
@@ -69,8 +64,6 @@ static const struct {
     {"log.retention.hours", is_nonzero, "1 or more, or -1 for no limit"},
     {"log.retention.minutes", is_nonzero, "1 or more, or -1 for no limit"},
     {"log.retention.ms", is_nonzero, "1 or more, or -1 for no limit"},
-    {"security.inter.broker.protocol", is_plaintext,
-     "PLAINTEXT, because TLS and SASL are not implemented"},
 };
 
 /* Returns true if `value` is the setting's default or is empty. Unsupported settings may be empty,

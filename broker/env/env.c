@@ -204,6 +204,12 @@ void env_conn_pause(struct env *env, env_conn conn, bool paused)
     env->ops->conn_pause(env, conn, paused);
 }
 
+void env_conn_set_max_frame(struct env *env, env_conn conn, uint32_t max_frame_bytes)
+{
+    ASSERT(max_frame_bytes > 0 && max_frame_bytes <= INT32_MAX);
+    env->ops->conn_set_max_frame(env, conn, max_frame_bytes);
+}
+
 void env_close(struct env *env, env_conn conn, bool flush_first)
 {
     env->ops->close(env, conn, flush_first);

@@ -266,6 +266,10 @@ void env_send(struct env *env, env_conn conn, const struct env_send_part *pieces
 size_t env_conn_queued(const struct env *env, env_conn conn);
 /* Pauses or resumes the delivery of frames. TCP flow control then slows the peer down. */
 void env_conn_pause(struct env *env, env_conn conn, bool paused);
+/* Changes the size limit for frames whose size prefix has not been parsed yet. In the `accepted`
+ * and `frame` callbacks, and while the connection stays paused after them, that is every later
+ * frame. */
+void env_conn_set_max_frame(struct env *env, env_conn conn, uint32_t max_frame_bytes);
 /* Closes the connection without further callbacks. Queued output is discarded unless flush_first is
  * set. */
 void env_close(struct env *env, env_conn conn, bool flush_first);
@@ -285,6 +289,7 @@ struct env_ops {
     void (*send)(struct env *env, env_conn conn, const struct env_send_part *pieces, int count);
     size_t (*conn_queued)(const struct env *env, env_conn conn);
     void (*conn_pause)(struct env *env, env_conn conn, bool paused);
+    void (*conn_set_max_frame)(struct env *env, env_conn conn, uint32_t max_frame_bytes);
     void (*close)(struct env *env, env_conn conn, bool flush_first);
 };
 

@@ -278,6 +278,14 @@ void os_conn_pause(struct env *env, env_conn handle, bool paused)
     }
 }
 
+void os_conn_set_max_frame(struct env *env, env_conn handle, uint32_t max_frame_bytes)
+{
+    const struct os_conn *conn = find((const struct os *)env, handle);
+    if (conn != NULL) {
+        net_conn_set_max_frame(conn->net, max_frame_bytes);
+    }
+}
+
 void os_close(struct env *env, env_conn handle, bool flush_first)
 {
     struct os *os = (struct os *)env;

@@ -58,6 +58,7 @@ static const struct env_ops os_ops = {
     .send = os_send,
     .conn_queued = os_conn_queued,
     .conn_pause = os_conn_pause,
+    .conn_set_max_frame = os_conn_set_max_frame,
     .close = os_close,
 };
 

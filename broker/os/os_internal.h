@@ -130,6 +130,7 @@ env_conn os_connect(struct env *env, const char *host, uint16_t port, uint32_t m
 void os_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count);
 size_t os_conn_queued(const struct env *env, env_conn conn);
 void os_conn_pause(struct env *env, env_conn conn, bool paused);
+void os_conn_set_max_frame(struct env *env, env_conn conn, uint32_t max_frame_bytes);
 void os_close(struct env *env, env_conn conn, bool flush_first);
 void os_conns_invalidate(struct os *os); /* Invalidates all connection handles. */
 

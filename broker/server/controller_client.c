@@ -251,7 +251,8 @@ static struct node_client *client_for_leader(struct broker *broker, int32_t lead
     memcpy(connection->host, at.host, sizeof connection->host);
     snprintf(name, sizeof name, "controller %" PRId32 " at %s:%u", leader, at.host,
              (unsigned)at.port);
-    connection->client = node_client_new(broker->env, name, at.host, at.port);
+    connection->client =
+        node_client_new(broker->env, &broker->settings->controller_channel, name, at.host, at.port);
     return connection->client;
 }
 

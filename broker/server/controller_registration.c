@@ -47,7 +47,7 @@ static int32_t fill_listeners(struct broker *broker,
             request->listeners.items[n].name = wire_str(listener->name);
             request->listeners.items[n].host = wire_str(listener->advertised_host);
             request->listeners.items[n].port = listener->advertised_port;
-            request->listeners.items[n].security_protocol = 0; /* PLAINTEXT */
+            request->listeners.items[n].security_protocol = (int16_t)listener->protocol;
         }
     }
     return request->listeners.count;

@@ -102,7 +102,10 @@ static void begin_attempt(struct endpoint_check *check, const struct image_endpo
     struct client_request request = client_request_of(
         WIRE_DESCRIBE_CLUSTER, body, ATTEMPT_TIMEOUT_MS, on_cluster_response, check);
     check->identified = false;
-    check->client = node_client_new(env, endpoint->host, endpoint->host, endpoint->port);
+    struct channel_config channel =
+        channel_config_of(check->broker->settings, endpoint->listener,
+                          (enum security_protocol)endpoint->security_protocol);
+    check->client = node_client_new(env, &channel, endpoint->host, endpoint->host, endpoint->port);
     node_client_send(check->client, &request);
     env_timer_after(env, &check->timer, ATTEMPT_TIMEOUT_MS);
 }

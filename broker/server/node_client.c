@@ -20,6 +20,7 @@ struct queued_request {
 
 struct node_client {
     struct env *env;
+    struct channel_config channel;
     char *name;
     char *host;
     uint16_t port;
@@ -202,11 +203,12 @@ static void on_post(struct env_post *post)
     send_waiting(CONTAINER_OF(post, struct node_client, post));
 }
 
-struct node_client *node_client_new(struct env *env, const char *name, const char *host,
-                                    uint16_t port)
+struct node_client *node_client_new(struct env *env, const struct channel_config *channel,
+                                    const char *name, const char *host, uint16_t port)
 {
     struct node_client *client = mem_zalloc(sizeof *client);
     client->env = env;
+    client->channel = *channel;
     client->name = mem_strdup(name);
     client->host = mem_strdup(host);
     client->port = port;

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "broker/config/broker_config.h"
 #include "broker/env/env.h"
 #include "common/client/conn.h"
 
@@ -17,9 +18,9 @@ struct node_client;
 enum { NODE_CLIENT_BACKOFF_MS = 50, NODE_CLIENT_MAX_FRAME_BYTES = 100 << 20 };
 
 /* Creates a client. `name`, such as "node 2 at 127.0.0.1:9093", prefixes its error messages. The
- * strings are copied. */
-struct node_client *node_client_new(struct env *env, const char *name, const char *host,
-                                    uint16_t port);
+ * strings and `channel` are copied. */
+struct node_client *node_client_new(struct env *env, const struct channel_config *channel,
+                                    const char *name, const char *host, uint16_t port);
 /* Drops pending requests without calling `done`. Accepts NULL. Must not be called from one of this
  * client's callbacks. */
 void node_client_free(struct node_client *client);

@@ -17,6 +17,7 @@ struct target {
 
 struct voter_query {
     struct env *env;
+    const struct channel_config *channel;
     const struct voter_query_events *events;
     void *ctx;
     struct env_timer timer; /* Ends the query and runs the `done` callback. */
@@ -61,7 +62,7 @@ static void add_target(struct voter_query *query, int32_t id, const char *host, 
         struct target *target = &query->targets[query->target_count++];
         *target = (struct target){.query = query, .voter = {.id = id, .port = port}};
         snprintf(target->voter.host, sizeof target->voter.host, "%s", host);
-        target->client = node_client_new(query->env, host, host, port);
+        target->client = node_client_new(query->env, query->channel, host, host, port);
     }
 }
 
@@ -71,6 +72,7 @@ struct voter_query *voter_query_new(struct env *env, const struct broker_setting
 {
     struct voter_query *query = mem_zalloc(sizeof *query);
     query->env = env;
+    query->channel = &settings->controller_channel;
     query->events = events;
     query->ctx = ctx;
     for (size_t i = 0; i < settings->voters.count; i++) {

@@ -40,6 +40,7 @@ struct peer {
 
 struct quorum_client {
     struct env *env;
+    struct channel_config channel;
     const char *cluster_id;
     struct quorum *quorum;
     /* A request counter, used as a logical clock to find the least recently used peer. */
@@ -234,7 +235,8 @@ static struct peer *connect_peer(struct quorum_client *peers,
         peer->peers = peers;
         peer->id = send->to;
         peer->port = send->port;
-        peer->client = node_client_new(peers->env, name.text, send->host, send->port);
+        peer->client =
+            node_client_new(peers->env, &peers->channel, name.text, send->host, send->port);
     }
     peer->used = ++peers->clock;
     return peer;
@@ -260,10 +262,12 @@ static void send_to(void *ctx, const struct quorum_outbound_request *send)
     node_client_send(peer->client, &request);
 }
 
-struct quorum_client *quorum_client_new(struct env *env, const char *cluster_id)
+struct quorum_client *quorum_client_new(struct env *env, const struct channel_config *channel,
+                                        const char *cluster_id)
 {
     struct quorum_client *peers = mem_zalloc(sizeof *peers);
     peers->env = env;
+    peers->channel = *channel;
     peers->cluster_id = cluster_id;
     env_post_init(&peers->cleanup, on_cleanup);
     return peers;

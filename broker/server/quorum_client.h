@@ -3,6 +3,7 @@
 #ifndef BROKER_SERVER_QUORUM_CLIENT_H
 #define BROKER_SERVER_QUORUM_CLIENT_H
 
+#include "broker/config/broker_config.h"
 #include "broker/quorum/quorum.h"
 
 struct quorum_client;
@@ -12,7 +13,8 @@ enum { PEERS_WARNING_INTERVAL_MS = 30000 };
 /* Creates the client for Raft requests. It connects to each node on demand, reconnects if the
  * node's address changes, and logs unreachable nodes and cluster id mismatches. `cluster_id` must
  * outlive the client. */
-struct quorum_client *quorum_client_new(struct env *env, const char *cluster_id);
+struct quorum_client *quorum_client_new(struct env *env, const struct channel_config *channel,
+                                        const char *cluster_id);
 /* Logs a rate-limited warning that a voter is unreachable. *next_warning_ms holds the earliest
  * monotonic time for the next warning; initialize it to 0. A negative `id` denotes a bootstrap
  * server. */

@@ -160,7 +160,9 @@ static struct peer_conn *conn_new(struct replica_client *client, const struct re
     snprintf(conn->host, sizeof conn->host, "%s", endpoint->host);
     snprintf(name, sizeof name, "broker %" PRId32 " at %s:%u", conn->broker_id, conn->host,
              (unsigned)conn->port);
-    conn->peer = node_client_new(client->broker->env, name, conn->host, conn->port);
+    conn->peer =
+        node_client_new(client->broker->env, &client->broker->settings->inter_broker_channel, name,
+                        conn->host, conn->port);
     list_init(&conn->calls);
     list_push(&client->conns, &conn->node);
     return conn;

@@ -25,6 +25,7 @@ struct warning_limit {
 struct node_listener {
     struct broker *broker;
     enum api_listener kind;
+    enum security_protocol protocol;
     char name[64];
     char host[NODE_HOST_MAX]; /* The bind address. */
     uint16_t port;

@@ -274,6 +274,7 @@ static bool listen_all(struct broker *broker)
         snprintf(listener->name, sizeof listener->name, "%s", configured->items[i].name);
         snprintf(listener->host, sizeof listener->host, "%s", configured->items[i].host);
         listener->port = configured->items[i].port;
+        listener->protocol = configured->items[i].protocol;
         enum err error = node_listen(listener, max_frame_bytes, &text);
         if (error != ERR_NONE) {
             node_fail(broker, BROKER_EXIT_REFUSED, "listener %s: %s%s", listener->name, text.text,
@@ -467,7 +468,8 @@ static void open_quorum(struct broker *broker)
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
     broker->groups = groups_new(broker->env, &groups);
     broker->controller = controller_new(broker->env, &controller, &writer);
-    broker->peers = quorum_client_new(broker->env, broker->cluster_id);
+    broker->peers =
+        quorum_client_new(broker->env, &broker->settings->controller_channel, broker->cluster_id);
     quorum.peers = quorum_client_sender(broker->peers);
     broker->quorum =
         quorum_open(broker->env, node_metadata_dir(broker), &quorum, node_quorum_events(), broker);

@@ -184,7 +184,7 @@ enum err settings_override(struct settings *s, const char *name, enum setting_la
 static bool is_list(void *ctx, const char *key)
 {
     const struct settings *s = ctx;
-    const struct setting_def *def = settings_table_find(s->table, key);
+    const struct setting_def *def = settings_table_resolve(s->table, key);
     /* Treat an unknown key as a list, so that parsing continues and reports it as an unknown
      * setting. */
     return def == NULL || def->type == SETTING_LIST;
@@ -219,9 +219,9 @@ enum err settings_load(struct settings *s, const char *file, const char *data, s
 static const struct slot *checked_slot(const struct settings *s, const char *name, unsigned types)
 {
     size_t index;
-    bool known = settings_table_index_of(s->table, name, &index);
+    bool known = find_slot(s, name, &index);
     ASSERT(known);
-    ASSERT((types >> settings_table_at(s->table, index)->type) & 1U);
+    ASSERT((types >> s->slots[index].def->type) & 1U);
     return &s->slots[index];
 }
 

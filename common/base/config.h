@@ -141,7 +141,8 @@ enum err settings_override(struct settings *s, const char *name, enum setting_la
                            const char *value, struct err_text *text);
 
 /* The getters return the effective value. They assert that the name is known, that the type matches
- * and, for booleans and numbers, that a value exists. */
+ * and, for booleans and numbers, that a value exists. A listener-prefixed name is known only while
+ * it has a value. */
 bool settings_bool(const struct settings *s, const char *name);
 int32_t settings_int(const struct settings *s, const char *name);  /* for int and short settings */
 int64_t settings_long(const struct settings *s, const char *name); /* for short, int and long */

@@ -399,3 +399,8 @@ void net_conn_pause(struct net_conn *c, bool paused)
         net_schedule(c);
     }
 }
+
+void net_conn_set_max_frame(struct net_conn *c, uint32_t max_frame_bytes)
+{
+    c->framer.max_frame_bytes = max_frame_bytes;
+}

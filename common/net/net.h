@@ -122,6 +122,8 @@ void net_prefetch_done(struct net_wait *wait);
 size_t net_conn_queued(const struct net_conn *conn);
 /* Pauses or resumes reading from the connection. No frames are delivered while it is paused. */
 void net_conn_pause(struct net_conn *conn, bool paused);
+/* Changes the size limit for frames whose length prefix has not been parsed yet. */
+void net_conn_set_max_frame(struct net_conn *conn, uint32_t max_frame_bytes);
 /* Closes the connection. No further events are delivered and `conn` must not be used again. With
  * `flush_first`, queued output is sent before a graceful shutdown, provided that the peer accepts
  * some data every five seconds. */

@@ -380,6 +380,7 @@ static const struct env_ops ops = {
     .send = sim_send,
     .conn_queued = sim_conn_queued,
     .conn_pause = sim_conn_pause,
+    .conn_set_max_frame = sim_conn_set_max_frame,
     .close = sim_close,
 };
 

@@ -276,6 +276,7 @@ env_conn sim_connect(struct env *env, const char *host, uint16_t port, uint32_t 
 void sim_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count);
 size_t sim_conn_queued(const struct env *env, env_conn conn);
 void sim_conn_pause(struct env *env, env_conn conn, bool paused);
+void sim_conn_set_max_frame(struct env *env, env_conn conn, uint32_t max_frame_bytes);
 void sim_close(struct env *env, env_conn conn, bool flush_first);
 void sim_net_init(struct sim_node *node);
 void sim_net_crash(struct sim_node *node, bool silent);

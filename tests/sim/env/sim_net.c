@@ -281,6 +281,14 @@ void sim_conn_pause(struct env *env, env_conn conn, bool paused)
     }
 }
 
+void sim_conn_set_max_frame(struct env *env, env_conn conn, uint32_t max_frame_bytes)
+{
+    struct sim_end *end = end_of(env, conn);
+    if (end != NULL) {
+        end->framer.max_frame_bytes = max_frame_bytes;
+    }
+}
+
 void sim_close(struct env *env, env_conn conn, bool flush_first)
 {
     struct sim_end *end = end_of(env, conn);

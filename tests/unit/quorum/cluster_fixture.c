@@ -200,7 +200,7 @@ static void start_quorum(struct member *member)
         config.voters[i].port = CLUSTER_PORT;
         snprintf(config.voters[i].host, sizeof config.voters[i].host, "%s", hosts[i]);
     }
-    member->peers = quorum_client_new(member->env, "test-cluster");
+    member->peers = quorum_client_new(member->env, &(struct channel_config){0}, "test-cluster");
     config.peers = quorum_client_sender(member->peers);
     member->quorum = quorum_open(member->env, member->dir, &config, &events, member);
     quorum_client_attach(member->peers, member->quorum);
