@@ -35,6 +35,11 @@ static apply_fn *const appliers[RECORD_KEYS] = {
     [RECORD_FEATURE_LEVEL] = apply_feature_level,
     [RECORD_PRODUCER_IDS] = apply_producer_ids,
     [RECORD_BROKER_REGISTRATION_CHANGE] = apply_broker_registration_change,
+    [RECORD_USER_SCRAM_CREDENTIAL] = apply_scram,
+    [RECORD_CLIENT_QUOTA] = apply_client_quota,
+    [RECORD_ACCESS_CONTROL_ENTRY] = apply_acl,
+    [RECORD_REMOVE_ACCESS_CONTROL_ENTRY] = apply_remove_acl,
+    [RECORD_REMOVE_USER_SCRAM_CREDENTIAL] = apply_remove_scram,
     [RECORD_NO_OP] = apply_nothing,
     [RECORD_ZK_MIGRATION_STATE] = apply_nothing,
     [RECORD_REGISTER_CONTROLLER] = apply_register_controller,
@@ -59,11 +64,11 @@ static void drop_pending(struct image *image)
 
 /* Decodes the record body at the current position of `in` and applies it. */
 static enum err apply_body(struct image *image, struct image_delta *delta,
-                           const struct record_type *type, int16_t version, struct wire_in *in,
-                           struct err_text *text)
+                           const struct record_type *type, int16_t version,
+                           struct wire_bytes record, struct wire_in *in, struct err_text *text)
 {
     struct arena arena = {0};
-    struct apply_ctx ctx = {image, delta, &arena, text};
+    struct apply_ctx ctx = {image, delta, &arena, text, record};
     void *msg = arena_alloc(&arena, wire_message_size(type->message));
     enum err error = wire_decode(type->message, version, in, msg, &arena);
     if (error == ERR_NONE && wire_in_left(in) > 0) {
@@ -149,7 +154,8 @@ enum err image_apply_record(struct image *image, struct image_delta *delta, cons
     } else if (image->in_transaction) {
         buffer_record(image, record, size_bytes, offset, epoch, timestamp_ms);
     } else {
-        error = apply_body(image, delta, type, version, &in, text);
+        struct wire_bytes framed = {record, (int32_t)size_bytes};
+        error = apply_body(image, delta, type, version, framed, &in, text);
     }
     if (error != ERR_NONE) {
         err_wrap(text, "metadata record at offset %" PRId64, offset);

@@ -25,6 +25,9 @@ struct image *image_clone(const struct image *image)
     clone->controllers = pmap_clone(&image->controllers);
     clone->configs = pmap_clone(&image->configs);
     clone->features = pmap_clone(&image->features);
+    for (enum image_entry_kind kind = 0; kind < IMAGE_ENTRY_KINDS; kind++) {
+        clone->entries[kind] = pmap_clone(&image->entries[kind]);
+    }
     clone->broker_index = pmap_clone(&image->broker_index);
     clone->pending = NULL;
     clone->pending_count = 0;
@@ -46,6 +49,9 @@ static void clear(struct image *image)
     pmap_clear(&image->controllers);
     pmap_clear(&image->configs);
     pmap_clear(&image->features);
+    for (enum image_entry_kind kind = 0; kind < IMAGE_ENTRY_KINDS; kind++) {
+        pmap_clear(&image->entries[kind]);
+    }
     pmap_clear(&image->broker_index);
     for (size_t i = 0; i < image->pending_count; i++) {
         buf_unref(image->pending[i].record);

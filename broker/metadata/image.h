@@ -233,6 +233,9 @@ struct image_delta {
     /* the resources whose configs changed, including deleted topics */
     const struct image_delta_configs *const *configs;
     size_t configs_count;
+    /* the changes to ACLs, SCRAM credentials and quotas, in log order (security_entries.h) */
+    const struct image_entry_change *entries;
+    size_t entry_count;
     bool features;
     bool producer_ids;
     struct image_delta_state *state; /* private to the metadata module */

@@ -24,6 +24,8 @@ struct image_delta_state {
     size_t configs_capacity;
     /* the set of resources already listed in `configs`, to avoid duplicates */
     struct pmap configs_seen;
+    struct image_entry_change *entries;
+    size_t entries_capacity;
 };
 
 static struct image_delta_state *state_of(struct image_delta *delta)
@@ -55,6 +57,11 @@ void image_delta_clear(struct image_delta *delta)
             mem_free((void *)(uintptr_t)delta->configs[i]->name);
             mem_free((void *)(uintptr_t)delta->configs[i]);
         }
+        for (size_t i = 0; i < delta->entry_count; i++) {
+            image_entry_unref(delta->entries[i].before);
+            image_entry_unref(delta->entries[i].after);
+        }
+        mem_free(state->entries);
         pmap_clear(&state->configs_seen);
         mem_free(state->topics);
         mem_free(state->brokers);
@@ -196,4 +203,17 @@ void delta_configs(struct image_delta *delta, enum image_resource type, const ch
         delta->configs = state->configs;
     }
     bytes_free(&scratch);
+}
+
+void delta_entry(struct image_delta *delta, const struct image_entry *before,
+                 const struct image_entry *after)
+{
+    ASSERT(before != NULL || after != NULL);
+    if (delta != NULL) {
+        struct image_delta_state *state = state_of(delta);
+        *MEM_PUSH(state->entries, delta->entry_count, state->entries_capacity) =
+            (struct image_entry_change){before != NULL ? before->kind : after->kind,
+                                        image_entry_ref(before), image_entry_ref(after)};
+        delta->entries = state->entries;
+    }
 }

@@ -82,6 +82,26 @@ static bool add_current_configs(void *ctx, const struct image_configs *configs)
     return true;
 }
 
+static bool add_deleted_entry(void *ctx, const struct image_entry *entry)
+{
+    struct diff *diff = ctx;
+    if (entry_find(diff->other, entry) == NULL) {
+        delta_entry(diff->delta, entry, NULL);
+    }
+    return true;
+}
+
+static bool add_changed_entry(void *ctx, const struct image_entry *entry)
+{
+    struct diff *diff = ctx;
+    const struct image_entry *before = entry_find(diff->other, entry);
+    if (before == NULL || before->record.size != entry->record.size ||
+        memcmp(before->record.data, entry->record.data, (size_t)entry->record.size) != 0) {
+        delta_entry(diff->delta, before, entry);
+    }
+    return true;
+}
+
 void image_delta_between(struct image_delta *delta, const struct image *from,
                          const struct image *to)
 {
@@ -97,6 +117,10 @@ void image_delta_between(struct image_delta *delta, const struct image *from,
     image_each_broker(to, add_current_broker, &current);
     image_each_controller(to, add_current_controller, &current);
     image_each_configs(to, add_current_configs, &current);
+    for (enum image_entry_kind kind = 0; kind < IMAGE_ENTRY_KINDS; kind++) {
+        image_each_entry(from, kind, add_deleted_entry, &deleted);
+        image_each_entry(to, kind, add_changed_entry, &current);
+    }
     delta->features = true;
     delta->producer_ids = true;
 }

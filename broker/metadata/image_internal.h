@@ -8,6 +8,7 @@
 
 #include "broker/metadata/image.h"
 #include "broker/metadata/copy_on_write_map.h"
+#include "broker/metadata/security_entries.h"
 #include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
@@ -66,6 +67,7 @@ struct image {
     struct pmap controllers;
     struct pmap configs;
     struct pmap features;
+    struct pmap entries[IMAGE_ENTRY_KINDS];
     struct pmap broker_index; /* maps brokers to partitions; see partitions_by_broker.c */
     int64_t next_producer_id;
     size_t partition_count;
@@ -84,6 +86,7 @@ struct apply_ctx {
     struct image_delta *delta; /* collects the changes to the image; may be NULL */
     struct arena *arena;       /* holds the decoded record */
     struct err_text *text;
+    struct wire_bytes record; /* the framed record */
 };
 
 struct id_key {
@@ -133,6 +136,9 @@ struct broker_node *broker_new(void);
 struct controller_node *controller_new_node(void);
 struct feature_node *feature_new(const char *name, size_t size, int16_t level);
 
+/* Returns the image's entry with the same kind and identifying fields as `like`, or NULL. */
+const struct image_entry *entry_find(const struct image *image, const struct image_entry *like);
+
 /* These functions add a change to `delta`. They do nothing if `delta` is NULL. */
 
 void delta_topic_created(struct image_delta *delta, const struct uuid *id, const char *name);
@@ -142,6 +148,8 @@ void delta_partition(struct image_delta *delta, const struct uuid *id, const cha
 void delta_broker(struct image_delta *delta, int32_t id);
 void delta_controller(struct image_delta *delta, int32_t id);
 void delta_configs(struct image_delta *delta, enum image_resource type, const char *name);
+void delta_entry(struct image_delta *delta, const struct image_entry *before,
+                 const struct image_entry *after);
 
 /* One handler per record type. `msg` points to the decoded record. */
 
@@ -159,5 +167,10 @@ enum err apply_register_controller(struct apply_ctx *ctx, const void *msg);
 enum err apply_config(struct apply_ctx *ctx, const void *msg);
 enum err apply_feature_level(struct apply_ctx *ctx, const void *msg);
 enum err apply_producer_ids(struct apply_ctx *ctx, const void *msg);
+enum err apply_scram(struct apply_ctx *ctx, const void *msg);
+enum err apply_client_quota(struct apply_ctx *ctx, const void *msg);
+enum err apply_acl(struct apply_ctx *ctx, const void *msg);
+enum err apply_remove_acl(struct apply_ctx *ctx, const void *msg);
+enum err apply_remove_scram(struct apply_ctx *ctx, const void *msg);
 
 #endif

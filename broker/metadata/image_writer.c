@@ -1,6 +1,7 @@
 /* Serialises an image as records, in the order of Kafka's MetadataImage.write: features, brokers,
- * controllers, each topic with its partitions, configs and producer ids. metadata.version comes
- * first because it determines how the other records are read. */
+ * controllers, each topic with its partitions, configs, quotas, producer ids, ACLs and SCRAM
+ * credentials. metadata.version comes first because it determines how the other records are read.
+ */
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"
@@ -224,6 +225,15 @@ static void write_producer_ids(struct writer *w)
     (void)put(w, RECORD_PRODUCER_IDS, 0, &record);
 }
 
+static bool write_entry(void *ctx, const struct image_entry *entry)
+{
+    struct writer *w = ctx;
+    if (w->error == ERR_NONE) {
+        w->error = w->put(w->ctx, entry->record.data, (size_t)entry->record.size);
+    }
+    return w->error == ERR_NONE;
+}
+
 enum err image_write(const struct image *image, image_put_fn *each, void *ctx)
 {
     ASSERT(!image->in_transaction && each != NULL);
@@ -241,9 +251,12 @@ enum err image_write(const struct image *image, image_put_fn *each, void *ctx)
     if (w.error == ERR_NONE) {
         image_each_configs(image, write_configs, &w);
     }
+    image_each_entry(image, IMAGE_QUOTA, write_entry, &w);
     if (w.error == ERR_NONE) {
         write_producer_ids(&w);
     }
+    image_each_entry(image, IMAGE_ACL, write_entry, &w);
+    image_each_entry(image, IMAGE_SCRAM, write_entry, &w);
     record_list_free(&w.records);
     arena_free(&w.arena);
     return w.error;

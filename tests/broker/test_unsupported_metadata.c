@@ -21,7 +21,7 @@ static const struct wire_bytes group_on = RECORD("\1\14\0\16group.version\0\1\0"
 static const struct wire_bytes group_off = RECORD("\1\14\0\16group.version\0\0\0");
 static const struct wire_bytes level_25 = RECORD("\1\14\0\21metadata.version\0\31\0");
 static const struct wire_bytes level_33 = RECORD("\1\14\0\21metadata.version\0\41\0");
-static const struct wire_bytes scram_user = RECORD("\1\13\0");
+static const struct wire_bytes delegation_token = RECORD("\1\12\0");
 static const struct wire_bytes topic_v9 = RECORD("\1\2\11");
 static const struct wire_bytes no_op = RECORD("\1\24\0\0");
 static const struct wire_bytes begin_transaction = RECORD("\1\27\0\0");
@@ -33,7 +33,7 @@ static const struct {
 } cases[] = {
     {&group_on, "group.version=1 (supported: 0)"},
     {&level_33, "metadata.version=33 (supported: 17 to 30)"},
-    {&scram_user, "record type 11 (UserScramCredentialRecord)"},
+    {&delegation_token, "record type 10 (DelegationTokenRecord)"},
     {&topic_v9, "TopicRecord version 9"},
 };
 enum { CASE_COUNT = sizeof cases / sizeof cases[0], NOT_CONTROL = -1 };
@@ -175,7 +175,7 @@ static void a_snapshot_supersedes_earlier_records(void **state)
     (void)state;
     struct three_brokers *t = killed_node();
     struct one_broker *b = brokers_get(t, 1);
-    append_to_log(b, scram_user);
+    append_to_log(b, delegation_token);
     write_snapshot(b, LOG_DIR "/00000000000000000100-0000000001.checkpoint", no_op);
     brokers_start(t, 1);
     assert_true(b->ready);

@@ -130,6 +130,12 @@ bool image_equal(const struct image *a, const struct image *b)
     if (compare.equal) {
         image_each_feature(a, compare_feature, &compare);
     }
+    if (compare.equal && a != b) {
+        struct image_delta delta = {0};
+        image_delta_between(&delta, a, b);
+        compare.equal = delta.entry_count == 0;
+        image_delta_clear(&delta);
+    }
     return compare.equal;
 }
 
@@ -146,7 +152,8 @@ size_t image_partition_count(const struct image *image)
 bool image_delta_empty(const struct image_delta *delta)
 {
     return delta->topic_count == 0 && delta->broker_count == 0 && delta->controller_count == 0 &&
-           delta->configs_count == 0 && !delta->features && !delta->producer_ids;
+           delta->configs_count == 0 && delta->entry_count == 0 && !delta->features &&
+           !delta->producer_ids;
 }
 
 int32_t controller_epoch(const struct controller *controller)

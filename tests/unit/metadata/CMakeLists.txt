@@ -3,3 +3,4 @@ unit_test(test_metadata_image SOURCES test_metadata_image.c record_builders.c US
 unit_test(test_metadata_broker_index SOURCES test_metadata_broker_index.c record_builders.c broker_index_checker.c USES metadata_inspect metadata wire base)
 unit_test(test_metadata_snapshot SOURCES test_metadata_snapshot.c record_builders.c
   USES metadata_inspect metadata wire base)
+unit_test(test_metadata_security_entries SOURCES test_metadata_security_entries.c USES metadata_inspect metadata wire base)

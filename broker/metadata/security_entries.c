@@ -1,0 +1,259 @@
+/* Stores ACLs, SCRAM credentials and client quotas. Each entry keeps the record that created it, so
+ * writing a snapshot and comparing two images need no code for the individual kinds. */
+#include "broker/metadata/security_entries.h"
+
+#include <string.h>
+
+#include "broker/metadata/image_internal.h"
+#include "common/wire/messages.h"
+
+const char *const image_quota_type_names[IMAGE_QUOTA_TYPES] = {"user", "client-id", "ip"};
+
+enum { OWNED_MAX = 5 };
+
+/* A node does not use an arena, whose smallest block is many times the size of an ACL. */
+struct entry_node {
+    struct pmap_value value;
+    struct image_entry pub;
+    void *owned[OWNED_MAX]; /* the allocations to which `pub` points */
+    int owned_count;
+};
+
+static void node_free(struct pmap_value *value)
+{
+    struct entry_node *node = NODE_OF(value, entry_node);
+    for (int i = 0; i < node->owned_count; i++) {
+        mem_free(node->owned[i]);
+    }
+    mem_free(node);
+}
+
+static struct entry_node *node_of(const struct image_entry *entry)
+{
+    return (struct entry_node *)((uintptr_t)entry - offsetof(struct entry_node, pub));
+}
+
+const struct image_entry *image_entry_ref(const struct image_entry *entry)
+{
+    if (entry != NULL) {
+        node_of(entry)->value.refs++;
+    }
+    return entry;
+}
+
+void image_entry_unref(const struct image_entry *entry)
+{
+    if (entry != NULL) {
+        pmap_value_unref(&node_of(entry)->value);
+    }
+}
+
+/* Returns a NUL-terminated copy that the node owns, or NULL for a null field. */
+static void *copy_field(struct entry_node *node, const void *data, int32_t size)
+{
+    if (size < 0) {
+        return NULL;
+    }
+    ASSERT(node->owned_count < OWNED_MAX);
+    void *copy = mem_zalloc((size_t)size + 1);
+    if (size > 0) {
+        memcpy(copy, data, (size_t)size);
+    }
+    node->owned[node->owned_count++] = copy;
+    return copy;
+}
+
+static const char *copy_text(struct entry_node *node, struct wire_str text)
+{
+    return copy_field(node, text.data, text.size);
+}
+
+static struct wire_bytes copy_bytes(struct entry_node *node, struct wire_bytes bytes)
+{
+    return (struct wire_bytes){copy_field(node, bytes.data, bytes.size), bytes.size};
+}
+
+static struct entry_node *node_new(const struct apply_ctx *ctx, enum image_entry_kind kind)
+{
+    struct entry_node *node = mem_zalloc(sizeof *node);
+    node->value = (struct pmap_value){1, node_free};
+    node->pub.kind = kind;
+    node->pub.record = copy_bytes(node, ctx->record);
+    return node;
+}
+
+/* Builds the map key from the entry's identifying fields, in `key`, which the caller frees. Decoded
+ * strings contain no NUL, so their terminators separate the fields unambiguously. */
+static struct pmap_key key_of(const struct image_entry *entry, struct bytes *key)
+{
+    if (entry->kind == IMAGE_ACL) {
+        return KEY_UUID(&entry->acl.id);
+    }
+    if (entry->kind == IMAGE_SCRAM) {
+        bytes_append(key, entry->scram.user, strlen(entry->scram.user) + 1);
+        bytes_append(key, &entry->scram.mechanism, 1);
+        return (struct pmap_key){key->data, key->size};
+    }
+    const struct image_quota_entity *entity = &entry->quota.entity;
+    for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
+        enum { ABSENT, DEFAULT, NAMED };
+        uint8_t form = !entity->has[type] ? ABSENT : entity->name[type] == NULL ? DEFAULT : NAMED;
+        bytes_append(key, &form, 1);
+        if (form == NAMED) {
+            bytes_append(key, entity->name[type], strlen(entity->name[type]) + 1);
+        }
+    }
+    bytes_append(key, entry->quota.key, strlen(entry->quota.key) + 1);
+    return (struct pmap_key){key->data, key->size};
+}
+
+const struct image_entry *entry_find(const struct image *image, const struct image_entry *like)
+{
+    struct bytes key = {0};
+    struct pmap_value *value = pmap_get(&image->entries[like->kind], key_of(like, &key));
+    bytes_free(&key);
+    return value == NULL ? NULL : &NODE_OF(value, entry_node)->pub;
+}
+
+/* Adds or replaces an entry. Takes over the reference to `node`. */
+static void entry_put(struct apply_ctx *ctx, struct entry_node *node)
+{
+    struct bytes key = {0};
+    delta_entry(ctx->delta, entry_find(ctx->image, &node->pub), &node->pub);
+    pmap_put(&ctx->image->entries[node->pub.kind], key_of(&node->pub, &key), &node->value);
+    bytes_free(&key);
+}
+
+/* Removing an absent entry is harmless, so it does not stop the replay of the metadata log. */
+static void entry_remove(struct apply_ctx *ctx, const struct image_entry *like)
+{
+    const struct image_entry *before = entry_find(ctx->image, like);
+    if (before != NULL) {
+        struct bytes key = {0};
+        delta_entry(ctx->delta, before, NULL);
+        pmap_remove(&ctx->image->entries[like->kind], key_of(like, &key));
+        bytes_free(&key);
+    }
+}
+
+enum err apply_acl(struct apply_ctx *ctx, const void *msg)
+{
+    const struct access_control_entry_record *record = msg;
+    struct entry_node *node = node_new(ctx, IMAGE_ACL);
+    node->pub.acl = (struct image_acl){.id = record->id,
+                                       .resource_type = record->resource_type,
+                                       .pattern_type = record->pattern_type,
+                                       .operation = record->operation,
+                                       .permission_type = record->permission_type,
+                                       .resource_name = copy_text(node, record->resource_name),
+                                       .principal = copy_text(node, record->principal),
+                                       .host = copy_text(node, record->host)};
+    entry_put(ctx, node);
+    return ERR_NONE;
+}
+
+enum err apply_remove_acl(struct apply_ctx *ctx, const void *msg)
+{
+    const struct remove_access_control_entry_record *record = msg;
+    entry_remove(ctx, &(struct image_entry){.kind = IMAGE_ACL, .acl.id = record->id});
+    return ERR_NONE;
+}
+
+enum err apply_scram(struct apply_ctx *ctx, const void *msg)
+{
+    const struct user_scram_credential_record *record = msg;
+    struct entry_node *node = node_new(ctx, IMAGE_SCRAM);
+    node->pub.scram = (struct image_scram){.user = copy_text(node, record->name),
+                                           .mechanism = record->mechanism,
+                                           .iterations = record->iterations,
+                                           .salt = copy_bytes(node, record->salt),
+                                           .stored_key = copy_bytes(node, record->stored_key),
+                                           .server_key = copy_bytes(node, record->server_key)};
+    entry_put(ctx, node);
+    return ERR_NONE;
+}
+
+enum err apply_remove_scram(struct apply_ctx *ctx, const void *msg)
+{
+    const struct remove_user_scram_credential_record *record = msg;
+    struct image_scram scram = {.user = wire_str_dup(ctx->arena, record->name),
+                                .mechanism = record->mechanism};
+    entry_remove(ctx, &(struct image_entry){.kind = IMAGE_SCRAM, .scram = scram});
+    return ERR_NONE;
+}
+
+enum err apply_client_quota(struct apply_ctx *ctx, const void *msg)
+{
+    const struct client_quota_record *record = msg;
+    struct entry_node *node = node_new(ctx, IMAGE_QUOTA);
+    struct image_quota *quota = &node->pub.quota;
+    quota->key = copy_text(node, record->key);
+    quota->value = record->value;
+    for (int32_t i = 0; i < record->entity.count; i++) {
+        struct wire_str name = record->entity.items[i].entity_type;
+        int type = 0;
+        while (type < IMAGE_QUOTA_TYPES && !wire_str_is(name, image_quota_type_names[type])) {
+            type++;
+        }
+        if (type == IMAGE_QUOTA_TYPES || quota->entity.has[type]) {
+            err_set(ctx->text, "ClientQuotaRecord has the unknown or repeated entity type '%s'",
+                    wire_str_dup(ctx->arena, name));
+            node_free(&node->value);
+            return ERR_UNSUPPORTED;
+        }
+        quota->entity.has[type] = true;
+        quota->entity.name[type] = copy_text(node, record->entity.items[i].entity_name);
+    }
+    if (record->remove) {
+        entry_remove(ctx, &node->pub);
+        node_free(&node->value);
+    } else {
+        entry_put(ctx, node);
+    }
+    return ERR_NONE;
+}
+
+const struct image_acl *image_acl(const struct image *image, const struct uuid *id)
+{
+    const struct image_entry *entry =
+        entry_find(image, &(struct image_entry){.kind = IMAGE_ACL, .acl.id = *id});
+    return entry == NULL ? NULL : &entry->acl;
+}
+
+const struct image_scram *image_scram(const struct image *image, const char *user, int8_t mechanism)
+{
+    struct image_entry like = {.kind = IMAGE_SCRAM,
+                               .scram = {.user = user, .mechanism = mechanism}};
+    const struct image_entry *entry = entry_find(image, &like);
+    return entry == NULL ? NULL : &entry->scram;
+}
+
+const struct image_quota *image_quota(const struct image *image,
+                                      const struct image_quota_entity *entity, const char *key)
+{
+    struct image_entry like = {.kind = IMAGE_QUOTA, .quota = {.entity = *entity, .key = key}};
+    const struct image_entry *entry = entry_find(image, &like);
+    return entry == NULL ? NULL : &entry->quota;
+}
+
+size_t image_entry_count(const struct image *image, enum image_entry_kind kind)
+{
+    return image->entries[kind].count;
+}
+
+struct visitor {
+    bool (*each)(void *ctx, const struct image_entry *entry);
+    void *ctx;
+};
+
+static bool visit(void *ctx, struct pmap_value *value)
+{
+    const struct visitor *visitor = ctx;
+    return visitor->each(visitor->ctx, &NODE_OF(value, entry_node)->pub);
+}
+
+void image_each_entry(const struct image *image, enum image_entry_kind kind,
+                      bool (*each)(void *ctx, const struct image_entry *entry), void *ctx)
+{
+    pmap_each(&image->entries[kind], KEY_TEXT("", 0), visit, &(struct visitor){each, ctx});
+}

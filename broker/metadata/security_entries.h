@@ -1,0 +1,95 @@
+/* The ACLs, SCRAM credentials and client quotas in a metadata image (Kafka's AclsImage, ScramImage
+ * and ClientQuotasImage).
+ *
+ * Each entry is defined by exactly one metadata record and is immutable. It keeps its address until
+ * a record replaces or removes it, or until a snapshot replaces the whole image. The rules of
+ * image.h for threads, strings and iterators apply. */
+#ifndef BROKER_METADATA_SECURITY_ENTRIES_H
+#define BROKER_METADATA_SECURITY_ENTRIES_H
+
+#include "broker/metadata/image.h"
+#include "common/wire/wire.h"
+
+/* An AccessControlEntryRecord (KIP-801). The numeric fields hold Kafka's codes, unvalidated. */
+struct image_acl {
+    struct uuid id;
+    int8_t resource_type;
+    int8_t pattern_type;
+    int8_t operation;
+    int8_t permission_type;
+    const char *resource_name;
+    const char *principal; /* such as "User:alice" */
+    const char *host;
+};
+
+/* A UserScramCredentialRecord (KIP-554). The lengths of the keys are not validated. */
+struct image_scram {
+    const char *user;
+    int8_t mechanism; /* 1 for SCRAM-SHA-256, 2 for SCRAM-SHA-512 */
+    int32_t iterations;
+    struct wire_bytes salt;
+    struct wire_bytes stored_key;
+    struct wire_bytes server_key;
+};
+
+enum image_quota_type {
+    IMAGE_QUOTA_USER,
+    IMAGE_QUOTA_CLIENT_ID,
+    IMAGE_QUOTA_IP,
+    IMAGE_QUOTA_TYPES
+};
+
+/* Kafka's names of the entity types: "user", "client-id" and "ip". */
+extern const char *const image_quota_type_names[IMAGE_QUOTA_TYPES];
+
+/* The subject of a quota (KIP-546). Both arrays are indexed by enum image_quota_type. */
+struct image_quota_entity {
+    bool has[IMAGE_QUOTA_TYPES];
+    const char *name[IMAGE_QUOTA_TYPES]; /* NULL stands for the default entity of that type. */
+};
+
+/* A ClientQuotaRecord: one value of one entity. */
+struct image_quota {
+    struct image_quota_entity entity;
+    const char *key; /* such as "producer_byte_rate" */
+    double value;
+};
+
+/* The kinds are listed in the order in which Kafka writes them to a snapshot. */
+enum image_entry_kind { IMAGE_QUOTA, IMAGE_ACL, IMAGE_SCRAM, IMAGE_ENTRY_KINDS };
+
+struct image_entry {
+    enum image_entry_kind kind;
+    union {
+        struct image_quota quota;
+        struct image_acl acl;
+        struct image_scram scram;
+    };
+    struct wire_bytes record; /* the framed record that creates this entry */
+};
+
+/* An element of image_delta.entries. The delta keeps both entries alive until it is cleared. */
+struct image_entry_change {
+    enum image_entry_kind kind;
+    const struct image_entry *before; /* NULL if the entry was created */
+    const struct image_entry *after;  /* NULL if the entry was removed */
+};
+
+const struct image_acl *image_acl(const struct image *image, const struct uuid *id);
+const struct image_scram *image_scram(const struct image *image, const char *user,
+                                      int8_t mechanism);
+/* Looks up exactly this entity, without falling back to defaults. */
+const struct image_quota *image_quota(const struct image *image,
+                                      const struct image_quota_entity *entity, const char *key);
+
+size_t image_entry_count(const struct image *image, enum image_entry_kind kind);
+/* Visits ACLs by id, credentials by user and then mechanism, or quotas by entity and then key. */
+void image_each_entry(const struct image *image, enum image_entry_kind kind,
+                      bool (*each)(void *ctx, const struct image_entry *entry), void *ctx);
+
+/* A reference keeps an entry alive independently of any image, for example in an index. Both
+ * functions accept NULL, and may be called only on the event-loop thread. */
+const struct image_entry *image_entry_ref(const struct image_entry *entry);
+void image_entry_unref(const struct image_entry *entry);
+
+#endif
