@@ -21,3 +21,11 @@ foreach(page barnabas.1 barnabasd.8)
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
   endif()
 endforeach()
+
+if(TARGET barnabas)
+  add_custom_command(OUTPUT barnabas.bash _barnabas DEPENDS barnabas VERBATIM
+    COMMAND barnabas completion bash > barnabas.bash COMMAND barnabas completion zsh > _barnabas)
+  add_custom_target(shell_completions ALL DEPENDS barnabas.bash _barnabas)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/barnabas.bash DESTINATION share/bash-completion/completions RENAME barnabas)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/_barnabas DESTINATION share/zsh/site-functions)
+endif()

@@ -11,6 +11,8 @@
 #include "console/app/print_view_once.h"
 #include "console/app/options.h"
 #include "console/app/run_action.h"
+#include "console/app/help_text.h"
+#include "console/app/shell_completion.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/model/text_format.h"
@@ -19,10 +21,10 @@ static int print_help(const struct options *o)
 {
     struct bytes page = {0};
     if (!o->man) {
-        options_help(stdout);
+        help_print(o, stdout);
         return 0;
     }
-    options_man(&page);
+    help_append_manual(&page);
     fwrite(page.data, 1, page.size, stdout);
     bytes_free(&page);
     return fflush(stdout) == 0 ? 0 : 1;
@@ -129,11 +131,17 @@ int main(int argc, char **argv)
     setlocale(LC_ALL, "");
     setlocale(LC_NUMERIC, "C"); /* Number formats must not depend on the locale. */
     text_init();
+    if (argc == 3 && strcmp(argv[1], SHELL_COMPLETION_ARGUMENT) == 0) {
+        return shell_completion_print_candidates(argv[2]);
+    }
     if (options_parse(argc, argv, &o, &text) != ERR_NONE) {
         return report_usage_error(text.text, has_check_option(argc, argv));
     }
     if (o.help) {
         return print_help(&o);
+    }
+    if (o.command == COMMAND_COMPLETION) {
+        return shell_completion_print_script(o.words[0]);
     }
     if (o.version) {
         printf("barnabas %s\n", BARNABAS_VERSION);

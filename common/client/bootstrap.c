@@ -1,6 +1,8 @@
 /* Parses HOST:PORT addresses and the list of bootstrap servers. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -58,6 +60,9 @@ enum err client_address_parse(const char *s, struct client_address *out, struct 
     char copy[CLIENT_HOST_BYTES + 16];
     char rest[16];
     const char *host = NULL;
+    /* Like Kafka's clients, accept an address copied from `listeners` and ignore its name. */
+    const char *scheme_end = strstr(s, "://");
+    s = scheme_end != NULL ? scheme_end + 3 : s;
     if (*s == '\0') {
         return invalid_address("the address is empty; expected HOST:PORT", text);
     }
@@ -90,6 +95,40 @@ static enum err add_server(struct cluster *c, const char *server, struct err_tex
     }
     link_get(c, a.host, a.port != 0 ? a.port : DEFAULT_PORT)->bootstrap = true;
     return ERR_NONE;
+}
+
+/* Reads the next valid address of a comma-separated list in a form that can be compared. */
+static bool next_address(const char **list, struct client_address *out)
+{
+    while (*(*list += strspn(*list, ", \t")) != '\0') {
+        char item[CLIENT_HOST_BYTES + 16];
+        struct err_text text;
+        size_t size = strcspn(*list, ", \t");
+        snprintf(item, sizeof item, "%.*s", (int)size, *list);
+        *list += size;
+        if (client_address_parse(item, out, &text) == ERR_NONE) {
+            out->port = out->port != 0 ? out->port : DEFAULT_PORT;
+            if (strcmp(out->host, "127.0.0.1") == 0 || strcmp(out->host, "::1") == 0) {
+                snprintf(out->host, sizeof out->host, "localhost");
+            }
+            return true;
+        }
+    }
+    return false;
+}
+
+bool client_address_lists_overlap(const char *first, const char *second)
+{
+    struct client_address a;
+    struct client_address b;
+    while (next_address(&first, &a)) {
+        for (const char *rest = second; next_address(&rest, &b);) {
+            if (a.port == b.port && strcasecmp(a.host, b.host) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 enum err bootstrap_parse(struct cluster *c, const char *bootstrap, struct err_text *text)

@@ -46,6 +46,8 @@ struct client_address {
 };
 /* Parses HOST, HOST:PORT or [IPV6]:PORT. On ERR_INVALID, the message does not repeat the input. */
 enum err client_address_parse(const char *s, struct client_address *out, struct err_text *text);
+/* Returns true if two bootstrap lists share an address. Host names are not resolved. */
+bool client_address_lists_overlap(const char *first, const char *second);
 
 struct cluster_options {
     const char *client_id; /* optional; NULL if not set */

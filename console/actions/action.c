@@ -175,6 +175,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
         err_set(text, "still running: %s", a->plan.title);
         return ERR_BUSY;
     }
+    action_spec_resolve_partition(&next.spec, m);
     if (!build_plan(&next, &plan, m, NULL, text)) {
         arena_free(&plan.arena);
         return ERR_NOT_FOUND;

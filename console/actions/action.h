@@ -120,6 +120,7 @@ struct action_spec {
     int32_t replication_factor;
     /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. */
     char configs[ACTION_CONFIGS_BYTES];
+    bool validate_only; /* The broker checks the request without applying it. */
 };
 
 /* Parses any action command except undo and resume. words[0] is the command name. Like the

@@ -70,6 +70,15 @@ void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX]);
 void action_leader_text(const struct model *m, const struct model_partition *p, char out[TEXT_MAX]);
 /* Stores the topic name. Returns ERR_INVALID and sets `text` if the name is too long. */
 enum err action_spec_set_topic(struct action_spec *spec, const char *topic, struct err_text *text);
+/* For commands that accept a topic or a partition, reads a name such as "orders-3" as a partition,
+ * unless the cluster has a topic of that name. */
+void action_spec_resolve_partition(struct action_spec *spec, const struct model *m);
+/* Appends KEY=VALUE or KEY to spec->configs, converting a duration or size with a unit to a plain
+ * number. Returns ERR_INVALID and sets `text` if `word` is malformed or does not fit. */
+enum err action_spec_add_config(struct action_spec *spec, const char *word, struct err_text *text);
+/* Appends a warning if spec->configs sets min.insync.replicas so high that a topic with `replicas`
+ * replicas cannot tolerate the loss of one. */
+void action_warn_min_isr(char notice[TEXT_MAX], const struct action_spec *spec, int replicas);
 /* Allocates plan->rows with enough capacity to change every partition in the cluster. */
 void action_reserve_rows(struct action_plan *plan, const struct model *m);
 /* Appends an entry for partition `p` to the plan and returns it. The entry's old and new leader

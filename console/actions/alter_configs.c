@@ -1,10 +1,97 @@
-/* Alters the configs of a topic or a broker. */
+/* Alters the configs of a topic or a broker, or the cluster-wide broker defaults. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
+#include "console/model/units.h"
+
+static bool ends_with(const char *text, const char *suffix)
+{
+    size_t size = strlen(text);
+    return size >= strlen(suffix) && strcmp(text + size - strlen(suffix), suffix) == 0;
+}
+
+/* Converts the value of a duration or size config, which its name identifies, to a plain number in
+ * `number`. Leaves `number` empty if the value needs no conversion. */
+static enum err convert_unit(const char *key, const char *value, char number[TEXT_MAX],
+                             struct err_text *text)
+{
+    int64_t n = 0;
+    bool duration = ends_with(key, ".ms");
+    bool size = ends_with(key, ".bytes") || ends_with(key, ".throttled.rate");
+    if (!(duration || size) || (value[0] != '\0' && value[strspn(value, "-0123456789")] == '\0')) {
+        return ERR_NONE;
+    }
+    if (!(duration ? text_parse_duration(value, &n) : text_parse_size(value, &n))) {
+        err_set(text, "%.100s=%.100s: expected %s", key, value,
+                duration ? "milliseconds, or a duration such as 30s, 15m, 12h or 7d"
+                         : "bytes, or a size such as 512MiB or 10GB");
+        return ERR_INVALID;
+    }
+    text_add(number, "%lld", (long long)n);
+    return ERR_NONE;
+}
+
+enum err action_spec_add_config(struct action_spec *spec, const char *word, struct err_text *text)
+{
+    char key[ACTION_CONFIGS_BYTES];
+    char number[TEXT_MAX] = "";
+    size_t size = strcspn(word, "=");
+    bool has_value = word[size] == '=';
+    const char *value = word + size + has_value;
+    snprintf(key, sizeof key, "%.*s", (int)size, word);
+    if (size == 0 || strchr(word, '\n') != NULL || (!has_value && spec->id != ACTION_CONFIG)) {
+        err_set(text, "%.100s: expected a config as KEY=VALUE", word);
+        return ERR_INVALID;
+    }
+    if (has_value && convert_unit(key, value, number, text) != ERR_NONE) {
+        return ERR_INVALID;
+    }
+    size_t used = strlen(spec->configs);
+    size_t left = sizeof spec->configs - used;
+    if (snprintf(spec->configs + used, left, "%s%s%s%s", used == 0 ? "" : "\n", key,
+                 has_value ? "=" : "", number[0] != '\0' ? number : value) >= (int)left) {
+        err_set(text, "the configs exceed %d bytes; change fewer at a time", ACTION_CONFIGS_BYTES);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+void action_warn_min_isr(char notice[TEXT_MAX], const struct action_spec *spec, int replicas)
+{
+    static const char key[] = "min.insync.replicas=";
+    const char *found = strstr(spec->configs, key);
+    long min_isr = found == NULL ? 0 : strtol(found + strlen(key), NULL, 10);
+    if (replicas > 0 && min_isr > 1 && min_isr >= replicas) {
+        text_add(notice,
+                 "%smin.insync.replicas=%ld %s the replication factor of %d: acks=all writes will "
+                 "fail whenever one replica is down.",
+                 notice[0] == '\0' ? "" : " ", min_isr, min_isr > replicas ? "exceeds" : "equals",
+                 replicas);
+    }
+}
+
+static bool is_cluster_wide(const struct action_spec *spec)
+{
+    return spec->topic[0] == '\0' && spec->broker == MODEL_NO_BROKER;
+}
+
+/* Returns the current configs of the action's target, or NULL if they have not been read. Every
+ * broker reports the cluster-wide defaults, so the first live broker supplies those. */
+static const struct model_settings *find_settings(const struct action_spec *spec,
+                                                  const struct model *m)
+{
+    if (spec->topic[0] != '\0') {
+        return model_find_settings(m, spec->topic, MODEL_NO_BROKER);
+    }
+    int32_t broker = spec->broker;
+    for (int i = 0; broker == MODEL_NO_BROKER && i < m->broker_count; i++) {
+        broker = m->brokers[i].alive ? m->brokers[i].id : MODEL_NO_BROKER;
+    }
+    return model_find_settings(m, NULL, broker);
+}
 
 enum err action_spec_undo_config(struct action_spec *spec, const struct journal_entry *entry,
                                  struct err_text *text)
@@ -74,23 +161,26 @@ static const char *inherited(struct action_plan *plan, const char *value, const 
 /* Returns the config's value if it is a dynamic override on this topic or broker, otherwise NULL.
  * This is the value that an undo restores. Restoring an inherited value would wrongly create an
  * override. */
-static const char *own_value(const struct model_settings *s, const struct model_setting *now)
+static const char *own_value(const struct action_spec *spec, const struct model_setting *now)
 {
-    bool elsewhere = s->topic == NULL && now != NULL && now->source != NULL &&
-                     strcmp(now->source, "broker") != 0;
-    return now != NULL && now->set && !elsewhere ? now->value : NULL;
+    if (now == NULL || is_cluster_wide(spec)) {
+        return now == NULL ? NULL : now->cluster_value;
+    }
+    bool elsewhere =
+        spec->topic[0] == '\0' && now->source != NULL && strcmp(now->source, "broker") != 0;
+    return now->set && !elsewhere ? now->value : NULL;
 }
 
 /* Adds one config change to the plan. `word` is KEY=VALUE to set a config, or KEY to delete it.
  * Returns NULL on success, or the reason why the config cannot be altered. */
-static const char *add_setting(struct action_plan *plan, const struct model_settings *s,
-                               const char *word, bool *loses_data)
+static const char *add_setting(struct action_plan *plan, const struct action_spec *spec,
+                               const struct model_settings *s, const char *word, bool *loses_data)
 {
     char key[TEXT_MAX];
     size_t size = strcspn(word, "=");
     snprintf(key, sizeof key, "%.*s", (int)size, word);
     const struct model_setting *now = model_find_setting(s, key);
-    const char *from = own_value(s, now);
+    const char *from = own_value(spec, now);
     const char *to = word[size] == '=' ? word + size + 1 : NULL;
     struct action_row *row = action_resource_row(plan, key, from, to);
     if (now == NULL) {
@@ -98,6 +188,11 @@ static const char *add_setting(struct action_plan *plan, const struct model_sett
     }
     if (now->sensitive) {
         return "the console does not change sensitive configs; use kafka-configs.sh";
+    }
+    /* A broker's own override hides the values that the other brokers use. */
+    struct model_setting shared = {.value = now->fallback, .read_only = now->read_only};
+    if (is_cluster_wide(spec) && now->source != NULL && strcmp(now->source, "broker") == 0) {
+        now = &shared;
     }
     if (from == NULL) {
         row->from_inherited =
@@ -139,18 +234,23 @@ static bool plan_config(struct action_plan *plan, const struct action_spec *spec
     const char *why = NULL;
     bool loses_data = false;
     bool topic = spec->topic[0] != '\0';
-    const struct model_settings *s =
-        model_find_settings(m, topic ? spec->topic : NULL, topic ? MODEL_NO_BROKER : spec->broker);
+    bool cluster = is_cluster_wide(spec);
+    const struct model_settings *s = find_settings(spec, m);
     (void)previewed;
     const struct model_topic *t = topic ? model_find_topic(m, spec->topic) : NULL;
-    const char *name = topic ? spec->topic : arena_printf(&plan->arena, "%d", (int)spec->broker);
+    const char *name = topic     ? spec->topic
+                       : cluster ? "cluster"
+                                 : arena_printf(&plan->arena, "%d", (int)spec->broker);
     const struct uuid topic_id = t == NULL ? (struct uuid){0} : t->id;
-    if (topic ? t == NULL : model_find_broker(m, spec->broker) == NULL) {
+    if (topic ? t == NULL : !cluster && model_find_broker(m, spec->broker) == NULL) {
         err_set(text, "%s %s does not exist", topic ? "topic" : "broker", name);
         return false;
     }
     action_resource_begin(plan, (int)sizeof words);
-    text_add(plan->title, "Alter configs of %s %s", topic ? "topic" : "broker",
+    text_add(plan->title, "Alter configs of %s %s",
+             topic     ? "topic"
+             : cluster ? "the"
+                       : "broker",
              text_sanitize(name, safe));
     if (s == NULL || s->read_ms == 0) {
         action_await_settings(plan, s, topic ? "the topic" : "the broker");
@@ -159,7 +259,7 @@ static bool plan_config(struct action_plan *plan, const struct action_spec *spec
     snprintf(words, sizeof words, "%s", spec->configs);
     for (char *word = strtok_r(words, "\n", &rest); word != NULL;
          word = strtok_r(NULL, "\n", &rest)) {
-        const char *blocker = add_setting(plan, s, word, &loses_data);
+        const char *blocker = add_setting(plan, spec, s, word, &loses_data);
         plan->rows[plan->row_count - 1].topic_id = topic_id;
         if (blocker != NULL) {
             plan->rows[plan->row_count - 1].skip_reason = blocker;
@@ -178,15 +278,16 @@ static bool plan_config(struct action_plan *plan, const struct action_spec *spec
         text_add(plan->notice, "This change may permanently delete existing records.");
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
     }
+    if (plan->possible && t != NULL && t->partition_count > 0) {
+        action_warn_min_isr(plan->notice, spec, model_replication_factor(&t->partitions[0]));
+    }
     return true;
 }
 
 static bool config_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                          char why[TEXT_MAX])
 {
-    bool topic = spec->topic[0] != '\0';
-    const struct model_settings *s =
-        model_find_settings(m, topic ? spec->topic : NULL, topic ? MODEL_NO_BROKER : spec->broker);
+    const struct model_settings *s = find_settings(spec, m);
     if (!action_cluster_fresh(spec, m, since_ms, why)) {
         return false;
     }
@@ -210,9 +311,8 @@ static void add_readable_value(char out[TEXT_MAX], const char *key, const char *
     char *rest = NULL;
     int64_t n = strtoll(value, &rest, 10);
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
-        size_t size = strlen(units[i].end);
-        bool fits = strlen(key) > size && strcmp(key + strlen(key) - size, units[i].end) == 0;
-        if (fits && n > 0 && n % units[i].size == 0 && (*rest == '\0' || *rest == ' ')) {
+        if (ends_with(key, units[i].end) && n > 0 && n % units[i].size == 0 &&
+            (*rest == '\0' || *rest == ' ')) {
             text_add(out, " = %lld%s", (long long)(n / units[i].size), units[i].name);
             return;
         }
@@ -239,14 +339,12 @@ static void config_row(const struct action_row *r, char out[TEXT_MAX])
 static bool verify_config(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    bool topic = a->spec.topic[0] != '\0';
-    const struct model_settings *s = model_find_settings(m, topic ? a->spec.topic : NULL,
-                                                         topic ? MODEL_NO_BROKER : a->spec.broker);
+    const struct model_settings *s = find_settings(&a->spec, m);
     int matching = 0;
     for (int i = 0; s != NULL && i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct model_setting *current = model_find_setting(s, row->topic);
-        const char *value = own_value(s, current);
+        const char *value = own_value(&a->spec, current);
         text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
                  value == NULL ? "not set" : text_sanitize(value, safe));
         matching += (value == NULL) == (row->to_text == NULL) &&

@@ -125,11 +125,18 @@ static void add_topic(char out[TEXT_MAX], const struct action *a)
                                                          : "--delete";
     text_add(out, "kafka-topics.sh %s ", server(a, safe));
     text_add(out, "%s --topic %s", verb, text_sanitize(a->spec.topic, safe));
-    if (a->spec.id != ACTION_TOPIC_DELETE) {
+    if (a->spec.count > 0) {
         text_add(out, " --partitions %d", (int)a->spec.count);
     }
     if (a->spec.id == ACTION_TOPIC_CREATE && a->spec.replication_factor > 0) {
         text_add(out, " --replication-factor %d", (int)a->spec.replication_factor);
+    }
+    char configs[ACTION_CONFIGS_BYTES];
+    char *rest = NULL;
+    memcpy(configs, a->spec.configs, sizeof configs);
+    for (char *c = strtok_r(configs, "\n", &rest); c != NULL; c = strtok_r(NULL, "\n", &rest)) {
+        text_add(out, " --config ");
+        add_word(out, c);
     }
 }
 
@@ -158,6 +165,8 @@ static void add_config(char out[TEXT_MAX], const struct action *a)
     text_add(out, "kafka-configs.sh %s --alter --entity-type ", server(a, safe));
     if (a->spec.topic[0] != '\0') {
         text_add(out, "topics --entity-name %s", text_sanitize(a->spec.topic, safe));
+    } else if (a->spec.broker == MODEL_NO_BROKER) {
+        text_add(out, "brokers --entity-default");
     } else {
         text_add(out, "brokers --entity-name %d", (int)a->spec.broker);
     }

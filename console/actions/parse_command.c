@@ -18,7 +18,7 @@ static enum err read_broker(const char *word, int32_t *out, struct err_text *tex
     return ERR_NONE;
 }
 
-/* Parses a command that targets TOPIC:PARTITION. `more` is the next argument, or empty. */
+/* Parses a command that targets one partition. `more` is the next argument, or empty. */
 static enum err parse_partition_command(struct action_spec *spec, enum command_id id,
                                         const char *name, const char *more, struct err_text *text)
 {
@@ -26,7 +26,7 @@ static enum err parse_partition_command(struct action_spec *spec, enum command_i
     int32_t partition = 0;
     int32_t broker = 0;
     if (!text_parse_partition(name, topic, sizeof topic, &partition)) {
-        err_set(text, "%.300s: expected TOPIC:PARTITION", name);
+        err_set(text, "%.300s: expected TOPIC-PARTITION, such as orders-0", name);
         return ERR_INVALID;
     }
     switch ((int)id) {
@@ -78,5 +78,20 @@ enum err action_spec_parse(struct action_spec *spec, const struct command *c,
         return c->id == COMMAND_ELECT && strchr(first, ':') == NULL
                    ? action_spec_elect_many(spec, first, MODEL_NO_BROKER, text)
                    : parse_partition_command(spec, c->id, first, second, text);
+    }
+}
+
+void action_spec_resolve_partition(struct action_spec *spec, const struct model *m)
+{
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition = 0;
+    bool ambiguous =
+        spec->id == ACTION_ELECT_MANY || (spec->id == ACTION_RESET && spec->partition < 0);
+    if (ambiguous && model_find_topic(m, spec->topic) == NULL &&
+        text_parse_partition(spec->topic, topic, sizeof topic, &partition) &&
+        model_find_topic(m, topic) != NULL) {
+        snprintf(spec->topic, sizeof spec->topic, "%s", topic);
+        spec->partition = partition;
+        spec->id = spec->id == ACTION_ELECT_MANY ? ACTION_ELECT : spec->id;
     }
 }

@@ -14,7 +14,7 @@
 
 #define USAGE                                                                                      \
     "expected a reset target: earliest, latest, an offset, +N, -N, " TIME_FORMAT_USAGE             \
-    ", @FILE or none; then optionally TOPIC or TOPIC:PARTITION"
+    ", @FILE or none; then optionally TOPIC or TOPIC-PARTITION"
 
 static bool parse_number(const char *word, int64_t *out)
 {
@@ -318,7 +318,7 @@ static void warn_created_offsets(char notice[TEXT_MAX], const struct journal_ent
     if (created > 0) {
         text_add(notice,
                  "%s%d partition%s had no committed offset before the reset. Undo keeps such "
-                 "offsets; delete them with `reset-offsets GROUP none TOPIC:PARTITION`.",
+                 "offsets; delete them with `reset-offsets GROUP none TOPIC-PARTITION`.",
                  notice[0] == '\0' ? "" : " ", created, action_plural(created));
     }
 }

@@ -20,6 +20,13 @@ static bool parse_number(const char *word, int64_t max, int32_t *out)
     return true;
 }
 
+/* Parses a positive count. As in CreateTopics, -1 selects the cluster's default. */
+static bool parse_count(const char *word, int64_t max, int32_t *out)
+{
+    *out = -1;
+    return strcmp(word, "-1") == 0 || (parse_number(word, max, out) && *out > 0);
+}
+
 static bool copy_name(char *to, size_t size, const char *word)
 {
     return word != NULL && word[0] != '\0' && snprintf(to, size, "%s", word) < (int)size;
@@ -45,26 +52,31 @@ static bool parse_topic_command(struct action_spec *spec, const char *const word
                spec->count > 0;
     }
     spec->id = ACTION_TOPIC_CREATE;
-    return strcmp(words[1], "create") == 0 && (count == 4 || count == 5) &&
-           parse_number(words[3], 1000000, &spec->count) && spec->count > 0 &&
-           (count == 4 || (parse_number(words[4], 100, &spec->replication_factor) &&
-                           spec->replication_factor > 0));
+    spec->count = -1;
+    return strcmp(words[1], "create") == 0 && count <= 5 &&
+           (count < 4 || parse_count(words[3], 1000000, &spec->count)) &&
+           (count < 5 || parse_count(words[4], 100, &spec->replication_factor));
 }
 
-static bool parse_config_command(struct action_spec *spec, const char *const words[], int count)
+/* Returns the index of the command's first config argument, or `count` if it has none. */
+static int find_first_config(const char *const words[], int count)
+{
+    if (count > 2 && strcmp(words[0], "config") == 0) {
+        return strcmp(words[1], "cluster") == 0 ? 2 : 3;
+    }
+    for (int i = 3; i < count && strcmp(words[1], "create") == 0; i++) {
+        if (strchr(words[i], '=') != NULL) {
+            return i;
+        }
+    }
+    return count;
+}
+
+static bool parse_config_target(struct action_spec *spec, const char *const words[])
 {
     spec->id = ACTION_CONFIG;
-    if (count < 4) {
-        return false;
-    }
-    for (int i = 3; i < count; i++) {
-        size_t used = strlen(spec->configs);
-        int size = snprintf(spec->configs + used, sizeof spec->configs - used, "%s%s",
-                            used == 0 ? "" : "\n", words[i]);
-        if (words[i][0] == '\0' || words[i][0] == '=' ||
-            size >= (int)(sizeof spec->configs - used)) {
-            return false;
-        }
+    if (strcmp(words[1], "cluster") == 0) {
+        return true;
     }
     if (strcmp(words[1], "broker") == 0) {
         return parse_number(words[2], INT32_MAX, &spec->broker);
@@ -76,11 +88,12 @@ enum err action_spec_resource(struct action_spec *spec, const char *const words[
                               struct err_text *text)
 {
     bool good = false;
+    int first_config = find_first_config(words, count);
     *spec = (struct action_spec){.partition = -1, .broker = MODEL_NO_BROKER};
     if (strcmp(words[0], "topic") == 0) {
-        good = parse_topic_command(spec, words, count);
+        good = parse_topic_command(spec, words, first_config);
     } else if (strcmp(words[0], "config") == 0) {
-        good = parse_config_command(spec, words, count);
+        good = first_config < count && parse_config_target(spec, words);
     } else if (strcmp(words[0], "group") == 0) {
         spec->id = ACTION_GROUP_DELETE;
         good = count == 3 && strcmp(words[1], "delete") == 0 &&
@@ -93,7 +106,11 @@ enum err action_spec_resource(struct action_spec *spec, const char *const words[
         commands_usage(words[0], count > 1 ? words[1] : "", text);
         return ERR_INVALID;
     }
-    return ERR_NONE;
+    enum err e = ERR_NONE;
+    for (int i = first_config; e == ERR_NONE && i < count; i++) {
+        e = action_spec_add_config(spec, words[i], text);
+    }
+    return e;
 }
 
 struct action_row *action_resource_row(struct action_plan *plan, const char *name, const char *from,
@@ -145,7 +162,8 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     (void)text;
     action_resource_begin(plan, 1);
     text_add(plan->title, "Create topic %s", text_sanitize(spec->topic, safe));
-    text_add(action_add_detail(plan, "partitions"), "%d", (int)spec->count);
+    text_add(action_add_detail(plan, "partitions"), "%s",
+             spec->count > 0 ? text_number(spec->count, safe) : "the cluster's num.partitions");
     char *replicas = action_add_detail(plan, "replicas");
     if (spec->replication_factor > 0) {
         text_add(replicas, "%d per partition", (int)spec->replication_factor);
@@ -153,7 +171,14 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
         text_add(replicas, "the cluster's default.replication.factor");
     }
     snprintf(after, sizeof after, "%d partition%s", (int)spec->count, action_plural(spec->count));
-    action_resource_row(plan, spec->topic, NULL, after);
+    action_resource_row(plan, spec->topic, NULL, spec->count > 0 ? after : "default partitions");
+    if (spec->configs[0] != '\0') {
+        char *list = arena_strdup(&plan->arena, spec->configs);
+        for (char *c = list; (c = strchr(c, '\n')) != NULL;) {
+            *c = ' ';
+        }
+        text_sanitize(list, action_add_detail(plan, "configs"));
+    }
     if (!is_legal(spec->topic)) {
         text_add(plan->notice, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
     } else if (model_find_topic(m, spec->topic) != NULL) {
@@ -164,6 +189,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
                  count_live_brokers(m), action_plural(count_live_brokers(m)));
     } else {
         plan->possible = true;
+        action_warn_min_isr(plan->notice, spec, spec->replication_factor);
     }
     return true;
 }
@@ -343,8 +369,9 @@ static bool verify_topic(const struct action *a, const struct model *m, char now
     } else {
         text_add(now, "%d partition%s", t->partition_count, action_plural(t->partition_count));
     }
-    return a->spec.id == ACTION_TOPIC_DELETE ? t == NULL
-                                             : t != NULL && t->partition_count == a->spec.count;
+    return a->spec.id == ACTION_TOPIC_DELETE
+               ? t == NULL
+               : t != NULL && (a->spec.count < 0 || t->partition_count == a->spec.count);
 }
 
 static bool verify_group(const struct action *a, const struct model *m, char now[TEXT_MAX])

@@ -59,24 +59,13 @@ static void on_poll_ended(void *ctx, const char *why)
     snprintf(w->why, sizeof w->why, "%s", why);
 }
 
-/* Returns true if connecting would prompt for a password, which cannot be done while the UI owns
- * the terminal. */
-static bool needs_password_prompt(const struct settings *s)
-{
-    const char *protocol = settings_string(s, "security.protocol");
-    const char *config = settings_string(s, "sasl.jaas.config");
-    return protocol != NULL && strncmp(protocol, "SASL", 4) == 0 && config != NULL &&
-           strstr(config, "password") == NULL && settings_string(s, "password.file") == NULL &&
-           getenv("BARNABAS_PASSWORD") == NULL;
-}
-
 static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
 {
     static const struct poll_events events = {on_snapshot, on_poll_ended};
     struct err_text text = {""};
     w->target.context = w->name;
     enum err e = context_apply(&w->target, &w->context, &text);
-    if (e == ERR_NONE && needs_password_prompt(w->context.settings)) {
+    if (e == ERR_NONE && connection_options_need_prompt(w->context.settings)) {
         err_set(&text, "password required; press Enter to connect");
         e = ERR_ACCESS;
     }

@@ -22,6 +22,13 @@ struct options {
     /* Arguments of the command or view; unused entries are "". */
     const char *words[OPTIONS_MAX_WORDS];
     int word_count;
+    /* The options of "topic create". The parser merges them into `words`. */
+    struct {
+        const char *partitions;
+        const char *replicas;
+        const char *configs[OPTIONS_MAX_WORDS];
+        int config_count;
+    } new_topic;
     bool dry_run;
     struct target target;
     const char *confirm[OPTIONS_MAX_CONFIRM]; /* Values of --confirm; unused entries are NULL. */
@@ -49,8 +56,30 @@ struct options {
 /* Parses the command line. Strings in `out` point into `argv`. On failure, returns ERR_INVALID with
  * a message that names the offending argument. */
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text);
-void options_help(FILE *to);
-/* Appends the barnabas(1) manual page in roff format. */
-void options_man(struct bytes *to);
+
+/* A command-line option. It is handled in one of three ways: by its `parse`
+ * function, as the client connection setting named in `setting`, or by storing its value at
+ * `field_offset` in struct options (a string, or a bool for a flag). */
+struct option_row {
+    const char *name;
+    char letter;       /* The short option, or 0. */
+    const char *value; /* Placeholder for the value, in brackets if optional. NULL for a flag. */
+    const char *help;
+    /* Returns NULL if the value is valid, otherwise a description of the expected value. */
+    const char *(*parse)(struct options *o, const char *value);
+    /* The client setting (see client_config.h) that this option sets, or NULL. The setting's
+     * documentation is used as the option's help text. */
+    const char *setting;
+    size_t field_offset;
+    /* The commands that accept the option, such as "drain|topic create"; NULL for all. */
+    const char *commands;
+};
+
+/* Returns all options. The last row's name is NULL. */
+const struct option_row *options_table(void);
+/* Returns true if row->commands lists `command`, which may be NULL. */
+bool option_belongs_to(const struct option_row *row, const struct command *command);
+/* Returns true if `word` is a positional argument, which includes negative numbers. */
+bool options_is_operand(const char *word);
 
 #endif

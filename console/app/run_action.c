@@ -42,6 +42,8 @@ struct action_run {
     bool pending;       /* Planning needs cluster data that has not been fetched yet. */
     bool access_denied; /* The cluster rejected the console's connections. */
     bool opened;
+    bool validating; /* A dry run has not received the result of the broker's validation. */
+    bool validated;
     bool printed;                /* The confirmed plan has been printed. */
     struct err_text start_error; /* The reason why the action could not start, or empty. */
 };
@@ -211,6 +213,21 @@ static void close_pending(struct action_run *p)
     p->opened = false;
 }
 
+static void on_validated(void *ctx, const struct action_response *response)
+{
+    struct action_run *p = ctx;
+    p->validating = response->error != ERR_NONE || action_error_is_ambiguous(response->code);
+    p->validated = !p->validating && response->code == KAFKA_NONE;
+    if (response->error != ERR_NONE) {
+        err_set(&p->start_error, "cannot validate the change: %s", response->why);
+    } else if (!p->validated) {
+        err_set(&p->start_error, "the change did not pass the broker's validation: %s: %s",
+                kafka_error_name(response->code),
+                response->message == NULL ? "" : response->message);
+    }
+    finish(p);
+}
+
 /* Plans the action once the cluster has been polled, and starts it unless this is a dry run. */
 static void open_action(struct action_run *p)
 {
@@ -235,6 +252,9 @@ static void open_action(struct action_run *p)
     p->action.protected_name = p->options->target.is_protected ? p->options->target.context : NULL;
     if (!p->options->dry_run) {
         executor_advance(&p->executor);
+    } else if (p->action.plan.possible && executor_validate(&p->executor, on_validated)) {
+        p->validating = true;
+        return;
     }
     if (!p->action.plan.possible || p->options->dry_run) {
         finish(p);
@@ -298,7 +318,7 @@ static void advance(struct action_run *p)
 static void on_snapshot(void *ctx, const struct model *m)
 {
     struct action_run *p = ctx;
-    if (p->finished) {
+    if (p->finished || p->validating) {
         return;
     }
     model_unref(p->model);
@@ -342,7 +362,7 @@ static void on_poll_end(void *ctx, const char *why)
 static int status_of(const struct action_run *p)
 {
     const struct action *a = &p->action;
-    if (!p->opened) {
+    if (!p->opened || p->validating) {
         return RUN_ACTION_UNKNOWN;
     }
     if (p->start_error.text[0] != '\0' || (!a->plan.possible && !a->plan.already_applied) ||
@@ -374,7 +394,10 @@ static const char *final_message(const struct action_run *p)
         return "Nothing was changed.";
     }
     if (p->options->dry_run) {
-        return "Dry run: nothing was changed.";
+        return p->validated    ? "Dry run: nothing was changed. The broker validated the request."
+               : p->validating ? "Dry run: nothing was changed. The broker did not validate the "
+                                 "request in time."
+                               : "Dry run: nothing was changed.";
     }
     if (p->interrupted) {
         return a->sent_count == 0 ? "Interrupted: nothing was sent."
@@ -487,8 +510,8 @@ static int run(struct action_run *p)
     const struct options *o = p->options;
     struct err_text text;
     if (o->target.read_only && !o->dry_run) {
-        fprintf(stderr,
-                "barnabas: this console is read-only; use --dry-run to preview the action\n");
+        fprintf(stderr, "barnabas: this console is read-only (--read-only, or read.only in "
+                        "console.ini); use --dry-run to preview the action\n");
         return RUN_ACTION_FAILED;
     }
     if (parse_spec(o, &p->spec, &text) != ERR_NONE) {
@@ -512,7 +535,7 @@ static int run(struct action_run *p)
         admin_client_new(&p->loop, o->target.bootstrap, o->target.connection, &p->client, &text);
     /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
     ASSERT(e == ERR_NONE);
-    if (o->target.read_only) {
+    if (o->target.read_only || o->dry_run) {
         admin_client_set_read_only(p->client);
     }
     run_loop(p);

@@ -189,6 +189,21 @@ void admin_client_set_read_only(struct admin_client *a)
     a->read_only = true;
 }
 
+static bool only_validates(const struct client_request *request)
+{
+    const void *body = request->body;
+    switch (body == NULL ? -1 : request->api_key) {
+    case WIRE_CREATE_TOPICS:
+        return ((const struct create_topics_request *)body)->validate_only;
+    case WIRE_CREATE_PARTITIONS:
+        return ((const struct create_partitions_request *)body)->validate_only;
+    case WIRE_INCREMENTAL_ALTER_CONFIGS:
+        return ((const struct incremental_alter_configs_request *)body)->validate_only;
+    default:
+        return false;
+    }
+}
+
 static bool is_read_only_api(int16_t api_key)
 {
     static const int16_t keys[] = {
@@ -269,7 +284,7 @@ void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request)
 {
     ASSERT(request->timeout_ms > 0);
-    if (a->read_only && !is_read_only_api(request->api_key)) {
+    if (a->read_only && !is_read_only_api(request->api_key) && !only_validates(request)) {
         reject(a, request);
         return;
     }

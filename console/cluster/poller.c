@@ -36,6 +36,10 @@ void poll_scope_add_group(struct poll_scope *w, const char *group)
 void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t broker)
 {
     const char *name = topic == NULL ? "" : topic;
+    if (name[0] == '\0' && broker == MODEL_NO_BROKER) {
+        w->broker_settings = true;
+        return;
+    }
     /* Skip duplicates: brokers reject a request that names a resource twice. */
     for (int i = 0; i < w->setting_count; i++) {
         if (w->settings[i].number == broker && strcmp(w->settings[i].name, name) == 0) {

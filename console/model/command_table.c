@@ -5,75 +5,112 @@
 #include "console/model/text_format.h"
 
 static const struct command table[] = {
-    {"elect ", COMMAND_ELECT, 0, 1, "[TOPIC[:PARTITION]]",
-     "elect preferred leaders for a partition, a topic or the whole cluster", NULL},
-    {"unclean-elect ", COMMAND_UNCLEAN, 1, 1, "TOPIC:PARTITION",
-     "elect a leader from outside the ISR; records may be lost", "TOPIC-PARTITION"},
-    {"reassign ", COMMAND_REASSIGN, 2, 2, "TOPIC:PARTITION BROKERS",
-     "reassign replicas; BROKERS is a list such as 2,3,1 (preferred leader first), or cancel",
-     NULL},
-    {"reset-offsets ", COMMAND_RESET, 2, 3, "GROUP TO [TOPIC[:P]]",
+    {"topic list", COMMAND_SHOW, 1, 1, "", "list the topics", .view = "topics"},
+    {"topic describe ", COMMAND_SHOW, 2, 2, "TOPIC", "show a topic's partitions and replicas",
+     .view = "partitions", .example = "orders"},
+    {"topic create ", COMMAND_RESOURCE, 2, COMMANDS_MAX_WORDS - 2,
+     "NAME [PARTITIONS [REPLICAS]] [KEY=VALUE]...",
+     "create a topic; omitted values are the cluster's defaults",
+     .example = "orders 6 3 retention.ms=7d"},
+    {"topic grow ", COMMAND_RESOURCE, 3, 3, "TOPIC PARTITIONS",
+     "increase a topic's partition count", .confirm = "TOPIC",
+     .example = "orders 12 --confirm orders"},
+    {"topic replicas ", COMMAND_RESOURCE, 3, 3, "TOPIC COUNT",
+     "change a topic's replication factor", .example = "orders 3"},
+    {"topic delete ", COMMAND_RESOURCE, 2, 2, "TOPIC", "delete a topic and all its records",
+     .confirm = "TOPIC", .example = "orders --confirm orders"},
+    {"group list", COMMAND_SHOW, 1, 1, "", "list the groups with their lag", .view = "groups"},
+    {"group describe ", COMMAND_SHOW, 2, 2, "GROUP", "show a group's members, offsets and lag",
+     .view = "group", .example = "billing"},
+    {"group delete ", COMMAND_RESOURCE, 2, 2, "GROUP",
+     "delete an empty group and its committed offsets", .confirm = "GROUP",
+     .example = "billing --confirm billing"},
+    {"reset-offsets ", COMMAND_RESET, 2, 3, "GROUP TO [TOPIC[-PARTITION]]",
      "reset a group's committed offsets. TO is earliest, latest, an offset, a shift (+N or -N), a "
      "time such as 14:30 or 2h (ago), @FILE to read offsets from a CSV file, or none to delete the "
      "offsets",
-     NULL},
-    {"evacuate ", COMMAND_EVACUATE, 1, 1, "BROKER",
-     "move leadership off a broker without moving data", NULL},
-    {"restore ", COMMAND_RESTORE, 1, 1, "BROKER",
-     "move partition leadership back to an evacuated broker", NULL},
-    {"lead ", COMMAND_LEAD, 2, 2, "TOPIC:PARTITION BROKER",
-     "make a broker the preferred leader of a partition and elect it", NULL},
-    {"drain ", COMMAND_REBALANCE, 1, 1, "BROKER", "move all replicas off a broker", NULL},
-    {"spread ", COMMAND_REBALANCE, 1, 1, "BROKER",
-     "move replicas to a new broker until it has an even share", NULL},
-    {"balance leaders", COMMAND_REBALANCE, 1, 1, "", "even out partition leaders across brokers",
-     NULL},
-    {"balance bytes", COMMAND_REBALANCE, 1, 1, "",
-     "move replicas to even out disk usage across brokers", NULL},
-    {"throttle ", COMMAND_THROTTLE, 1, 1, "RATE|off",
-     "limit replication to RATE per second (for example 20MB); off removes all throttles", NULL},
-    {"topic create ", COMMAND_RESOURCE, 3, 4, "NAME PARTITIONS [REPLICAS]", "create a topic", NULL},
-    {"topic grow ", COMMAND_RESOURCE, 3, 3, "NAME PARTITIONS", "increase a topic's partition count",
-     "NAME"},
-    {"topic replicas ", COMMAND_RESOURCE, 3, 3, "NAME COUNT", "change a topic's replication factor",
-     NULL},
-    {"topic delete ", COMMAND_RESOURCE, 2, 2, "NAME", "delete a topic and all its records", "NAME"},
-    {"config topic ", COMMAND_RESOURCE, 3, 10, "NAME KEY[=VALUE]...",
+     .example = "billing 2h orders"},
+    {"broker list", COMMAND_SHOW, 1, 1, "", "list the brokers", .view = "brokers"},
+    {"config describe ", COMMAND_SHOW, 1, 2, "[TOPIC|BROKER]",
+     "show the settings of a topic or broker, or compare all brokers", .view = "configs",
+     .example = "orders"},
+    {"config topic ", COMMAND_RESOURCE, 3, 10, "TOPIC KEY[=VALUE]...",
      "change topic settings; KEY without a value removes the override",
-     "NAME when reducing retention"},
+     .confirm = "TOPIC when reducing retention",
+     .example = "orders retention.ms=14d segment.bytes=256MiB"},
     {"config broker ", COMMAND_RESOURCE, 3, 10, "BROKER KEY[=VALUE]...",
      "change broker settings; KEY without a value removes the override",
-     "BROKER when reducing retention"},
-    {"group delete ", COMMAND_RESOURCE, 2, 2, "NAME",
-     "delete an empty group and its committed offsets", "NAME"},
+     .confirm = "BROKER when reducing retention", .example = "2 message.max.bytes=4MiB"},
+    {"config cluster ", COMMAND_RESOURCE, 2, 10, "KEY[=VALUE]...",
+     "change the default settings of all brokers; KEY without a value removes the override",
+     .confirm = "cluster when reducing retention", .example = "min.insync.replicas=2"},
+    {"elect ", COMMAND_ELECT, 0, 1, "[TOPIC[-PARTITION]]",
+     "elect preferred leaders for a partition, a topic or the whole cluster", .example = "orders"},
+    {"unclean-elect ", COMMAND_UNCLEAN, 1, 1, "TOPIC-PARTITION",
+     "elect a leader from outside the ISR; records may be lost", .confirm = "TOPIC-PARTITION",
+     .example = "orders-0 --confirm orders-0"},
+    {"lead ", COMMAND_LEAD, 2, 2, "TOPIC-PARTITION BROKER",
+     "make a broker the preferred leader of a partition and elect it", .example = "orders-0 3"},
+    {"reassign ", COMMAND_REASSIGN, 2, 2, "TOPIC-PARTITION BROKERS|cancel",
+     "reassign replicas; BROKERS is a list such as 2,3,1 (preferred leader first)",
+     .example = "orders-0 2,3,1"},
+    {"evacuate ", COMMAND_EVACUATE, 1, 1, "BROKER",
+     "move leadership off a broker without moving data", .example = "2"},
+    {"restore ", COMMAND_RESTORE, 1, 1, "BROKER",
+     "move partition leadership back to an evacuated broker", .example = "2"},
+    {"drain ", COMMAND_REBALANCE, 1, 1, "BROKER", "move all replicas off a broker",
+     .example = "4 --dry-run"},
+    {"spread ", COMMAND_REBALANCE, 1, 1, "BROKER",
+     "move replicas to a new broker until it has an even share", .example = "4 --dry-run"},
+    {"balance leaders", COMMAND_REBALANCE, 1, 1, "", "even out partition leaders across brokers",
+     .example = "--dry-run"},
+    {"balance bytes", COMMAND_REBALANCE, 1, 1, "",
+     "move replicas to even out disk usage across brokers", .example = "--dry-run"},
+    {"throttle ", COMMAND_THROTTLE, 1, 1, "RATE|off",
+     "limit replication to RATE per second (for example 20MB); off removes all throttles",
+     .example = "20MB"},
     {"unregister ", COMMAND_RESOURCE, 1, 1, "BROKER", "remove the registration of a stopped broker",
-     "BROKER"},
+     .confirm = "BROKER", .example = "4 --confirm 4"},
     {"plans", COMMAND_PLANS, 0, 0, "",
-     "list the cluster changes made from this machine, newest first", NULL},
-    {"undo ", COMMAND_UNDO, 1, 1, "ID|last", "undo a change", NULL},
-    {"resume ", COMMAND_RESUME, 1, 1, "ID|last", "resume an interrupted change", NULL},
+     "list the cluster changes made from this machine, newest first", .where = COMMAND_SHELL_ONLY},
+    {"undo ", COMMAND_UNDO, 1, 1, "ID|last", "undo a change", .example = "last"},
+    {"resume ", COMMAND_RESUME, 1, 1, "ID|last", "resume an interrupted change", .example = "last"},
     {"forget ", COMMAND_FORGET, 1, 1, "ID|last", "dismiss an interrupted change without undoing it",
-     NULL},
-    {"messages ", COMMAND_MESSAGES, 1, 2, "TOPIC:PARTITION [FROM]",
+     .example = "last"},
+    {"completion ", COMMAND_COMPLETION, 1, 1, "bash|zsh",
+     "print a Tab completion script; load it with: source <(barnabas completion bash)",
+     .where = COMMAND_SHELL_ONLY},
+    {"messages ", COMMAND_MESSAGES, 1, 2, "TOPIC-PARTITION [FROM]",
      "show a partition's records. FROM is earliest, latest, an offset, -N for the last N records, "
      "or a time such as 14:30 or 2h (ago)",
-     NULL},
-    {"topic ", COMMAND_OPEN, 1, 1, "NAME", "show a topic's partitions", NULL},
-    {"broker ", COMMAND_OPEN, 1, 1, "BROKER", "show the partitions hosted on a broker", NULL},
-    {"group ", COMMAND_OPEN, 1, 1, "NAME", "show a group's members and offsets", NULL},
-    {"from ", COMMAND_FROM, 1, 1, "FROM", "show messages starting at this offset or time", NULL},
+     .where = COMMAND_PROMPT_ONLY},
+    {"topic ", COMMAND_OPEN, 1, 1, "TOPIC", "show a topic's partitions",
+     .where = COMMAND_PROMPT_ONLY},
+    {"broker ", COMMAND_OPEN, 1, 1, "BROKER", "show the partitions hosted on a broker",
+     .where = COMMAND_PROMPT_ONLY},
+    {"group ", COMMAND_OPEN, 1, 1, "GROUP", "show a group's members and offsets",
+     .where = COMMAND_PROMPT_ONLY},
+    {"from ", COMMAND_FROM, 1, 1, "FROM", "show messages starting at this offset or time",
+     .where = COMMAND_PROMPT_ONLY},
     {"at ", COMMAND_AT, 1, 1, "TIME",
-     "show the cluster as it was at TIME, such as 02:40 or 20m (ago)", NULL},
-    {"write ", COMMAND_WRITE, 1, 1, "FILE", "export the rows as text, .csv or .json", NULL},
-    {"urp", COMMAND_URP, 0, 0, "", "show under-replicated partitions", NULL},
-    {"internal", COMMAND_INTERNAL, 0, 0, "", "show or hide internal topics", NULL},
-    {"interval ", COMMAND_INTERVAL, 1, 1, "SECONDS", "set the refresh interval", NULL},
-    {"pause", COMMAND_PAUSE, 0, 0, "", "pause or resume automatic refresh", NULL},
-    {"refresh", COMMAND_REFRESH, 0, 0, "", "refresh now", NULL},
+     "show the cluster as it was at TIME, such as 02:40 or 20m (ago)",
+     .where = COMMAND_PROMPT_ONLY},
+    {"write ", COMMAND_WRITE, 1, 1, "FILE", "export the rows as text, .csv or .json",
+     .where = COMMAND_PROMPT_ONLY},
+    {"urp", COMMAND_URP, 0, 0, "", "show under-replicated partitions",
+     .where = COMMAND_PROMPT_ONLY},
+    {"internal", COMMAND_INTERNAL, 0, 0, "", "show or hide internal topics",
+     .where = COMMAND_PROMPT_ONLY},
+    {"interval ", COMMAND_INTERVAL, 1, 1, "SECONDS", "set the refresh interval",
+     .where = COMMAND_PROMPT_ONLY},
+    {"pause", COMMAND_PAUSE, 0, 0, "", "pause or resume automatic refresh",
+     .where = COMMAND_PROMPT_ONLY},
+    {"refresh", COMMAND_REFRESH, 0, 0, "", "refresh now", .where = COMMAND_PROMPT_ONLY},
     {"contexts", COMMAND_CONTEXTS, 0, 0, "", "list and switch between the clusters in console.ini",
-     NULL},
-    {"help", COMMAND_HELP, 0, 0, "", "show this help", NULL},
-    {"quit", COMMAND_QUIT, 0, 0, "", "quit the console", NULL},
+     .where = COMMAND_PROMPT_ONLY},
+    {"help", COMMAND_HELP, 0, 0, "", "show help; in the shell, a command may follow",
+     .example = "topic create"},
+    {"quit", COMMAND_QUIT, 0, 0, "", "quit the console", .where = COMMAND_PROMPT_ONLY},
 };
 
 const struct command *commands_table(int *count)
@@ -84,15 +121,20 @@ const struct command *commands_table(int *count)
 
 bool commands_in_shell(const struct command *c)
 {
-    return c->id < COMMAND_MESSAGES;
+    return c->where != COMMAND_PROMPT_ONLY;
 }
 
 bool commands_in_prompt(const struct command *c)
 {
-    return c->id != COMMAND_PLANS;
+    return c->where != COMMAND_SHELL_ONLY && c->id != COMMAND_SHOW;
 }
 
-static bool begins_with(const struct command *c, const char *word)
+bool commands_is_action(const struct command *c)
+{
+    return c->id < COMMAND_PLANS;
+}
+
+bool commands_starts_with(const struct command *c, const char *word)
 {
     size_t size = strlen(word);
     return strcspn(c->name, " ") == size && strncmp(c->name, word, size) == 0;
@@ -104,7 +146,7 @@ const struct command *commands_find(const char *word, const char *next)
         const char *rest = strchr(table[i].name, ' ');
         size_t size = rest == NULL ? 0 : strcspn(rest + 1, " ");
         bool second = size == 0 || (strlen(next) == size && strncmp(rest + 1, next, size) == 0);
-        if (begins_with(&table[i], word) && second) {
+        if (commands_starts_with(&table[i], word) && second) {
             return &table[i];
         }
     }
@@ -116,12 +158,16 @@ bool commands_usage(const char *word, const char *next, struct err_text *text)
     char usage[TEXT_MAX] = "";
     const struct command *match = commands_find(word, next);
     match = match != NULL && match->id == COMMAND_OPEN ? NULL : match;
+    if (match != NULL) {
+        err_set(text, "usage: %s%s", match->name, match->synopsis);
+        return true;
+    }
     for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
-        const struct command *c = &table[i];
-        if (match == NULL ? begins_with(c, word) && c->id != COMMAND_OPEN : c == match) {
-            text_add(usage, "%s%s%s", usage[0] == '\0' ? "" : ", ", c->name, c->synopsis);
+        if (commands_starts_with(&table[i], word) && table[i].id != COMMAND_OPEN) {
+            const char *verb = table[i].name + strlen(word) + 1;
+            text_add(usage, "%s%.*s", usage[0] == '\0' ? "" : "|", (int)strcspn(verb, " "), verb);
         }
     }
-    err_set(text, "usage: %s", usage);
+    err_set(text, "usage: %s %s ...", word, usage);
     return usage[0] != '\0';
 }

@@ -17,13 +17,15 @@ enum command_id {
     COMMAND_UNDO,
     COMMAND_RESUME,
     COMMAND_FORGET,
-    COMMAND_PLANS,
     COMMAND_LEAD,
     COMMAND_RESOURCE, /* The topic, config, group and unregister commands. */
     COMMAND_UNCLEAN,
     COMMAND_THROTTLE,
     COMMAND_REBALANCE, /* The drain, spread and balance commands. */
-    COMMAND_MESSAGES,  /* This and the following commands are interactive only. */
+    COMMAND_PLANS,     /* This and the following commands are not actions. */
+    COMMAND_SHOW,      /* Prints a view, as --once does. */
+    COMMAND_COMPLETION,
+    COMMAND_MESSAGES,
     COMMAND_FROM,
     COMMAND_OPEN, /* Opens a topic, broker or group by name. */
     COMMAND_AT,
@@ -38,6 +40,8 @@ enum command_id {
     COMMAND_QUIT
 };
 
+enum command_where { COMMAND_ANYWHERE, COMMAND_SHELL_ONLY, COMMAND_PROMPT_ONLY };
+
 struct command {
     /* The command name (one or two words). It ends with a space if the command takes arguments. */
     const char *name;
@@ -51,14 +55,21 @@ struct command {
     /* Help text that says which name must be passed to --confirm. NULL unless the command is
      * destructive. */
     const char *confirm;
+    const char *example; /* Example arguments for the command's help, or NULL. */
+    const char *view;    /* The name of the view that a COMMAND_SHOW command prints. */
+    enum command_where where;
 };
 
-enum { COMMANDS_MAX_WORDS = 13 }; /* Maximum words in a command, including its name. */
+enum { COMMANDS_MAX_WORDS = 24 }; /* Maximum words in a command, including its name. */
 
 const struct command *commands_table(int *count);
 /* These report whether a command is available at the `:` prompt and in the shell, respectively. */
 bool commands_in_prompt(const struct command *c);
 bool commands_in_shell(const struct command *c);
+/* Returns true if the command starts, resumes or dismisses a change that has a preview. */
+bool commands_is_action(const struct command *c);
+/* Returns true if `word` is the first word of the command's name. */
+bool commands_starts_with(const struct command *c, const char *word);
 /* Finds a command by its first two words; `next` is "" if there is only one. Returns NULL if none
  * matches. */
 const struct command *commands_find(const char *word, const char *next);

@@ -245,6 +245,7 @@ static void copy_settings(struct arena *a, struct model_settings *s)
         one->name = copy_text(a, one->name);
         one->value = copy_text(a, one->value);
         one->fallback = copy_text(a, one->fallback);
+        one->cluster_value = copy_text(a, one->cluster_value);
         one->source = copy_text(a, one->source);
     }
 }

@@ -342,8 +342,10 @@ struct model_setting {
     const char *name;
     const char *value;    /* NULL if the config is unset or sensitive. */
     const char *fallback; /* The value that applies if the override is removed, or NULL. */
-    const char *source;   /* "topic", "broker", "cluster", "file", "default", ... */
-    bool set;             /* Set explicitly for this topic or broker, not inherited. */
+    /* The dynamic cluster-wide default of a broker config, or NULL if none is set. */
+    const char *cluster_value;
+    const char *source; /* "topic", "broker", "cluster", "file", "default", ... */
+    bool set;           /* Set explicitly for this topic or broker, not inherited. */
     bool sensitive;
     bool read_only;
 };

@@ -288,14 +288,16 @@ char *text_sparkline(const int64_t *values, int count, int cells, char out[TEXT_
 
 bool text_parse_partition(const char *word, char *topic, size_t size, int32_t *partition)
 {
-    const char *colon = strrchr(word, ':'); /* Topic names cannot contain a colon. */
+    /* A topic name can contain dashes, but no colon or slash. */
+    const char *separator = strpbrk(word, ":/");
+    separator = separator != NULL ? separator : strrchr(word, '-');
     char *end = NULL;
-    if (colon == NULL || colon == word || (size_t)(colon - word) >= size || colon[1] < '0' ||
-        colon[1] > '9') {
+    if (separator == NULL || separator == word || (size_t)(separator - word) >= size ||
+        separator[1] < '0' || separator[1] > '9') {
         return false;
     }
-    long long number = strtoll(colon + 1, &end, 10);
-    snprintf(topic, size, "%.*s", (int)(colon - word), word);
+    long long number = strtoll(separator + 1, &end, 10);
+    snprintf(topic, size, "%.*s", (int)(separator - word), word);
     *partition = (int32_t)number;
     return *end == '\0' && number <= INT32_MAX;
 }

@@ -68,8 +68,8 @@ char *text_rate(int64_t rate_milli, char out[TEXT_MAX]);
 /* Draws the last `cells` values as a sparkline, scaled from zero to their maximum. */
 char *text_sparkline(const int64_t *values, int count, int cells, char out[TEXT_MAX]);
 
-/* Parses "TOPIC:PARTITION". Returns false if it is malformed or the topic does not fit in `size`
- * bytes. */
+/* Parses "orders-3", "orders:3" or "orders/3". Returns false if it is malformed or the topic does
+ * not fit in `size` bytes. */
 bool text_parse_partition(const char *word, char *topic, size_t size, int32_t *partition);
 
 /* Appends printf-style text to `out`. On overflow, truncates at a character boundary. */

@@ -358,7 +358,7 @@ static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_
         return false;
     }
     if (ui_view(ui)->ops->elects != VIEW_ELECTS_PARTITION || row == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "%s needs TOPIC:PARTITION, or a selected partition",
+        ui_set_message(ui, STYLE_NORMAL, "%s needs TOPIC-PARTITION, or a selected partition",
                        command);
         return false;
     }
@@ -403,7 +403,7 @@ static bool is_named(const struct ui *ui, enum command_id id, const char *const 
     case COMMAND_UNCLEAN:
     case COMMAND_REASSIGN:
     case COMMAND_LEAD:
-        return count > 1 && strchr(words[1], ':') != NULL;
+        return count > 1 && strpbrk(words[1], ":-/") != NULL;
     default:
         return true;
     }

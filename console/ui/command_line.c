@@ -105,9 +105,7 @@ static void open_named(struct ui *ui, const char *kind, const char *name)
                  model_find_broker(m, to.broker) != NULL;
     }
     if (name[0] == '\0') {
-        if (!commands_usage(kind, "", &why)) {
-            err_set(&why, "usage: %s BROKER", kind);
-        }
+        commands_usage(kind, "", &why);
         ui_set_message(ui, STYLE_WARNING, "%s", why.text);
     } else if (!exists) {
         ui_set_message(ui, STYLE_WARNING, "unknown %s %s", kind, text_sanitize(name, safe));
@@ -216,11 +214,18 @@ void command_run(struct ui *ui, const char *text)
     }
     if (view_by_name(word, &id)) {
         open_filtered(ui, id, rest);
-    } else if (c != NULL && commands_in_shell(c) && commands_in_prompt(c)) {
+    } else if (c != NULL && c->id == COMMAND_SHOW && c->min_args == 2) {
+        open_named(ui, word, count > 2 ? words[2] : "");
+    } else if (c != NULL && c->id == COMMAND_SHOW && count == 2 && view_by_name(c->view, &id)) {
+        view_stack_open(ui, id);
+    } else if (c != NULL && !commands_in_prompt(c)) {
+        ui_set_message(ui, STYLE_WARNING, "run this command in a shell: barnabas %s%s", c->name,
+                       c->synopsis);
+    } else if (c != NULL && commands_is_action(c)) {
         action_dialog_run_command(ui, c, words, count);
-    } else if (c != NULL && commands_in_prompt(c)) {
+    } else if (c != NULL) {
         run_local_command(ui, c->id, word, rest);
-    } else if (c == NULL && commands_usage(word, "", &why)) {
+    } else if (commands_usage(word, "", &why)) {
         ui_set_message(ui, STYLE_WARNING, "%s", why.text);
     } else {
         char safe[TEXT_MAX];

@@ -3,6 +3,10 @@ add_test(NAME console_terminal
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_terminal_handling.sh $<TARGET_FILE:barnabas>)
 set_tests_properties(console_terminal PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
 
+add_test(NAME console_command_line COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_command_line.py -v)
+set_tests_properties(console_command_line PROPERTIES TIMEOUT 300
+  ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
+
 add_test(NAME console_screens COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_golden_screens.py)
 set_tests_properties(console_screens PROPERTIES TIMEOUT 300 ENVIRONMENT "BARNABAS=$<TARGET_FILE:barnabas>")
 

@@ -444,7 +444,7 @@ class ThreeBrokers(unittest.TestCase):
         for args, status, message in ((('elect', 'nowhere:0'), 1, 'partition nowhere-0 does not exist'),
                                     (('reassign', partition, '1,9'), 1, 'broker 9 does not exist'),
                                     (('reassign', partition, 'x'), 2, 'expected distinct broker ids'),
-                                    (('elect', TOPIC + ':x'), 2, 'expected TOPIC:PARTITION'),
+                                    (('elect', TOPIC + ':x'), 2, 'expected TOPIC-PARTITION'),
                                     (('reset-offsets', name), 2, 'usage: reset-offsets GROUP TO'),
                                     (('reset-offsets', name, 'soon'), 2, 'expected a reset target: earliest, latest'),
                                     (('evict', partition), 2, 'unknown command evict; see --help'),

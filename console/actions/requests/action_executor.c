@@ -112,6 +112,19 @@ void executor_advance(struct executor *executor)
     journal_write_outcome(executor->journal, executor->action);
 }
 
+bool executor_validate(struct executor *executor, admin_request_done_fn *done)
+{
+    struct action_spec spec = executor->action->spec;
+    if (spec.id != ACTION_TOPIC_CREATE && spec.id != ACTION_TOPIC_GROW &&
+        spec.id != ACTION_CONFIG) {
+        return false;
+    }
+    spec.validate_only = true;
+    admin_send_resource_change(&executor->request, executor->client, &spec, &executor->action->plan,
+                               done, executor->ctx);
+    return true;
+}
+
 void executor_stop(struct executor *executor)
 {
     executor->ended = true;

@@ -1,4 +1,5 @@
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/assert.h"
 #include "console/actions/requests/admin_request.h"
@@ -81,11 +82,19 @@ static void send_create(struct admin_request *o, struct admin_client *a,
 {
     struct create_topics_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_create_topics_request, r);
+    r->validate_only = spec->validate_only;
     r->topics.items = arena_array(&o->arena, 1, sizeof *r->topics.items);
     r->topics.count = 1;
     r->topics.items[0].name = wire_str(arena_strdup(&o->arena, spec->topic));
     r->topics.items[0].num_partitions = spec->count;
     r->topics.items[0].replication_factor = (int16_t)spec->replication_factor;
+    struct create_topics_request_topic *topic = r->topics.items;
+    topic->configs.items =
+        arena_array(&o->arena, strlen(spec->configs) + 1, sizeof *topic->configs.items);
+    for (char *rest = arena_strdup(&o->arena, spec->configs); rest != NULL && *rest != '\0';) {
+        topic->configs.items[topic->configs.count].name = wire_str(strsep(&rest, "="));
+        topic->configs.items[topic->configs.count++].value = wire_str(strsep(&rest, "\n"));
+    }
     r->timeout_ms = ADMIN_TIMEOUT_MS;
     send(o, a, cluster_any(), WIRE_CREATE_TOPICS, INT16_MAX, r);
 }
@@ -95,6 +104,7 @@ static void send_grow(struct admin_request *o, struct admin_client *a,
 {
     struct create_partitions_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_create_partitions_request, r);
+    r->validate_only = spec->validate_only;
     r->topics.items = arena_array(&o->arena, 1, sizeof *r->topics.items);
     r->topics.count = 1;
     r->topics.items[0].name = wire_str(arena_strdup(&o->arena, spec->topic));
@@ -121,14 +131,17 @@ static void send_config(struct admin_request *o, struct admin_client *a,
                         const struct action_spec *spec, const struct action_plan *plan)
 {
     bool topic = spec->topic[0] != '\0';
+    bool one_broker = !topic && spec->broker != MODEL_NO_BROKER;
     struct incremental_alter_configs_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_incremental_alter_configs_request, r);
+    r->validate_only = spec->validate_only;
     r->resources.items = arena_array(&o->arena, 1, sizeof *r->resources.items);
     r->resources.count = 1;
     struct incremental_alter_configs_request_resource *to = r->resources.items;
     to->resource_type = topic ? RESOURCE_TOPIC : RESOURCE_BROKER;
-    to->resource_name = wire_str(topic ? arena_strdup(&o->arena, spec->topic)
-                                       : arena_printf(&o->arena, "%d", (int)spec->broker));
+    /* An empty broker name selects the cluster-wide defaults. */
+    to->resource_name = wire_str(one_broker ? arena_printf(&o->arena, "%d", (int)spec->broker)
+                                            : arena_strdup(&o->arena, spec->topic));
     to->configs.items = arena_array(&o->arena, (size_t)plan->row_count, sizeof *to->configs.items);
     for (int i = 0; i < plan->row_count; i++) {
         const struct action_row *row = &plan->rows[i];
@@ -143,8 +156,8 @@ static void send_config(struct admin_request *o, struct admin_client *a,
             row->to_text == NULL ? WIRE_STR_NULL : wire_str(arena_strdup(&o->arena, row->to_text));
     }
     /* A broker's configs must be sent to that broker. */
-    send(o, a, topic ? cluster_any() : cluster_broker(spec->broker), WIRE_INCREMENTAL_ALTER_CONFIGS,
-         INT16_MAX, r);
+    send(o, a, one_broker ? cluster_broker(spec->broker) : cluster_any(),
+         WIRE_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, r);
 }
 
 /* One of the IncrementalAlterConfigs requests that change the replication throttle. Each broker's

@@ -5,10 +5,11 @@
 #include <string.h>
 
 #include "common/base/ini.h"
+#include "common/client/cluster.h"
 #include "console/cluster/config/read_file.h"
 #include "console/cluster/config/client_config.h"
 
-enum { PATH_BYTES = 4096, NAMES_BYTES = 300 };
+enum { PATH_BYTES = 4096, NAMES_BYTES = 300, MAX_CONTEXTS = 256 };
 
 struct reader {
     const char *wanted; /* The console.ini section to load, or NULL to match any section. */
@@ -156,9 +157,7 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
         bytes_printf(&c->notice, "%s: ignored properties: %s",
                      settings_string(c->settings, "command.config"), (char *)unused.data);
     }
-    bytes_append(&c->notice, "", 1);
     bytes_free(&unused);
-    t->notice = (const char *)c->notice.data;
     if (e != ERR_NONE || t->bootstrap != NULL) {
         return e;
     }
@@ -169,6 +168,42 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
     }
     t->bootstrap = t->bootstrap != NULL ? t->bootstrap : "127.0.0.1:9092";
     return ERR_NONE;
+}
+
+/* Applies the `protected` and `read.only` settings of the context `name` if it has one of the
+ * target's addresses, so that -b does not bypass them. Credentials are not applied. */
+static enum err inherit_restrictions(struct target *t, struct context *c, const char *name,
+                                     struct err_text *text)
+{
+    struct context other = {.settings = client_config_new()};
+    enum err e =
+        read_file(&(struct target){.context = name}, &(struct reader){.found = &other}, text);
+    const char *addresses = bootstrap_of(other.settings);
+    bool read_only = settings_bool(other.settings, "read.only");
+    bool is_protected = settings_bool(other.settings, "protected");
+    if (e == ERR_NONE && (read_only || is_protected) && addresses != NULL &&
+        client_address_lists_overlap(addresses, t->bootstrap)) {
+        memcpy(c->name, other.name, sizeof c->name);
+        t->context = c->name;
+        t->read_only = t->read_only || read_only;
+        t->is_protected = t->is_protected || is_protected;
+    }
+    context_free(&other);
+    return e;
+}
+
+static void inherit_all_restrictions(struct target *t, struct context *c)
+{
+    char names[MAX_CONTEXTS][CONTEXT_NAME_BYTES];
+    struct err_text text;
+    for (int i = 0, count = context_names(names, MAX_CONTEXTS); i < count; i++) {
+        /* A mistake in the file must not lock out an operator who gave an explicit address. */
+        if (inherit_restrictions(t, c, names[i], &text) != ERR_NONE) {
+            bytes_printf(&c->notice, "%scannot check whether this cluster is protected: %s",
+                         c->notice.size > 0 ? "; " : "", text.text);
+            return;
+        }
+    }
 }
 
 enum err context_apply(struct target *t, struct context *c, struct err_text *text)
@@ -184,7 +219,14 @@ enum err context_apply(struct target *t, struct context *c, struct err_text *tex
         t->is_protected = settings_bool(c->settings, "protected");
         t->read_only = t->read_only || settings_bool(c->settings, "read.only");
     }
-    return merge_sources(t, c, r.any, text);
+    bool address_from_context = r.any && t->bootstrap == NULL;
+    e = merge_sources(t, c, r.any, text);
+    if (e == ERR_NONE && !address_from_context) {
+        inherit_all_restrictions(t, c);
+    }
+    bytes_append(&c->notice, "", 1);
+    t->notice = (const char *)c->notice.data;
+    return e;
 }
 
 void context_free(struct context *c)

@@ -1,5 +1,6 @@
 #include "console/cluster/config/connection_options.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -207,6 +208,13 @@ enum err connection_options_new(const struct settings *s, struct connection_opti
     }
     *out = c;
     return e;
+}
+
+bool connection_options_need_prompt(const struct settings *s)
+{
+    const char *config = settings_string(s, "sasl.jaas.config");
+    return protocol_uses(s, "SASL") && config != NULL && strstr(config, "password") == NULL &&
+           settings_string(s, "password.file") == NULL && getenv("BARNABAS_PASSWORD") == NULL;
 }
 
 static struct client_sasl *start_sasl(void *ctx)

@@ -16,6 +16,8 @@ struct connection_options;
  * connections. On error, `text` describes the offending setting. */
 enum err connection_options_new(const struct settings *s, struct connection_options **out,
                                 struct err_text *text);
+/* Returns true if connection_options_new() would prompt for a password. */
+bool connection_options_need_prompt(const struct settings *s);
 /* Frees the options; all connections that use them must be closed first. In this function and those
  * below, `c` may be NULL. */
 void connection_options_free(struct connection_options *c);

@@ -52,7 +52,7 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
 
 /* The wire values of Kafka's ConfigResource.Type and ConfigEntry.ConfigSource. */
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
-enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_FILE = 4 };
+enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_CLUSTER = 3, SOURCE_FILE = 4 };
 
 static const char *source_name(int8_t source)
 {
@@ -95,6 +95,12 @@ static void read_setting(struct model *draft, struct model_setting *to, bool is_
                        : from->config_source >= SOURCE_BROKER && from->config_source <= SOURCE_FILE;
     to->sensitive = from->is_sensitive;
     to->read_only = from->read_only;
+    for (int32_t i = 0; !is_topic && i < from->synonyms.count; i++) {
+        const struct describe_configs_response_synonym *synonym = &from->synonyms.items[i];
+        if (synonym->source == SOURCE_CLUSTER && wire_str_is(synonym->name, to->name)) {
+            to->cluster_value = wire_str_dup(&draft->arena, synonym->value);
+        }
+    }
     for (int32_t i = 0; i < from->synonyms.count; i++) {
         if (from->synonyms.items[i].source != from->config_source) {
             to->fallback = convert_synonym(draft, from->name, &from->synonyms.items[i]);

@@ -60,8 +60,8 @@ static void change_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"setting", 42, 60, TEXT_LEFT, 0, name_value}, {"value", 16, 60, TEXT_LEFT, 0, value_value},
-    {"else", 8, 32, TEXT_LEFT, 2, fallback_value}, {"source", 7, 0, TEXT_LEFT, 1, source_value},
+    {"setting", 42, 60, TEXT_LEFT, 0, name_value},     {"value", 16, 60, TEXT_LEFT, 0, value_value},
+    {"if unset", 8, 32, TEXT_LEFT, 2, fallback_value}, {"source", 7, 0, TEXT_LEFT, 1, source_value},
     {"change", 7, 0, TEXT_LEFT, 5, change_value},
 };
 

@@ -122,17 +122,17 @@ static void add_dirs(struct model *m)
 static void add_settings(struct model *m)
 {
     static struct model_setting broker_settings[2][4] = {
-        {{"background.threads", "10", NULL, "default", false, false, false},
-         {"log.retention.ms", "3600000", "604800000", "cluster", true, false, false},
-         {"node.id", "1", NULL, "file", true, false, true},
-         {"ssl.keystore.password", NULL, NULL, "file", true, true, false}},
-        {{"background.threads", "20", "10", "broker", true, false, false},
-         {"log.retention.ms", "3600000", "604800000", "cluster", true, false, false},
-         {"node.id", "2", NULL, "file", true, false, true},
-         {"ssl.keystore.password", NULL, NULL, "file", true, true, false}}};
+        {{"background.threads", "10", NULL, NULL, "default", false, false, false},
+         {"log.retention.ms", "3600000", "604800000", NULL, "cluster", true, false, false},
+         {"node.id", "1", NULL, NULL, "file", true, false, true},
+         {"ssl.keystore.password", NULL, NULL, NULL, "file", true, true, false}},
+        {{"background.threads", "20", "10", NULL, "broker", true, false, false},
+         {"log.retention.ms", "3600000", "604800000", NULL, "cluster", true, false, false},
+         {"node.id", "2", NULL, NULL, "file", true, false, true},
+         {"ssl.keystore.password", NULL, NULL, NULL, "file", true, true, false}}};
     static struct model_setting topic_settings[] = {
-        {"cleanup.policy", "compact", "delete", "topic", true, false, false},
-        {"retention.ms", "3600000", "604800000", "cluster", false, false, false}};
+        {"cleanup.policy", "compact", "delete", NULL, "topic", true, false, false},
+        {"retention.ms", "3600000", "604800000", NULL, "cluster", false, false, false}};
     m->settings = arena_array(&m->arena, 3, sizeof *m->settings);
     m->settings_count = 3;
     m->settings[0] = (struct model_settings){NULL, 1, NULL, FIXTURE_NOW_MS, broker_settings[0], 4};

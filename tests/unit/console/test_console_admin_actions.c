@@ -136,7 +136,7 @@ static void test_invalid_commands(void **state)
     static const char *const bad[] = {
         "topic",
         "topic create",
-        "topic create x",
+        "topic create x a=b 3",
         "topic create x 0",
         "topic create x y",
         "topic create x 1 0",

@@ -48,15 +48,18 @@ static int teardown(void **state)
 
 static void send_and_wait(int16_t api_key)
 {
-    struct metadata_request body;
-    wire_defaults(&wire_metadata_request, &body);
-    struct client_request r = client_request_of(api_key, &body, 200, done, &last_error);
+    const struct wire_message *message = wire_api_of(api_key)->request;
+    struct arena arena = {0};
+    void *body = arena_alloc(&arena, wire_message_size(message));
+    wire_defaults(message, body);
+    struct client_request r = client_request_of(api_key, body, 200, done, &last_error);
     int before = callback_count;
     admin_client_send(client, cluster_any(), &r);
     assert_int_equal(callback_count, before); /* The callback must be asynchronous. */
     while (callback_count == before) {
         uv_run(&loop, UV_RUN_ONCE);
     }
+    arena_free(&arena);
 }
 
 static void test_read_only_rejects_writes(void **state)

@@ -168,7 +168,7 @@ static void test_command_keeps_its_row_while_typing(void **state)
     rename_topic("orders", "others");
     keys("\n");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
-    assert_non_null(strstr(ui.message, "reassign needs TOPIC:PARTITION"));
+    assert_non_null(strstr(ui.message, "reassign needs TOPIC-PARTITION"));
     /* Starting the reassign command again (m) targets the partition that is now selected. */
     keys("m\n");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
@@ -309,13 +309,15 @@ static void test_the_help_has_every_key_and_command(void **state)
     int count = 0;
     int commands = 0;
     keys_table(&count);
-    commands_table(&commands);
+    for (const struct command *c = commands_table(&commands); commands-- > 0; c++) {
+        count += commands_in_prompt(c);
+    }
     ui_show(&ui, model);
     for (char view = '1'; view <= '9'; view++) {
         ui_key(&ui, view, ROWS);
         keys("?");
         assert_int_equal(ui_view(&ui)->id, VIEW_HELP);
-        assert_int_equal(ui_view(&ui)->table.shown_count, count + commands - 1);
+        assert_int_equal(ui_view(&ui)->table.shown_count, count);
         keys("?");
     }
 }
@@ -396,18 +398,18 @@ static void test_explicit_and_default_command_targets(void **state)
     assert_int_equal(ui.lookup_broker, 2);
     ui.lookup = UI_LOOKUP_NOTHING;
     static const char *const invalid[][2] = {
-        {"1:lead 2\n", "lead needs TOPIC:PARTITION"},
+        {"1:lead 2\n", "lead needs TOPIC-PARTITION"},
         {"1:reset-offsets latest\n", "reset-offsets needs a group"},
-        {"1:lead orders:0\n", "usage: lead TOPIC:PARTITION BROKER"},
-        {"1:topic\n", "usage: topic create NAME PARTITIONS [REPLICAS], topic grow NAME"},
-        {"1:topic delete\n", "usage: topic delete NAME"},
-        {"1:balance\n", "usage: balance leaders, balance bytes"},
+        {"1:lead orders:0\n", "usage: lead TOPIC-PARTITION BROKER"},
+        {"1:topic\n", "usage: topic list|describe|"},
+        {"1:topic delete\n", "usage: topic delete TOPIC"},
+        {"1:balance\n", "usage: balance leaders|bytes"},
         {"1:messages orders:99\n", "unknown partition orders-99"},
         {"1:topic nosuch\n", "unknown topic nosuch"},
         {"1:broker 77\n", "unknown broker 77"},
-        {"1:broker\n", "usage: broker BROKER"},
-        {"1:group delete\n", "usage: group delete NAME"},
-        {"1:plans\n", "unknown command plans"},
+        {"1:broker\n", "usage: broker list"},
+        {"1:group delete\n", "usage: group delete GROUP"},
+        {"1:plans\n", "run this command in a shell"},
         {"1:nonsense\n", "unknown command nonsense"}};
     for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
         keys(invalid[i][0]);

@@ -1,0 +1,157 @@
+#include "console/app/shell_completion.h"
+
+#include <string.h>
+
+#include "console/app/print_view_once.h"
+#include "console/cluster/config/connection_options.h"
+#include "console/model/command_completion.h"
+
+enum { MAX_WORDS = 64, MAX_CONTEXTS = 64, CLUSTER_TIMEOUT_MS = 1000 };
+
+static const char bash_script[] = "_barnabas() {\n"
+                                  "    local found\n"
+                                  "    COMPREPLY=()\n"
+                                  "    found=$(\"$1\" " SHELL_COMPLETION_ARGUMENT
+                                  " \"${COMP_LINE:0:COMP_POINT}\" 2>/dev/null) ||\n"
+                                  "        compopt -o default\n"
+                                  "    [ -z \"$found\" ] || mapfile -t COMPREPLY <<<\"$found\"\n"
+                                  "}\n"
+                                  "complete -F _barnabas barnabas\n";
+
+static const char zsh_script[] =
+    "#compdef barnabas\n"
+    "_barnabas() {\n"
+    "    local found line=\"${words[1,CURRENT-1]} $PREFIX\"\n"
+    "    if found=$(\"${words[1]}\" " SHELL_COMPLETION_ARGUMENT " \"$line\" 2>/dev/null); then\n"
+    "        compadd -- ${(f)found}\n"
+    "    else\n"
+    "        _files\n"
+    "    fi\n"
+    "}\n"
+    "if [ \"${funcstack[1]}\" = _barnabas ]; then _barnabas; else compdef _barnabas barnabas; fi\n";
+
+int shell_completion_print_script(const char *shell)
+{
+    if (strcmp(shell, "bash") != 0 && strcmp(shell, "zsh") != 0) {
+        fprintf(stderr, "barnabas: no completion for the shell %s; choose bash or zsh\n", shell);
+        return 2;
+    }
+    fputs(strcmp(shell, "bash") == 0 ? bash_script : zsh_script, stdout);
+    return 0;
+}
+
+/* The complete words before the cursor. */
+struct typed_line {
+    char *argv[MAX_WORDS];
+    int argc;
+    const char *operands[MAX_WORDS];
+    int operand_count;
+    const struct option_row *pending; /* The option whose value is being typed, or NULL. */
+    const struct model *model;
+};
+
+static void add_word(struct typed_line *line, char *word)
+{
+    line->argv[line->argc++] = word;
+    if (line->pending != NULL || line->argc == 1) {
+        line->pending = NULL;
+    } else if (options_is_operand(word)) {
+        line->operands[line->operand_count++] = word;
+    } else {
+        for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+            bool named = word[1] == '-' ? strcmp(word + 2, row->name) == 0
+                                        : strlen(word) == 2 && word[1] == row->letter;
+            if (named && row->value != NULL && row->value[0] != '[') {
+                line->pending = row;
+            }
+        }
+    }
+}
+
+static const struct model *poll_names(void *ctx)
+{
+    struct typed_line *line = ctx;
+    struct options o;
+    struct context context;
+    struct err_text text;
+    char why[ONCE_ERROR_BYTES];
+    if (line->model != NULL) {
+        return line->model;
+    }
+    /* The unfinished command is invalid, but its connection options are stored regardless. */
+    options_parse(line->argc, line->argv, &o, &text);
+    o.timeout_ms = CLUSTER_TIMEOUT_MS;
+    if (context_apply(&o.target, &context, &text) == ERR_NONE &&
+        !connection_options_need_prompt(context.settings) &&
+        connection_options_new(context.settings, &o.target.connection, &text) == ERR_NONE) {
+        struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS};
+        poll_snapshot_once(&o, &scope, NULL, &line->model, why);
+    }
+    connection_options_free(o.target.connection);
+    context_free(&context);
+    return line->model;
+}
+
+static void print_word(void *ctx, const char *word)
+{
+    (void)ctx;
+    puts(word);
+}
+
+static void offer_views(const struct completion *c)
+{
+    for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
+        completion_offer(c, view_ops_of((enum view_id)i)->name);
+    }
+}
+
+static void offer_options(const struct completion *c, const struct typed_line *line)
+{
+    const struct command *command = commands_find(line->operands[0], line->operands[1]);
+    for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+        if (row->commands == NULL || option_belongs_to(row, command)) {
+            char word[80];
+            snprintf(word, sizeof word, "--%s", row->name);
+            completion_offer(c, word);
+        }
+    }
+}
+
+static void offer_option_value(const struct completion *c, const struct option_row *row)
+{
+    if (strcmp(row->value, "VIEW") == 0) {
+        offer_views(c);
+    } else if (strcmp(row->name, "context") == 0) {
+        char names[MAX_CONTEXTS][CONTEXT_NAME_BYTES];
+        for (int i = 0, count = context_names(names, MAX_CONTEXTS); i < count; i++) {
+            completion_offer(c, names[i]);
+        }
+    } else {
+        completion_offer_argument(c, row->value);
+    }
+}
+
+int shell_completion_print_candidates(char *text)
+{
+    struct typed_line line = {.operands = {"", ""}};
+    while (strchr(text, ' ') != NULL && line.argc < MAX_WORDS - 1) {
+        char *word = strsep(&text, " ");
+        if (word[0] != '\0') {
+            add_word(&line, word);
+        }
+    }
+    const struct completion c = {text, commands_in_shell, poll_names, print_word, &line};
+    if (line.pending != NULL && strstr(line.pending->value, "FILE") != NULL) {
+        return 1;
+    }
+    if (line.pending != NULL) {
+        offer_option_value(&c, line.pending);
+    } else if (text[0] == '-') {
+        offer_options(&c, &line);
+    } else {
+        int first = strcmp(line.operands[0], "help") == 0;
+        completion_offer_next(&c, line.operands + first, line.operand_count - first);
+    }
+    model_unref(line.model);
+    return 0;
+}

@@ -1,0 +1,121 @@
+#include "console/model/command_completion.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "console/model/text_format.h"
+
+void completion_offer(const struct completion *c, const char *word)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:,/@+";
+    if (strncmp(word, c->prefix, strlen(c->prefix)) == 0 && word[strspn(word, plain)] == '\0') {
+        c->add(c->ctx, word);
+    }
+}
+
+static void offer_topics(const struct completion *c, const struct model *m)
+{
+    for (int i = 0; i < m->topic_count; i++) {
+        completion_offer(c, m->topics[i].name);
+    }
+}
+
+static void offer_partitions(const struct completion *c, const struct model *m)
+{
+    char word[TEXT_MAX];
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int p = 0; p < m->topics[i].partition_count; p++) {
+            snprintf(word, sizeof word, "%s-%d", m->topics[i].name, p);
+            completion_offer(c, word);
+        }
+    }
+}
+
+static void offer_groups(const struct completion *c, const struct model *m)
+{
+    for (int i = 0; i < m->group_count; i++) {
+        completion_offer(c, m->groups[i].group);
+    }
+}
+
+static void offer_brokers(const struct completion *c, const struct model *m)
+{
+    char word[16];
+    for (int i = 0; i < m->broker_count; i++) {
+        snprintf(word, sizeof word, "%d", (int)m->brokers[i].id);
+        completion_offer(c, word);
+    }
+}
+
+static void offer_placeholder(const struct completion *c, const char *name)
+{
+    static const struct {
+        const char *name;
+        void (*offer)(const struct completion *c, const struct model *m);
+    } sources[] = {{"TOPIC", offer_topics},
+                   {"TOPIC-PARTITION", offer_partitions},
+                   {"GROUP", offer_groups},
+                   {"BROKER", offer_brokers}};
+    if (name[0] >= 'a' && name[0] <= 'z') {
+        completion_offer(c, name);
+    } else if (strcmp(name, "TO") == 0 || strcmp(name, "FROM") == 0) {
+        completion_offer(c, "earliest");
+        completion_offer(c, "latest");
+    }
+    for (size_t i = 0; i < sizeof sources / sizeof *sources; i++) {
+        const struct model *m = strcmp(name, sources[i].name) == 0 ? c->get_model(c->ctx) : NULL;
+        if (m != NULL) {
+            sources[i].offer(c, m);
+        }
+    }
+}
+
+void completion_offer_argument(const struct completion *c, const char *synopsis)
+{
+    char choices[TEXT_MAX];
+    char *rest = NULL;
+    synopsis += strspn(synopsis, "[");
+    snprintf(choices, sizeof choices, "%.*s", (int)strcspn(synopsis, " []"), synopsis);
+    for (char *w = strtok_r(choices, "|", &rest); w != NULL; w = strtok_r(NULL, "|", &rest)) {
+        offer_placeholder(c, w);
+    }
+}
+
+static const char *skip_words(const char *text, int count)
+{
+    for (int i = 0; i < count; i++) {
+        text += strcspn(text, " ");
+        text += strspn(text, " ");
+    }
+    return text;
+}
+
+/* Returns true if an earlier row of the table has already offered the first word of row `index`. */
+static bool is_repeated(const struct completion *c, const struct command *table, int index)
+{
+    size_t size = strcspn(table[index].name, " ") + 1;
+    for (int i = 0; i < index; i++) {
+        if (c->is_available(&table[i]) && strncmp(table[i].name, table[index].name, size) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void completion_offer_next(const struct completion *c, const char *const words[], int count)
+{
+    int size = 0;
+    const struct command *table = commands_table(&size);
+    const struct command *found = count > 1 ? commands_find(words[0], words[1]) : NULL;
+    for (int i = 0; i < size; i++) {
+        bool matches = count == 0   ? !is_repeated(c, table, i)
+                       : count == 1 ? commands_starts_with(&table[i], words[0])
+                                    : &table[i] == found;
+        if (matches && c->is_available(&table[i])) {
+            char usage[TEXT_MAX] = "";
+            text_add(usage, "%s%s", table[i].name, table[i].synopsis);
+            completion_offer_argument(c, skip_words(usage, count));
+        }
+    }
+}

@@ -1,0 +1,98 @@
+"""The console's shell commands against a real broker: listing, creating, validating and Tab completion.
+
+Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
+"""
+import os
+import subprocess
+import tempfile
+import unittest
+
+import apache_kafka_fixture
+import cluster_fixture
+
+
+class CommandLine(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+        cls.cluster = kind(1, 'num.partitions=2', 'offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1',
+                           'group.initial.rebalance.delay.ms=0').start()
+        cls.addClassCleanup(cls.cluster.close)
+        cls.cluster.kcat('-P', '-t', 'orders', '-p', '1', data=b'first\n')
+        cls.cluster.kcat('-G', 'billing', '-X', 'auto.offset.reset=earliest', '-e', 'orders')
+
+    def setUp(self):
+        self.home = self.enterContext(tempfile.TemporaryDirectory())
+        self.env = dict(os.environ, XDG_CONFIG_HOME=self.home, XDG_STATE_HOME=self.home)
+
+    def barnabas(self, line, status=0):
+        done = subprocess.run([cluster_fixture.BARNABAS, '-b', 'PLAINTEXT://' + self.cluster.bootstrap, '--timeout', '1m',
+                               *line.split()], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=self.env)
+        self.assertEqual(done.returncode, status, line + '\n' + done.stdout)
+        return done.stdout
+
+    def test_commands_that_people_guess(self):
+        for line, expected in (('topics', 'orders'), ('topic list', 'orders'), ('topic describe orders', 'leader'),
+                               ('group list', 'billing'), ('group describe billing', 'orders'), ('broker list', '127.0.0.1'),
+                               ('help', 'Commands:'), ('drain --help', 'Usage: barnabas drain BROKER'),
+                               ('help topic', 'topic delete')):
+            self.assertIn(expected, self.barnabas(line))
+
+    def test_create_with_settings_and_units(self):
+        self.barnabas('topic create compacted 3 1 cleanup.policy=compact retention.ms=14d --config retention.bytes=10GiB')
+        configs = self.barnabas('config describe compacted --format csv')
+        for setting in ('cleanup.policy,compact', 'retention.ms,1209600000', 'retention.bytes,10737418240'):
+            self.assertIn(setting, configs)
+        self.assertIn('2 partitions', self.barnabas('topic create defaults'))
+        self.assertIn('4 partitions', self.barnabas('topic create options --partitions 4 --replication-factor 1'))
+
+    def test_the_broker_validates_a_dry_run(self):
+        for line in ('config topic orders cleanup.policy=banana', 'topic create new cleanup.policy=banana'):
+            self.assertIn('INVALID_CONFIG', self.barnabas(line + ' --dry-run', 1))
+        for line in ('config topic orders retention.ms=14d', 'topic create new', 'topic grow orders 5'):
+            output = self.barnabas(line + ' --dry-run --read-only')
+            self.assertIn('The broker validated the request.', output)
+            self.assertNotIn('delete existing records', output)
+        self.barnabas('topic describe new', 3)
+        self.assertEqual(len(self.cluster.partitions('orders')), 2)
+        self.assertNotIn('1209600000', self.barnabas('config describe orders --format csv'))
+        self.assertIn('exceeds the replication factor of 1', self.barnabas('config topic orders min.insync.replicas=5 --dry-run'))
+        self.assertIn('a duration such as', self.barnabas('config topic orders retention.ms=6M', 2))
+
+    def test_cluster_wide_default_and_undo(self):
+        self.assertIn('--entity-default', self.barnabas('config cluster message.max.bytes=3MiB'))
+        self.assertRegex(self.barnabas('config describe 1 --format csv'), r'message.max.bytes,3145728,.*cluster')
+        self.barnabas('undo last')
+        self.assertNotIn('3145728', self.barnabas('config describe 1 --format csv'))
+        self.assertIn('--confirm cluster', self.barnabas('config cluster log.retention.ms=1h', 1))
+
+    def test_partition_names_with_a_dash(self):
+        for line in ('lead orders-1 1', 'elect orders-1', 'reset-offsets billing earliest orders-1'):
+            output = self.barnabas(line + ' --dry-run')
+            self.assertIn('orders-1', output)
+            self.assertNotIn('orders-0', output)
+
+    def test_an_address_does_not_bypass_its_context(self):
+        os.mkdir(self.home + '/barnabas')
+        for setting, expected in (('read.only', 'is read-only'), ('protected', 'requires --confirm prod')):
+            with open(self.home + '/barnabas/console.ini', 'w') as file:
+                file.write('[other]\nbootstrap.servers = other\nread.only = true\n[prod]\nbootstrap.servers = a:1, %s\n%s = true\n'
+                           % (self.cluster.bootstrap.replace('127.0.0.1', 'localhost'), setting))
+            self.assertIn(expected, self.barnabas('topic delete orders --confirm orders', 1))
+
+    def complete(self, line):
+        script = 'source <("$0" completion bash); COMP_LINE=$1 COMP_POINT=${#1}; _barnabas "$0"; echo "${COMPREPLY[*]}"'
+        return subprocess.check_output(['bash', '-c', script, cluster_fixture.BARNABAS,
+                                        'barnabas -b %s %s' % (self.cluster.bootstrap, line)], text=True, env=self.env).strip()
+
+    def test_bash_completion(self):
+        for line, expected in (('to', 'topic'), ('topic de', 'describe delete'), ('topic create t --replic', '--replication-factor'),
+                               ('drain --replic', ''), ('--format j', 'json'), ('reset-offsets billing e', 'earliest')):
+            self.assertEqual(self.complete(line), expected)
+        # Completion gives the cluster only a second, which a busy machine can miss.
+        for line, expected in (('group describe ', 'billing'), ('lead ord', 'orders-0 orders-1'), ('drain ', '1')):
+            cluster_fixture.wait_for('completion of "%s"' % line, lambda: self.complete(line) == expected)
+
+
+if __name__ == '__main__':
+    unittest.main()
