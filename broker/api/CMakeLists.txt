@@ -1,1 +1,1 @@
-module(api USES coordinator replica quorum log security metadata config env wire base)
+module(api USES group_coordinator coordinator_runtime replica quorum log security metadata config env wire base)

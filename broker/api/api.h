@@ -13,7 +13,7 @@
 
 #include "broker/api/fetch_session.h"
 #include "broker/env/env.h"
-#include "broker/coordinator/group.h"
+#include "broker/coordinator/group/group.h"
 #include "broker/metadata/image.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replica.h"

@@ -39,7 +39,7 @@ static struct coordinator_result find(struct request *request, struct wire_str k
         found.message = "__consumer_offsets is being created";
         return found;
     }
-    int32_t partition = groups_partition_for(key, topic->partition_count);
+    int32_t partition = coordinator_partition_for(key, topic->partition_count);
     int32_t leader = topic->partitions[partition]->leader;
     const struct image_endpoint *endpoint = leader >= 0 ? api_endpoint(request, leader) : NULL;
     if (endpoint != NULL) {

@@ -1,7 +1,7 @@
 /* Passes group requests to the group coordinator, and relays the response. */
 #include "broker/api/handlers.h"
 
-static void on_done(struct group_call *call)
+static void on_done(struct coordinator_call *call)
 {
     struct request *request = call->ctx;
     request_respond(request, call->response);
@@ -9,12 +9,12 @@ static void on_done(struct group_call *call)
 
 static void on_cancel(struct request *request)
 {
-    groups_cancel(request->api->groups, request->state);
+    coordinator_call_cancel(request->state);
 }
 
 void api_group_call(struct request *request)
 {
-    struct group_call *call = arena_alloc(&request->arena, sizeof *call);
+    struct coordinator_call *call = arena_alloc(&request->arena, sizeof *call);
     call->api_key = request->header.api_key;
     call->api_version = request->header.api_version;
     call->request = request->body;

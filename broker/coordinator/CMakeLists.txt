@@ -1,1 +1,2 @@
-module(coordinator USES replica log metadata env wire base)
+module(coordinator_runtime FOLDERS runtime USES replica log env wire base)
+module(group_coordinator FOLDERS group USES coordinator_runtime replica metadata env wire base)

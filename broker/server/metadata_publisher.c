@@ -11,9 +11,7 @@
 
 static void publish_to_groups(struct broker *broker, const struct image_delta *delta)
 {
-    const struct image_topic *offsets = image_topic_by_name(broker->image, "__consumer_offsets");
     groups_set_image(broker->groups, broker->image);
-    groups_set_partition_count(broker->groups, offsets != NULL ? offsets->partition_count : 0);
     const char **deleted = mem_array(delta->topic_count, sizeof *deleted);
     int count = 0;
     for (size_t i = 0; i < delta->topic_count; i++) {

@@ -306,7 +306,7 @@ static void on_became_leader(void *ctx, struct replica *replica)
 {
     struct broker *broker = ctx;
     if (strcmp(replica_topic(replica), "__consumer_offsets") == 0) {
-        groups_lead(broker->groups, replica);
+        coordinator_lead(groups_coordinator(broker->groups), replica);
     }
 }
 
@@ -314,7 +314,7 @@ static void on_lost_leadership(void *ctx, const char *topic, int32_t partition)
 {
     struct broker *broker = ctx;
     if (strcmp(topic, "__consumer_offsets") == 0) {
-        groups_resign(broker->groups, partition);
+        coordinator_resign(groups_coordinator(broker->groups), partition);
     }
 }
 

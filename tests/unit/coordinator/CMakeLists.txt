@@ -1,5 +1,5 @@
 set(fixture request_helpers.c ../replica/fixture.c ../metadata/record_builders.c)
-set(uses coordinator replica log metadata simenv env wire base)
+set(uses group_coordinator coordinator_runtime replica log metadata simenv env wire base)
 unit_test(test_group_members SOURCES test_group_members.c ${fixture} USES ${uses})
 unit_test(test_group_offsets SOURCES test_group_offsets.c ${fixture} USES ${uses})
 unit_test(test_group_expiry SOURCES test_group_expiry.c ${fixture} USES ${uses})

@@ -39,7 +39,7 @@ void reload_coordinator(struct fixture *f)
     fixture_run(f, 100);
 }
 
-static void on_done(struct group_call *call)
+static void on_done(struct coordinator_call *call)
 {
     struct test_call *a = call->ctx;
     assert_false(a->done);
@@ -59,7 +59,7 @@ struct test_call *call_new(struct fixture *f, int16_t key, int16_t version)
     void *request = arena_alloc(&a->arena, wire_message_size(api->request));
     wire_defaults(api->request, request);
     a->fixture = f;
-    a->call = (struct group_call){
+    a->call = (struct coordinator_call){
         .api_key = key,
         .api_version = version,
         .request = request,
@@ -91,7 +91,7 @@ void call_wait(struct test_call *a)
 void call_free(struct test_call *a)
 {
     if (!a->done) {
-        groups_cancel(a->fixture->groups, &a->call);
+        coordinator_call_cancel(&a->call);
     }
     arena_free(&a->arena);
     mem_free(a);

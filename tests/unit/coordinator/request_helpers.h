@@ -2,11 +2,11 @@
 #ifndef TESTS_UNIT_COORDINATOR_REQUEST_HELPERS_H
 #define TESTS_UNIT_COORDINATOR_REQUEST_HELPERS_H
 
-#include "broker/coordinator/group.h"
+#include "broker/coordinator/group/group.h"
 #include "tests/unit/replica/fixture.h"
 
 struct test_call {
-    struct group_call call;
+    struct coordinator_call call;
     struct arena arena;
     struct fixture *fixture;
     bool done;

@@ -1,5 +1,5 @@
 /* Expiry of committed offsets (KIP-211). */
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/group/group_internal.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };
@@ -75,7 +75,7 @@ static void test_no_expiry_under_commit(void **state)
     assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 6)), 0);
     fixture_run(f, 1000);
     struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 7);
-    groups_expire(f->groups);
+    group_shard_expire(group_shard_of(f->groups->coordinator.shards));
     assert_int_equal(await_commit(a), 0);
     assert_int_equal(fetch_offset(f, "g", "t", true, &error), 7);
     fixture_free(f);

@@ -1,6 +1,6 @@
 /* Replication and failover of a __consumer_offsets partition with two replicas. The test acts as
  * the follower, broker 2. */
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/group/group_internal.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };
@@ -116,27 +116,20 @@ static void test_load_waits_for_all(void **state)
 }
 
 /* Builds a batch with one offset commit, as a follower would receive it. */
-static struct buf *batch_of_commit(int64_t base_offset, int32_t epoch, int64_t value)
+static struct buf *batch_of_commit(struct fixture *f, int64_t base_offset, int32_t epoch,
+                                   int64_t value)
 {
-    struct group_record record = {0};
-    char no_metadata[] = "";
-    struct offset_value offset = {.metadata = no_metadata, .commit_timestamp_ms = 1000};
-    struct batch_builder builder;
+    struct coordinator_shard shard = {.coordinator = groups_coordinator(f->groups)};
+    struct coordinator_batch batch = coordinator_batch_of(&shard);
+    struct offset_commit_key key = {wire_str("g"), wire_str("t"), 0};
     struct bytes bytes = {0};
-    offset.offset = value;
-    offset.leader_epoch = -1;
-    group_record_of_offset("g", "t", 0, &offset, &record);
-    batch_builder_init(&builder);
-    batch_builder_add(&builder, 1000,
-                      (struct wire_bytes){record.key.data, (int32_t)record.key.size},
-                      (struct wire_bytes){record.value.data, (int32_t)record.value.size}, NULL, 0);
-    assert_int_equal(batch_build(&builder, &bytes, NULL), ERR_NONE);
+    offset_record_add(&batch, &key, &(struct offset_commit_value){.offset = value});
+    assert_int_equal(batch_build(&batch.builder, &bytes, NULL), ERR_NONE);
     batch_set_base_offset(bytes.data, base_offset);
     batch_set_leader_epoch(bytes.data, epoch);
     struct buf *buf = buf_copy(bytes.data, bytes.size);
     bytes_free(&bytes);
-    batch_builder_free(&builder);
-    group_record_free(&record);
+    coordinator_batch_discard(&batch);
     return buf;
 }
 
@@ -154,8 +147,8 @@ static void test_load_waits_for_the_disk(void **state)
     fixture_run(f, 100);
     struct replica *replica = offsets_replica(f);
     int32_t epoch = replica_leader_epoch(replica);
-    struct buf *first = batch_of_commit(0, epoch, 41);
-    struct buf *second = batch_of_commit(1, epoch, 42);
+    struct buf *first = batch_of_commit(f, 0, epoch, 41);
+    struct buf *second = batch_of_commit(f, 1, epoch, 42);
     assert_int_equal(
         log_append_as_follower(replica_log(replica), first, 0, first->size, &next, &text),
         ERR_NONE);
@@ -382,7 +375,7 @@ static void test_late_commit_deleted(void **state)
     assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 5)),
                      KAFKA_COORDINATOR_NOT_AVAILABLE);
     assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
-    assert_int_equal(error, KAFKA_NONE);
+    assert_int_equal(error, KAFKA_UNSTABLE_OFFSET_COMMIT);
     struct test_call *a = delete_offset(f, "g", "t");
     replicate_to_follower(f);
     assert_int_equal(await_offset_delete(a), KAFKA_NONE);

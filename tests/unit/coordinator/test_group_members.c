@@ -559,8 +559,8 @@ static void test_partition_for(void **state)
                 /* The Java hash code of this ID is Integer.MIN_VALUE. */
                 {"polygenelubricants", 0, 0}};
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        assert_int_equal(groups_partition_for(wire_str(rows[i].id), 50), rows[i].of_50);
-        assert_int_equal(groups_partition_for(wire_str(rows[i].id), 7), rows[i].of_7);
+        assert_int_equal(coordinator_partition_for(wire_str(rows[i].id), 50), rows[i].of_50);
+        assert_int_equal(coordinator_partition_for(wire_str(rows[i].id), 7), rows[i].of_7);
     }
 }
 

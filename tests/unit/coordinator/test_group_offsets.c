@@ -361,9 +361,11 @@ static void test_commit_fails(void **state)
     sim_disk_latency(f->node, SIM_SYNC, (struct sim_latency){.min_us = 7000000, .max_us = 7000000});
     struct test_call *slow = commit(f, "g", "", NO_GENERATION, "t", 6);
     assert_int_equal(await_commit(slow), KAFKA_COORDINATOR_NOT_AVAILABLE);
-    assert_int_equal(fetch_offset(f, "g", "t", true, &error), 5);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), 5);
     sim_disk_latency(f->node, SIM_SYNC, (struct sim_latency){.min_us = 100, .max_us = 200});
     fixture_run(f, 20000);
+    /* The record stayed in the log, so it takes effect as it would on the next coordinator. */
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), 6);
     sim_disk_fail(f->node, 1U << SIM_WRITE, "__consumer_offsets", 1, ERR_IO, true);
     struct test_call *bad = commit(f, "new", "", NO_GENERATION, "t", 7);
     assert_int_equal(await_commit(bad), KAFKA_NOT_COORDINATOR);

@@ -3,7 +3,7 @@
  */
 #include <stdlib.h>
 
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/group/group_internal.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_OFFSET = -1, NO_GENERATION = -1 };
@@ -15,38 +15,30 @@ enum { NO_OFFSET = -1, NO_GENERATION = -1 };
  * - "=x" or "=g": a tombstone for the offset or for the group */
 static void append_step(struct fixture *f, struct replica *replica, const char *step)
 {
-    struct batch_builder builder;
-    struct group_record record = {0};
-    batch_builder_init(&builder);
-    builder.base_offset = log_assigned_end(replica_log(replica));
-    builder.leader_epoch = replica_leader_epoch(replica);
+    struct coordinator_batch batch = coordinator_batch_of(f->groups->coordinator.shards);
+    struct offset_commit_key key = {wire_str("g"), wire_str("t"), 0};
+    batch.builder.base_offset = log_assigned_end(replica_log(replica));
+    batch.builder.leader_epoch = replica_leader_epoch(replica);
     if (step[0] != '=') {
-        builder.flags = BATCH_TRANSACTIONAL;
-        builder.producer_id = step[0] - 'a';
-        builder.producer_epoch = 0;
-        builder.base_sequence = 0;
+        coordinator_batch_set_producer(&batch, step[0] - 'a', 0);
     }
     if (step[1] == '+' || step[1] == '-') {
-        builder.flags |= BATCH_CONTROL;
-        builder.base_sequence = -1;
-        bytes_append(&record.key, step[1] == '+' ? "\0\0\0\1" : "\0\0\0\0", 4);
-        bytes_append(&record.value, "\0\0\0\0\0\0", 6);
+        batch.builder.flags |= BATCH_CONTROL;
+        batch.builder.base_sequence = -1;
+        batch_builder_add(&batch.builder, env_wall_ms(f->env),
+                          (struct wire_bytes){(uint8_t[]){0, 0, 0, step[1] == '+'}, 4},
+                          (struct wire_bytes){(uint8_t[6]){0}, 6}, NULL, 0);
     } else if (step[1] == 'x') {
-        group_record_offset_tombstone("g", "t", 0, &record);
+        offset_record_add(&batch, &key, NULL);
     } else if (step[1] == 'g') {
-        group_record_tombstone("g", &record);
+        group_add_metadata_tombstone(&(struct group){.id = (char[]){"g"}}, &batch);
     } else {
-        struct offset_value value = {.offset = strtol(step + 1, NULL, 10),
-                                     .metadata = (char[]){""},
-                                     .commit_timestamp_ms = env_wall_ms(f->env)};
-        group_record_of_offset("g", "t", 0, &value, &record);
+        struct offset_commit_value value = {.offset = strtol(step + 1, NULL, 10),
+                                            .commit_timestamp = env_wall_ms(f->env)};
+        offset_record_add(&batch, &key, &value);
     }
-    struct wire_bytes key = {record.key.data, (int32_t)record.key.size};
-    struct wire_bytes value = {record.value.data,
-                               record.value.size > 0 ? (int32_t)record.value.size : -1};
-    batch_builder_add(&builder, env_wall_ms(f->env), key, value, NULL, 0);
     struct bytes bytes = {0};
-    assert_int_equal(batch_build(&builder, &bytes, NULL), ERR_NONE);
+    assert_int_equal(batch_build(&batch.builder, &bytes, NULL), ERR_NONE);
     struct buf *buf = buf_copy(bytes.data, bytes.size);
     int64_t next_offset;
     assert_int_equal(
@@ -54,8 +46,7 @@ static void append_step(struct fixture *f, struct replica *replica, const char *
         ERR_NONE);
     buf_unref(buf);
     bytes_free(&bytes);
-    group_record_free(&record);
-    batch_builder_free(&builder);
+    coordinator_batch_discard(&batch);
 }
 
 static void append_and_reload(struct fixture *f, const char *steps)
@@ -139,17 +130,15 @@ static void test_replay(void **state)
     }
 }
 
-/* A non-transactional commit makes the offset stable although an older transaction is still open.
- * This differs on purpose from Kafka, which returns UNSTABLE_OFFSET_COMMIT until the transaction
- * ends. */
+/* A later non-transactional commit wins, but the offset is unstable until the transaction ends. */
 static void test_new_commit_supersedes_open_transaction(void **state)
 {
     (void)state;
     struct fixture *f = load("=5 a99");
     assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 7)), KAFKA_NONE);
-    assert_offset(f, 7, true);
+    assert_offset(f, 7, false);
     reload_coordinator(f);
-    assert_offset(f, 7, true);
+    assert_offset(f, 7, false);
     append_and_reload(f, "a+");
     assert_offset(f, 7, true);
     fixture_free(f);

@@ -1,5 +1,5 @@
 unit_test(test_replica SOURCES test_replica.c fixture.c ../metadata/record_builders.c
-  USES coordinator replica log metadata simenv env wire base)
+  USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)
 set(CLUSTER cluster_fixture.c fake_transport.c fake_request_handlers.c fake_controller.c cluster_invariants.c
   ../metadata/record_builders.c)
 unit_test(test_replication_chaos SOURCES test_replication_chaos.c ${CLUSTER}
@@ -8,10 +8,10 @@ unit_test(test_replication SOURCES test_replication.c ${CLUSTER}
   USES replica log metadata simenv env wire base)
 unit_test(test_throttle SOURCES test_throttle.c USES replica log metadata env wire base)
 unit_test(test_follower_edge_cases SOURCES test_follower_edge_cases.c fixture.c ../metadata/record_builders.c
-  USES coordinator replica log metadata simenv env wire base)
+  USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)
 unit_test(test_replica_disk_full SOURCES test_replica_disk_full.c fixture.c ../metadata/record_builders.c
-  USES coordinator replica log metadata simenv env wire base)
+  USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)
 unit_test(test_isr SOURCES test_isr.c fixture.c ../metadata/record_builders.c
-  USES coordinator replica log metadata simenv env wire base)
+  USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)
 unit_test(test_replica_random_lifecycle SOURCES test_replica_random_lifecycle.c fixture.c ../metadata/record_builders.c
-  USES coordinator replica log metadata simenv env wire base)
+  USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)

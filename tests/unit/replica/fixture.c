@@ -1,6 +1,6 @@
 #include "tests/unit/replica/fixture.h"
 
-#include "broker/coordinator/group.h"
+#include "broker/coordinator/group/group.h"
 #include "common/base/mem.h"
 
 void fixture_run(struct fixture *f, int64_t for_ms)
@@ -36,7 +36,7 @@ static void became_leader(void *ctx, struct replica *replica)
     struct fixture *f = ctx;
     f->elected++;
     if (f->groups != NULL && strcmp(replica_topic(replica), "__consumer_offsets") == 0) {
-        groups_lead(f->groups, replica);
+        coordinator_lead(groups_coordinator(f->groups), replica);
     }
 }
 
@@ -45,7 +45,7 @@ static void lost_leadership(void *ctx, const char *topic, int32_t partition)
     struct fixture *f = ctx;
     f->lost++;
     if (f->groups != NULL && strcmp(topic, "__consumer_offsets") == 0) {
-        groups_resign(f->groups, partition);
+        coordinator_resign(groups_coordinator(f->groups), partition);
     }
 }
 
@@ -143,9 +143,7 @@ void fixture_free(struct fixture *f)
 static void publish_metadata(struct fixture *f, const struct image_delta *delta)
 {
     if (f->groups != NULL) {
-        const struct image_topic *offsets = image_topic_by_name(f->image, "__consumer_offsets");
         groups_set_image(f->groups, f->image);
-        groups_set_partition_count(f->groups, offsets != NULL ? offsets->partition_count : 0);
         for (size_t i = 0; i < delta->topic_count; i++) {
             const char *name = delta->topics[i]->name;
             if (delta->topics[i]->deleted) {

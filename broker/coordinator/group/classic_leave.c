@@ -1,13 +1,13 @@
 /* LeaveGroup and member removal. From version 3, a request can remove several members (KIP-345). */
 #include <string.h>
 
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
 enum { EXTRA_MEMBERS_MAX = 1000 };
 
-static void drop_member(struct group *group, struct member *member)
+static void drop_member(struct classic_group *group, struct member *member)
 {
     ASSERT(member->group == group);
     group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
@@ -19,7 +19,7 @@ static void drop_member(struct group *group, struct member *member)
     member_free(member);
 }
 
-void group_remove_member(struct group *group, struct member *member, const char *reason)
+void group_remove_member(struct classic_group *group, struct member *member, const char *reason)
 {
     drop_member(group, member);
     group_rebalance(group, reason);
@@ -27,17 +27,17 @@ void group_remove_member(struct group *group, struct member *member, const char 
 
 /* Rebalances the group after all members in a LeaveGroup request have been removed. Rebalancing
  * after each one could form a generation with members that are about to leave. */
-static void finish_leave(struct group *group, bool any_left)
+static void finish_leave(struct classic_group *group, bool any_left)
 {
     if (any_left && group->state != GROUP_EMPTY) {
         group_rebalance(group, "a member left");
     }
     if (group != NULL) {
-        group_free_if_unused(group);
+        classic_group_free_if_unused(group);
     }
 }
 
-static int16_t leave_one(struct group *group, struct wire_str member_id,
+static int16_t leave_one(struct classic_group *group, struct wire_str member_id,
                          struct wire_str instance_id)
 {
     if (group == NULL) {
@@ -66,7 +66,7 @@ static int16_t leave_one(struct group *group, struct wire_str member_id,
     return KAFKA_NONE;
 }
 
-void group_leave(struct groups *service, struct group_call *call)
+void group_leave(struct groups *service, struct coordinator_call *call)
 {
     const struct leave_group_request *request = call->request;
     struct leave_group_response *response = call->response;
@@ -75,21 +75,21 @@ void group_leave(struct groups *service, struct group_call *call)
     struct group_shard *shard = groups_find_shard_strict(service, request->group_id, &error);
     if (shard == NULL) {
         response->error_code = error;
-        group_call_done(call);
+        coordinator_call_done(call);
         return;
     }
-    struct group *group = group_find(shard, request->group_id);
+    struct classic_group *group = classic_group_find(shard, request->group_id);
     if (call->api_version <= 2) {
         response->error_code = leave_one(group, request->member_id, WIRE_STR_NULL);
         finish_leave(group, response->error_code == KAFKA_NONE);
-        group_call_done(call);
+        coordinator_call_done(call);
         return;
     }
     int32_t count = request->members.count > 0 ? request->members.count : 0;
     if (count > EXTRA_MEMBERS_MAX + (group != NULL ? group->member_count : 0)) {
         /* The request lists far more members than the group has; reject it to bound its cost. */
         response->error_code = KAFKA_INVALID_REQUEST;
-        group_call_done(call);
+        coordinator_call_done(call);
         return;
     }
     response->members.count = count;
@@ -105,5 +105,5 @@ void group_leave(struct groups *service, struct group_call *call)
         any_left = any_left || response->members.items[i].error_code == KAFKA_NONE;
     }
     finish_leave(group, any_left);
-    group_call_done(call);
+    coordinator_call_done(call);
 }

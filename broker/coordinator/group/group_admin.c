@@ -1,7 +1,7 @@
 /* The group admin APIs: ListGroups, DescribeGroups and DeleteGroups. */
 #include <string.h>
 
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
@@ -36,43 +36,41 @@ static bool matches_filter(const struct wire_str *filter, int32_t count, const c
     return count <= 0;
 }
 
-void group_list(struct groups *service, struct group_call *call)
+void group_list(struct groups *service, struct coordinator_call *call)
 {
     const struct list_groups_request *request = call->request;
     struct list_groups_response *response = call->response;
     wire_defaults(&wire_list_groups_response, response);
     size_t total = 0;
-    struct group_shard *shard;
-    struct group_shard *next_shard;
-    HASH_ITER(hh, service->shards, shard, next_shard)
-    {
-        total += HASH_COUNT(shard->groups);
+    struct coordinator_shard *shards = service->coordinator.shards;
+    for (struct coordinator_shard *shard = shards; shard != NULL; shard = shard->hh.next) {
+        total += HASH_COUNT(group_shard_of(shard)->groups);
         if (shard->state == SHARD_LOADING) {
             response->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
         }
     }
     response->groups.count = 0;
     response->groups.items = arena_array(call->arena, total, sizeof *response->groups.items);
-    HASH_ITER(hh, service->shards, shard, next_shard)
-    {
-        for (struct group *group = shard->groups; group != NULL; group = group->hh.next) {
-            const char *state = group_state_name(group->state);
+    for (struct coordinator_shard *shard = shards; shard != NULL; shard = shard->hh.next) {
+        for (struct group *group = group_shard_of(shard)->groups; group != NULL;
+             group = group->hh.next) {
+            struct group_summary summary = group->type->summarize(group);
             if (shard->state != SHARD_ACTIVE ||
                 !matches_filter(request->states_filter.items, request->states_filter.count,
-                                state) ||
+                                summary.state) ||
                 !matches_filter(request->types_filter.items, request->types_filter.count,
-                                "classic")) {
+                                group->type->name)) {
                 continue;
             }
             int32_t i = response->groups.count++;
-            response->groups.items[i].group_id = group_call_str(call, group->id);
+            response->groups.items[i].group_id = coordinator_call_str(call, group->id);
             response->groups.items[i].protocol_type =
-                group_call_str(call, group->protocol_type ? group->protocol_type : "");
-            response->groups.items[i].group_state = wire_str(state);
-            response->groups.items[i].group_type = wire_str("classic");
+                coordinator_call_str(call, summary.protocol_type);
+            response->groups.items[i].group_state = wire_str(summary.state);
+            response->groups.items[i].group_type = wire_str(group->type->name);
         }
     }
-    group_call_done(call);
+    coordinator_call_done(call);
 }
 
 static struct wire_bytes copy_bytes(struct arena *arena, const uint8_t *data, int32_t size)
@@ -80,11 +78,15 @@ static struct wire_bytes copy_bytes(struct arena *arena, const uint8_t *data, in
     return (struct wire_bytes){arena_dup(arena, data, (size_t)size), size};
 }
 
-static void describe_members(const struct group *group, struct group_call *call, int32_t index)
+static void describe_members(const struct classic_group *group, struct coordinator_call *call,
+                             int32_t index)
 {
     struct describe_groups_response *response = call->response;
     __typeof__(&response->groups.items[0]) out = &response->groups.items[index];
     bool stable = group->state == GROUP_STABLE;
+    if (stable) {
+        out->protocol_data = coordinator_call_str(call, group->protocol_name);
+    }
     out->members.count = group->member_count;
     out->members.items =
         arena_array(call->arena, (size_t)group->member_count, sizeof *out->members.items);
@@ -92,10 +94,10 @@ static void describe_members(const struct group *group, struct group_call *call,
     LIST_FOREACH(node, &group->members) {
         const struct member *member = CONTAINER_OF(node, struct member, node);
         __typeof__(&out->members.items[0]) to = &out->members.items[i++];
-        to->member_id = group_call_str(call, member->id);
-        to->group_instance_id = group_call_str(call, member->instance_id);
-        to->client_id = group_call_str(call, member->client_id);
-        to->client_host = group_call_str(call, member->client_host);
+        to->member_id = coordinator_call_str(call, member->id);
+        to->group_instance_id = coordinator_call_str(call, member->instance_id);
+        to->client_id = coordinator_call_str(call, member->client_id);
+        to->client_host = coordinator_call_str(call, member->client_host);
         const struct member_protocol *protocol =
             stable ? member_protocol(member, group->protocol_name) : NULL;
         if (protocol != NULL) {
@@ -107,7 +109,7 @@ static void describe_members(const struct group *group, struct group_call *call,
     }
 }
 
-static void describe_one(struct groups *service, struct group_call *call, uint64_t serial,
+static void describe_one(struct groups *service, struct coordinator_call *call, uint64_t serial,
                          int32_t index)
 {
     const struct describe_groups_request *request = call->request;
@@ -135,19 +137,19 @@ static void describe_one(struct groups *service, struct group_call *call, uint64
         }
         return;
     }
-    if (group_mark_visited(group, serial)) {
+    if (mark_visited(&group->visited_by, serial)) {
         out->error_code = KAFKA_INVALID_REQUEST;
         return;
     }
-    out->group_state = wire_str(group_state_name(group->state));
-    out->protocol_type = group_call_str(call, group->protocol_type ? group->protocol_type : "");
-    if (group->state == GROUP_STABLE) {
-        out->protocol_data = group_call_str(call, group->protocol_name);
+    struct group_summary summary = group->type->summarize(group);
+    out->group_state = wire_str(summary.state);
+    out->protocol_type = coordinator_call_str(call, summary.protocol_type);
+    if (group->type == &classic_group_type) {
+        describe_members(group->membership, call, index);
     }
-    describe_members(group, call, index);
 }
 
-void group_describe(struct groups *service, struct group_call *call)
+void group_describe(struct groups *service, struct coordinator_call *call)
 {
     const struct describe_groups_request *request = call->request;
     struct describe_groups_response *response = call->response;
@@ -164,44 +166,24 @@ void group_describe(struct groups *service, struct group_call *call)
                 kafka_operations(request->include_authorized_operations, KAFKA_GROUP_OPERATIONS);
         }
     }
-    group_call_done(call);
-}
-
-struct seen_id {
-    UT_hash_handle hh;
-};
-
-/* Adds a group ID to `set` without copying it. Returns false if the set already contains it. */
-static bool add_id(struct seen_id **set, struct wire_str id, struct arena *arena)
-{
-    const char *key = id.size > 0 ? id.data : "";
-    size_t size = id.size > 0 ? (size_t)id.size : 0;
-    struct seen_id *entry = NULL;
-    HASH_FIND(hh, *set, key, size, entry);
-    if (entry != NULL) {
-        return false;
-    }
-    entry = arena_alloc(arena, sizeof *entry);
-    HASH_ADD_KEYPTR(hh, *set, key, size, entry);
-    return true;
+    coordinator_call_done(call);
 }
 
 /* Handles DeleteGroups. A group that is listed twice gets only one result, because the second would
  * report the deleted group as not found. */
-void group_delete(struct groups *service, struct group_call *call)
+void group_delete(struct groups *service, struct coordinator_call *call)
 {
     const struct delete_groups_request *request = call->request;
     struct delete_groups_response *response = call->response;
     wire_defaults(&wire_delete_groups_response, response);
     int32_t count = request->groups_names.count > 0 ? request->groups_names.count : 0;
-    struct seen_id *seen = NULL;
+    struct string_set seen = {0};
     response->results.count = 0;
     response->results.items =
         arena_array(call->arena, (size_t)count, sizeof *response->results.items);
-    struct group_removals *removals = group_removals_begin(call);
     for (int32_t i = 0; i < count; i++) {
         struct wire_str id = request->groups_names.items[i];
-        if (!add_id(&seen, id, call->arena)) {
+        if (!string_set_add(&seen, id)) {
             continue;
         }
         int32_t n = response->results.count++;
@@ -214,13 +196,17 @@ void group_delete(struct groups *service, struct group_call *call)
         }
         if (group == NULL) {
             *error = KAFKA_GROUP_ID_NOT_FOUND;
-            group_await_writes(shard, removals, error);
-        } else if (group->state != GROUP_EMPTY) {
+        } else if (!group->type->summarize(group).empty) {
             *error = KAFKA_NON_EMPTY_GROUP;
+            continue;
         } else {
-            group_remove(group, removals, error);
+            logger_info(env_logger(service->env),
+                        "group %s: deleting the group for a DeleteGroups request", group->id);
+            *error = group_remove(group);
         }
+        /* "Not found" waits too, because it may be due to a deletion that is not committed yet. */
+        coordinator_call_await(call, &shard->base, error);
     }
-    HASH_CLEAR(hh, seen);
-    group_removals_end(removals);
+    string_set_free(&seen);
+    coordinator_call_done(call);
 }

@@ -1,10 +1,7 @@
 /* OffsetFetch, for one group up to version 7 and for several from version 8 (KIP-709). As in Kafka,
  * the member ID and epoch (KIP-848) are not checked for classic groups, and an unknown group gives
  * offset -1 without an error. The response is always immediate. */
-#include <stdlib.h>
-#include <string.h>
-
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/group/group_internal.h"
 
 /* A requested topic, in a form that is independent of the API version. */
 struct requested_topic {
@@ -31,67 +28,55 @@ static struct fetched_offset lookup_offset(struct group *group, const char *topi
 {
     struct fetched_offset found = {partition, -1, -1, wire_str(""), KAFKA_NONE};
     struct committed_offset *offset =
-        group != NULL ? offset_find(group, wire_str(topic), partition) : NULL;
+        group != NULL ? offsets_find(&group->offsets, wire_str(topic), partition) : NULL;
     if (offset == NULL) {
         return found;
     }
-    if (require_stable && offset_is_unstable(offset)) {
+    if (require_stable && offset->pending != NULL) {
         found.error = KAFKA_UNSTABLE_OFFSET_COMMIT;
         return found;
     }
+    const struct image_topic *current = groups_find_topic(group->shard->service, wire_str(topic));
+    if (current != NULL && !uuid_is_zero(&offset->value.topic_id) &&
+        !uuid_equal(&offset->value.topic_id, &current->id)) {
+        return found; /* The offset belongs to an earlier topic with the same name. */
+    }
     found.offset = offset->value.offset;
     found.leader_epoch = offset->value.leader_epoch;
-    if (!offset_mark_visited(offset, serial)) {
+    if (offset->value.metadata != NULL && !mark_visited(&offset->visited_by, serial)) {
         found.metadata = wire_str(arena_strdup(arena, offset->value.metadata));
     }
     return found;
-}
-
-static int compare_by_topic(const void *a, const void *b)
-{
-    const struct committed_offset *const *x = a;
-    const struct committed_offset *const *y = b;
-    int order = strcmp((*x)->topic, (*y)->topic);
-    return order != 0 ? order
-                      : ((*x)->partition > (*y)->partition) - ((*x)->partition < (*y)->partition);
 }
 
 /* Lists the topics and partitions for which the group has offsets, in sorted order. */
 static int32_t list_all_topics(struct groups *service, struct group *group, struct arena *arena,
                                struct requested_topic **out)
 {
-    int32_t total = group != NULL ? (int32_t)HASH_COUNT(group->offsets) : 0;
+    int32_t total = group != NULL ? group->offsets.count : 0;
     struct requested_topic *topics = arena_array(arena, (size_t)total, sizeof *topics);
-    struct committed_offset **sorted =
-        arena_array(arena, (size_t)total, sizeof(struct committed_offset *));
-    int32_t *partitions = arena_array(arena, (size_t)total, sizeof *partitions);
-    int32_t known_count = 0;
     int32_t count = 0;
-    struct committed_offset *first = group != NULL ? group->offsets : NULL;
-    for (struct committed_offset *offset = first; offset != NULL; offset = offset->hh.next) {
-        if (offset->has_value) {
-            sorted[known_count++] = offset;
+    for (int32_t i = 0; i < total; i++) {
+        const struct topic_offsets *stored = group->offsets.topics[i];
+        int32_t *partitions = arena_array(arena, (size_t)stored->count, sizeof *partitions);
+        struct requested_topic topic = {.name = wire_str(arena_strdup(arena, stored->name)),
+                                        .partitions = partitions};
+        for (int32_t j = 0; j < stored->count; j++) {
+            if (stored->partitions[j]->has_value) {
+                partitions[topic.count++] = stored->partitions[j]->partition;
+            }
         }
-    }
-    qsort(sorted, (size_t)known_count, sizeof(struct committed_offset *), compare_by_topic);
-    for (int32_t i = 0; i < known_count; i++) {
-        if (count == 0 || !wire_str_is(topics[count - 1].name, sorted[i]->topic)) {
-            const struct image_topic *known =
-                service->image != NULL ? image_topic_by_name(service->image, sorted[i]->topic)
-                                       : NULL;
-            topics[count].name = wire_str(arena_strdup(arena, sorted[i]->topic));
-            topics[count].topic_id = known != NULL ? known->id : uuid_zero();
-            topics[count].partitions = &partitions[i];
-            count++;
+        const struct image_topic *known = groups_find_topic(service, topic.name);
+        topic.topic_id = known != NULL ? known->id : uuid_zero();
+        if (topic.count > 0) {
+            topics[count++] = topic;
         }
-        partitions[i] = sorted[i]->partition;
-        topics[count - 1].count++;
     }
     *out = topics;
     return count;
 }
 
-static void fetch_before_v8(struct groups *service, struct group_call *call, uint64_t serial)
+static void fetch_before_v8(struct groups *service, struct coordinator_call *call, uint64_t serial)
 {
     const struct offset_fetch_request *request = call->request;
     struct offset_fetch_response *response = call->response;
@@ -137,8 +122,9 @@ static void fetch_before_v8(struct groups *service, struct group_call *call, uin
 }
 
 /* Lists the topics requested for one group, resolving topic IDs to names. */
-static int32_t list_requested_topics(struct groups *service, struct group_call *call, int32_t index,
-                                     struct group *group, struct requested_topic **out)
+static int32_t list_requested_topics(struct groups *service, struct coordinator_call *call,
+                                     int32_t index, struct group *group,
+                                     struct requested_topic **out)
 {
     const struct offset_fetch_request *request = call->request;
     __typeof__(&request->groups.items[0]) requested = &request->groups.items[index];
@@ -163,7 +149,7 @@ static int32_t list_requested_topics(struct groups *service, struct group_call *
     return requested->topics.count;
 }
 
-static void fetch_one_group(struct groups *service, struct group_call *call, uint64_t serial,
+static void fetch_one_group(struct groups *service, struct coordinator_call *call, uint64_t serial,
                             int32_t index)
 {
     const struct offset_fetch_request *request = call->request;
@@ -173,8 +159,10 @@ static void fetch_one_group(struct groups *service, struct group_call *call, uin
     int16_t error = KAFKA_NONE;
     struct group_shard *shard = groups_find_shard(service, requested->group_id, &error);
     struct group *group = group_find(shard, requested->group_id);
-    if (group != NULL && requested->topics.count < 0 && group_mark_visited(group, serial)) {
+    if (group != NULL && requested->topics.count < 0 && mark_visited(&group->visited_by, serial)) {
         error = KAFKA_INVALID_REQUEST;
+    } else if (group != NULL && group->type->check_fetch != NULL) {
+        error = group->type->check_fetch(group, requested->member_id, requested->member_epoch);
     }
     out->group_id = requested->group_id;
     out->error_code = error;
@@ -207,7 +195,7 @@ static void fetch_one_group(struct groups *service, struct group_call *call, uin
     }
 }
 
-void group_offset_fetch(struct groups *service, struct group_call *call)
+void group_offset_fetch(struct groups *service, struct coordinator_call *call)
 {
     const struct offset_fetch_request *request = call->request;
     struct offset_fetch_response *response = call->response;
@@ -224,5 +212,5 @@ void group_offset_fetch(struct groups *service, struct group_call *call)
             fetch_one_group(service, call, serial, i);
         }
     }
-    group_call_done(call);
+    coordinator_call_done(call);
 }

@@ -6,25 +6,25 @@
  * Failure modes: if the write fails, all waiting members get the error and the group rebalances. */
 #include <string.h>
 
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
 enum { EXTRA_ASSIGNMENTS_MAX = 1000 };
 
-static void reject_sync(struct group_call *call, int16_t error)
+static void reject_sync(struct coordinator_call *call, int16_t error)
 {
     struct sync_group_response *response = call->response;
     wire_defaults(&wire_sync_group_response, response);
     response->error_code = error;
     response->assignment.size = 0;
-    group_call_done(call);
+    coordinator_call_done(call);
 }
 
 void group_respond_sync(struct member *member, int16_t error)
 {
-    struct group *group = member->group;
-    struct group_call *call = member->sync;
+    struct classic_group *group = member->group;
+    struct coordinator_call *call = member->sync;
     if (call == NULL) {
         return;
     }
@@ -37,19 +37,19 @@ void group_respond_sync(struct member *member, int16_t error)
     }
     struct sync_group_response *response = call->response;
     wire_defaults(&wire_sync_group_response, response);
-    response->protocol_type = group_call_str(call, group->protocol_type);
-    response->protocol_name = group_call_str(call, group->protocol_name);
+    response->protocol_type = coordinator_call_str(call, group->protocol_type);
+    response->protocol_name = coordinator_call_str(call, group->protocol_name);
     response->assignment.data =
         arena_dup(call->arena, member->assignment, (size_t)member->assignment_size);
     response->assignment.size = member->assignment_size;
-    group_call_done(call);
+    coordinator_call_done(call);
 }
 
 static void on_assignment_stored(struct group_write *write, int16_t error)
 {
     struct group_shard *shard = write->shard;
     const int32_t *generation = write->extra;
-    struct group *group = group_find(shard, wire_str(write->group_id));
+    struct classic_group *group = classic_group_find(shard, wire_str(write->group_id));
     if (group == NULL) {
         return;
     }
@@ -70,12 +70,12 @@ static void on_assignment_stored(struct group_write *write, int16_t error)
                 kafka_error_name(error));
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
-        group_respond_sync(member, group_store_error(error));
+        group_respond_sync(member, error);
     }
     group_rebalance(group, "the assignment could not be stored");
 }
 
-static void store_assignment(struct group *group, const struct sync_group_request *request)
+static void store_assignment(struct classic_group *group, const struct sync_group_request *request)
 {
     LIST_FOREACH(node, &group->members) {
         member_set_assignment(CONTAINER_OF(node, struct member, node), NULL, 0);
@@ -92,7 +92,7 @@ static void store_assignment(struct group *group, const struct sync_group_reques
     group_store_state(group, on_assignment_stored, generation);
 }
 
-static int16_t check_sync(struct group *group, const struct sync_group_request *request,
+static int16_t check_sync(struct classic_group *group, const struct sync_group_request *request,
                           struct member **member)
 {
     int16_t error = group_check_member(group, request->member_id, request->group_instance_id,
@@ -113,7 +113,7 @@ static int16_t check_sync(struct group *group, const struct sync_group_request *
     return request->assignments.count > limit ? KAFKA_INVALID_REQUEST : KAFKA_NONE;
 }
 
-void group_sync(struct groups *service, struct group_call *call)
+void group_sync(struct groups *service, struct coordinator_call *call)
 {
     const struct sync_group_request *request = call->request;
     if (call->api_version >= 5 &&
@@ -130,7 +130,7 @@ void group_sync(struct groups *service, struct group_call *call)
                                                                       : error);
         return;
     }
-    struct group *group = group_find(shard, request->group_id);
+    struct classic_group *group = classic_group_find(shard, request->group_id);
     struct member *member = NULL;
     error = group == NULL ? KAFKA_UNKNOWN_MEMBER_ID : check_sync(group, request, &member);
     if (error == KAFKA_NONE && group->state == GROUP_PREPARING_REBALANCE) {
@@ -147,7 +147,7 @@ void group_sync(struct groups *service, struct group_call *call)
     member->synced = true;
     /* If the member already has a SyncGroup request waiting, fail that one. */
     group_respond_sync(member, KAFKA_REBALANCE_IN_PROGRESS);
-    group_call_delay(call, &member->sync);
+    coordinator_call_delay(call, &member->sync);
     if (group->state == GROUP_STABLE) {
         group_respond_sync(member, KAFKA_NONE);
         return;
@@ -158,7 +158,7 @@ void group_sync(struct groups *service, struct group_call *call)
     }
 }
 
-void group_heartbeat(struct groups *service, struct group_call *call)
+void group_heartbeat(struct groups *service, struct coordinator_call *call)
 {
     const struct heartbeat_request *request = call->request;
     struct heartbeat_response *response = call->response;
@@ -168,10 +168,10 @@ void group_heartbeat(struct groups *service, struct group_call *call)
     if (shard == NULL) {
         /* A loading coordinator cannot check the member yet, so the heartbeat succeeds. */
         response->error_code = error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ? KAFKA_NONE : error;
-        group_call_done(call);
+        coordinator_call_done(call);
         return;
     }
-    struct group *group = group_find(shard, request->group_id);
+    struct classic_group *group = classic_group_find(shard, request->group_id);
     struct member *member = NULL;
     error = group == NULL
                 ? KAFKA_UNKNOWN_MEMBER_ID
@@ -186,5 +186,5 @@ void group_heartbeat(struct groups *service, struct group_call *call)
         }
     }
     response->error_code = error;
-    group_call_done(call);
+    coordinator_call_done(call);
 }

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
@@ -27,13 +27,13 @@ static void set_text(char **slot, const char *text)
     *slot = copy;
 }
 
-void group_set_state(struct group *group, enum group_state state)
+void group_set_state(struct classic_group *group, enum group_state state)
 {
     group->state = state;
     group->state_timestamp_ms = env_wall_ms(group->shard->service->env);
 }
 
-static void fill_join_error(struct group_call *call, int16_t error, const char *member_id)
+static void fill_join_error(struct coordinator_call *call, int16_t error, const char *member_id)
 {
     struct join_group_response *response = call->response;
     wire_defaults(&wire_join_group_response, response);
@@ -41,18 +41,18 @@ static void fill_join_error(struct group_call *call, int16_t error, const char *
     response->generation_id = -1;
     response->leader = wire_str("");
     response->protocol_name = call->api_version >= 7 ? WIRE_STR_NULL : wire_str("");
-    response->member_id = group_call_str(call, member_id);
+    response->member_id = coordinator_call_str(call, member_id);
     response->members.count = 0;
 }
 
-static void reject_join(struct group_call *call, int16_t error)
+static void reject_join(struct coordinator_call *call, int16_t error)
 {
     const struct join_group_request *request = call->request;
     fill_join_error(call, error, wire_str_dup(call->arena, request->member_id));
-    group_call_done(call);
+    coordinator_call_done(call);
 }
 
-static void fill_members(const struct group *group, struct group_call *call,
+static void fill_members(const struct classic_group *group, struct coordinator_call *call,
                          struct join_group_response *response)
 {
     response->members.count = group->member_count;
@@ -63,8 +63,9 @@ static void fill_members(const struct group *group, struct group_call *call,
         const struct member *other = CONTAINER_OF(node, struct member, node);
         const struct member_protocol *chosen = member_protocol(other, group->protocol_name);
         ASSERT(chosen != NULL);
-        response->members.items[i].member_id = group_call_str(call, other->id);
-        response->members.items[i].group_instance_id = group_call_str(call, other->instance_id);
+        response->members.items[i].member_id = coordinator_call_str(call, other->id);
+        response->members.items[i].group_instance_id =
+            coordinator_call_str(call, other->instance_id);
         response->members.items[i].metadata.data =
             arena_dup(call->arena, chosen->metadata, (size_t)chosen->metadata_size);
         response->members.items[i].metadata.size = chosen->metadata_size;
@@ -72,16 +73,16 @@ static void fill_members(const struct group *group, struct group_call *call,
     }
 }
 
-static void fill_join(const struct member *member, struct group_call *call)
+static void fill_join(const struct member *member, struct coordinator_call *call)
 {
-    const struct group *group = member->group;
+    const struct classic_group *group = member->group;
     struct join_group_response *response = call->response;
     wire_defaults(&wire_join_group_response, response);
     response->generation_id = group->generation;
-    response->protocol_type = group_call_str(call, group->protocol_type);
-    response->protocol_name = group_call_str(call, group->protocol_name);
-    response->leader = group_call_str(call, group->leader_id);
-    response->member_id = group_call_str(call, member->id);
+    response->protocol_type = coordinator_call_str(call, group->protocol_type);
+    response->protocol_name = coordinator_call_str(call, group->protocol_name);
+    response->leader = coordinator_call_str(call, group->leader_id);
+    response->member_id = coordinator_call_str(call, member->id);
     response->members.count = 0;
     if (strcmp(member->id, group->leader_id) == 0) {
         fill_members(group, call, response);
@@ -90,7 +91,7 @@ static void fill_join(const struct member *member, struct group_call *call)
 
 void group_respond_join(struct member *member, int16_t error)
 {
-    struct group_call *call = member->join;
+    struct coordinator_call *call = member->join;
     if (call == NULL) {
         return;
     }
@@ -99,13 +100,13 @@ void group_respond_join(struct member *member, int16_t error)
     } else {
         fill_join(member, call);
     }
-    group_call_done(call);
+    coordinator_call_done(call);
 }
 
 static void on_rebalance_timer(struct env_timer *timer);
-static void complete_join(struct group *group);
+static void complete_join(struct classic_group *group);
 
-static int32_t longest_rebalance_ms(const struct group *group)
+static int32_t longest_rebalance_ms(const struct classic_group *group)
 {
     int32_t longest = 0;
     LIST_FOREACH(node, &group->members) {
@@ -117,14 +118,14 @@ static int32_t longest_rebalance_ms(const struct group *group)
     return longest;
 }
 
-static void arm_rebalance(struct group *group, int64_t delay_ms)
+static void arm_rebalance(struct classic_group *group, int64_t delay_ms)
 {
     struct env *env = group->shard->service->env;
     group->rebalance.fire = on_rebalance_timer;
     env_timer_after(env, &group->rebalance, delay_ms);
 }
 
-void group_rebalance(struct group *group, const char *reason)
+void group_rebalance(struct classic_group *group, const char *reason)
 {
     struct groups *service = group->shard->service;
     if (group->state == GROUP_PREPARING_REBALANCE) {
@@ -164,7 +165,7 @@ void group_rebalance(struct group *group, const char *reason)
     group_try_complete_join(group);
 }
 
-static bool all_members_joined(const struct group *group)
+static bool all_members_joined(const struct classic_group *group)
 {
     LIST_FOREACH(node, &group->members) {
         const struct member *member = CONTAINER_OF(node, struct member, node);
@@ -178,7 +179,7 @@ static bool all_members_joined(const struct group *group)
 /* Keeps the current leader if it has rejoined, and otherwise picks the oldest member that has. An
  * absent static member cannot lead, as it would send no assignment. Returns NULL if no member has
  * rejoined. */
-static const struct member *choose_leader(const struct group *group)
+static const struct member *choose_leader(const struct classic_group *group)
 {
     const struct member *first = NULL;
     LIST_FOREACH(node, &group->members) {
@@ -194,7 +195,7 @@ static const struct member *choose_leader(const struct group *group)
     return first;
 }
 
-static void remove_absent_members(struct group *group)
+static void remove_absent_members(struct classic_group *group)
 {
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
@@ -218,7 +219,7 @@ static void on_metadata_stored(struct group_write *write, int16_t error)
     }
 }
 
-static void complete_join(struct group *group)
+static void complete_join(struct classic_group *group)
 {
     struct groups *service = group->shard->service;
     group->delaying_first_join = false;
@@ -259,7 +260,7 @@ static void complete_join(struct group *group)
     arm_rebalance(group, longest_rebalance_ms(group));
 }
 
-void group_try_complete_join(struct group *group)
+void group_try_complete_join(struct classic_group *group)
 {
     if (group->state == GROUP_PREPARING_REBALANCE && !group->delaying_first_join &&
         all_members_joined(group)) {
@@ -268,7 +269,7 @@ void group_try_complete_join(struct group *group)
 }
 
 /* Removes the members that did not send SyncGroup, and rebalances without them. */
-static void expire_pending_syncs(struct group *group)
+static void expire_pending_syncs(struct classic_group *group)
 {
     bool removed = false;
     LIST_FOREACH(node, &group->members) {
@@ -286,7 +287,7 @@ static void expire_pending_syncs(struct group *group)
 
 static void on_rebalance_timer(struct env_timer *timer)
 {
-    struct group *group = CONTAINER_OF(timer, struct group, rebalance);
+    struct classic_group *group = CONTAINER_OF(timer, struct classic_group, rebalance);
     struct groups *service = group->shard->service;
     if (group->storing_assignment) {
         /* Do not expire members while the assignment is being written. */
@@ -310,7 +311,7 @@ static void on_rebalance_timer(struct env_timer *timer)
     complete_join(group);
 }
 
-static void update_member(struct member *member, struct group_call *call)
+static void update_member(struct member *member, struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
     member->unconfirmed = false;
@@ -319,19 +320,19 @@ static void update_member(struct member *member, struct group_call *call)
         call->api_version >= 1 ? request->rebalance_timeout_ms : request->session_timeout_ms;
     member_set_protocols(member, request);
     mem_free(member->client_id);
-    member->client_id = group_strdup(call->client_id);
+    member->client_id = coordinator_strdup(call->client_id);
     set_text(&member->client_host, arena_printf(call->arena, "/%s", call->client_host));
 }
 
 /* Adds the member to the rebalance and delays its JoinGroup response. */
-static void join_and_wait(struct member *member, struct group_call *call, const char *reason)
+static void join_and_wait(struct member *member, struct coordinator_call *call, const char *reason)
 {
-    struct group *group = member->group;
+    struct classic_group *group = member->group;
     update_member(member, call);
     /* If the member already has a JoinGroup request waiting, fail that one. */
     group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
     member->joining = true;
-    group_call_delay(call, &member->join);
+    coordinator_call_delay(call, &member->join);
     if (member->is_new) {
         /* As in Kafka, a new member has five minutes to complete its first rebalance, whatever its
          * session timeout. */
@@ -346,7 +347,8 @@ static void join_and_wait(struct member *member, struct group_call *call, const 
     group_rebalance(group, reason);
 }
 
-static char *new_member_id(struct groups *service, struct group_call *call, const char *instance_id)
+static char *new_member_id(struct groups *service, struct coordinator_call *call,
+                           const char *instance_id)
 {
     /* A member ID starts with the instance ID or client ID. Limit that prefix, so that the member
      * ID always fits in a protocol string. */
@@ -362,8 +364,8 @@ static char *new_member_id(struct groups *service, struct group_call *call, cons
         b[4], b[5], b[6], b[7], b[8], b[9], b[10], b[11], b[12], b[13], b[14], b[15]);
 }
 
-static void add_member(struct group *group, struct group_call *call, const char *member_id,
-                       const char *instance_id)
+static void add_member(struct classic_group *group, struct coordinator_call *call,
+                       const char *member_id, const char *instance_id)
 {
     const struct join_group_request *request = call->request;
     if (group->member_count == 0) {
@@ -379,26 +381,26 @@ static void add_member(struct group *group, struct group_call *call, const char 
  * sends the response instead. */
 static void on_static_stored(struct group_write *write, int16_t error)
 {
-    struct group *group = group_find(write->shard, wire_str(write->group_id));
+    struct classic_group *group = classic_group_find(write->shard, wire_str(write->group_id));
     struct member *member = group != NULL ? member_find(group, wire_str(write->extra)) : NULL;
     if (member == NULL || member->join == NULL || member->joining) {
         return;
     }
     if (error != KAFKA_NONE) {
-        group_respond_join(member, group_store_error(error));
+        group_respond_join(member, error);
     } else {
-        group_call_done(member->join);
+        coordinator_call_done(member->join);
     }
 }
 
 /* Gives a restarted static member a new member ID and fences the old one (KIP-345). */
-static void replace_static(struct group *group, struct member *member, struct group_call *call,
-                           const char *new_id)
+static void replace_static(struct classic_group *group, struct member *member,
+                           struct coordinator_call *call, const char *new_id)
 {
     group_respond_join(member, KAFKA_FENCED_INSTANCE_ID);
     group_respond_sync(member, KAFKA_FENCED_INSTANCE_ID);
     bool was_leader = group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0;
-    struct wire_str old_leader = group_call_str(call, group->leader_id);
+    struct wire_str old_leader = coordinator_call_str(call, group->leader_id);
     member_rename(member, new_id);
     if (was_leader) {
         set_text(&group->leader_id, new_id);
@@ -410,7 +412,7 @@ static void replace_static(struct group *group, struct member *member, struct gr
         return;
     }
     member_renew_session(member);
-    group_call_delay(call, &member->join);
+    coordinator_call_delay(call, &member->join);
     /* The restarted static member keeps its assignment. If it is the group leader, the response
      * must stop it from computing a new assignment (KIP-814). */
     struct join_group_response *response = call->response;
@@ -423,7 +425,8 @@ static void replace_static(struct group *group, struct member *member, struct gr
     group_store_state(group, on_static_stored, mem_strdup(new_id));
 }
 
-static void join_new(struct groups *service, struct group *group, struct group_call *call)
+static void join_new(struct groups *service, struct classic_group *group,
+                     struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
     char *instance_id = wire_str_dup(call->arena, request->group_instance_id);
@@ -441,13 +444,13 @@ static void join_new(struct groups *service, struct group *group, struct group_c
     if (call->api_version >= 4) {
         pending_add(group, member_id, request->session_timeout_ms);
         fill_join_error(call, KAFKA_MEMBER_ID_REQUIRED, member_id);
-        group_call_done(call);
+        coordinator_call_done(call);
         return;
     }
     add_member(group, call, member_id, NULL);
 }
 
-static void join_known(struct group *group, struct group_call *call)
+static void join_known(struct classic_group *group, struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
     struct pending_member *pending = pending_find(group, request->member_id);
@@ -471,7 +474,7 @@ static void join_known(struct group *group, struct group_call *call)
         update_member(member, call);
         member_renew_session(member);
         group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
-        group_call_delay(call, &member->join);
+        coordinator_call_delay(call, &member->join);
         group_respond_join(member, KAFKA_NONE); /* Resend the response that the member missed. */
         return;
     }
@@ -496,7 +499,7 @@ static int16_t check_join(struct groups *service, const struct join_group_reques
 
 /* Rejects a JoinGroup request with GROUP_MAX_SIZE_REACHED. A member ID already issued to the client
  * is revoked, so that no rebalance waits for it. */
-static void reject_from_full_group(struct group *group, struct group_call *call)
+static void reject_from_full_group(struct classic_group *group, struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
     struct pending_member *pending = pending_find(group, request->member_id);
@@ -505,10 +508,10 @@ static void reject_from_full_group(struct group *group, struct group_call *call)
         group_try_complete_join(group);
     }
     fill_join_error(call, KAFKA_GROUP_MAX_SIZE_REACHED, "");
-    group_call_done(call);
+    coordinator_call_done(call);
 }
 
-void group_join(struct groups *service, struct group_call *call)
+void group_join(struct groups *service, struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
     int16_t error = check_join(service, request);
@@ -518,7 +521,7 @@ void group_join(struct groups *service, struct group_call *call)
         reject_join(call, error);
         return;
     }
-    struct group *group = group_find(shard, request->group_id);
+    struct classic_group *group = classic_group_find(shard, request->group_id);
     bool unknown = request->member_id.size <= 0;
     if (group == NULL && !unknown) {
         reject_join(call, KAFKA_UNKNOWN_MEMBER_ID);
@@ -534,7 +537,9 @@ void group_join(struct groups *service, struct group_call *call)
         reject_join(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
-    group = group_get_or_create(shard, request->group_id);
+    if (group == NULL) {
+        group = classic_group_create(shard, request->group_id);
+    }
     if (unknown) {
         join_new(service, group, call);
     } else {

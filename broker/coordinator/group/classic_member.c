@@ -1,11 +1,11 @@
 /* Members of classic groups: lookup, session timeouts and protocol selection. */
 #include <string.h>
 
-#include "broker/coordinator/group_internal.h"
+#include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-struct member *member_find(struct group *group, struct wire_str id)
+struct member *member_find(struct classic_group *group, struct wire_str id)
 {
     struct member *member = NULL;
     if (id.size >= 0) {
@@ -33,7 +33,7 @@ void member_rename(struct member *member, const char *id)
     set_id(member, id);
 }
 
-struct member *member_find_instance(struct group *group, struct wire_str instance_id)
+struct member *member_find_instance(struct classic_group *group, struct wire_str instance_id)
 {
     struct member *member = NULL;
     if (instance_id.size >= 0) {
@@ -46,7 +46,7 @@ struct member *member_find_instance(struct group *group, struct wire_str instanc
 static void on_session_expired(struct env_timer *timer)
 {
     struct member *member = CONTAINER_OF(timer, struct member, session);
-    struct group *group = member->group;
+    struct classic_group *group = member->group;
     if ((member->join != NULL && !member->is_new) || member->sync != NULL) {
         /* Keep the member, because it cannot heartbeat while it waits for a JoinGroup or SyncGroup
          * response. */
@@ -60,7 +60,7 @@ static void on_session_expired(struct env_timer *timer)
     group_remove_member(group, member, "a member's session expired");
 }
 
-struct member *member_add(struct group *group, const char *id, const char *instance_id)
+struct member *member_add(struct classic_group *group, const char *id, const char *instance_id)
 {
     struct member *member = mem_zalloc(sizeof *member);
     member->group = group;
@@ -88,8 +88,8 @@ struct protocol_count {
     UT_hash_handle hh;
 };
 
-static struct protocol_count *find_protocol_count(const struct group *group, const char *name,
-                                                  size_t size)
+static struct protocol_count *find_protocol_count(const struct classic_group *group,
+                                                  const char *name, size_t size)
 {
     struct protocol_count *count = NULL;
     HASH_FIND(hh, group->protocols, name, (unsigned)size, count);
@@ -104,7 +104,7 @@ static bool is_first_occurrence(const struct member *member, int32_t i)
 
 static void count_protocols(struct member *member)
 {
-    struct group *group = member->group;
+    struct classic_group *group = member->group;
     for (int32_t i = 0; i < member->protocol_count; i++) {
         const char *name = member->protocols[i].name;
         struct protocol_count *count = find_protocol_count(group, name, strlen(name));
@@ -122,7 +122,7 @@ static void count_protocols(struct member *member)
 
 static void discount_protocols(const struct member *member)
 {
-    struct group *group = member->group;
+    struct classic_group *group = member->group;
     for (int32_t i = 0; i < member->protocol_count; i++) {
         const char *name = member->protocols[i].name;
         struct protocol_count *count = find_protocol_count(group, name, strlen(name));
@@ -173,7 +173,7 @@ void member_set_protocols(struct member *member, const struct join_group_request
     for (int32_t i = 0; i < count; i++) {
         struct wire_bytes metadata = request->protocols.items[i].metadata;
         int32_t size = metadata.size > 0 ? metadata.size : 0;
-        member->protocols[i].name = group_strdup(request->protocols.items[i].name);
+        member->protocols[i].name = coordinator_strdup(request->protocols.items[i].name);
         member->protocols[i].metadata = mem_dup(metadata.data, (size_t)size);
         member->protocols[i].metadata_size = size;
     }
@@ -233,7 +233,7 @@ void member_renew_session(struct member *member)
     env_timer_after(env, &member->session, member->session_timeout_ms);
 }
 
-struct pending_member *pending_find(struct group *group, struct wire_str id)
+struct pending_member *pending_find(struct classic_group *group, struct wire_str id)
 {
     LIST_FOREACH(node, &group->pending_members) {
         struct pending_member *pending = CONTAINER_OF(node, struct pending_member, node);
@@ -247,13 +247,13 @@ struct pending_member *pending_find(struct group *group, struct wire_str id)
 static void on_pending_expired(struct env_timer *timer)
 {
     struct pending_member *pending = CONTAINER_OF(timer, struct pending_member, expiry);
-    struct group *group = pending->group;
+    struct classic_group *group = pending->group;
     pending_free(pending);
     group_try_complete_join(group);
-    group_free_if_unused(group);
+    classic_group_free_if_unused(group);
 }
 
-void pending_add(struct group *group, const char *id, int32_t timeout_ms)
+void pending_add(struct classic_group *group, const char *id, int32_t timeout_ms)
 {
     struct pending_member *pending = mem_zalloc(sizeof *pending);
     pending->group = group;
@@ -272,7 +272,8 @@ void pending_free(struct pending_member *pending)
     mem_free(pending);
 }
 
-bool group_supports_protocols(const struct group *group, const struct join_group_request *request)
+bool group_supports_protocols(const struct classic_group *group,
+                              const struct join_group_request *request)
 {
     if (group->state == GROUP_EMPTY) {
         return true;
@@ -282,7 +283,7 @@ bool group_supports_protocols(const struct group *group, const struct join_group
         return false;
     }
     for (int32_t i = 0; i < request->protocols.count; i++) {
-        char *name = group_strdup(request->protocols.items[i].name);
+        char *name = coordinator_strdup(request->protocols.items[i].name);
         const struct protocol_count *count = find_protocol_count(group, name, strlen(name));
         int32_t supporters = count != NULL ? count->members : 0;
         mem_free(name);
@@ -294,7 +295,8 @@ bool group_supports_protocols(const struct group *group, const struct join_group
 }
 
 /* Returns the member's first protocol that all members support. */
-static struct protocol_count *vote_of(const struct group *group, const struct member *member)
+static struct protocol_count *vote_of(const struct classic_group *group,
+                                      const struct member *member)
 {
     for (int32_t i = 0; i < member->protocol_count; i++) {
         const char *name = member->protocols[i].name;
@@ -306,7 +308,7 @@ static struct protocol_count *vote_of(const struct group *group, const struct me
     UNREACHABLE("JoinGroup guarantees that all members share a protocol");
 }
 
-const char *group_choose_protocol(const struct group *group)
+const char *group_choose_protocol(const struct classic_group *group)
 {
     ASSERT(group->member_count > 0);
     /* The protocol with the most votes wins. The first member's preference breaks ties. */
@@ -330,7 +332,7 @@ const char *group_choose_protocol(const struct group *group)
     return best->name;
 }
 
-int16_t group_check_member(struct group *group, struct wire_str member_id,
+int16_t group_check_member(struct classic_group *group, struct wire_str member_id,
                            struct wire_str instance_id, int32_t generation, struct member **out)
 {
     struct member *member = NULL;

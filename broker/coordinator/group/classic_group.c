@@ -1,0 +1,153 @@
+/* The classic group type: its lifetime, and the rules that it sets for committed offsets. */
+#include "broker/coordinator/group/classic_group.h"
+
+#include <string.h>
+
+static struct group_summary summarize(const struct group *base)
+{
+    static const char *const names[] = {"Empty", "PreparingRebalance", "CompletingRebalance",
+                                        "Stable", "Dead"};
+    const struct classic_group *group = base->membership;
+    bool empty = group->state == GROUP_EMPTY;
+    bool idle = empty && list_empty(&group->pending_members);
+    return (struct group_summary){
+        .state = names[group->state],
+        .protocol_type = group->protocol_type != NULL ? group->protocol_type : "",
+        .empty = empty,
+        .retention_start_ms = idle && group->protocol_type != NULL   ? group->state_timestamp_ms
+                              : idle || group->state == GROUP_STABLE ? 0
+                                                                     : INT64_MAX};
+}
+
+/* Source: Kafka's ClassicGroup.validateOffsetCommit. */
+static int16_t check_commit(struct group *base, const struct committer *committer)
+{
+    struct classic_group *group = base->membership;
+    if (committer->generation < 0 && group->state == GROUP_EMPTY) {
+        return KAFKA_NONE; /* The consumer uses manual partition assignment. */
+    }
+    if (committer->generation < 0 && committer->member_id.size <= 0 &&
+        committer->instance_id.size < 0) {
+        /* Transactional producers older than KIP-447 do not identify the member. */
+        return committer->transactional ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
+    }
+    struct member *member = NULL;
+    int16_t error = group_check_member(group, committer->member_id, committer->instance_id,
+                                       committer->generation, &member);
+    if (error != KAFKA_NONE || committer->transactional) {
+        return error;
+    }
+    if (group->state == GROUP_COMPLETING_REBALANCE) {
+        return KAFKA_REBALANCE_IN_PROGRESS;
+    }
+    member_renew_session(member);
+    return KAFKA_NONE;
+}
+
+/* A "consumer" subscription starts with an int16 version and an array of topic names. Members
+ * usually have the same one, so a subscription that starts with *last is not parsed again. */
+static bool add_topics(struct string_set *topics, const struct member_protocol *protocol,
+                       struct wire_bytes *last)
+{
+    if (last->data != NULL && protocol->metadata_size >= last->size &&
+        memcmp(protocol->metadata, last->data, (size_t)last->size) == 0) {
+        return true;
+    }
+    struct wire_in in = wire_in_of(protocol->metadata, (size_t)protocol->metadata_size);
+    wire_get_i16(&in);
+    int32_t count = wire_get_i32(&in);
+    for (int32_t i = 0; i < count && in.error == ERR_NONE; i++) {
+        int16_t length = wire_get_i16(&in);
+        const uint8_t *name = length >= 0 ? wire_get_raw(&in, (size_t)length) : NULL;
+        if (name == NULL) {
+            return false;
+        }
+        string_set_add(topics, (struct wire_str){(const char *)name, length});
+    }
+    *last = (struct wire_bytes){protocol->metadata,
+                                protocol->metadata_size - (int32_t)wire_in_left(&in)};
+    return in.error == ERR_NONE;
+}
+
+static bool list_subscriptions(const struct group *base, struct string_set *topics)
+{
+    const struct classic_group *group = base->membership;
+    if (group->protocol_type == NULL || strcmp(group->protocol_type, "consumer") != 0 ||
+        group->protocol_name == NULL) {
+        return group->member_count == 0;
+    }
+    struct wire_bytes last = {0};
+    LIST_FOREACH(node, &group->members) {
+        const struct member *member = CONTAINER_OF(node, struct member, node);
+        const struct member_protocol *protocol = member_protocol(member, group->protocol_name);
+        if (protocol == NULL || !add_topics(topics, protocol, &last)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Each member gets a full session timeout to find the new coordinator. */
+static void on_loaded(struct group *base)
+{
+    struct classic_group *group = base->membership;
+    LIST_FOREACH(node, &group->members) {
+        member_renew_session(CONTAINER_OF(node, struct member, node));
+    }
+}
+
+static void free_membership(struct group *base, int16_t error)
+{
+    struct classic_group *group = base->membership;
+    group->state = GROUP_DEAD;
+    LIST_FOREACH(node, &group->members) {
+        struct member *member = CONTAINER_OF(node, struct member, node);
+        group_respond_join(member, error);
+        group_respond_sync(member, error);
+        member_free(member);
+    }
+    LIST_FOREACH(node, &group->pending_members) {
+        pending_free(CONTAINER_OF(node, struct pending_member, node));
+    }
+    env_timer_cancel(group->shard->service->env, &group->rebalance);
+    mem_free(group->protocol_type);
+    mem_free(group->protocol_name);
+    mem_free(group->leader_id);
+    mem_free(group);
+}
+
+const struct group_type classic_group_type = {.name = "classic",
+                                              .summarize = summarize,
+                                              .check_commit = check_commit,
+                                              .add_tombstones = group_add_metadata_tombstone,
+                                              .list_subscriptions = list_subscriptions,
+                                              .loaded = on_loaded,
+                                              .free = free_membership};
+
+struct classic_group *classic_group_find(struct group_shard *shard, struct wire_str id)
+{
+    struct group *base = group_find(shard, id);
+    return base != NULL && base->type == &classic_group_type ? base->membership : NULL;
+}
+
+struct classic_group *classic_group_create(struct group_shard *shard, struct wire_str id)
+{
+    struct classic_group *group = mem_zalloc(sizeof *group);
+    group->base = group_get_or_create(shard, id);
+    group->id = group->base->id;
+    group->shard = shard;
+    group->state = GROUP_EMPTY;
+    group->state_timestamp_ms = env_wall_ms(shard->service->env);
+    list_init(&group->members);
+    list_init(&group->pending_members);
+    group_set_membership(group->base, &classic_group_type, group);
+    return group;
+}
+
+void classic_group_free_if_unused(struct classic_group *group)
+{
+    bool stored = group->generation > 0 || group->protocol_type != NULL;
+    if (!stored && group->state == GROUP_EMPTY && list_empty(&group->pending_members)) {
+        group_drop_membership(group->base);
+    }
+}

@@ -1,0 +1,51 @@
+/* The group coordinator: a state machine replicated through __consumer_offsets.
+ *
+ * This broker coordinates the groups that hash to the __consumer_offsets partitions it leads.
+ * Event-loop thread only.
+ *
+ * Source: the classic rebalance protocol (KIP-62, 345, 394, 429, 559, 800, 814), offset expiry
+ * (KIP-211), RequireStable (KIP-447), listing and deleting groups (KIP-222, 229, 518, 848). */
+#ifndef BROKER_COORDINATOR_GROUP_GROUP_H
+#define BROKER_COORDINATOR_GROUP_GROUP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "broker/coordinator/runtime/coordinator.h"
+#include "broker/metadata/image.h"
+
+struct groups;
+
+struct groups_config {
+    int32_t min_session_timeout_ms;     /* group.min.session.timeout.ms */
+    int32_t max_session_timeout_ms;     /* group.max.session.timeout.ms */
+    int32_t initial_rebalance_delay_ms; /* group.initial.rebalance.delay.ms */
+    int32_t max_size;                   /* group.max.size */
+    int32_t offset_metadata_max_bytes;  /* offset.metadata.max.bytes */
+    int64_t offsets_retention_ms;       /* offsets.retention.minutes */
+    int64_t offsets_check_interval_ms;  /* offsets.retention.check.interval.ms */
+    int32_t commit_timeout_ms;          /* offsets.commit.timeout.ms */
+    int32_t load_buffer_bytes;          /* offsets.load.buffer.size */
+};
+
+struct groups_config groups_config_default(void);
+
+/* Creates a coordinator that leads no partitions. `config` is copied. */
+struct groups *groups_new(struct env *env, const struct groups_config *config);
+/* Fails pending requests with COORDINATOR_NOT_AVAILABLE and frees the coordinator. */
+void groups_free(struct groups *groups);
+
+/* Returns the runtime, which the caller notifies of leadership changes. */
+struct coordinator *groups_coordinator(struct groups *groups);
+/* Writes tombstones for the committed offsets of deleted topics. `topics` holds `count` names,
+ * which are not kept. */
+void groups_topics_deleted(struct groups *groups, const char *const *topics, int count);
+/* Sets the metadata image used to resolve topic names and IDs. The caller keeps it alive until the
+ * next call. */
+void groups_set_image(struct groups *groups, const struct image *image);
+
+/* Handles a group or offset request. `done` runs once, possibly before this function returns. All
+ * errors are reported as Kafka error codes in the response. */
+void groups_submit(struct groups *groups, struct coordinator_call *call);
+
+#endif

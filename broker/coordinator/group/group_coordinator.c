@@ -1,0 +1,144 @@
+/* The group coordinator's state machine: routes requests and records to their handlers. */
+#include "broker/coordinator/group/classic_group.h"
+#include "common/base/assert.h"
+
+struct groups_config groups_config_default(void)
+{
+    return (struct groups_config){.min_session_timeout_ms = 6000,
+                                  .max_session_timeout_ms = 1800000,
+                                  .initial_rebalance_delay_ms = 3000,
+                                  .max_size = INT32_MAX,
+                                  .offset_metadata_max_bytes = 4096,
+                                  .offsets_retention_ms = INT64_C(10080) * 60000,
+                                  .offsets_check_interval_ms = 600000,
+                                  .commit_timeout_ms = 5000,
+                                  .load_buffer_bytes = 5242880};
+}
+
+static bool on_expiry(struct coordinator_timer *timer)
+{
+    struct group_shard *shard = CONTAINER_OF(timer, struct group_shard, expiry);
+    group_shard_expire(shard);
+    coordinator_timer_after(&shard->base, timer, shard->service->config.offsets_check_interval_ms);
+    return true;
+}
+
+static struct coordinator_shard *create_shard(void *ctx)
+{
+    struct group_shard *shard = mem_zalloc(sizeof *shard);
+    shard->service = ctx;
+    shard->expiry.fire = on_expiry;
+    list_init(&shard->pending_offsets.replicating);
+    return &shard->base;
+}
+
+static bool replay(struct coordinator_shard *base, struct coordinator_record *record)
+{
+    switch (record->type) {
+    case RECORD_LEGACY_OFFSET_COMMIT:
+    case RECORD_OFFSET_COMMIT:
+        return offset_record_replay(group_shard_of(base), record);
+    case RECORD_GROUP_METADATA:
+        return classic_record_replay(group_shard_of(base), record);
+    default:
+        return true; /* The record belongs to a group type that only Apache Kafka supports. */
+    }
+}
+
+static void replay_marker(struct coordinator_shard *base, int64_t producer_id, bool committed,
+                          int64_t log_offset)
+{
+    struct pending_offsets *pending = &group_shard_of(base)->pending_offsets;
+    pending_offsets_end_txn(pending, producer_id, committed, log_offset);
+    if (base->state == SHARD_LOADING) {
+        pending_offsets_advance(pending, INT64_MAX);
+    }
+}
+
+static void on_loaded(struct coordinator_shard *base)
+{
+    struct group_shard *shard = group_shard_of(base);
+    for (struct group *group = shard->groups; group != NULL; group = group->hh.next) {
+        group_remove_stale_offsets(group);
+        if (group->type->loaded != NULL) {
+            group->type->loaded(group);
+        }
+    }
+    coordinator_timer_after(base, &shard->expiry, shard->service->config.offsets_check_interval_ms);
+}
+
+static void destroy_shard(struct coordinator_shard *base, int16_t error)
+{
+    struct group_shard *shard = group_shard_of(base);
+    while (shard->groups != NULL) {
+        group_free(shard->groups, error);
+    }
+    pending_offsets_free(&shard->pending_offsets);
+    mem_free(shard);
+}
+
+static const struct coordinator_machine machine = {.topic = "__consumer_offsets",
+                                                   .create = create_shard,
+                                                   .replay = replay,
+                                                   .replay_marker = replay_marker,
+                                                   .loaded = on_loaded,
+                                                   .destroy = destroy_shard};
+
+struct groups *groups_new(struct env *env, const struct groups_config *config)
+{
+    struct groups *groups = mem_zalloc(sizeof *groups);
+    groups->env = env;
+    groups->config = *config;
+    groups->coordinator = (struct coordinator){.env = env,
+                                               .machine = &machine,
+                                               .ctx = groups,
+                                               .commit_timeout_ms = config->commit_timeout_ms,
+                                               .load_buffer_bytes = config->load_buffer_bytes};
+    return groups;
+}
+
+void groups_free(struct groups *groups)
+{
+    coordinator_close(&groups->coordinator);
+    mem_free(groups);
+}
+
+struct coordinator *groups_coordinator(struct groups *groups)
+{
+    return &groups->coordinator;
+}
+
+void groups_set_image(struct groups *groups, const struct image *image)
+{
+    const struct image_topic *topic = image_topic_by_name(image, machine.topic);
+    groups->image = image;
+    groups->coordinator.partition_count = topic != NULL ? topic->partition_count : 0;
+}
+
+void groups_submit(struct groups *groups, struct coordinator_call *call)
+{
+    static const struct {
+        int16_t key;
+        void (*handle)(struct groups *groups, struct coordinator_call *call);
+    } table[] = {
+        {WIRE_JOIN_GROUP, group_join},
+        {WIRE_SYNC_GROUP, group_sync},
+        {WIRE_HEARTBEAT, group_heartbeat},
+        {WIRE_LEAVE_GROUP, group_leave},
+        {WIRE_OFFSET_COMMIT, group_offset_commit},
+        {WIRE_TXN_OFFSET_COMMIT, group_txn_offset_commit},
+        {WIRE_OFFSET_FETCH, group_offset_fetch},
+        {WIRE_OFFSET_DELETE, group_offset_delete},
+        {WIRE_LIST_GROUPS, group_list},
+        {WIRE_DESCRIBE_GROUPS, group_describe},
+        {WIRE_DELETE_GROUPS, group_delete},
+    };
+    ASSERT(call->done != NULL && call->arena != NULL);
+    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
+        if (table[i].key == call->api_key) {
+            table[i].handle(groups, call);
+            return;
+        }
+    }
+    UNREACHABLE("the group coordinator does not handle this API key");
+}

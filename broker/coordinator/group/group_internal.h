@@ -1,0 +1,159 @@
+/* Private declarations of the group coordinator that all group types share.
+ *
+ * A shard holds the groups of one __consumer_offsets partition (Kafka's GroupCoordinatorShard). A
+ * group has committed offsets, and a membership whose form depends on the group's type. The offsets
+ * are kept when the type changes. */
+#ifndef BROKER_COORDINATOR_GROUP_GROUP_INTERNAL_H
+#define BROKER_COORDINATOR_GROUP_GROUP_INTERNAL_H
+
+#include "broker/coordinator/group/group.h"
+#include "broker/coordinator/group/offset_store.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+
+enum group_record_type {
+    RECORD_LEGACY_OFFSET_COMMIT = 0, /* Used before Kafka 0.9, with the same key layout. */
+    RECORD_OFFSET_COMMIT = 1,
+    RECORD_GROUP_METADATA = 2,
+};
+
+struct groups {
+    struct coordinator coordinator;
+    struct env *env;
+    struct groups_config config;
+    const struct image *image;
+    uint64_t last_serial; /* See mark_visited. */
+};
+
+struct group_shard {
+    struct coordinator_shard base;
+    struct groups *service;
+    struct group *groups; /* Keyed by group ID. */
+    struct pending_offsets pending_offsets;
+    struct coordinator_timer expiry;
+};
+
+struct group {
+    char *id;
+    struct group_shard *shard;
+    const struct group_type *type;
+    void *membership; /* The type's own state. */
+    struct group_offsets offsets;
+    uint64_t visited_by; /* See mark_visited. */
+    UT_hash_handle hh;
+};
+
+/* A set of names, which are not copied. A zeroed struct is empty. */
+struct string_set {
+    struct arena arena;
+    struct string_set_entry *entries;
+};
+
+/* Returns false if the set already contains the name. */
+bool string_set_add(struct string_set *set, struct wire_str name);
+bool string_set_contains(const struct string_set *set, struct wire_str name);
+void string_set_free(struct string_set *set);
+
+struct group_summary {
+    const char *state; /* A static string, as in ListGroups. */
+    const char *protocol_type;
+    bool empty; /* The group may be deleted. */
+    /* The Unix time from which offset retention counts at the earliest. 0 means that only the
+     * commit time matters, and INT64_MAX suspends the expiry of the group and its offsets. */
+    int64_t retention_start_ms;
+};
+
+/* The sender of an OffsetCommit or TxnOffsetCommit request. */
+struct committer {
+    struct wire_str member_id;
+    struct wire_str instance_id;
+    int32_t generation; /* The generation or member epoch. */
+    int16_t api_version;
+    bool transactional;
+};
+
+/* A membership protocol. The checks return Kafka error codes. */
+struct group_type {
+    const char *name; /* As in ListGroups. */
+    struct group_summary (*summarize)(const struct group *group);
+    int16_t (*check_commit)(struct group *group, const struct committer *committer);
+    /* Adds the tombstones that delete an empty group's membership when they are replayed. */
+    void (*add_tombstones)(const struct group *group, struct coordinator_batch *batch);
+
+    /* The remaining functions may be NULL. */
+
+    /* Runs for each partition after check_commit. An error fails the whole request. */
+    int16_t (*check_commit_partition)(struct group *group, const struct committer *committer,
+                                      const struct uuid *topic_id, int32_t partition);
+    int16_t (*check_fetch)(struct group *group, struct wire_str member_id, int32_t member_epoch);
+    /* Adds the subscribed topics, whose offsets neither expire nor can be deleted. Returns false if
+     * they are unknown; every topic then counts as subscribed. */
+    bool (*list_subscriptions)(const struct group *group, struct string_set *topics);
+    /* Starts the group's timers once its shard is loaded. */
+    void (*loaded)(struct group *group);
+    /* Frees the membership, and fails the requests that it has delayed with `error`. */
+    void (*free)(struct group *group, int16_t error);
+};
+
+/* The type of a group that only stores offsets. Clients see it as an empty classic group. */
+extern const struct group_type simple_group_type;
+
+static inline struct group_shard *group_shard_of(struct coordinator_shard *base)
+{
+    return CONTAINER_OF(base, struct group_shard, base);
+}
+
+/* Detects a group or offset that is repeated within one request, which could inflate the response.
+ * Each request takes a new `serial` from groups.last_serial. Returns true for a repetition. */
+static inline bool mark_visited(uint64_t *visited_by, uint64_t serial)
+{
+    bool before = *visited_by == serial;
+    *visited_by = serial;
+    return before;
+}
+
+/* Returns the shard that owns `group_id`, with its offsets brought up to the high watermark.
+ * Otherwise returns NULL and sets *error to INVALID_GROUP_ID or as coordinator_shard_for does. */
+struct group_shard *groups_find_shard(struct groups *service, struct wire_str group_id,
+                                      int16_t *error);
+/* Like groups_find_shard, but an empty id gives INVALID_GROUP_ID. Kafka accepts the empty id only
+ * to commit and fetch offsets and to describe and delete a group. */
+struct group_shard *groups_find_shard_strict(struct groups *service, struct wire_str group_id,
+                                             int16_t *error);
+/* Returns the topic from the metadata image, or NULL. */
+const struct image_topic *groups_find_topic(const struct groups *service, struct wire_str name);
+/* Returns the group with the given ID, or NULL if it does not exist or `shard` is NULL. */
+struct group *group_find(struct group_shard *shard, struct wire_str id);
+/* A new group has simple_group_type. */
+struct group *group_get_or_create(struct group_shard *shard, struct wire_str id);
+/* Replaces the membership. Requests that the old one has delayed get REBALANCE_IN_PROGRESS. */
+void group_set_membership(struct group *group, const struct group_type *type, void *membership);
+/* Frees the membership, and the group too unless it has offsets. */
+void group_drop_membership(struct group *group);
+void group_free(struct group *group, int16_t error);
+/* Adds the tombstone of a classic or simple group. */
+void group_add_metadata_tombstone(const struct group *group, struct coordinator_batch *batch);
+
+bool offset_record_replay(struct group_shard *shard, struct coordinator_record *record);
+/* Adds an offset commit record, or a tombstone if `value` is NULL. */
+void offset_record_add(struct coordinator_batch *batch, const struct offset_commit_key *key,
+                       const struct offset_commit_value *value);
+
+/* Deletes an empty group and its offsets, and frees it on success. The tombstones may span several
+ * batches, so the deletion is not atomic. Returns the error of coordinator_append. */
+int16_t group_remove(struct group *group);
+/* Deletes loaded offsets of deleted or recreated topics. Such offsets remain if no coordinator
+ * could write their tombstones when the topic was deleted. */
+void group_remove_stale_offsets(struct group *group);
+/* Expires offsets and empty groups that are past retention (KIP-211). */
+void group_shard_expire(struct group_shard *shard);
+
+void group_offset_commit(struct groups *service, struct coordinator_call *call);
+void group_txn_offset_commit(struct groups *service, struct coordinator_call *call);
+void group_offset_delete(struct groups *service, struct coordinator_call *call);
+void group_offset_fetch(struct groups *service, struct coordinator_call *call);
+void group_list(struct groups *service, struct coordinator_call *call);
+void group_describe(struct groups *service, struct coordinator_call *call);
+void group_delete(struct groups *service, struct coordinator_call *call);
+
+#endif

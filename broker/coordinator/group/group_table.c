@@ -1,0 +1,132 @@
+/* The groups of a shard, and the type of those that have no membership. */
+#include "broker/coordinator/group/group_internal.h"
+
+struct string_set_entry {
+    UT_hash_handle hh;
+};
+
+bool string_set_contains(const struct string_set *set, struct wire_str name)
+{
+    struct string_set_entry *entry = NULL;
+    name = name.size > 0 ? name : wire_str("");
+    HASH_FIND(hh, set->entries, name.data, (unsigned)name.size, entry);
+    return entry != NULL;
+}
+
+bool string_set_add(struct string_set *set, struct wire_str name)
+{
+    if (string_set_contains(set, name)) {
+        return false;
+    }
+    struct string_set_entry *entry = arena_alloc(&set->arena, sizeof *entry);
+    name = name.size > 0 ? name : wire_str("");
+    HASH_ADD_KEYPTR(hh, set->entries, name.data, (unsigned)name.size, entry);
+    return true;
+}
+
+void string_set_free(struct string_set *set)
+{
+    HASH_CLEAR(hh, set->entries);
+    arena_free(&set->arena);
+}
+
+static struct group_summary summarize_simple(const struct group *group)
+{
+    (void)group;
+    return (struct group_summary){.state = "Empty", .protocol_type = "", .empty = true};
+}
+
+static int16_t check_simple_commit(struct group *group, const struct committer *committer)
+{
+    (void)group;
+    return committer->generation < 0 ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
+}
+
+void group_add_metadata_tombstone(const struct group *group, struct coordinator_batch *batch)
+{
+    struct group_metadata_key key = {.group = wire_str(group->id)};
+    coordinator_batch_add(batch, RECORD_GROUP_METADATA, &wire_group_metadata_key, &key, NULL, 0,
+                          NULL);
+}
+
+const struct group_type simple_group_type = {.name = "classic",
+                                             .summarize = summarize_simple,
+                                             .check_commit = check_simple_commit,
+                                             .add_tombstones = group_add_metadata_tombstone};
+
+struct group_shard *groups_find_shard(struct groups *service, struct wire_str group_id,
+                                      int16_t *error)
+{
+    *error = KAFKA_INVALID_GROUP_ID;
+    struct coordinator_shard *base =
+        group_id.size >= 0 ? coordinator_shard_for(&service->coordinator, group_id, error) : NULL;
+    if (base == NULL) {
+        return NULL;
+    }
+    struct group_shard *shard = group_shard_of(base);
+    pending_offsets_advance(&shard->pending_offsets, replica_high_watermark(base->replica));
+    return shard;
+}
+
+struct group_shard *groups_find_shard_strict(struct groups *service, struct wire_str group_id,
+                                             int16_t *error)
+{
+    return groups_find_shard(service, group_id.size > 0 ? group_id : WIRE_STR_NULL, error);
+}
+
+const struct image_topic *groups_find_topic(const struct groups *service, struct wire_str name)
+{
+    return service->image != NULL && name.size > 0
+               ? image_topic_by_text(service->image, name.data, (size_t)name.size)
+               : NULL;
+}
+
+struct group *group_find(struct group_shard *shard, struct wire_str id)
+{
+    struct group *group = NULL;
+    if (shard != NULL) {
+        HASH_FIND(hh, shard->groups, id.data, (unsigned)id.size, group);
+    }
+    return group;
+}
+
+struct group *group_get_or_create(struct group_shard *shard, struct wire_str id)
+{
+    struct group *group = group_find(shard, id);
+    if (group == NULL) {
+        group = mem_zalloc(sizeof *group);
+        group->id = coordinator_strdup(id);
+        group->shard = shard;
+        group->type = &simple_group_type;
+        HASH_ADD_KEYPTR(hh, shard->groups, group->id, (unsigned)id.size, group);
+    }
+    return group;
+}
+
+void group_set_membership(struct group *group, const struct group_type *type, void *membership)
+{
+    if (group->type->free != NULL) {
+        group->type->free(group, KAFKA_REBALANCE_IN_PROGRESS);
+    }
+    group->type = type;
+    group->membership = membership;
+}
+
+void group_drop_membership(struct group *group)
+{
+    group_set_membership(group, &simple_group_type, NULL);
+    if (group->offsets.count == 0) {
+        group_free(group, KAFKA_NONE);
+    }
+}
+
+void group_free(struct group *group, int16_t error)
+{
+    if (group->type->free != NULL) {
+        group->type->free(group, error);
+    }
+    offsets_free(&group->offsets);
+    HASH_DEL(group->shard->groups, group);
+    mem_free(group->id);
+    mem_free(group);
+}

@@ -1,0 +1,227 @@
+/* OffsetCommit and TxnOffsetCommit, and their records.
+ *
+ * Happy path: the group's type validates the sender, and the offsets are appended as one batch.
+ *
+ * Failure modes: errors are reported per partition. An unknown topic or partition keeps its own
+ * error code, even if the request also fails as a whole.
+ *
+ * Source: Kafka's OffsetMetadataManager; KIP-447. */
+#include "broker/coordinator/group/group_internal.h"
+#include "common/base/utf8.h"
+
+enum {
+    EXPIRING_OFFSET_VERSION = 1, /* The only OffsetCommitValue version with an expiry timestamp. */
+    /* OffsetCommitValue v4 carries the topic ID. Kafka 3.5 and later can read it. */
+    OFFSET_VALUE_VERSION = 4,
+};
+
+void offset_record_add(struct coordinator_batch *batch, const struct offset_commit_key *key,
+                       const struct offset_commit_value *value)
+{
+    bool expires = value != NULL && value->expire_timestamp > 0;
+    coordinator_batch_add(batch, RECORD_OFFSET_COMMIT, &wire_offset_commit_key, key,
+                          &wire_offset_commit_value,
+                          expires ? EXPIRING_OFFSET_VERSION : OFFSET_VALUE_VERSION, value);
+}
+
+bool offset_record_replay(struct group_shard *shard, struct coordinator_record *record)
+{
+    struct offset_commit_key key;
+    struct offset_commit_value value;
+    if (!coordinator_record_key(record, &wire_offset_commit_key, &key)) {
+        return false;
+    }
+    if (record->tombstone) {
+        struct group *group = group_find(shard, key.group);
+        if (group != NULL) {
+            offsets_remove(&group->offsets, key.topic, key.partition);
+        }
+        return true;
+    }
+    if (!coordinator_record_value(record, &wire_offset_commit_value, &value)) {
+        return false;
+    }
+    struct group *group = group_get_or_create(shard, key.group);
+    if (shard->base.state == SHARD_LOADING && record->producer_id < 0) {
+        offsets_set(&group->offsets, &key, &value);
+    } else {
+        offsets_add_pending(&shard->pending_offsets, &group->offsets, &key, &value,
+                            record->producer_id, record->log_offset);
+    }
+    return true;
+}
+
+/* An OffsetCommit or TxnOffsetCommit request that is being validated. */
+struct commit {
+    struct groups *service;
+    struct wire_str group_id;
+    struct committer committer;
+    bool uses_topic_ids;
+    bool has_group_errors; /* The version has GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
+    int64_t retention_ms;
+    struct group *group;
+    struct coordinator_batch batch;
+    int16_t error; /* The error of the request as a whole. */
+};
+
+static void begin_commit(struct commit *commit)
+{
+    struct group_shard *shard =
+        groups_find_shard(commit->service, commit->group_id, &commit->error);
+    if (shard == NULL) {
+        return;
+    }
+    commit->batch = coordinator_batch_of(&shard->base);
+    commit->group = group_find(shard, commit->group_id);
+    if (commit->group != NULL) {
+        commit->error = commit->group->type->check_commit(commit->group, &commit->committer);
+    } else if (commit->committer.generation >= 0) {
+        commit->error = KAFKA_GROUP_ID_NOT_FOUND;
+    }
+}
+
+static const struct image_topic *find_topic(const struct commit *commit, struct wire_str name,
+                                            const struct uuid *id)
+{
+    const struct image *image = commit->service->image;
+    return commit->uses_topic_ids && image != NULL ? image_topic_by_id(image, id)
+                                                   : groups_find_topic(commit->service, name);
+}
+
+/* Adds one partition's offset to the batch, and returns the partition's own error. */
+static int16_t add_offset(struct commit *commit, const struct image_topic *topic, int32_t partition,
+                          int64_t offset, int32_t leader_epoch, struct wire_str metadata)
+{
+    if (commit->batch.shard == NULL) {
+        return commit->error;
+    }
+    if (topic == NULL || partition < 0 || partition >= topic->partition_count) {
+        return topic == NULL && commit->uses_topic_ids ? KAFKA_UNKNOWN_TOPIC_ID
+                                                       : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    if (commit->error != KAFKA_NONE) {
+        return KAFKA_NONE;
+    }
+    metadata = metadata.size > 0 ? metadata : wire_str("");
+    /* Despite its name, Kafka applies offset.metadata.max.bytes to UTF-16 code units. */
+    if ((int32_t)utf8_utf16_length(metadata.data, (size_t)metadata.size) >
+        commit->service->config.offset_metadata_max_bytes) {
+        return KAFKA_OFFSET_METADATA_TOO_LARGE;
+    }
+    struct group *group = commit->group;
+    if (group != NULL && group->type->check_commit_partition != NULL) {
+        commit->error =
+            group->type->check_commit_partition(group, &commit->committer, &topic->id, partition);
+    }
+    int64_t now_ms = env_wall_ms(commit->service->env);
+    struct offset_commit_key key = {commit->group_id, wire_str(topic->name), partition};
+    struct offset_commit_value value = {
+        .offset = offset,
+        .leader_epoch = leader_epoch,
+        .metadata = metadata,
+        .commit_timestamp = now_ms,
+        .expire_timestamp =
+            commit->retention_ms >= 0 ? env_deadline_ms(now_ms, commit->retention_ms) : -1,
+        .topic_id = topic->id};
+    offset_record_add(&commit->batch, &key, &value);
+    return KAFKA_NONE;
+}
+
+static void finish_commit(struct commit *commit, struct coordinator_call *call,
+                          void (*fail)(struct coordinator_call *call, int16_t error))
+{
+    int16_t error = commit->error;
+    if (error == KAFKA_NONE) {
+        error = coordinator_append(&commit->batch);
+    }
+    if (error == KAFKA_NONE) {
+        coordinator_respond(call, commit->batch.shard, fail);
+        return;
+    }
+    coordinator_batch_discard(&commit->batch);
+    if (error == KAFKA_MESSAGE_TOO_LARGE) {
+        error = KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+    } else if (!commit->has_group_errors &&
+               (error == KAFKA_GROUP_ID_NOT_FOUND || error == KAFKA_STALE_MEMBER_EPOCH)) {
+        error = KAFKA_ILLEGAL_GENERATION;
+    }
+    fail(call, error);
+    coordinator_call_done(call);
+}
+
+/* The two APIs have distinct struct types with the same topic and partition fields, so the loops
+ * over them are macros. */
+#define ADD_OFFSETS(commit, arena, request, response)                                              \
+    ALLOC_ITEMS(arena, (response)->topics, (request)->topics.count);                               \
+    for (int32_t i = 0; i < (request)->topics.count; i++) {                                        \
+        __typeof__((request)->topics.items) in = &(request)->topics.items[i];                      \
+        __typeof__((response)->topics.items) out = &(response)->topics.items[i];                   \
+        const struct image_topic *topic = find_topic(commit, in->name, &in->topic_id);             \
+        out->name = in->name;                                                                      \
+        out->topic_id = in->topic_id;                                                              \
+        ALLOC_ITEMS(arena, out->partitions, in->partitions.count);                                 \
+        for (int32_t j = 0; j < in->partitions.count; j++) {                                       \
+            __typeof__(in->partitions.items) p = &in->partitions.items[j];                         \
+            out->partitions.items[j].partition_index = p->partition_index;                         \
+            out->partitions.items[j].error_code =                                                  \
+                add_offset(commit, topic, p->partition_index, p->committed_offset,                 \
+                           p->committed_leader_epoch, p->committed_metadata);                      \
+        }                                                                                          \
+    }
+
+#define FAIL_OFFSETS(response, error)                                                              \
+    for (int32_t i = 0; i < (response)->topics.count; i++) {                                       \
+        for (int32_t j = 0; j < (response)->topics.items[i].partitions.count; j++) {               \
+            int16_t *code = &(response)->topics.items[i].partitions.items[j].error_code;           \
+            *code = *code == KAFKA_NONE ? (error) : *code;                                         \
+        }                                                                                          \
+    }
+
+static void fail_commit(struct coordinator_call *call, int16_t error)
+{
+    struct offset_commit_response *response = call->response;
+    FAIL_OFFSETS(response, error)
+}
+
+void group_offset_commit(struct groups *service, struct coordinator_call *call)
+{
+    const struct offset_commit_request *request = call->request;
+    struct offset_commit_response *response = call->response;
+    struct commit commit = {.service = service,
+                            .group_id = request->group_id,
+                            .committer = {request->member_id, request->group_instance_id,
+                                          request->generation_id_or_member_epoch, call->api_version,
+                                          false},
+                            .uses_topic_ids = call->api_version >= 10,
+                            .has_group_errors = call->api_version >= 9,
+                            .retention_ms = request->retention_time_ms};
+    wire_defaults(&wire_offset_commit_response, response);
+    begin_commit(&commit);
+    ADD_OFFSETS(&commit, call->arena, request, response)
+    finish_commit(&commit, call, fail_commit);
+}
+
+static void fail_txn_commit(struct coordinator_call *call, int16_t error)
+{
+    struct txn_offset_commit_response *response = call->response;
+    FAIL_OFFSETS(response, error)
+}
+
+void group_txn_offset_commit(struct groups *service, struct coordinator_call *call)
+{
+    const struct txn_offset_commit_request *request = call->request;
+    struct txn_offset_commit_response *response = call->response;
+    struct commit commit = {.service = service,
+                            .group_id = request->group_id,
+                            .committer = {request->member_id, request->group_instance_id,
+                                          request->generation_id_or_member_epoch, call->api_version,
+                                          true},
+                            .uses_topic_ids = call->api_version >= 6,
+                            .has_group_errors = call->api_version >= 6,
+                            .retention_ms = -1};
+    wire_defaults(&wire_txn_offset_commit_response, response);
+    begin_commit(&commit);
+    coordinator_batch_set_producer(&commit.batch, request->producer_id, request->producer_epoch);
+    ADD_OFFSETS(&commit, call->arena, request, response)
+    finish_commit(&commit, call, fail_txn_commit);
+}

@@ -1,0 +1,288 @@
+#include "broker/coordinator/group/offset_store.h"
+
+#include <string.h>
+
+#include "broker/coordinator/runtime/coordinator.h"
+
+struct open_txn {
+    int64_t producer_id;
+    struct list commits; /* In log order. */
+    UT_hash_handle hh;
+};
+
+struct pending_commit {
+    struct list node; /* Entry in open_txn.commits or pending_offsets.replicating. */
+    /* The neighbouring pending commits of the same partition. */
+    struct pending_commit *older;
+    struct pending_commit *newer;
+    struct group_offsets *offsets;
+    struct topic_offsets *topic;
+    struct committed_offset *offset;
+    int64_t log_offset; /* The record or marker that the high watermark must pass. */
+    bool superseded;    /* A newer commit has already taken effect. */
+    struct offset_value value;
+};
+
+/* Inserts into an array of pointers whose capacity is at least the next power of two. */
+static void *insert_at(void *array, int32_t *count, int32_t index, void *item)
+{
+    void **items = array;
+    if ((*count & (*count - 1)) == 0) {
+        items = mem_realloc(items, (*count > 0 ? 2 * (size_t)*count : 1) * sizeof *items);
+    }
+    memmove(items + index + 1, items + index, (size_t)(*count - index) * sizeof *items);
+    items[index] = item;
+    ++*count;
+    return items;
+}
+
+static void remove_at(void *array, int32_t *count, int32_t index)
+{
+    void **items = array;
+    --*count;
+    memmove(items + index, items + index + 1, (size_t)(*count - index) * sizeof *items);
+}
+
+/* Sets *index to the topic's position, or to the position at which to insert it. */
+static struct topic_offsets *find_topic(const struct group_offsets *offsets, struct wire_str name,
+                                        int32_t *index)
+{
+    int32_t low = 0;
+    for (int32_t high = offsets->count; low < high;) {
+        *index = low + (high - low) / 2;
+        struct topic_offsets *topic = offsets->topics[*index];
+        int32_t common = topic->name_size < name.size ? topic->name_size : name.size;
+        int order = common > 0 ? memcmp(topic->name, name.data, (size_t)common) : 0;
+        order = order != 0 ? order : topic->name_size - name.size;
+        if (order == 0) {
+            return topic;
+        }
+        if (order < 0) {
+            low = *index + 1;
+        } else {
+            high = *index;
+        }
+    }
+    *index = low;
+    return NULL;
+}
+
+static struct committed_offset *find_partition(const struct topic_offsets *topic, int32_t partition,
+                                               int32_t *index)
+{
+    int32_t low = 0;
+    int32_t high = topic->count;
+    /* Most groups have offsets for all partitions, so the first probe usually ends the search. */
+    for (*index = partition >= 0 && partition < high ? partition : high - 1; low < high;
+         *index = low + (high - low) / 2) {
+        struct committed_offset *offset = topic->partitions[*index];
+        if (offset->partition == partition) {
+            return offset;
+        }
+        if (offset->partition < partition) {
+            low = *index + 1;
+        } else {
+            high = *index;
+        }
+    }
+    *index = low;
+    return NULL;
+}
+
+struct committed_offset *offsets_find(const struct group_offsets *offsets, struct wire_str topic,
+                                      int32_t partition)
+{
+    int32_t index;
+    const struct topic_offsets *found = find_topic(offsets, topic, &index);
+    return found != NULL ? find_partition(found, partition, &index) : NULL;
+}
+
+static struct topic_offsets *get_or_create_topic(struct group_offsets *offsets,
+                                                 struct wire_str name)
+{
+    int32_t index;
+    struct topic_offsets *topic = find_topic(offsets, name, &index);
+    if (topic == NULL) {
+        topic = mem_zalloc(sizeof *topic + (size_t)name.size + 1);
+        topic->name_size = name.size;
+        memcpy(topic->name, name.data, (size_t)name.size);
+        offsets->topics = insert_at(offsets->topics, &offsets->count, index, topic);
+    }
+    return topic;
+}
+
+static struct committed_offset *get_or_create_partition(struct topic_offsets *topic,
+                                                        int32_t partition)
+{
+    int32_t index;
+    struct committed_offset *offset = find_partition(topic, partition, &index);
+    if (offset == NULL) {
+        offset = mem_alloc(sizeof *offset);
+        *offset = (struct committed_offset){.partition = partition,
+                                            .value = {.offset = -1, .leader_epoch = -1}};
+        topic->partitions = insert_at(topic->partitions, &topic->count, index, offset);
+    }
+    return offset;
+}
+
+static struct offset_value copy_value(const struct offset_commit_value *from)
+{
+    return (struct offset_value){
+        .offset = from->offset,
+        .commit_timestamp_ms = from->commit_timestamp,
+        .expires_ms = from->expire_timestamp,
+        .metadata = from->metadata.size > 0 ? coordinator_strdup(from->metadata) : NULL,
+        .topic_id = from->topic_id,
+        .leader_epoch = from->leader_epoch};
+}
+
+/* Takes ownership of `value`, which supersedes `older` and all pending commits before it. */
+static void set_value(struct committed_offset *offset, struct offset_value value,
+                      struct pending_commit *older)
+{
+    for (; older != NULL && !older->superseded; older = older->older) {
+        older->superseded = true;
+    }
+    mem_free(offset->value.metadata);
+    offset->value = value;
+    offset->has_value = true;
+}
+
+void offsets_set(struct group_offsets *offsets, const struct offset_commit_key *key,
+                 const struct offset_commit_value *value)
+{
+    struct committed_offset *offset =
+        get_or_create_partition(get_or_create_topic(offsets, key->topic), key->partition);
+    set_value(offset, copy_value(value), offset->pending);
+}
+
+static struct open_txn *find_txn(struct pending_offsets *pending, int64_t producer_id)
+{
+    struct open_txn *txn = NULL;
+    HASH_FIND(hh, pending->open_txns, &producer_id, sizeof producer_id, txn);
+    return txn;
+}
+
+void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *offsets,
+                         const struct offset_commit_key *key,
+                         const struct offset_commit_value *value, int64_t producer_id,
+                         int64_t log_offset)
+{
+    struct topic_offsets *topic = get_or_create_topic(offsets, key->topic);
+    struct committed_offset *offset = get_or_create_partition(topic, key->partition);
+    struct pending_commit *commit = mem_alloc(sizeof *commit);
+    *commit = (struct pending_commit){.older = offset->pending,
+                                      .offsets = offsets,
+                                      .topic = topic,
+                                      .offset = offset,
+                                      .log_offset = log_offset,
+                                      .value = copy_value(value)};
+    if (commit->older != NULL) {
+        commit->older->newer = commit;
+    }
+    offset->pending = commit;
+    if (producer_id < 0) {
+        list_push(&pending->replicating, &commit->node);
+        return;
+    }
+    struct open_txn *txn = find_txn(pending, producer_id);
+    if (txn == NULL) {
+        txn = mem_zalloc(sizeof *txn);
+        txn->producer_id = producer_id;
+        list_init(&txn->commits);
+        HASH_ADD(hh, pending->open_txns, producer_id, sizeof producer_id, txn);
+    }
+    list_push(&txn->commits, &commit->node);
+}
+
+static void free_commit(struct pending_commit *commit)
+{
+    if (commit->older != NULL) {
+        commit->older->newer = commit->newer;
+    }
+    *(commit->newer != NULL ? &commit->newer->older : &commit->offset->pending) = commit->older;
+    list_remove(&commit->node);
+    mem_free(commit->value.metadata);
+    mem_free(commit);
+}
+
+static void remove_offset(struct group_offsets *offsets, int32_t topic_index, int32_t index)
+{
+    struct topic_offsets *topic = offsets->topics[topic_index];
+    struct committed_offset *offset = topic->partitions[index];
+    for (struct pending_commit *commit = offset->pending, *older; commit != NULL; commit = older) {
+        older = commit->older;
+        free_commit(commit);
+    }
+    mem_free(offset->value.metadata);
+    mem_free(offset);
+    remove_at(topic->partitions, &topic->count, index);
+    if (topic->count == 0) {
+        mem_free(topic->partitions);
+        mem_free(topic);
+        remove_at(offsets->topics, &offsets->count, topic_index);
+    }
+}
+
+void offsets_remove(struct group_offsets *offsets, struct wire_str topic, int32_t partition)
+{
+    int32_t topic_index;
+    int32_t index;
+    const struct topic_offsets *found = find_topic(offsets, topic, &topic_index);
+    if (found != NULL && find_partition(found, partition, &index) != NULL) {
+        remove_offset(offsets, topic_index, index);
+    }
+}
+
+void offsets_free(struct group_offsets *offsets)
+{
+    while (offsets->count > 0) {
+        remove_offset(offsets, offsets->count - 1, offsets->topics[offsets->count - 1]->count - 1);
+    }
+    mem_free(offsets->topics);
+}
+
+void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_id, bool committed,
+                             int64_t log_offset)
+{
+    struct open_txn *txn = find_txn(pending, producer_id);
+    if (txn == NULL) {
+        return;
+    }
+    LIST_FOREACH(node, &txn->commits) {
+        struct pending_commit *commit = CONTAINER_OF(node, struct pending_commit, node);
+        if (committed) {
+            commit->log_offset = log_offset;
+        } else if (commit->offset->has_value || commit->older != NULL || commit->newer != NULL) {
+            free_commit(commit);
+        } else {
+            offsets_remove(commit->offsets, wire_str(commit->topic->name),
+                           commit->offset->partition);
+        }
+    }
+    list_splice(&pending->replicating, &txn->commits);
+    HASH_DEL(pending->open_txns, txn);
+    mem_free(txn);
+}
+
+void pending_offsets_advance(struct pending_offsets *pending, int64_t high_watermark)
+{
+    LIST_FOREACH(node, &pending->replicating) {
+        struct pending_commit *commit = CONTAINER_OF(node, struct pending_commit, node);
+        if (commit->log_offset >= high_watermark) {
+            break;
+        }
+        if (!commit->superseded) {
+            set_value(commit->offset, commit->value, commit->older);
+            commit->value.metadata = NULL;
+        }
+        free_commit(commit);
+    }
+}
+
+void pending_offsets_free(struct pending_offsets *pending)
+{
+    while (pending->open_txns != NULL) {
+        pending_offsets_end_txn(pending, pending->open_txns->producer_id, false, 0);
+    }
+}

@@ -1,0 +1,78 @@
+/* The committed offsets of groups, independent of their membership protocol.
+ *
+ * A commit is pending until the high watermark passes its record or, in a transaction, its commit
+ * marker. The order of the records decides which commit wins, not the order of the markers, because
+ * that is the order that compaction preserves.
+ *
+ * Sorted arrays take the place of hash tables, so an offset without metadata costs about 110 bytes.
+ *
+ * Source: KIP-98, KIP-447; Kafka's OffsetMetadataManager. */
+#ifndef BROKER_COORDINATOR_GROUP_OFFSET_STORE_H
+#define BROKER_COORDINATOR_GROUP_OFFSET_STORE_H
+
+#include "common/base/list.h"
+#include "common/wire/messages.h"
+
+struct offset_value {
+    int64_t offset;
+    int64_t commit_timestamp_ms;
+    /* The Unix expiry time requested with OffsetCommit v2 to v4. If it is not positive, the
+     * broker's retention applies. */
+    int64_t expires_ms;
+    char *metadata;       /* NULL for the empty string. */
+    struct uuid topic_id; /* Zero if the record has no topic ID. */
+    int32_t leader_epoch;
+};
+
+struct committed_offset {
+    int32_t partition;
+    bool has_value; /* False while the partition has only pending commits. */
+    struct offset_value value;
+    struct pending_commit
+        *pending;        /* The newest pending commit, or NULL if the offset is stable. */
+    uint64_t visited_by; /* See mark_visited. */
+};
+
+struct topic_offsets {
+    struct committed_offset **partitions; /* Sorted by partition, and never empty. */
+    int32_t count;
+    int32_t name_size;
+    char name[];
+};
+
+/* The offsets of one group. A zeroed struct is empty. */
+struct group_offsets {
+    struct topic_offsets **topics; /* Sorted by name. */
+    int32_t count;
+};
+
+/* The pending commits of all groups of one shard. */
+struct pending_offsets {
+    struct list replicating;    /* Commits that wait only for the high watermark, in log order. */
+    struct open_txn *open_txns; /* Keyed by producer ID. */
+};
+
+/* Returns NULL if the partition has neither a committed offset nor a pending commit. */
+struct committed_offset *offsets_find(const struct group_offsets *offsets, struct wire_str topic,
+                                      int32_t partition);
+/* Stores a copy of a non-transactional commit whose record is known to be committed. */
+void offsets_set(struct group_offsets *offsets, const struct offset_commit_key *key,
+                 const struct offset_commit_value *value);
+/* Stores a copy of a commit as pending. `producer_id` is -1 outside a transaction. */
+void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *offsets,
+                         const struct offset_commit_key *key,
+                         const struct offset_commit_value *value, int64_t producer_id,
+                         int64_t log_offset);
+/* Removes a partition's offset and its pending commits, if it has any. */
+void offsets_remove(struct group_offsets *offsets, struct wire_str topic, int32_t partition);
+void offsets_free(struct group_offsets *offsets);
+
+/* Applies the producer's transaction marker at `log_offset`. */
+void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_id, bool committed,
+                             int64_t log_offset);
+/* Makes the commits below the high watermark visible. */
+void pending_offsets_advance(struct pending_offsets *pending, int64_t high_watermark);
+/* Frees `pending`, after the offsets of all its groups have been freed. */
+void pending_offsets_free(struct pending_offsets *pending);
+
+#endif

@@ -1,0 +1,108 @@
+/* Delays and completes the responses to coordinator requests. */
+#include <string.h>
+
+#include "broker/coordinator/runtime/runtime_internal.h"
+
+struct call_wait {
+    struct coordinator_wait wait;
+    struct coordinator_call *call;
+    struct call_wait *next;
+    /* Exactly one of these two fields receives a failure. */
+    int16_t *error;
+    void (*fail)(struct coordinator_call *call, int16_t error);
+};
+
+void coordinator_call_delay(struct coordinator_call *call, struct coordinator_call **slot)
+{
+    ASSERT(call->slot == NULL && *slot == NULL);
+    *slot = call;
+    call->slot = slot;
+}
+
+static void clear_slot(struct coordinator_call *call)
+{
+    if (call->slot != NULL) {
+        ASSERT(*call->slot == call);
+        *call->slot = NULL;
+        call->slot = NULL;
+    }
+}
+
+void coordinator_call_cancel(struct coordinator_call *call)
+{
+    clear_slot(call);
+    for (; call->waits != NULL; call->waits = call->waits->next) {
+        coordinator_wait_cancel(&call->waits->wait);
+    }
+}
+
+static void complete_if_ready(struct coordinator_call *call)
+{
+    if (call->response_ready && call->pending_waits == 0) {
+        call->response_ready = false;
+        call->waits = NULL;
+        call->done(call);
+    }
+}
+
+void coordinator_call_done(struct coordinator_call *call)
+{
+    clear_slot(call);
+    call->response_ready = true;
+    complete_if_ready(call);
+}
+
+static void on_wait_done(struct coordinator_wait *base, int16_t error)
+{
+    struct call_wait *wait = CONTAINER_OF(base, struct call_wait, wait);
+    if (error != KAFKA_NONE && wait->fail != NULL) {
+        wait->fail(wait->call, error);
+    } else if (error != KAFKA_NONE) {
+        *wait->error = error;
+    }
+    wait->call->pending_waits--;
+    complete_if_ready(wait->call);
+}
+
+static struct call_wait *add_wait(struct coordinator_call *call)
+{
+    struct call_wait *wait = arena_alloc(call->arena, sizeof *wait);
+    wait->wait.done = on_wait_done;
+    wait->call = call;
+    wait->next = call->waits;
+    call->waits = wait;
+    call->pending_waits++;
+    return wait;
+}
+
+void coordinator_call_await(struct coordinator_call *call, struct coordinator_shard *shard,
+                            int16_t *error)
+{
+    struct call_wait *wait = add_wait(call);
+    wait->error = error;
+    coordinator_await(shard, &wait->wait);
+}
+
+void coordinator_respond(struct coordinator_call *call, struct coordinator_shard *shard,
+                         void (*fail)(struct coordinator_call *call, int16_t error))
+{
+    struct call_wait *wait = add_wait(call);
+    wait->fail = fail;
+    coordinator_await(shard, &wait->wait);
+    coordinator_call_done(call);
+}
+
+struct wire_str coordinator_call_str(struct coordinator_call *call, const char *text)
+{
+    return text != NULL ? wire_str(arena_strdup(call->arena, text)) : WIRE_STR_NULL;
+}
+
+char *coordinator_strdup(struct wire_str text)
+{
+    size_t size = text.size > 0 ? (size_t)text.size : 0;
+    char *copy = mem_zalloc(size + 1);
+    if (size > 0) {
+        memcpy(copy, text.data, size);
+    }
+    return copy;
+}

@@ -1,0 +1,127 @@
+/* Loads and unloads shards as leadership changes, routes keys to them, and runs their timers. */
+#include "broker/coordinator/runtime/runtime_internal.h"
+#include "common/base/utf8.h"
+
+enum { TIMER_RETRY_MS = 500 };
+
+int32_t coordinator_partition_for(struct wire_str key, int32_t count)
+{
+    ASSERT(count > 0);
+    /* Java hashes UTF-16 code units, so the UTF-8 key must be decoded. */
+    uint32_t hash = 0;
+    for (int32_t i = 0; i < key.size;) {
+        uint32_t c;
+        i += (int32_t)utf8_next(UTF8_INTERNAL, key.data + i, (size_t)(key.size - i), &c);
+        if (c >= 0x10000) {
+            c -= 0x10000;
+            hash = 31 * hash + (0xD800 + (c >> 10));
+            c = 0xDC00 + (c & 0x3FF);
+        }
+        hash = 31 * hash + c;
+    }
+    /* Kafka's Utils.abs: the absolute value, or 0 for INT32_MIN. */
+    uint32_t magnitude = hash <= INT32_MAX ? hash : hash == 0x80000000U ? 0 : 0U - hash;
+    return (int32_t)(magnitude % (uint32_t)count);
+}
+
+struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, int32_t partition,
+                                               int16_t *error)
+{
+    struct coordinator_shard *shard = NULL;
+    HASH_FIND(hh, coordinator->shards, &partition, sizeof partition, shard);
+    *error = shard == NULL                   ? KAFKA_NOT_COORDINATOR
+             : shard->state == SHARD_LOADING ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS
+                                             : KAFKA_NONE;
+    return *error == KAFKA_NONE ? shard : NULL;
+}
+
+struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
+                                                struct wire_str key, int16_t *error)
+{
+    if (coordinator->partition_count == 0) {
+        *error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+        return NULL;
+    }
+    int32_t partition = coordinator_partition_for(key, coordinator->partition_count);
+    return coordinator_shard_at(coordinator, partition, error);
+}
+
+static void on_timer(struct env_timer *base)
+{
+    struct coordinator_timer *timer = CONTAINER_OF(base, struct coordinator_timer, timer);
+    struct coordinator_shard *shard = timer->shard;
+    coordinator_timer_cancel(timer);
+    if (!timer->fire(timer)) {
+        coordinator_timer_after(shard, timer, TIMER_RETRY_MS);
+    }
+}
+
+void coordinator_timer_after(struct coordinator_shard *shard, struct coordinator_timer *timer,
+                             int64_t delay_ms)
+{
+    if (shard->state != SHARD_ACTIVE) {
+        return;
+    }
+    if (timer->shard == NULL) {
+        timer->shard = shard;
+        timer->timer.fire = on_timer;
+        list_push(&shard->timers, &timer->node);
+    }
+    env_timer_after(shard->coordinator->env, &timer->timer, delay_ms);
+}
+
+void coordinator_timer_cancel(struct coordinator_timer *timer)
+{
+    if (timer->shard != NULL) {
+        env_timer_cancel(timer->shard->coordinator->env, &timer->timer);
+        list_remove(&timer->node);
+        timer->shard = NULL;
+    }
+}
+
+static void unload_shard(struct coordinator *coordinator, struct coordinator_shard *shard,
+                         int16_t error)
+{
+    HASH_DEL(coordinator->shards, shard);
+    shard->state = SHARD_UNLOADING;
+    shard_load_free(shard);
+    shard_fail_waits(shard, error);
+    while (!list_empty(&shard->timers)) {
+        coordinator_timer_cancel(CONTAINER_OF(shard->timers.next, struct coordinator_timer, node));
+    }
+    coordinator->machine->destroy(shard, error);
+}
+
+void coordinator_resign(struct coordinator *coordinator, int32_t partition)
+{
+    struct coordinator_shard *shard = NULL;
+    HASH_FIND(hh, coordinator->shards, &partition, sizeof partition, shard);
+    if (shard != NULL) {
+        logger_debug(env_logger(coordinator->env), "resigning as the coordinator for %s-%d",
+                     coordinator->machine->topic, partition);
+        unload_shard(coordinator, shard, KAFKA_NOT_COORDINATOR);
+    }
+}
+
+void coordinator_lead(struct coordinator *coordinator, struct replica *replica)
+{
+    /* State that is already loaded may be outdated, as another broker may have led in between. */
+    coordinator_resign(coordinator, replica_partition(replica));
+    struct coordinator_shard *shard = coordinator->machine->create(coordinator->ctx);
+    shard->coordinator = coordinator;
+    shard->partition = replica_partition(replica);
+    shard->epoch = replica_leader_epoch(replica);
+    shard->replica = replica;
+    shard->state = SHARD_LOADING;
+    list_init(&shard->waits);
+    list_init(&shard->timers);
+    HASH_ADD(hh, coordinator->shards, partition, sizeof shard->partition, shard);
+    shard_load_start(shard);
+}
+
+void coordinator_close(struct coordinator *coordinator)
+{
+    while (coordinator->shards != NULL) {
+        unload_shard(coordinator, coordinator->shards, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    }
+}

@@ -1,0 +1,208 @@
+/* The coordinator runtime: runs a state machine on each partition of an internal topic that this
+ * broker leads. The state of one partition is called a shard. Event-loop thread only.
+ *
+ * A request handler reads the shard's state, puts its changes into a batch of records, and calls
+ * coordinator_append. The runtime replays the records through the same function that loads the
+ * partition, so the state always matches the end of the log. The response waits until the high
+ * watermark has passed the records (coordinator_respond).
+ *
+ * A state machine needs no undo logic. A batch that the log rejects is never replayed. An accepted
+ * batch can be lost only together with the leadership, and the runtime then rolls back by
+ * discarding the shard. A write that times out therefore stays in effect.
+ *
+ * Errors of type int16_t are Kafka error codes. Source: Kafka's CoordinatorRuntime. */
+#ifndef BROKER_COORDINATOR_RUNTIME_COORDINATOR_H
+#define BROKER_COORDINATOR_RUNTIME_COORDINATOR_H
+
+#include "broker/env/env.h"
+#include "broker/replica/replica.h"
+#include "common/base/hash.h"
+#include "common/wire/batch.h"
+
+struct coordinator_shard;
+
+/* A record that is being replayed. It and everything decoded from it are valid during the call. */
+struct coordinator_record {
+    int16_t type;
+    bool tombstone;
+    int64_t log_offset;
+    int64_t producer_id; /* -1 unless the record belongs to a transaction. */
+    struct wire_in key;
+    struct wire_in value;
+    struct arena *arena;
+};
+
+/* These decode the record's key or value into `out`. They return false if it is malformed. */
+bool coordinator_record_key(struct coordinator_record *record, const struct wire_message *schema,
+                            void *out);
+bool coordinator_record_value(struct coordinator_record *record, const struct wire_message *schema,
+                              void *out);
+
+struct coordinator_machine {
+    const char *topic;
+    /* Allocates empty state with an embedded, zeroed shard. */
+    struct coordinator_shard *(*create)(void *ctx);
+    /* Applies a record, during loading or after an append. It must not append. Returns false if the
+     * record is malformed. */
+    bool (*replay)(struct coordinator_shard *shard, struct coordinator_record *record);
+    /* Applies a transaction marker. May be NULL. */
+    void (*replay_marker)(struct coordinator_shard *shard, int64_t producer_id, bool committed,
+                          int64_t log_offset);
+    /* Called once the whole log is replayed and committed. It may append and set timers. */
+    void (*loaded)(struct coordinator_shard *shard);
+    /* Frees the state, and fails the requests that it has delayed with `error`. All waits have
+     * failed and all timers are cancelled by then. */
+    void (*destroy)(struct coordinator_shard *shard, int16_t error);
+};
+
+/* The owner fills in the fields up to `partition_count` and zeroes the rest. */
+struct coordinator {
+    struct env *env;
+    const struct coordinator_machine *machine;
+    void *ctx;
+    int32_t commit_timeout_ms;
+    int32_t load_buffer_bytes;
+    int32_t partition_count;          /* 0 while the topic does not exist. */
+    struct coordinator_shard *shards; /* Keyed by partition. Iterate with hh.next. */
+};
+
+enum shard_state { SHARD_LOADING, SHARD_ACTIVE, SHARD_UNLOADING };
+
+/* State machines read these fields and do not change them. */
+struct coordinator_shard {
+    struct coordinator *coordinator;
+    int32_t partition;
+    int32_t epoch; /* The coordinator epoch, which is the partition's leader epoch. */
+    enum shard_state state;
+    struct replica *replica;
+    struct list waits;
+    struct list timers;
+    struct shard_load *load;
+    UT_hash_handle hh;
+};
+
+/* Starts loading a partition that this broker now leads. `replica` must stay valid until
+ * coordinator_resign. */
+void coordinator_lead(struct coordinator *coordinator, struct replica *replica);
+/* Unloads a partition. Its pending requests fail with NOT_COORDINATOR. */
+void coordinator_resign(struct coordinator *coordinator, int32_t partition);
+/* Unloads all partitions. Pending requests fail with COORDINATOR_NOT_AVAILABLE. */
+void coordinator_close(struct coordinator *coordinator);
+
+/* Returns the partition that stores a group ID or transactional ID, computed as in Kafka:
+ * Utils.abs(key.hashCode()) % count. `count` must be positive. */
+int32_t coordinator_partition_for(struct wire_str key, int32_t count);
+/* These return the active shard for a partition or key, and set *error to NONE. Otherwise they
+ * return NULL with NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS or COORDINATOR_NOT_AVAILABLE. */
+struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, int32_t partition,
+                                               int16_t *error);
+struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
+                                                struct wire_str key, int16_t *error);
+
+/* Records that are appended atomically. */
+struct coordinator_batch {
+    struct coordinator_shard *shard;
+    struct batch_builder builder;
+    /* Set this if the state already reflects the records, so that they are not replayed. */
+    bool already_applied;
+    bool encoding_failed;
+    struct wire_out scratch;
+};
+
+/* Returns an empty batch. It holds no memory until a record is added. */
+struct coordinator_batch coordinator_batch_of(struct coordinator_shard *shard);
+/* Makes the batch part of a producer's transaction. */
+void coordinator_batch_set_producer(struct coordinator_batch *batch, int64_t producer_id,
+                                    int16_t producer_epoch);
+/* Encodes a record in Kafka's format: the key follows its int16 record type, and the value its
+ * int16 version. A NULL `value` gives a tombstone. */
+void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
+                           const struct wire_message *key_schema, const void *key,
+                           const struct wire_message *value_schema, int16_t value_version,
+                           const void *value);
+/* Returns true if a change that need not be atomic should continue in another batch. */
+bool coordinator_batch_is_full(const struct coordinator_batch *batch);
+/* Drops the records, and leaves the batch empty. */
+void coordinator_batch_discard(struct coordinator_batch *batch);
+/* Appends and replays the records, and leaves the batch empty. An empty batch succeeds. On an error
+ * nothing has changed: COORDINATOR_NOT_AVAILABLE (too few replicas), NOT_COORDINATOR,
+ * MESSAGE_TOO_LARGE, or INVALID_PRODUCER_EPOCH for a transactional batch. */
+int16_t coordinator_append(struct coordinator_batch *batch);
+
+/* A wait for the commit of a shard's records. The caller owns it, zeroes it and sets `done`. */
+struct coordinator_wait {
+    void (*done)(struct coordinator_wait *wait, int16_t error);
+    struct coordinator_shard *shard; /* NULL unless the wait is pending. */
+    struct list node;
+    struct replica_append append;
+    struct env_timer timeout;
+};
+
+/* Calls wait->done once everything appended so far is committed, possibly before returning. Errors:
+ * COORDINATOR_NOT_AVAILABLE after the commit timeout, and NOT_COORDINATOR. */
+void coordinator_await(struct coordinator_shard *shard, struct coordinator_wait *wait);
+/* Does nothing unless the wait is pending. */
+void coordinator_wait_cancel(struct coordinator_wait *wait);
+
+/* A one-shot timer that ends with its shard. The caller owns it, zeroes it and sets `fire`. If
+ * `fire` returns false, usually because an append was rejected, it runs again shortly. If it
+ * returns true, it may have freed the timer. */
+struct coordinator_timer {
+    bool (*fire)(struct coordinator_timer *timer);
+    struct coordinator_shard *shard; /* NULL unless the timer is armed. */
+    struct list node;
+    struct env_timer timer;
+};
+
+/* Arms or re-arms the timer. Does nothing unless the shard is active. */
+void coordinator_timer_after(struct coordinator_shard *shard, struct coordinator_timer *timer,
+                             int64_t delay_ms);
+void coordinator_timer_cancel(struct coordinator_timer *timer);
+
+/* One request to a coordinator. The caller owns and zeroes the struct, and keeps it at the same
+ * address until `done` runs or the call is cancelled. `request` and `response` point to the API's
+ * structs. The response refers to memory in `arena` and in the request. */
+struct coordinator_call {
+    int16_t api_key;
+    int16_t api_version;
+    const void *request;
+    void *response;
+    struct arena *arena;
+    struct wire_str client_id;
+    const char *client_host; /* An IP address, without Kafka's leading "/". */
+    void (*done)(struct coordinator_call *call);
+    void *ctx;
+    /* Private to the runtime. */
+    struct coordinator_call **slot;
+    struct call_wait *waits;
+    int32_t pending_waits;
+    bool response_ready;
+};
+
+/* Cancels a request so that `done` never runs. Its changes are not undone. Does nothing if `done`
+ * has already run. */
+void coordinator_call_cancel(struct coordinator_call *call);
+/* Declares the response filled in. `done` runs now, or after the call's last wait. */
+void coordinator_call_done(struct coordinator_call *call);
+/* Holds the response back until everything appended to the shard so far is committed, and stores a
+ * failure in *error. A call can wait for several shards. */
+void coordinator_call_await(struct coordinator_call *call, struct coordinator_shard *shard,
+                            int16_t *error);
+/* Sends the filled-in response once everything appended to the shard so far is committed. If that
+ * fails, `fail` first turns the response into an error response. */
+void coordinator_respond(struct coordinator_call *call, struct coordinator_shard *shard,
+                         void (*fail)(struct coordinator_call *call, int16_t error));
+/* Stores in *slot a request whose response is filled in later. *slot is reset to NULL by
+ * coordinator_call_done and coordinator_call_cancel. */
+void coordinator_call_delay(struct coordinator_call *call, struct coordinator_call **slot);
+/* Copies `text` into the call's arena, for use in its response. NULL gives a null string. */
+struct wire_str coordinator_call_str(struct coordinator_call *call, const char *text);
+/* Returns a NUL-terminated copy that the caller frees. A null string gives "". */
+char *coordinator_strdup(struct wire_str text);
+
+/* Gives an array field of a wire message `n` zeroed items from the arena. */
+#define ALLOC_ITEMS(arena, array, n)                                                               \
+    ((array).count = (n) > 0 ? (int32_t)(n) : 0,                                                   \
+     (array).items = arena_array(arena, (size_t)(array).count, sizeof *(array).items))
+
+#endif

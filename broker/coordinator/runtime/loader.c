@@ -1,0 +1,171 @@
+/* Loads a shard by replaying its partition.
+ *
+ * Happy path: the loader reads up to the log end offset at the time of election, in chunks of
+ * load_buffer_bytes, waiting for batches that are still being written. The shard becomes
+ * active once the high watermark reaches that offset. Otherwise a client could read a commit that
+ * the next leader lacks.
+ *
+ * Failure modes: a failed read is logged and retried. */
+#include "broker/coordinator/runtime/runtime_internal.h"
+
+enum { LOAD_RETRY_MS = 100, LOAD_ERROR_INTERVAL_MS = 60000 };
+
+struct shard_load {
+    struct log_read read;
+    struct coordinator_shard *shard;
+    struct env_timer retry;
+    struct env_post resume;
+    /* Resumes the load when the log end offset or the high watermark advances. */
+    struct replica_watch watch;
+    int64_t next;
+    int64_t end;
+    int64_t records;
+    int64_t started_ms;
+    int64_t failed_reads;
+    bool reading;
+};
+
+static void read_next_chunk(struct shard_load *load);
+
+static void finish_load(struct shard_load *load)
+{
+    struct coordinator_shard *shard = load->shard;
+    struct coordinator *coordinator = shard->coordinator;
+    logger_line(env_logger(coordinator->env), load->records > 0 ? LOGGER_INFO : LOGGER_DEBUG,
+                "loaded %s-%d as coordinator in %lld ms (records: %lld)",
+                coordinator->machine->topic, shard->partition,
+                (long long)(env_now_ms(coordinator->env) - load->started_ms),
+                (long long)load->records);
+    shard_load_free(shard);
+    shard->state = SHARD_ACTIVE;
+    coordinator->machine->loaded(shard);
+}
+
+static void apply_chunk(struct shard_load *load, const struct buf *chunk)
+{
+    size_t position = 0;
+    struct batch batch;
+    while (position < chunk->size &&
+           batch_parse(chunk->data + position, chunk->size - position, &batch, NULL) == ERR_NONE) {
+        load->records +=
+            shard_replay_batch(load->shard, chunk->data + position, batch.size, load->next);
+        position += batch.size;
+    }
+    if (position < chunk->size) {
+        logger_error(env_logger(load->shard->coordinator->env),
+                     "%s-%d: skipping %zu bytes after offset %lld that are not a "
+                     "valid batch",
+                     load->shard->coordinator->machine->topic, load->shard->partition,
+                     chunk->size - position, (long long)load->next);
+    }
+}
+
+static void on_read(struct log_read *read)
+{
+    struct shard_load *load = CONTAINER_OF(read, struct shard_load, read);
+    load->reading = false;
+    /* Release the segment file; the loader uses only the bytes read into memory. */
+    env_file_unref(read->file);
+    read->file = NULL;
+    struct env *env = load->shard->coordinator->env;
+    if (read->error != ERR_NONE) {
+        bool report = load->failed_reads++ % (LOAD_ERROR_INTERVAL_MS / LOAD_RETRY_MS) == 0;
+        logger_line(env_logger(env), report ? LOGGER_ERROR : LOGGER_DEBUG,
+                    "cannot load %s-%d at offset %lld: %s (%s); retrying",
+                    load->shard->coordinator->machine->topic, load->shard->partition,
+                    (long long)load->next, read->text.text, err_name(read->error));
+        env_timer_after(env, &load->retry, LOAD_RETRY_MS);
+        return;
+    }
+    if (read->bytes != NULL) {
+        apply_chunk(load, read->bytes);
+    }
+    buf_unref(read->bytes);
+    read->bytes = NULL;
+    /* If the read made no progress, no records remain below limit_offset, so skip to that
+     * offset. */
+    load->next = read->next_offset > load->next ? read->next_offset : read->limit_offset;
+    env_post(env, &load->resume);
+}
+
+static void read_next_chunk(struct shard_load *load)
+{
+    struct log *log = replica_log(load->shard->replica);
+    if (log == NULL) {
+        return; /* The log has failed; coordinator_resign will cancel the load. */
+    }
+    if (load->next < log_start(log)) {
+        load->next = log_start(log);
+    }
+    int64_t readable = log_end(log) < load->end ? log_end(log) : load->end;
+    bool loaded = load->next >= load->end;
+    if (loaded && replica_high_watermark(load->shard->replica) >= load->end) {
+        finish_load(load);
+        return;
+    }
+    if (load->next >= readable) {
+        replica_watch_cancel(&load->watch);
+        replica_watch(load->shard->replica, &load->watch);
+        return;
+    }
+    load->read =
+        (struct log_read){.offset = load->next,
+                          .limit_offset = readable,
+                          .max_bytes = (uint32_t)load->shard->coordinator->load_buffer_bytes,
+                          .min_one_batch = true,
+                          .want_bytes = true,
+                          .done = on_read};
+    load->reading = true;
+    if (log_read(log, &load->read)) {
+        on_read(&load->read);
+    }
+}
+
+static void on_replica_changed(struct replica_watch *watch)
+{
+    struct shard_load *load = CONTAINER_OF(watch, struct shard_load, watch);
+    env_post(load->shard->coordinator->env, &load->resume);
+}
+
+static void on_retry(struct env_timer *timer)
+{
+    read_next_chunk(CONTAINER_OF(timer, struct shard_load, retry));
+}
+
+static void on_resume(struct env_post *post)
+{
+    read_next_chunk(CONTAINER_OF(post, struct shard_load, resume));
+}
+
+void shard_load_start(struct coordinator_shard *shard)
+{
+    struct log *log = replica_log(shard->replica);
+    ASSERT(shard->load == NULL && log != NULL);
+    struct shard_load *load = mem_zalloc(sizeof *load);
+    load->shard = shard;
+    load->started_ms = env_now_ms(shard->coordinator->env);
+    load->next = log_start(log);
+    load->end = log_assigned_end(log);
+    load->retry.fire = on_retry;
+    load->watch.fire = on_replica_changed;
+    list_init(&load->watch.node);
+    env_post_init(&load->resume, on_resume);
+    shard->load = load;
+    read_next_chunk(load);
+}
+
+void shard_load_free(struct coordinator_shard *shard)
+{
+    struct shard_load *load = shard->load;
+    if (load == NULL) {
+        return;
+    }
+    shard->load = NULL;
+    env_timer_cancel(shard->coordinator->env, &load->retry);
+    env_post_cancel(shard->coordinator->env, &load->resume);
+    replica_watch_cancel(&load->watch);
+    if (load->reading) {
+        log_read_cancel(&load->read);
+    }
+    mem_free(load);
+}

@@ -1,0 +1,17 @@
+/* Private declarations of the coordinator runtime. */
+#ifndef BROKER_COORDINATOR_RUNTIME_RUNTIME_INTERNAL_H
+#define BROKER_COORDINATOR_RUNTIME_RUNTIME_INTERNAL_H
+
+#include "broker/coordinator/runtime/coordinator.h"
+#include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
+
+void shard_load_start(struct coordinator_shard *shard);
+/* Frees the loader, and cancels the load if it has not finished. */
+void shard_load_free(struct coordinator_shard *shard);
+/* Replays the records of one batch from `first_offset` on, and returns their number. */
+int64_t shard_replay_batch(struct coordinator_shard *shard, const uint8_t *data, size_t size,
+                           int64_t first_offset);
+void shard_fail_waits(struct coordinator_shard *shard, int16_t error);
+
+#endif

@@ -1,0 +1,152 @@
+/* Appends a state machine's records with acks=all, and waits for their commit. */
+#include "broker/coordinator/runtime/runtime_internal.h"
+
+enum { FULL_BATCH_BYTES = 256 << 10 };
+
+struct coordinator_batch coordinator_batch_of(struct coordinator_shard *shard)
+{
+    struct coordinator_batch batch = {.shard = shard};
+    batch_builder_init(&batch.builder);
+    return batch;
+}
+
+void coordinator_batch_set_producer(struct coordinator_batch *batch, int64_t producer_id,
+                                    int16_t producer_epoch)
+{
+    batch->builder.flags = BATCH_TRANSACTIONAL;
+    batch->builder.producer_id = producer_id;
+    batch->builder.producer_epoch = producer_epoch;
+    batch->builder.base_sequence = 0;
+}
+
+void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
+                           const struct wire_message *key_schema, const void *key,
+                           const struct wire_message *value_schema, int16_t value_version,
+                           const void *value)
+{
+    struct wire_out *out = &batch->scratch;
+    out->bytes.size = 0;
+    wire_put_i16(out, type);
+    batch->encoding_failed |= wire_encode(key_schema, 0, key, out) != ERR_NONE;
+    int32_t key_size = (int32_t)out->bytes.size;
+    int32_t value_size = -1;
+    if (value != NULL) {
+        wire_put_i16(out, value_version);
+        batch->encoding_failed |= wire_encode(value_schema, value_version, value, out) != ERR_NONE;
+        value_size = (int32_t)out->bytes.size - key_size;
+    }
+    batch_builder_add(&batch->builder, env_wall_ms(batch->shard->coordinator->env),
+                      (struct wire_bytes){out->bytes.data, key_size},
+                      (struct wire_bytes){out->bytes.data + key_size, value_size}, NULL, 0);
+}
+
+bool coordinator_batch_is_full(const struct coordinator_batch *batch)
+{
+    return batch_builder_size(&batch->builder) >= FULL_BATCH_BYTES;
+}
+
+void coordinator_batch_discard(struct coordinator_batch *batch)
+{
+    batch_builder_free(&batch->builder);
+    wire_out_free(&batch->scratch);
+    *batch = coordinator_batch_of(batch->shard);
+}
+
+/* Maps a replica's error to one that makes a client retry or find the new coordinator. */
+static int16_t coordinator_error(int16_t error)
+{
+    switch (error) {
+    case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
+    case KAFKA_NOT_ENOUGH_REPLICAS:
+    case KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+        return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    case KAFKA_NOT_LEADER_OR_FOLLOWER:
+    case KAFKA_KAFKA_STORAGE_ERROR:
+        return KAFKA_NOT_COORDINATOR;
+    case KAFKA_RECORD_LIST_TOO_LARGE:
+        return KAFKA_MESSAGE_TOO_LARGE;
+    default:
+        return error;
+    }
+}
+
+static void complete_wait(struct coordinator_wait *wait, int16_t error)
+{
+    coordinator_wait_cancel(wait);
+    wait->done(wait, error);
+}
+
+static void on_committed(struct replica_append *append)
+{
+    complete_wait(CONTAINER_OF(append, struct coordinator_wait, append),
+                  coordinator_error(append->error));
+}
+
+static int16_t append_and_replay(struct coordinator_batch *batch)
+{
+    struct coordinator_shard *shard = batch->shard;
+    struct bytes *bytes = &batch->scratch.bytes;
+    if (shard->state != SHARD_ACTIVE) {
+        return KAFKA_NOT_COORDINATOR;
+    }
+    bytes->size = 0;
+    if (batch->encoding_failed || batch_build(&batch->builder, bytes, NULL) != ERR_NONE) {
+        return KAFKA_MESSAGE_TOO_LARGE;
+    }
+    struct buf *buf = buf_copy(bytes->data, bytes->size);
+    struct replica_append append = {.done = on_committed};
+    (void)replica_append(shard->replica, buf, 0, buf->size, -1, &append);
+    replica_append_cancel(&append); /* Callers wait with coordinator_await. */
+    if (append.error == KAFKA_NONE && !batch->already_applied) {
+        shard_replay_batch(shard, buf->data, buf->size, 0);
+    }
+    buf_unref(buf);
+    return coordinator_error(append.error);
+}
+
+int16_t coordinator_append(struct coordinator_batch *batch)
+{
+    int16_t error = batch->builder.count > 0 ? append_and_replay(batch) : KAFKA_NONE;
+    coordinator_batch_discard(batch);
+    return error;
+}
+
+static void on_timeout(struct env_timer *timer)
+{
+    complete_wait(CONTAINER_OF(timer, struct coordinator_wait, timeout),
+                  KAFKA_COORDINATOR_NOT_AVAILABLE);
+}
+
+void coordinator_await(struct coordinator_shard *shard, struct coordinator_wait *wait)
+{
+    ASSERT(wait->shard == NULL);
+    wait->append.done = on_committed;
+    wait->timeout.fire = on_timeout;
+    if (shard->state != SHARD_ACTIVE) {
+        wait->done(wait, KAFKA_NOT_COORDINATOR);
+    } else if (replica_await_replication(shard->replica, &wait->append)) {
+        on_committed(&wait->append);
+    } else {
+        wait->shard = shard;
+        list_push(&shard->waits, &wait->node);
+        env_timer_after(shard->coordinator->env, &wait->timeout,
+                        shard->coordinator->commit_timeout_ms);
+    }
+}
+
+void coordinator_wait_cancel(struct coordinator_wait *wait)
+{
+    if (wait->shard != NULL) {
+        replica_append_cancel(&wait->append);
+        env_timer_cancel(wait->shard->coordinator->env, &wait->timeout);
+        list_remove(&wait->node);
+        wait->shard = NULL;
+    }
+}
+
+void shard_fail_waits(struct coordinator_shard *shard, int16_t error)
+{
+    while (!list_empty(&shard->waits)) {
+        complete_wait(CONTAINER_OF(shard->waits.next, struct coordinator_wait, node), error);
+    }
+}
