@@ -266,26 +266,6 @@ char *text_rate(int64_t rate_milli, char out[TEXT_MAX])
     return out;
 }
 
-char *text_sparkline(const int64_t *values, int count, int cells, char out[TEXT_MAX])
-{
-    static const char *const unicode[] = {" ",      "\u2581", "\u2582", "\u2583", "\u2584",
-                                          "\u2585", "\u2586", "\u2587", "\u2588"};
-    static const char *const ascii[] = {" ", ".", ":", "-", "=", "+", "*", "#", "@"};
-    enum { LEVELS = 8 };
-    int first = count > cells ? count - cells : 0;
-    int64_t largest = 1;
-    out[0] = '\0';
-    for (int i = first; i < count; i++) {
-        largest = values[i] > largest ? values[i] : largest;
-    }
-    for (int i = first; i < count; i++) {
-        double share = values[i] <= 0 ? 0 : (double)values[i] / (double)largest;
-        int level = (int)(share * LEVELS + 0.999);
-        text_add(out, "%s", (utf8 ? unicode : ascii)[level > LEVELS ? LEVELS : level]);
-    }
-    return out;
-}
-
 bool text_parse_partition(const char *word, char *topic, size_t size, int32_t *partition)
 {
     /* A topic name can contain dashes, but no colon or slash. */

@@ -65,8 +65,6 @@ char *text_age(int64_t age_ms, char out[TEXT_MAX]);
 /* Formats a per-second rate, such as "0.5", "1234" or "45.6k". `rate_milli` is the rate times
  * 1000. */
 char *text_rate(int64_t rate_milli, char out[TEXT_MAX]);
-/* Draws the last `cells` values as a sparkline, scaled from zero to their maximum. */
-char *text_sparkline(const int64_t *values, int count, int cells, char out[TEXT_MAX]);
 
 /* Parses "orders-3", "orders:3" or "orders/3". Returns false if it is malformed or the topic does
  * not fit in `size` bytes. */

@@ -1,5 +1,7 @@
 #include "console/term/column_layout.h"
 
+enum { WIDE_WINDOW_CELLS = 160 };
+
 static int total_cells(const struct table *t)
 {
     int total = 0;
@@ -89,8 +91,17 @@ static void swap_columns(struct table *t, int columns)
     }
 }
 
+/* Spreads the columns over a wide window, but not so far that a row is hard to follow. */
+static void widen_gaps(struct table *t, int columns)
+{
+    enum { MAX_EXTRA_CELLS = 3 };
+    int extra = (columns - total_cells(t)) / t->column_count;
+    t->gap_cells += extra < 0 ? 0 : extra < MAX_EXTRA_CELLS ? extra : MAX_EXTRA_CELLS;
+}
+
 void layout_columns(struct table *t, int columns)
 {
+    t->gap_cells = LAYOUT_GAP_CELLS;
     for (int c = 0; c < t->column_count; c++) {
         t->widths[c] = capped_width(t, c);
     }
@@ -104,4 +115,7 @@ void layout_columns(struct table *t, int columns)
     }
     distribute_spare_width(t, columns, capped_width);
     distribute_spare_width(t, columns, full_width);
+    if (columns > WIDE_WINDOW_CELLS) {
+        widen_gaps(t, columns);
+    }
 }

@@ -38,15 +38,26 @@ static const struct key_binding table[] = {
     {INPUT_VIEW_6, "quorum", "show the metadata quorum", {'6'}, 0},
     {INPUT_VIEW_7, "events", "list cluster changes since the console started", {'7'}, 0},
     {INPUT_VIEW_8, "reassignments", "list partition reassignments in progress", {'8'}, 0},
-    {INPUT_VIEW_9, "configs", "compare settings across all brokers", {'9'}, 0},
+    {INPUT_VIEW_9, "configs", "compare configs across all brokers", {'9'}, 0},
+    {INPUT_VIEW_0, "log dirs", "list the brokers' log directories and free space", {'0'}, 0},
+    {INPUT_NEXT_TAB, "next screen", "go to the next screen in the tab bar", {KEY_CODE_TAB}, 0},
+    {INPUT_PREVIOUS_TAB,
+     "previous screen",
+     "go to the previous screen in the tab bar",
+     {KEY_CODE_BACKTAB},
+     0},
     {INPUT_DESCRIBE,
-     "settings",
-     "show topic or broker settings (press ! for overrides only)",
+     "configs",
+     "show topic or broker configs (press ! for overrides only)",
      {'d'},
      8},
     {INPUT_SEEK, "seek", "choose where to start reading messages", {'a'}, 9},
     {INPUT_FORMAT, "format", "show messages as text, JSON or hex", {'f'}, 10},
-    {INPUT_COMMAND, "command", "enter a command or a screen name; Tab completes", {':'}, 12},
+    {INPUT_COMMAND,
+     "command",
+     "enter a command; Tab completes, Up recalls earlier ones",
+     {':'},
+     12},
     {INPUT_FILTER,
      "filter",
      "filter rows by a regular expression; a leading ! inverts it",
@@ -76,8 +87,9 @@ static const struct key_binding table[] = {
     {INPUT_UNMARK, "unmark", "unmark all rows", {'U'}, 0},
     {INPUT_COPY, "copy", "copy the names of the selected or marked rows", {'c'}, 0},
     {INPUT_WRITE, "write", "export the rows to a text, .csv or .json file", {'w'}, 0},
+    {INPUT_PICK_LEADER, "leader", "choose a new leader for the partition", {'L'}, 3},
     {INPUT_ELECT, "elect", "elect preferred leaders for the selected or marked rows", {'e'}, 3},
-    {INPUT_MOVE, "move", "move the partition's replicas to other brokers", {'m'}, 5},
+    {INPUT_MOVE, "reassign", "reassign the partition's replicas to other brokers", {'m'}, 5},
     {INPUT_CANCEL, "cancel", "cancel the partition's reassignment", {'x'}, 6},
     {INPUT_RESET, "reset offsets", "reset the group's committed offsets", {'o'}, 7},
     {INPUT_EVACUATE, "evacuate", "move leadership off the broker, or restore it", {'E'}, 4},
@@ -103,7 +115,8 @@ static const struct key_binding table[] = {
      "show the columns that do not fit on the screen",
      {KEY_CTRL('w')},
      0},
-    {INPUT_TOGGLE_TITLE, "bare", "show or hide the title line", {KEY_CTRL('e')}, 0},
+    {INPUT_TOGGLE_TITLE, "bare", "show or hide the title line and the tab bar", {KEY_CTRL('e')}, 0},
+    {INPUT_TOGGLE_DETAILS, "details", "show or hide the detail pane below the table", {'D'}, 0},
     {INPUT_HELP, "help", "show or hide this help", {'?', KEY_CODE_F1}, KEYS_HINT_ALWAYS},
     {INPUT_QUIT, "quit", "quit the console", {'q', KEY_CTRL('c')}, KEYS_HINT_ALWAYS + 1},
 };
@@ -124,6 +137,16 @@ enum input keys_lookup(int key)
         }
     }
     return INPUT_NONE;
+}
+
+int keys_first(enum input input)
+{
+    for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
+        if (table[i].input == input) {
+            return table[i].keys[0];
+        }
+    }
+    UNREACHABLE("the input has no key binding");
 }
 
 static const struct {

@@ -45,7 +45,6 @@ enum input {
     INPUT_OPEN,
     INPUT_BACK,
     INPUT_PREVIOUS,
-    /* INPUT_VIEW_1 to INPUT_VIEW_9 switch screens and must be in the order of enum view_id. */
     INPUT_VIEW_1,
     INPUT_VIEW_2,
     INPUT_VIEW_3,
@@ -55,6 +54,9 @@ enum input {
     INPUT_VIEW_7,
     INPUT_VIEW_8,
     INPUT_VIEW_9,
+    INPUT_VIEW_0,
+    INPUT_NEXT_TAB,
+    INPUT_PREVIOUS_TAB,
     INPUT_DESCRIBE,
     INPUT_FORMAT,
     INPUT_SEEK,
@@ -72,6 +74,7 @@ enum input {
     INPUT_PREVIOUS_MATCH,
     INPUT_COPY,
     INPUT_WRITE,
+    INPUT_PICK_LEADER,
     INPUT_ELECT,
     INPUT_MOVE,
     INPUT_CANCEL,
@@ -88,6 +91,7 @@ enum input {
     INPUT_REPAINT,
     INPUT_SWAP_COLUMNS,
     INPUT_TOGGLE_TITLE,
+    INPUT_TOGGLE_DETAILS,
     INPUT_HELP,
     INPUT_QUIT
 };
@@ -101,14 +105,17 @@ struct key_binding {
     /* The key codes that trigger this operation, terminated by 0. On-screen hints show the
      * first. */
     int keys[4];
-    /* The key's position in the hint bar at the bottom of the screen, or 0 to omit it. A hint whose
-     * position is KEYS_HINT_ALWAYS or higher is never dropped for lack of space. */
+    /* The key's position in the hint bar at the bottom of the screen, or 0 to omit it. Equal
+     * positions keep the order of the table. A hint whose position is KEYS_HINT_ALWAYS or higher is
+     * never dropped for lack of space. */
     int hint;
 };
 
 /* Returns all bindings in the order that the help lists them. */
 const struct key_binding *keys_table(int *count);
 enum input keys_lookup(int key);
+/* Returns the key code that hints show for `input`. */
+int keys_first(enum input input);
 /* Writes a key's name, such as "Ctrl+L", "Enter" or "j", and returns `out`. */
 char *keys_name(int key, char out[16]);
 /* Returns the key code for a name, or 0 if the name is unknown. */

@@ -5,142 +5,226 @@
 #include <wchar.h>
 
 #include "common/base/assert.h"
+#include "common/base/mem.h"
 #include "console/term/key_bindings.h"
 
-void prompt_open(struct prompt *p, char lead, const char *text, const char *(*word)(int index))
+static void set_text(struct prompt *p, const char *text)
 {
-    memset(p, 0, sizeof *p);
+    snprintf(p->text, sizeof p->text, "%s", text);
+    p->cursor = strlen(p->text);
+}
+
+void prompt_open(struct prompt *p, char lead, const char *text, prompt_completer *completer,
+                 const void *ctx)
+{
     p->open = true;
     p->lead = lead;
-    p->word = word;
-    p->completion = -1;
-    snprintf(p->text, sizeof p->text, "%s", text);
+    p->completer = completer;
+    p->completer_ctx = ctx;
+    p->choice = -1;
+    p->recalled = -1;
+    set_text(p, text);
+    prompt_refresh_choices(p);
 }
 
-static void erase_char(struct prompt *p)
+void prompt_free(struct prompt *p)
 {
-    size_t at = strlen(p->text);
-    while (at > 0 && ((unsigned char)p->text[at - 1] & 0xc0) == 0x80) {
-        at--;
+    for (int i = 0; i < PROMPT_HISTORY_LINES; i++) {
+        mem_free(p->history[i]);
     }
-    p->text[at > 0 ? at - 1 : 0] = '\0';
+    arena_free(&p->choices.arena);
 }
 
-static void erase_word(struct prompt *p)
+/* Replaces the bytes [from, to) and puts the cursor after the new text. Returns false if the result
+ * would not fit. */
+static bool replace(struct prompt *p, size_t from, size_t to, const char *with)
 {
-    size_t at = strlen(p->text);
-    while (at > 0 && p->text[at - 1] == ' ') {
-        at--;
+    size_t size = strlen(with);
+    size_t tail = strlen(p->text + to);
+    if (from + size + tail > PROMPT_MAX_BYTES) {
+        return false;
     }
+    memmove(p->text + from + size, p->text + to, tail + 1);
+    memcpy(p->text + from, with, size);
+    p->cursor = from + size;
+    return true;
+}
+
+static bool is_continuation(char byte)
+{
+    return ((unsigned char)byte & 0xc0) == 0x80;
+}
+
+static size_t previous_char(const struct prompt *p)
+{
+    size_t at = p->cursor;
+    while (at > 0 && is_continuation(p->text[--at])) {
+    }
+    return at;
+}
+
+static size_t next_char(const struct prompt *p)
+{
+    size_t at = p->cursor;
+    while (p->text[at] != '\0' && is_continuation(p->text[++at])) {
+    }
+    return at;
+}
+
+static size_t word_start(const struct prompt *p, size_t at)
+{
     while (at > 0 && p->text[at - 1] != ' ') {
         at--;
     }
-    p->text[at] = '\0';
+    return at;
+}
+
+static size_t previous_word(const struct prompt *p)
+{
+    size_t at = p->cursor;
+    while (at > 0 && p->text[at - 1] == ' ') {
+        at--;
+    }
+    return word_start(p, at);
 }
 
 static bool insert_char(struct prompt *p, int key)
 {
-    char bytes[16];
+    char bytes[32] = "";
     mbstate_t state = {0};
-    size_t at = strlen(p->text);
-    if (key < ' ' || key == KEY_CODE_BACKSPACE || key >= KEY_CODE_FIRST_NAMED) {
-        return false;
-    }
-    size_t size = wcrtomb(bytes, (wchar_t)key, &state);
-    if (size == (size_t)-1 || at + size > PROMPT_MAX_BYTES) {
-        return false;
-    }
-    memcpy(p->text + at, bytes, size);
-    p->text[at + size] = '\0';
-    return true;
+    return key >= ' ' && key < KEY_CODE_FIRST_NAMED &&
+           wcrtomb(bytes, (wchar_t)key, &state) != (size_t)-1 &&
+           replace(p, p->cursor, p->cursor, bytes);
 }
 
-enum { MAX_MATCHES = 64 };
-
-/* Collects the commands that start with the typed text for Tab completion, and returns their
- * count. */
-static int match_lines(const struct prompt *p, const char *matches[MAX_MATCHES])
+void prompt_offer(struct prompt_choices *choices, const char *item)
 {
-    int count = 0;
-    size_t size = strlen(p->stem);
-    const char *word = NULL;
-    for (int i = 0; p->word != NULL && count < MAX_MATCHES && (word = p->word(i)) != NULL; i++) {
-        if (strncmp(word, p->stem, size) == 0 && word[size] != '\0') {
-            matches[count++] = word;
-        }
+    choices->truncated = choices->count == PROMPT_MAX_CHOICES;
+    if (!choices->truncated) {
+        choices->items[choices->count++] = arena_strdup(&choices->arena, item);
     }
-    return count;
 }
 
-static int match_names(const struct prompt *p, const char *prefix, const char *matches[MAX_MATCHES])
+void prompt_refresh_choices(struct prompt *p)
 {
-    int count = 0;
-    const char *name = NULL;
-    for (int i = 0; count < MAX_MATCHES && (name = p->name(p->names, i)) != NULL; i++) {
-        if (name[0] != '\0' && strncmp(name, prefix, strlen(prefix)) == 0) {
-            matches[count++] = name;
-        }
+    if (!p->open || p->choice >= 0) {
+        return;
     }
-    return count;
+    size_t start = word_start(p, p->cursor);
+    arena_free(&p->choices.arena);
+    memset(&p->choices, 0, sizeof p->choices);
+    memcpy(p->choices.line, p->text, start);
+    memcpy(p->choices.word, p->text + start, p->cursor - start);
+    if (p->completer != NULL) {
+        p->completer(p->completer_ctx, &p->choices);
+    }
 }
 
-/* Cycles forwards or backwards through the completions and back to the typed text. */
+/* Cycles forwards or backwards through the completions and back to the typed word. */
 static bool complete(struct prompt *p, int step)
 {
-    const char *matches[MAX_MATCHES];
-    if (p->completion < 0) {
-        memcpy(p->stem, p->text, sizeof p->stem);
+    const struct prompt_choices *c = &p->choices;
+    int next = p->choice < 0 && step < 0 ? c->count - 1 : p->choice + step;
+    p->choice = next < c->count ? next : -1;
+    return c->count > 0 &&
+           replace(p, strlen(c->line), p->cursor, p->choice < 0 ? c->word : c->items[p->choice]);
+}
+
+/* Moves the input to the front of the history, dropping its earlier copy or the oldest line. */
+static void add_to_history(struct prompt *p)
+{
+    char line[PROMPT_MAX_BYTES + 2];
+    size_t at = 0;
+    snprintf(line, sizeof line, "%c%s", p->lead, p->text);
+    while (at < PROMPT_HISTORY_LINES - 1 && p->history[at] != NULL &&
+           strcmp(p->history[at], line) != 0) {
+        at++;
     }
-    int kept = 0; /* Length of the text before the word being completed. */
-    int count = match_lines(p, matches);
-    const char *blank = strrchr(p->stem, ' ');
-    if (count == 0 && blank != NULL && p->name != NULL) {
-        kept = (int)(blank - p->stem) + 1;
-        count = match_names(p, blank + 1, matches);
+    mem_free(p->history[at]);
+    memmove(p->history + 1, p->history, at * sizeof *p->history);
+    p->history[0] = mem_strdup(line);
+}
+
+/* Shows the next older (step 1) or newer (step -1) line that was entered at this kind of prompt. */
+static bool recall(struct prompt *p, int step)
+{
+    if (p->recalled < 0) {
+        memcpy(p->draft, p->text, sizeof p->draft);
     }
-    if (count == 0) {
+    for (int at = p->recalled + step; at >= -1 && at < PROMPT_HISTORY_LINES; at += step) {
+        if (at < 0 || (p->history[at] != NULL && p->history[at][0] == p->lead)) {
+            set_text(p, at < 0 ? p->draft : p->history[at] + 1);
+            p->recalled = at;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Handles an editing key. Returns false if the text is certainly unchanged. */
+static bool edit(struct prompt *p, int key)
+{
+    switch (key) {
+    case KEY_CODE_LEFT:
+    case KEY_CTRL('b'):
+        p->cursor = previous_char(p);
         return false;
+    case KEY_CODE_RIGHT:
+    case KEY_CTRL('f'):
+        p->cursor = next_char(p);
+        return false;
+    case KEY_CODE_HOME:
+    case KEY_CTRL('a'):
+        p->cursor = 0;
+        return false;
+    case KEY_CODE_END:
+    case KEY_CTRL('e'):
+        p->cursor = strlen(p->text);
+        return false;
+    case KEY_CODE_UP:
+    case KEY_CTRL('p'):
+        return recall(p, 1);
+    case KEY_CODE_DOWN:
+    case KEY_CTRL('n'):
+        return recall(p, -1);
+    case KEY_CODE_BACKSPACE:
+    case KEY_CTRL('h'):
+        return replace(p, previous_char(p), p->cursor, "");
+    case KEY_CODE_DELETE:
+    case KEY_CTRL('d'):
+        return replace(p, p->cursor, next_char(p), "");
+    case KEY_CTRL('w'):
+        return replace(p, previous_word(p), p->cursor, "");
+    case KEY_CTRL('u'):
+        return replace(p, 0, p->cursor, "");
+    case KEY_CTRL('k'):
+        return replace(p, p->cursor, strlen(p->text), "");
+    default:
+        return insert_char(p, key);
     }
-    int next = p->completion < 0 && step < 0 ? count - 1 : p->completion + step;
-    p->completion = next >= count || next < 0 ? -1 : next;
-    if (p->completion < 0) {
-        memcpy(p->text, p->stem, sizeof p->text);
-    } else {
-        snprintf(p->text, sizeof p->text, "%.*s%s", kept, p->stem, matches[p->completion]);
-    }
-    return true;
 }
 
 enum prompt_event prompt_key(struct prompt *p, int key)
 {
     ASSERT(p->open);
+    bool empty = p->text[0] == '\0';
+    bool erases = key == KEY_CODE_BACKSPACE || key == KEY_CTRL('h');
     if (key == KEY_CODE_TAB || key == KEY_CODE_BACKTAB) {
         return complete(p, key == KEY_CODE_TAB ? 1 : -1) ? PROMPT_EDITED : PROMPT_IGNORED;
     }
-    p->completion = -1;
-    switch (key) {
-    case KEY_CODE_ENTER:
-        p->open = false;
-        return PROMPT_ACCEPTED;
-    case KEY_CODE_ESCAPE:
-    case KEY_CTRL('c'):
+    if (key == KEY_CODE_ESCAPE || key == KEY_CTRL('c') || (erases && empty)) {
         p->open = false;
         return PROMPT_CANCELLED;
-    case KEY_CODE_BACKSPACE:
-    case KEY_CTRL('h'):
-        if (p->text[0] == '\0') {
-            p->open = false;
-            return PROMPT_CANCELLED;
-        }
-        erase_char(p);
-        return PROMPT_EDITED;
-    case KEY_CTRL('w'):
-        erase_word(p);
-        return PROMPT_EDITED;
-    case KEY_CTRL('u'):
-        p->text[0] = '\0';
-        return PROMPT_EDITED;
-    default:
-        return insert_char(p, key) ? PROMPT_EDITED : PROMPT_IGNORED;
     }
+    if (key == KEY_CODE_ENTER) {
+        if (!empty) {
+            add_to_history(p);
+        }
+        p->open = false;
+        return PROMPT_ACCEPTED;
+    }
+    bool edited = edit(p, key);
+    p->choice = -1;
+    prompt_refresh_choices(p);
+    return edited ? PROMPT_EDITED : PROMPT_IGNORED;
 }

@@ -1,34 +1,58 @@
-/* The line editor for `:` commands and `/` filters. It does no terminal I/O. */
+/* The line editor for `:` commands and `/` filters, with readline's keys, history and Tab
+ * completion. It does no terminal I/O. */
 #ifndef CONSOLE_TERM_PROMPT_H
 #define CONSOLE_TERM_PROMPT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
-enum { PROMPT_MAX_BYTES = 512 };
+#include "common/base/arena.h"
 
+enum { PROMPT_MAX_BYTES = 512, PROMPT_HISTORY_LINES = 50, PROMPT_MAX_CHOICES = 64 };
+
+/* The completions of one word. */
+struct prompt_choices {
+    char line[PROMPT_MAX_BYTES + 1]; /* The input before the word. */
+    char word[PROMPT_MAX_BYTES + 1]; /* The part of the word that the user has typed. */
+    const char *items[PROMPT_MAX_CHOICES];
+    int count;
+    bool truncated; /* More than PROMPT_MAX_CHOICES candidates matched. */
+    struct arena arena;
+};
+
+/* Lists the candidates for the word after choices->line by calling prompt_offer(). */
+typedef void prompt_completer(const void *ctx, struct prompt_choices *choices);
+
+/* Zero-initialize a prompt before its first use, and release it with prompt_free(). */
 struct prompt {
     bool open;
     char lead;                       /* The prompt character: ':' or '/'. */
     char text[PROMPT_MAX_BYTES + 1]; /* The current input, in UTF-8. */
-    /* Optional callback that lists the commands for Tab completion. It returns command number
-     * `index`, "" to skip that index, or NULL after the last command. */
-    const char *(*word)(int index);
-    /* Optional callback that lists names, such as topics, for Tab completion of an argument. It is
-     * used when no command matches the input. It returns name number `index` from `names`, or NULL
-     * after the last. Set both fields before calling prompt_key(). */
-    const char *(*name)(const void *names, int index);
-    const void *names;
-    /* The text that the user had typed before pressing Tab to cycle through completions. */
-    char stem[PROMPT_MAX_BYTES + 1];
-    int completion; /* Index of the completion shown, or -1. */
+    size_t cursor;                   /* A byte offset into `text`, at a character boundary. */
+    prompt_completer *completer;
+    const void *completer_ctx;
+    struct prompt_choices choices; /* The completions of the word before the cursor. */
+    int choice;                    /* Index of the completion that Tab inserted, or -1. */
+    /* Accepted lines, newest first. Each starts with its prompt character. */
+    char *history[PROMPT_HISTORY_LINES];
+    int recalled;                     /* Index of the history line shown, or -1. */
+    char draft[PROMPT_MAX_BYTES + 1]; /* The input before the user pressed Up. */
 };
 
 enum prompt_event { PROMPT_EDITED, PROMPT_IGNORED, PROMPT_ACCEPTED, PROMPT_CANCELLED };
 
-/* Opens the prompt with `text` as its initial input. */
-void prompt_open(struct prompt *p, char lead, const char *text, const char *(*word)(int index));
+/* Opens the prompt with `text` as its initial input. `completer` may be NULL. */
+void prompt_open(struct prompt *p, char lead, const char *text, prompt_completer *completer,
+                 const void *ctx);
+/* Frees the history and the completions. The text remains valid. */
+void prompt_free(struct prompt *p);
 /* Handles a key; the prompt must be open. PROMPT_ACCEPTED and PROMPT_CANCELLED close the prompt but
  * leave its text intact. */
 enum prompt_event prompt_key(struct prompt *p, int key);
+/* Lists the completions again after the completer's data has changed. Does nothing while the user
+ * is cycling through them. */
+void prompt_refresh_choices(struct prompt *p);
+/* Adds a copy of a completion, which must be printable. */
+void prompt_offer(struct prompt_choices *choices, const char *item);
 
 #endif

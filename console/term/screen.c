@@ -17,7 +17,7 @@
 #include "common/base/buf.h"
 #include "common/base/mem.h"
 #include "console/term/key_bindings.h"
-#include "console/model/text_format.h"
+#include "console/model/meter.h"
 #include "console/term/tty.h"
 
 /* Curses key codes for the bracketed-paste delimiters that tty.c enables. */
@@ -33,13 +33,15 @@ struct screen {
     int cursor_column;
 };
 
-static void set_up_colors(const struct screen *s)
+static void set_up_colors(struct screen *s)
 {
     if (s->palette != THEME_COLOR || !has_colors()) {
+        s->palette = THEME_MONO;
         return;
     }
     start_color();
     use_default_colors();
+    s->palette = COLORS == 256 ? THEME_256_COLORS : THEME_COLOR;
     for (int style = 0; style < STYLE_COUNT; style++) {
         struct theme_style look = theme_get_style(s->palette, (enum style)style);
         init_pair((short)(style + 1), (short)look.foreground, (short)look.background);
@@ -298,13 +300,25 @@ static attr_t attributes_of(const struct screen *s, enum style style)
 
 static short pair_of(const struct screen *s, enum style style)
 {
-    return s->palette == THEME_COLOR && has_colors() ? (short)(style + 1) : (short)0;
+    return s->palette != THEME_MONO ? (short)(style + 1) : (short)0;
 }
 
 void screen_begin(struct screen *s)
 {
     werase(stdscr);
     s->cursor_row = -1;
+}
+
+/* Restyles each occurrence of the one-cell `symbol` in text that was drawn at `column`. */
+static void restyle_symbol(struct screen *s, int row, int column, const char *text,
+                           const char *symbol, enum style style)
+{
+    char before[TEXT_MAX];
+    for (const char *at = NULL; (at = strstr(text, symbol)) != NULL; text = at + strlen(symbol)) {
+        snprintf(before, sizeof before, "%.*s", (int)(at - text), text);
+        column += text_cells(before);
+        screen_restyle(s, row, column++, 1, style);
+    }
 }
 
 int screen_put(struct screen *s, int row, int column, enum style style, const char *text)
@@ -322,6 +336,10 @@ int screen_put(struct screen *s, int row, int column, enum style style, const ch
     wattr_set(stdscr, attributes_of(s, style), pair_of(s, style), NULL);
     mvwaddnstr(stdscr, row, column, text, -1);
     wattr_set(stdscr, A_NORMAL, 0, NULL);
+    if (style == STYLE_NORMAL) {
+        restyle_symbol(s, row, column, text, METER_FILLED, STYLE_METER);
+        restyle_symbol(s, row, column, text, METER_EMPTY, STYLE_BORDER);
+    }
     return column + cells;
 }
 

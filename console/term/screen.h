@@ -16,6 +16,14 @@
 
 struct screen;
 
+/* A rectangle of the screen, in cells. */
+struct area {
+    int row;
+    int column;
+    int rows;
+    int columns;
+};
+
 /* Opens the terminal. Returns ERR_NOT_FOUND if there is none and ERR_UNSUPPORTED if its type is
  * unusable. `notice` receives a warning if a fallback TERM was used, otherwise "". */
 enum err screen_open(enum theme_palette palette, struct screen **out, struct err_text *notice,
@@ -45,7 +53,8 @@ void screen_resized(struct screen *s);
 bool screen_has_pending_output(const struct screen *s);
 
 void screen_begin(struct screen *s);
-/* Draws text and returns the column after it. Positions outside the screen are ignored. */
+/* Draws text and returns the column after it. Positions outside the screen are ignored. Meters
+ * (meter.h) in STYLE_NORMAL text are coloured. */
 int screen_put(struct screen *s, int row, int column, enum style style, const char *text);
 /* Changes the style of `cells` cells, or of the rest of the line if `cells` is -1. */
 void screen_restyle(struct screen *s, int row, int column, int cells, enum style style);

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/model/meter.h"
 #include "console/model/model.h"
 #include "console/term/column_layout.h"
 #include "console/term/screen.h"
@@ -48,7 +49,7 @@ static void get_cell(const struct table *t, int column, const struct row *row, s
     cell->names = false;
     cell->plain = false;
     cell->milli = false;
-    cell->truncate_start = false;
+    cell->meter_total = 0;
     cell->style = STYLE_NORMAL;
     t->columns[column].value(row, cell);
 }
@@ -411,7 +412,7 @@ static void measure(struct table *t, size_t first, size_t count)
         widest = widest > t->widest[c] ? widest : t->widest[c];
         for (size_t i = first; i < t->shown_count && i - first < count; i++) {
             get_cell(t, c, &t->rows[t->shown[i]], &cell);
-            int cells = text_cells(cell.text);
+            int cells = cell.meter_total > 0 ? t->columns[c].max_cells : text_cells(cell.text);
             widest = cells > widest ? cells : widest;
         }
         t->widest[c] = widest;
@@ -420,56 +421,66 @@ static void measure(struct table *t, size_t first, size_t count)
 
 /* Draws the column titles. The arrow on the sorted column may extend into the gap after it, so that
  * the title is not truncated. */
-static void draw_titles(struct table *t, struct screen *s, int y)
+static void draw_titles(struct table *t, struct screen *s, struct area area, enum style style)
 {
     char fitted[TEXT_MAX];
-    int x = gutter(t);
+    int y = area.row;
+    int x = area.column + gutter(t);
+    if (style == STYLE_HEADING) {
+        screen_restyle(s, y, area.column, area.columns, style);
+    }
     for (int c = 0; c < t->column_count; c++) {
         if (t->widths[c] == 0) {
             continue;
         }
         const char *title = t->columns[c].title;
         bool left = t->columns[c].align != TEXT_RIGHT;
-        screen_put(s, y, x, STYLE_HEADING,
-                   text_fit(title, t->widths[c], t->columns[c].align, fitted));
+        screen_put(s, y, x, style, text_fit(title, t->widths[c], t->columns[c].align, fitted));
         if (c == t->sort_column) {
-            screen_put(s, y, x + (left ? text_cells(title) : t->widths[c]), STYLE_HEADING,
+            screen_put(s, y, x + (left ? text_cells(title) : t->widths[c]), style,
                        glyph(t->sort_descending ? GLYPH_DOWN : GLYPH_UP));
         }
-        x += t->widths[c] + LAYOUT_GAP_CELLS;
+        x += t->widths[c] + t->gap_cells;
     }
 }
 
-static void draw_row(struct table *t, struct screen *s, int y, size_t index)
+static void draw_row(struct table *t, struct screen *s, int y, int left, size_t index)
 {
     struct cell cell;
     char fitted[TEXT_MAX];
-    int x = gutter(t);
-    if (x > 0 && is_marked(t, index)) {
-        screen_put(s, y, 0, STYLE_KEY, glyph(GLYPH_MARK));
+    int x = left + gutter(t);
+    if (x > left && is_marked(t, index)) {
+        screen_put(s, y, left, STYLE_KEY, glyph(GLYPH_MARK));
     }
     for (int c = 0; c < t->column_count; c++) {
         if (t->widths[c] == 0) {
             continue;
         }
         get_cell(t, c, &t->rows[t->shown[index]], &cell);
-        const char *text = cell.truncate_start ? text_suffix(cell.text, t->widths[c]) : cell.text;
+        if (cell.meter_total > 0) {
+            meter_text(cell.number, cell.meter_total, t->widths[c], cell.text);
+        }
         bool healthy = cell.style == STYLE_NORMAL || cell.style == STYLE_GOOD;
         screen_put(s, y, x, t->stale && healthy ? STYLE_DIM : cell.style,
-                   text_fit(text, t->widths[c], t->columns[c].align, fitted));
-        x += t->widths[c] + LAYOUT_GAP_CELLS;
-    }
-    if (index == t->selected) {
-        screen_restyle(s, y, 0, -1, STYLE_SELECTED);
+                   text_fit(cell.text, t->widths[c], t->columns[c].align, fitted));
+        x += t->widths[c] + t->gap_cells;
     }
 }
 
 void table_draw(struct table *t, struct screen *s, int row, int rows)
 {
-    if (rows < 2) {
+    table_draw_in(t, s, (struct area){row, 0, rows, screen_columns(s)},
+                  TABLE_TITLES | TABLE_CURSOR);
+}
+
+void table_draw_in(struct table *t, struct screen *s, struct area area, unsigned parts)
+{
+    int title_rows = (parts & (TABLE_TITLES | TABLE_PLAIN_TITLES)) != 0;
+    if (area.rows <= title_rows) {
         return;
     }
-    size_t page = (size_t)rows - 1;
+    t->page_rows = area.rows - title_rows;
+    size_t page = (size_t)t->page_rows;
     if (t->selected < t->top) {
         t->top = t->selected;
     } else if (t->selected >= t->top + page) {
@@ -481,10 +492,16 @@ void table_draw(struct table *t, struct screen *s, int row, int rows)
     measure(t, t->top, page);
     /* Reserve a cell for a sort arrow after the last column. */
     int arrow_cells = t->sort_column >= 0;
-    layout_columns(t, screen_columns(s) - gutter(t) - arrow_cells);
-    draw_titles(t, s, row);
+    layout_columns(t, area.columns - gutter(t) - arrow_cells);
+    if (title_rows > 0) {
+        draw_titles(t, s, area, (parts & TABLE_TITLES) != 0 ? STYLE_HEADING : STYLE_DIM);
+    }
     for (size_t i = t->top; i < t->shown_count && i - t->top < page; i++) {
-        draw_row(t, s, row + 1 + (int)(i - t->top), i);
+        int y = area.row + title_rows + (int)(i - t->top);
+        draw_row(t, s, y, area.column, i);
+        if (i == t->selected && (parts & TABLE_CURSOR) != 0) {
+            screen_restyle(s, y, area.column, area.columns, STYLE_SELECTED);
+        }
     }
 }
 
@@ -602,6 +619,13 @@ void cell_rate(struct cell *c, int64_t rate_milli)
     cell_number(c, rate_milli);
     c->milli = true;
     text_rate(rate_milli, c->text);
+}
+
+void cell_meter(struct cell *c, int64_t value, int64_t total)
+{
+    c->number = value;
+    c->numeric = true;
+    c->meter_total = total > 0 ? total : 1;
 }
 
 void cell_estimate(struct cell *c, int64_t time_ms)

@@ -14,9 +14,7 @@
 #include "console/term/key_bindings.h"
 #include "console/term/row_selection.h"
 #include "console/model/text_format.h"
-#include "console/term/theme.h"
-
-struct screen;
+#include "console/term/screen.h"
 
 struct row_id {
     /* The name of the row's topic, group or other object. Never NULL, and not copied. */
@@ -39,9 +37,10 @@ struct cell {
     bool numeric;
     /* True if `number` is an identifier, such as a broker id, rather than a quantity. */
     bool names;
-    bool plain;          /* If true, CSV output prints `number` instead of `text`. */
-    bool milli;          /* `number` is in thousandths. */
-    bool truncate_start; /* Text that does not fit is truncated at the start. */
+    bool plain; /* If true, CSV output prints `number` instead of `text`. */
+    bool milli; /* `number` is in thousandths. */
+    /* If positive, the cell is a meter of `number` out of this total, as wide as its column. */
+    int64_t meter_total;
     enum style style;
 };
 
@@ -76,7 +75,8 @@ struct table {
     bool at_end;
     char *selected_name; /* Id of the selected row; NULL until a row is selected. */
     int64_t selected_number;
-    size_t top; /* Index into `shown` of the first visible row. */
+    size_t top;    /* Index into `shown` of the first visible row. */
+    int page_rows; /* The number of rows that fitted when the table was last drawn, or 0. */
     /* The index of the column to sort by, or -1 to keep the rows in the order they were added. */
     int sort_column;
     bool sort_descending;
@@ -96,6 +96,7 @@ struct table {
     /* Widest value seen per column. It never shrinks, which keeps the layout stable. */
     int widest[TABLE_MAX_COLUMNS];
     int widths[TABLE_MAX_COLUMNS]; /* Width of each column; 0 if hidden. */
+    int gap_cells;                 /* The space between columns, which grows in a wide window. */
 };
 
 void table_init(struct table *t, const struct column *columns, int column_count);
@@ -127,6 +128,13 @@ const struct row *table_selected(const struct table *t);
 
 /* Draws the column titles and rows in `rows` screen lines, starting at line `row`. */
 void table_draw(struct table *t, struct screen *s, int row, int rows);
+enum {
+    TABLE_TITLES = 1,       /* Column titles on a highlighted line. */
+    TABLE_PLAIN_TITLES = 2, /* Dim column titles, for a table inside a panel. */
+    TABLE_CURSOR = 4
+};
+/* Draws the rows in `area`, with the parts that the TABLE_ flags in `parts` select. */
+void table_draw_in(struct table *t, struct screen *s, struct area area, unsigned parts);
 /* Prints all rows that pass the filter, with every column at full width. */
 void table_print(struct table *t, FILE *to);
 /* Prints the filtered rows as CSV with a header line. Numbers are raw bytes, milliseconds or
@@ -139,6 +147,8 @@ void cell_number(struct cell *c, int64_t number);
 void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id. */
 void cell_size(struct cell *c, int64_t bytes);
 void cell_rate(struct cell *c, int64_t rate_milli);
+/* Makes the cell a meter, between min_cells and max_cells of its column wide. */
+void cell_meter(struct cell *c, int64_t value, int64_t total);
 /* Formats an estimated duration, such as "~12s". */
 void cell_estimate(struct cell *c, int64_t time_ms);
 

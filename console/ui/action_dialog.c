@@ -475,11 +475,28 @@ static void cancel_reassignment(struct ui *ui)
     action_dialog_run_command(ui, commands_find(words[0], ""), words, 2);
 }
 
+static void pick_leader(struct ui *ui)
+{
+    const struct row *row = selected_row(ui);
+    if (is_forbidden(ui) || reject_multiple_marks(ui, "select only one partition")) {
+        return;
+    }
+    if (!view_supports_key(ui_view(ui)->ops, INPUT_PICK_LEADER) || row == NULL) {
+        ui_set_message(ui, STYLE_NORMAL,
+                       "to choose a leader, select a partition in the partitions view (press 4)");
+    } else {
+        leader_picker_open(ui, row->id.name, (int32_t)row->id.number);
+    }
+}
+
 void action_dialog_start(struct ui *ui, enum input input)
 {
     switch ((int)input) {
     case INPUT_ELECT:
         elect(ui);
+        break;
+    case INPUT_PICK_LEADER:
+        pick_leader(ui);
         break;
     case INPUT_MOVE:
         prompt_reassign(ui);

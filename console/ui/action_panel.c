@@ -254,9 +254,11 @@ static bool preview_key(struct action *a, int key, int64_t now_ms)
 
 static bool typing_key(struct action *a, int key, int64_t now_ms)
 {
-    struct prompt prompt;
-    prompt_open(&prompt, ' ', a->typed, NULL);
-    switch (prompt_key(&prompt, key)) {
+    struct prompt prompt = {0};
+    prompt_open(&prompt, ' ', a->typed, NULL, NULL);
+    enum prompt_event event = prompt_key(&prompt, key);
+    prompt_free(&prompt);
+    switch (event) {
     case PROMPT_ACCEPTED:
         action_submit_name(a, prompt.text, now_ms);
         return true;

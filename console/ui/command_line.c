@@ -6,38 +6,13 @@
 
 #include "console/ui/action_dialog.h"
 
-const char *command_complete_line(int index)
-{
-    int count = 0;
-    const struct command *table = commands_table(&count);
-    if (index < VIEW_NAMED_COUNT) {
-        return view_ops_of((enum view_id)index)->name;
-    }
-    index -= VIEW_NAMED_COUNT;
-    return index >= count ? NULL : commands_in_prompt(&table[index]) ? table[index].name : "";
-}
-
-/* Returns tab-completion candidate number `index`: topic names first, then group ids, then NULL.
- * Returns "" for a name that contains spaces or unprintable characters. */
-const char *command_complete_name(const void *names, int index)
-{
-    const struct model *m = names;
-    char safe[TEXT_MAX];
-    if (m == NULL || index >= m->topic_count + m->group_count) {
-        return NULL;
-    }
-    const char *name =
-        index < m->topic_count ? m->topics[index].name : m->groups[index - m->topic_count].group;
-    return strchr(name, ' ') == NULL && strcmp(text_sanitize(name, safe), name) == 0 ? name : "";
-}
-
 void command_open_prompt(struct ui *ui, const char *text)
 {
     struct table *t = &ui_view(ui)->table;
     /* Keep the cursor on the same item if the table refreshes while the user is typing, because the
      * command may apply to the selected item. */
     t->moved = t->moved || !t->at_end;
-    prompt_open(&ui->prompt, ':', text, command_complete_line);
+    prompt_open(&ui->prompt, ':', text, command_complete, ui);
 }
 
 static void seek_messages(struct ui *ui, const char *word)
@@ -191,19 +166,25 @@ static const char *expand_alias(const char *word)
     return strcmp(word, "q") == 0 ? "quit" : strcmp(word, "ctx") == 0 ? "contexts" : word;
 }
 
+void command_split(const char *text, struct command_words *out)
+{
+    char *more = NULL;
+    *out = (struct command_words){.words = {"", ""}};
+    snprintf(out->copy, sizeof out->copy, "%s", text);
+    for (char *w = strtok_r(out->copy, " ", &more); w != NULL && out->count < COMMANDS_MAX_WORDS;
+         w = strtok_r(NULL, " ", &more)) {
+        out->words[out->count++] = w;
+    }
+}
+
 void command_run(struct ui *ui, const char *text)
 {
-    char copy[PROMPT_MAX_BYTES + 1];
-    const char *words[COMMANDS_MAX_WORDS + 1] = {"", ""};
-    char *more = NULL;
-    int count = 0;
+    struct command_words split;
     enum view_id id;
     struct err_text why;
-    snprintf(copy, sizeof copy, "%s", text);
-    for (char *w = strtok_r(copy, " ", &more); w != NULL && count < COMMANDS_MAX_WORDS;
-         w = strtok_r(NULL, " ", &more)) {
-        words[count++] = w;
-    }
+    command_split(text, &split);
+    const char **words = split.words;
+    int count = split.count;
     const char *rest = text + strspn(text, " ");
     rest += strcspn(rest, " ");
     rest += strspn(rest, " ");

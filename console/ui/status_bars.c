@@ -1,10 +1,11 @@
-/* Draws a frame: the title and status lines, the current view, and below it either the action
- * dialog or the message line and hint bar. */
+/* Draws a frame: the title and status lines, the tab bar, the current view, and below it either the
+ * action dialog or the message line and hint bar. */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-#include "console/term/screen.h"
+#include "console/term/panel.h"
+#include "console/model/freshness.h"
 #include "console/model/text_format.h"
 #include "console/ui/ui_internal.h"
 
@@ -22,10 +23,11 @@ static void draw_title(const struct ui *ui, struct screen *s)
         text_add(right, "%s %s ", text_sanitize(ui->context, safe), glyph(GLYPH_DOT));
     }
     text_add(right, "%s", cluster == NULL ? glyph(GLYPH_MISSING) : text_sanitize(cluster, safe));
-    int at = screen_put(s, 0, 0, STYLE_DIM, "barnabas ");
-    at = screen_put(s, 0, at, STYLE_TITLE, view_title(ui_view(ui), title));
+    int at = screen_put(s, 0, 0, STYLE_NORMAL, "barnabas ");
+    at = screen_put(s, 0, at, STYLE_NORMAL, view_title(ui_view(ui), title));
     int start = columns - text_cells(right);
     screen_put(s, 0, start > at + 2 ? start : at + 2, STYLE_NORMAL, right);
+    screen_restyle(s, 0, 0, -1, STYLE_BANNER);
 }
 
 /* Draws the playback position, such as "PLAYBACK 06:40:12, 3m ago, 12 of 1800". */
@@ -45,11 +47,36 @@ static int draw_playback_position(const struct ui *ui, struct screen *s, int row
     return screen_put(s, row, at + 1, STYLE_WARNING, text);
 }
 
+/* Draws the age of the oldest data on the screen, and whether any is missing. */
+static int draw_data_age(const struct ui *ui, struct screen *s, int row, int at, int64_t now_ms)
+{
+    char text[TEXT_MAX] = "";
+    char age[TEXT_MAX];
+    struct model_freshness f = model_freshness_of(ui->model, ui_view(ui)->ops->parts);
+    int64_t read_ms = f.read_ms == 0 ? ui->model->taken_ms : f.read_ms;
+    text_add(text, "data %s old%s", text_age(now_ms - read_ms, age),
+             f.complete ? "" : ", incomplete");
+    at = screen_put(s, row, at + 1, STYLE_NORMAL, glyph(GLYPH_DOT));
+    return screen_put(s, row, at + 1, f.complete && !ui->paused ? STYLE_NORMAL : STYLE_WARNING,
+                      text);
+}
+
+/* Shows the load that the console puts on the cluster, if it fits to the right of column `used`. */
+static void draw_request_rate(const struct model *m, struct screen *s, int row, int used)
+{
+    char text[TEXT_MAX] = "";
+    char rate[TEXT_MAX];
+    text_add(text, "console sends %s requests/s", text_rate(m->request_rate_milli, rate));
+    int start = screen_columns(s) - text_cells(text);
+    if (model_known(m->request_rate_milli) && start >= used + 2) {
+        screen_put(s, row, start, STYLE_DIM, text);
+    }
+}
+
 static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t now_ms)
 {
     const struct view *v = ui_view(ui);
     char text[TEXT_MAX] = "";
-    char age[TEXT_MAX];
     char safe[TEXT_MAX];
     const struct model *shown = ui_displayed_model(ui);
     enum model_health health = shown == NULL ? MODEL_HEALTH_UNKNOWN : model_evaluate_health(shown);
@@ -60,7 +87,7 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     } else if (shown == NULL) {
         text_add(text, " %s no data yet", dot);
     } else {
-        text_add(text, " %s data %s old", dot, text_age(now_ms - shown->taken_ms, age));
+        at = draw_data_age(ui, s, row, at, now_ms);
     }
     if (ui->recorded == NULL || ui->paused) {
         text_add(text, "%s%s%s", ui->read_only ? " " : "", ui->read_only ? dot : "",
@@ -68,30 +95,29 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
         text_add(text, " %s %s%g s", dot, ui->paused ? "PAUSED, interval " : "every ",
                  ui->interval_ms / 1000.0);
     }
-    text_add(text, " %s %zu of %zu rows", dot, v->table.shown_count, v->table.row_count);
+    if (v->id != VIEW_OVERVIEW) {
+        text_add(text, " %s %zu of %zu rows", dot, v->table.shown_count, v->table.row_count);
+    }
     if (marks_count(&v->table.marks) > 0) {
         text_add(text, " %s %zu marked", dot, marks_count(&v->table.marks));
     }
+    at = screen_put(s, row, at, STYLE_NORMAL, text);
+    text[0] = '\0';
+    /* A screen keeps its filter, so the user must be able to see at once that rows are hidden. */
     if (v->table.filter[0] != '\0') {
         text_add(text, " %s filter /%s", dot, text_sanitize(v->table.filter, safe));
+        at = screen_put(s, row, at, STYLE_KEY, text);
     }
-    if (ui->recorded == NULL && shown != NULL && model_known(shown->request_rate_milli)) {
-        text_add(text, " %s %s requests/s", dot, text_rate(shown->request_rate_milli, age));
+    if (ui->recorded == NULL && shown != NULL) {
+        draw_request_rate(shown, s, row, at);
     }
-    screen_put(s, row, at, STYLE_NORMAL, text);
 }
 
-/* Returns the first error that occurred while fetching the data for the current view, or NULL. */
-static const char *first_part_error(const struct ui *ui)
+/* Returns why the data of the current view is incomplete, or NULL. */
+static const char *incomplete_reason(const struct ui *ui)
 {
-    const struct view *v = ui_view(ui);
     const struct model *shown = ui_displayed_model(ui);
-    for (int i = 0; shown != NULL && i < MODEL_PART_COUNT; i++) {
-        if ((v->ops->parts >> i & 1) != 0 && shown->parts[i].error != NULL) {
-            return shown->parts[i].error;
-        }
-    }
-    return NULL;
+    return shown == NULL ? NULL : model_freshness_of(shown, ui_view(ui)->ops->parts).why;
 }
 
 /* Returns the text that explains why the table is empty. */
@@ -118,15 +144,10 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
 {
     char safe[TEXT_MAX];
     char text[TEXT_MAX] = "";
-    const char *part_error = first_part_error(ui);
+    const char *part_error = incomplete_reason(ui);
     if (ui->interval_menu_open) {
         ui_interval_text(ui, text);
         screen_put(s, row, 0, STYLE_NORMAL, text);
-    } else if (ui->prompt.open) { /* If the input is too long, show its end, where the cursor is. */
-        const char *end = text_suffix(ui->prompt.text, screen_columns(s) - 3);
-        text_add(text, "%c%s%s", ui->prompt.lead,
-                 end == ui->prompt.text ? "" : glyph(GLYPH_ELLIPSIS), end);
-        screen_cursor(s, row, screen_put(s, row, 0, STYLE_NORMAL, text));
     } else if (ui->message[0] != '\0') {
         screen_put(s, row, 0, ui->message_style, text_sanitize(ui->message, safe));
     } else if (ui->poll_error[0] != '\0' && !is_waiting(ui)) {
@@ -144,14 +165,23 @@ static int hint_cells(const struct key_binding *b)
     return text_cells(keys_name(b->keys[0], name)) + 1 + text_cells(b->label) + 2;
 }
 
-static const struct key_binding *next_hint(const struct view_ops *ops, int after)
+static bool precedes(const struct key_binding *a, const struct key_binding *b)
+{
+    return a->hint < b->hint || (a->hint == b->hint && a < b);
+}
+
+/* Returns the view's hint that follows `after`, or its first hint if `after` is NULL. */
+static const struct key_binding *next_hint(const struct view_ops *ops,
+                                           const struct key_binding *after)
 {
     int count = 0;
     const struct key_binding *table = keys_table(&count);
     const struct key_binding *next = NULL;
-    for (int i = 0; i < count; i++) {
-        bool later = table[i].hint > after && (next == NULL || table[i].hint < next->hint);
-        next = later && view_supports_key(ops, table[i].input) ? &table[i] : next;
+    for (const struct key_binding *b = table; b < table + count; b++) {
+        if (b->hint > 0 && view_supports_key(ops, b->input) &&
+            (after == NULL || precedes(after, b)) && (next == NULL || precedes(b, next))) {
+            next = b;
+        }
     }
     return next;
 }
@@ -166,9 +196,12 @@ struct hint {
 static const struct hint *special_hints(const struct ui *ui)
 {
     static const struct hint interval[] = {{"1, 2...", "choose"}, {"Esc", "cancel"}, {0}};
-    static const struct hint filter[] = {{"Enter", "apply"}, {"Esc", "cancel"}, {0}};
+    static const struct hint filter[] = {
+        {"Enter", "apply"}, {"Esc", "cancel"}, {"Up", "history"}, {0}};
     static const struct hint command[] = {
-        {"Enter", "run"}, {"Esc", "cancel"}, {"Tab", "complete"}, {0}};
+        {"Enter", "run"}, {"Esc", "cancel"}, {"Tab", "complete"}, {"Up", "history"}, {0}};
+    static const struct hint picker[] = {
+        {"Up Down", "select"}, {"Enter", "preview"}, {"Esc", "cancel"}, {0}};
     /* During playback, actions are disabled and Esc returns to live data. */
     static const struct hint past[] = {{"Enter", "open"},
                                        {"Esc", "go live"},
@@ -186,6 +219,9 @@ static const struct hint *special_hints(const struct ui *ui)
                                            {0}};
     if (ui->interval_menu_open) {
         return interval;
+    }
+    if (ui->picker.open) {
+        return picker;
     }
     if (ui->prompt.open) {
         return ui->prompt.lead == '/' ? filter : command;
@@ -207,37 +243,21 @@ static void draw_hints(const struct ui *ui, struct screen *s, int row)
     }
     const struct view_ops *ops = ui_view(ui)->ops;
     int available = screen_columns(s) + 2;
-    for (const struct key_binding *b = next_hint(ops, KEYS_HINT_ALWAYS - 1); b != NULL;
-         b = next_hint(ops, b->hint)) {
-        available -= hint_cells(b);
+    for (const struct key_binding *b = next_hint(ops, NULL); b != NULL; b = next_hint(ops, b)) {
+        available -= b->hint >= KEYS_HINT_ALWAYS ? hint_cells(b) : 0;
     }
-    for (const struct key_binding *b = next_hint(ops, 0); b != NULL; b = next_hint(ops, b->hint)) {
+    for (const struct key_binding *b = next_hint(ops, NULL); b != NULL; b = next_hint(ops, b)) {
         char name[16];
         if (b->hint < KEYS_HINT_ALWAYS && at + hint_cells(b) > available) {
-            b = next_hint(ops, KEYS_HINT_ALWAYS - 1);
-            available = screen_columns(s) + 2;
+            available = 0;
+            continue;
         }
         at = screen_put(s, row, at, STYLE_KEY, keys_name(b->keys[0], name));
         at = screen_put(s, row, at + 1, STYLE_BAR, b->label) + 2;
     }
 }
 
-/* Draws the connection error, wrapped rather than truncated. Returns the row below it. */
-static int draw_connection_error(const struct ui *ui, struct screen *s, int row)
-{
-    char safe[TEXT_MAX];
-    char part[TEXT_MAX];
-    const char *text = text_sanitize(ui->poll_error, safe);
-    int last = screen_rows(s) - 3;
-    for (size_t size = 0; row <= last && (size = text_line(text, screen_columns(s) - 4)) > 0;) {
-        snprintf(part, sizeof part, "%.*s", (int)size, text);
-        screen_put(s, row++, 2, STYLE_CRITICAL, part);
-        text += size;
-    }
-    return row;
-}
-
-static void draw_waiting(const struct ui *ui, struct screen *s)
+static void draw_waiting(const struct ui *ui, struct screen *s, int bottom)
 {
     char text[TEXT_MAX] = "";
     char safe[TEXT_MAX];
@@ -254,8 +274,9 @@ static void draw_waiting(const struct ui *ui, struct screen *s)
         "a proxy (ssh -D 1080), or start a local broker, run:", "barnabas -b kafka-1:9092",
         "barnabas -b kafka-1:9092 --socks5 127.0.0.1:1080", "barnabasd"};
     bool has_names = ui->context_names[0] != '\0';
-    int row = draw_connection_error(ui, s, 6) + 1;
-    for (int i = 0; i < (has_names ? 3 : 5) && row <= screen_rows(s) - 3; i++, row++) {
+    struct area error = {6, 2, bottom - 6, screen_columns(s) - 4};
+    int row = error.row + panel_draw_text(s, error, STYLE_CRITICAL, ui->poll_error) + 1;
+    for (int i = 0; i < (has_names ? 3 : 5) && row < bottom; i++, row++) {
         bool highlighted = has_names ? i == 1 : i >= 2;
         screen_put(s, row, 2, highlighted ? STYLE_TITLE : STYLE_NORMAL,
                    has_names ? named[i] : others[i]);
@@ -273,9 +294,46 @@ static void draw_too_small(struct screen *s)
     screen_put(s, 2, 0, STYLE_NORMAL, "Enlarge the window, or press q to quit.");
 }
 
-void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
+/* Draws the current view in the rows [top, bottom). */
+static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
 {
     struct view *v = ui_view(ui);
+    struct cell line = {.style = STYLE_NORMAL};
+    char safe[TEXT_MAX];
+    if (v->ops->draw != NULL) {
+        v->ops->draw(v, s, (struct area){top, 0, bottom - top, screen_columns(s)});
+        return;
+    }
+    for (int i = 0; top < bottom && v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
+        screen_put(s, top++, 0, line.style, text_sanitize(line.text, safe));
+        line.text[0] = '\0';
+        line.style = STYLE_NORMAL;
+    }
+    bottom -= detail_pane_draw(ui, s, (struct area){top, 0, bottom - top, screen_columns(s)});
+    table_draw(&v->table, s, top, bottom - top);
+    if (v->table.shown_count == 0 && bottom > top + 1) {
+        screen_put(s, top + 1, 0, STYLE_DIM, empty_table_text(v));
+    }
+}
+
+/* Draws the action dialog, or else the prompt or message and the hints. Returns the first row
+ * used. */
+static int draw_footer(struct ui *ui, struct screen *s, int top)
+{
+    int row = screen_rows(s) - 2;
+    if (action_is_open(&ui->action)) {
+        return action_panel_draw(ui, s, top);
+    }
+    draw_hints(ui, s, row + 1);
+    if (ui->prompt.open) {
+        return prompt_draw(&ui->prompt, s, row);
+    }
+    draw_message(ui, s, row);
+    return row;
+}
+
+void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
+{
     int rows = screen_rows(s);
     screen_begin(s);
     if (ui->repaint) {
@@ -293,26 +351,14 @@ void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
     if (!ui->hide_title) {
         draw_title(ui, s);
     }
-    bool dialog_open = action_is_open(&ui->action);
-    int bottom = dialog_open ? action_panel_draw(ui, s, at) : rows - 2;
-    if (is_waiting(ui)) {
-        draw_waiting(ui, s);
-    } else {
-        struct cell line = {.style = STYLE_NORMAL};
-        char safe[TEXT_MAX];
-        for (int i = 0; at < bottom && v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
-            screen_put(s, at++, 0, line.style, text_sanitize(line.text, safe));
-            line.text[0] = '\0';
-            line.style = STYLE_NORMAL;
-        }
-        table_draw(&v->table, s, at, bottom - at);
-        if (v->table.shown_count == 0 && bottom > at + 1) {
-            screen_put(s, at + 1, 0, STYLE_DIM, empty_table_text(v));
-        }
+    int bottom = draw_footer(ui, s, at);
+    if (!ui->hide_title && bottom >= at) {
+        tab_bar_draw(ui, s, at - 1);
     }
-    if (!dialog_open) {
-        draw_message(ui, s, rows - 2);
-        draw_hints(ui, s, rows - 1);
+    if (is_waiting(ui)) {
+        draw_waiting(ui, s, bottom);
+    } else if (bottom > at) {
+        draw_view(ui, s, at, bottom);
     }
     screen_end(s);
 }

@@ -19,15 +19,15 @@ void ui_init(struct ui *ui, const char *bootstrap, int interval_ms)
     ui->bootstrap = bootstrap;
     ui->interval_ms = interval_ms;
     ui->stack[0] = view_new(&(struct view_target){.id = VIEW_OVERVIEW, .broker = MODEL_NO_BROKER});
+    ui->screens[VIEW_OVERVIEW] = ui->stack[0];
     ui->depth = 1;
     view_show(ui->stack[0], NULL);
 }
 
 void ui_free(struct ui *ui)
 {
-    for (int i = 0; i < ui->depth; i++) {
-        view_free(ui->stack[i]);
-    }
+    view_stack_free(ui);
+    prompt_free(&ui->prompt);
     model_unref(ui->model);
     model_unref(ui->recorded);
     action_free(&ui->action);
@@ -100,6 +100,7 @@ void ui_show(struct ui *ui, const struct model *m)
     }
     if (ui->recorded == NULL) {
         view_show(ui_view(ui), m);
+        prompt_refresh_choices(&ui->prompt);
     }
     if (m->unreachable_ms == 0 && !action_on_snapshot(&ui->action, m)) {
         show_action_result(ui);
@@ -259,8 +260,6 @@ static void prompt_for_export(struct ui *ui)
 
 static void prompt_input(struct ui *ui, int key)
 {
-    ui->prompt.name = command_complete_name;
-    ui->prompt.names = ui_displayed_model(ui);
     struct table *t = &ui_view(ui)->table;
     struct err_text why;
     enum prompt_event event = prompt_key(&ui->prompt, key);
@@ -284,7 +283,7 @@ static void prompt_input(struct ui *ui, int key)
 static void open_filter(struct ui *ui)
 {
     memcpy(ui->saved_filter, ui_view(ui)->table.filter, sizeof ui->saved_filter);
-    prompt_open(&ui->prompt, '/', "", NULL);
+    prompt_open(&ui->prompt, '/', "", NULL, NULL);
 }
 
 static void toggle_problem_filter(struct ui *ui)
@@ -388,6 +387,9 @@ static void handle_key(struct ui *ui, enum input input)
     case INPUT_TOGGLE_TITLE:
         ui->hide_title = !ui->hide_title;
         break;
+    case INPUT_TOGGLE_DETAILS:
+        ui->hide_details = !ui->hide_details;
+        break;
     case INPUT_REPAINT:
         ui->repaint = true;
         break;
@@ -452,11 +454,14 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
         choose_interval(ui, key);
         return;
     }
+    if (ui->picker.open) {
+        leader_picker_handle_key(ui, key);
+        return;
+    }
     enum input input = keys_lookup(key);
-    if (input >= INPUT_VIEW_1 && input <= INPUT_VIEW_9) {
-        view_stack_open(ui, (enum view_id)(input - INPUT_VIEW_1));
-    } else if (!table_move(&ui_view(ui)->table, input, page_rows(ui, screen_rows_count)) &&
-               !table_mark(&ui_view(ui)->table, input)) {
+    struct table *t = &ui_view(ui)->table;
+    int page = t->page_rows > 0 ? t->page_rows : page_rows(ui, screen_rows_count);
+    if (!tab_bar_handle_key(ui, input) && !table_move(t, input, page) && !table_mark(t, input)) {
         handle_key(ui, input);
     }
 }

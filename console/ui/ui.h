@@ -39,7 +39,18 @@ enum ui_lookup {
     UI_LOOKUP_FORGET
 };
 
+/* The picker refers to its partition and replica by id, because each poll replaces the snapshot. */
+struct leader_picker {
+    bool open;
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition;
+    int32_t broker; /* The replica under the cursor. */
+};
+
 struct ui {
+    /* The cluster-wide views opened so far. They live until ui_free(), so that they keep their
+     * cursor, filter and sort order. The stack borrows these views and owns all others. */
+    struct view *screens[VIEW_NAMED_COUNT];
     struct view *stack[UI_MAX_DEPTH]; /* Open views; the last one is visible. */
     int depth;
     /* The latest polled cluster state (reference-counted); NULL before the first poll. */
@@ -54,6 +65,7 @@ struct ui {
     /* When `quit` is set, the name of the cluster to connect to next, or "" to exit the program. */
     char switch_to[64];
     struct prompt prompt;
+    struct leader_picker picker;
     struct action action;
     int64_t now_ms;                        /* Current Unix time. */
     char saved_filter[TABLE_FILTER_BYTES]; /* The filter to restore if the prompt is cancelled. */
@@ -71,7 +83,8 @@ struct ui {
      * confirm each change; otherwise NULL. Not owned. */
     const char *protected_name;
     bool hide_internal;
-    bool hide_title; /* The title line is hidden. */
+    bool hide_title; /* The title line and the tab bar are hidden. */
+    bool hide_details;
     bool paused;
     int interval_ms;
     bool quit;

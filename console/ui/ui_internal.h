@@ -20,17 +20,37 @@ void view_stack_pop(struct ui *ui);
 /* Handles Esc by doing the first of these that applies: return from recorded history to live data,
  * clear the filter, or go back to the previous view. */
 void view_stack_back(struct ui *ui);
+void view_stack_free(struct ui *ui);
 void view_stack_toggle_help(struct ui *ui);
 void view_stack_toggle_internal(struct ui *ui);
 
+/* A command line split at its spaces. The first two words are "" if they are missing. */
+struct command_words {
+    char copy[PROMPT_MAX_BYTES + 1];
+    const char *words[COMMANDS_MAX_WORDS + 1];
+    int count;
+};
+void command_split(const char *text, struct command_words *out);
 /* Opens the `:` prompt, prefilled with `text`. */
 void command_open_prompt(struct ui *ui, const char *text);
 void command_run(struct ui *ui, const char *text);
-/* Tab-completion callbacks, which return candidate number `index`, or NULL after the last. The
- * first completes command names; the second completes topics and groups from `names`, a struct
- * model. */
-const char *command_complete_line(int index);
-const char *command_complete_name(const void *names, int index);
+/* Lists the completions for the `:` prompt. `ctx` is the struct ui. */
+void command_complete(const void *ctx, struct prompt_choices *choices);
+/* Draws the open prompt on `row` and its help above. Returns the first row used. */
+int prompt_draw(const struct prompt *p, struct screen *s, int row);
+
+/* Switches screens. Returns false if `input` is not a key of the tab bar. */
+bool tab_bar_handle_key(struct ui *ui, enum input input);
+void tab_bar_draw(const struct ui *ui, struct screen *s, int row);
+
+/* Draws the leader picker or the details of the selected row at the bottom of `body`. Returns the
+ * number of rows used. */
+int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body);
+
+void leader_picker_open(struct ui *ui, const char *topic, int32_t partition);
+void leader_picker_handle_key(struct ui *ui, int key);
+/* Returns the picker's partition, or NULL if the picker is closed or the partition was deleted. */
+const struct model_partition *leader_picker_partition(const struct ui *ui);
 
 /* Draws the action dialog at the bottom of the screen, below row `top` if it fits there. Returns
  * its first row. */

@@ -5,23 +5,46 @@
 
 #include "console/ui/action_dialog.h"
 
+/* Frees a view that has left the stack, unless it is one of the cluster-wide screens. */
+static void close_view(struct ui *ui, struct view *v)
+{
+    if (v->id >= VIEW_NAMED_COUNT || ui->screens[v->id] != v) {
+        view_free(v);
+    }
+}
+
+void view_stack_free(struct ui *ui)
+{
+    while (ui->depth > 0) {
+        close_view(ui, ui->stack[--ui->depth]);
+    }
+    for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
+        view_free(ui->screens[i]);
+    }
+}
+
+static struct view *screen_for(struct ui *ui, const struct view_target *to)
+{
+    if (ui->screens[to->id] == NULL) {
+        ui->screens[to->id] = view_new(to);
+    }
+    return ui->screens[to->id];
+}
+
 void view_stack_push(struct ui *ui, const struct view_target *to)
 {
-    const struct view *top = ui_view(ui);
     bool unscoped = to->topic == NULL && to->group == NULL && to->broker == MODEL_NO_BROKER &&
                     to->reason == MODEL_REASON_NONE;
-    bool top_unscoped = top->scope.topic == NULL && top->scope.group == NULL &&
-                        top->scope.broker == MODEL_NO_BROKER &&
-                        top->scope.reason == MODEL_REASON_NONE;
-    if (top->id == to->id && unscoped && top_unscoped) {
+    bool kept = unscoped && to->id < VIEW_NAMED_COUNT;
+    if (kept ? ui_view(ui) == ui->screens[to->id] : unscoped && ui_view(ui)->id == to->id) {
         return;
     }
     if (ui->depth == UI_MAX_DEPTH) {
-        view_free(ui->stack[0]);
+        close_view(ui, ui->stack[0]);
         memmove(ui->stack, ui->stack + 1, sizeof *ui->stack * (UI_MAX_DEPTH - 1));
         ui->depth--;
     }
-    struct view *v = view_new(to);
+    struct view *v = kept ? screen_for(ui, to) : view_new(to);
     v->hide_internal = ui->hide_internal;
     v->opened_from = ui_view(ui)->ops;
     v->format = ui->format;
@@ -42,7 +65,8 @@ void view_stack_open(struct ui *ui, enum view_id id)
 void view_stack_pop(struct ui *ui)
 {
     if (ui->depth > 1) {
-        view_free(ui->stack[--ui->depth]);
+        view_release_snapshot(ui_view(ui));
+        close_view(ui, ui->stack[--ui->depth]);
         struct view *v = ui_view(ui);
         v->hide_internal = ui->hide_internal;
         v->format = ui->format;

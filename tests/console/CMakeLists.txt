@@ -19,12 +19,16 @@ add_test(NAME console_operator_tasks
 set_tests_properties(console_cluster console_evacuate console_operator_tasks PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 
-add_test(NAME console_mock COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_ui_with_faulty_cluster.py)
-set_tests_properties(console_mock PROPERTIES TIMEOUT 300
-  ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>")
+# These cases mostly wait for timeouts, so ctest runs them in parallel shards.
+foreach(shard RANGE 1 4)
+  add_test(NAME console_mock_${shard}
+    COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_ui_with_faulty_cluster.py)
+  set_tests_properties(console_mock_${shard} PROPERTIES TIMEOUT 300 COST 100
+    ENVIRONMENT "SHARD=${shard}/4;MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>")
+endforeach()
 add_test(NAME console_resource_use COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_resource_use.py)
 set_tests_properties(console_resource_use PROPERTIES TIMEOUT 300
   ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>;SANITIZED=${BARNABAS_SANITIZE}")
 
 # ctest starts the tests with the highest cost first.
-set_tests_properties(console_mock console_cluster console_resource_use console_evacuate PROPERTIES COST 100)
+set_tests_properties(console_cluster console_resource_use console_evacuate PROPERTIES COST 100)

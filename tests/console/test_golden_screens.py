@@ -15,7 +15,7 @@ HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'screens')
 RUNS = [
     ('tour', '80x24', 'C.UTF-8', ''),
     ('tour', '120x40', 'C.UTF-8', ''),
-    ('tour', '200x60', 'C.UTF-8', ''),
+    ('tour', '200x50', 'C.UTF-8', ''),
     ('tour', '80x24', 'C', ''),
     ('change', '80x24', 'C.UTF-8', ''),
     ('change', '60x15', 'C.UTF-8', ''),

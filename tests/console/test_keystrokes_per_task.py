@@ -65,7 +65,7 @@ class OperatorTasks(unittest.TestCase):
 
     def setUp(self):
         self.terminal = Terminal('%s -b %s' % (cluster_fixture.BARNABAS, self.servers.bootstrap), columns=80, rows=24)
-        self.terminal.expect('records/s')
+        self.terminal.expect('Records/s')
 
     def tearDown(self):
         self.terminal.close()
@@ -88,19 +88,25 @@ class OperatorTasks(unittest.TestCase):
         self.run_task('evacuate broker 1 and restore it', 6, ('2', r'^ +1 +127.* up'), ('E', '^y: '), ('y', r'^(Evacuated|Done).*$'),
                  ('Escape', 'restart'), ('E', '^y: '), ('y', r'^(Restored|Undone|Done).*$'))
 
+    def test_2_pick_a_leader(self):
+        self.terminal.keys('4')
+        follower = self.terminal.expect(r'^ +(\d) +follower +yes').group(1)
+        self.run_task('make a follower the leader', 4, ('L', '^Choose the new leader'), (follower, '^y: '),
+                      ('y', 'Broker %s leads letters-0' % follower))
+
     def test_3_which_follower_lags(self):
         # Open the partitions view before pausing broker 3. The console computes the lag of an unresponsive
         # follower from the last offset that it sampled.
         self.terminal.keys('4')
-        self.terminal.expect(r'^letters .*\b3:[0-9]')
+        self.terminal.expect(r'^ +3 +(leader|follower) +yes +\d')
         self.terminal.keys('1')
         stopped = self.servers.broker(3).process
         stopped.send_signal(signal.SIGSTOP)
         try:
             self.servers.until('broker 3 leaves every ISR', lambda: all(
                 not r['in_sync'] for row in self.servers.partitions('letters').values() for r in row['replicas'] if r['broker'] == 3))
-            self.terminal.expect('^health +(warning|critical)')
-            seconds = self.run_task('which follower lags', 2, ('4', 'barnabas partitions'), ('!', r'^letters .*\b3:<?[1-9][0-9]*.*$'))
+            self.terminal.expect('^(warning|critical)')
+            seconds = self.run_task('which follower lags', 2, ('4', 'barnabas partitions'), ('!', r'^letters .*\bbroker 3\b.*$'))
             self.assertLess(seconds, 5)
         finally:
             stopped.send_signal(signal.SIGCONT)
@@ -112,7 +118,7 @@ class OperatorTasks(unittest.TestCase):
         self.terminal.keys('5')
         self.terminal.expect('^readers .* (stalled|stopped)', seconds=60)
         self.terminal.keys('1')
-        self.terminal.expect('records/s')
+        self.terminal.expect('Records/s')
         self.run_task('why is group readers stuck', 3, ('5', '^readers'), ('Enter', r'^letters .*(stalled|stopped).*$'))
 
 

@@ -176,7 +176,7 @@ class ResourceUse(unittest.TestCase):
 
     def test_blocked_terminal(self):
         with Mock() as mock, Console(mock.bootstrap, '--interval', '0.5', rows=60, columns=200) as console:
-            console.expect(b'records/s')
+            console.expect(b'Records/s')
             begin = mock.counts()['Metadata']
             keys = 0
             while mock.counts()['Metadata'] < begin + 6:
@@ -193,7 +193,7 @@ class ResourceUse(unittest.TestCase):
         evil = 'a\x1b]0;owned\x07\x1b[31mb\u202ec\u009bd'
         with Mock(cluster_id=evil, topics=[{'name': evil, 'partitions': 1}], groups=[{'name': evil, 'topic': evil}]) as mock, \
                 Console(mock.bootstrap) as console:
-            for key, shown in ((b'1', b'records/s'), (b'3', b'topics'), (b'4', b'partitions'), (b'c', b'\x1b]52;c;'), (b'd', b'configs'), (b'e', b'configs'),
+            for key, shown in ((b'1', b'Records/s'), (b'3', b'topics'), (b'4', b'partitions'), (b'c', b'\x1b]52;c;'), (b'd', b'configs'), (b'e', b'configs'),
                                (b'5', b'Stable'), (b'\r', b'group a'), (b'7', b'events')):
                 console.press(key)
                 console.expect(shown)

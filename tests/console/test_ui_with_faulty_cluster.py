@@ -135,10 +135,10 @@ class ConsoleOnAMock(unittest.TestCase):
 
     def test_partial_size_is_a_lower_bound(self):
         topics = [{'name': 'orders', 'partitions': 3, 'replicas': 3, 'min_insync': 2}]
-        for broker, least in (3, '>'), (9, ''):
+        for broker, least in (3, '>='), (9, ''):
             with Mock(topics=topics, groups=[], faults=[{'api': 'DescribeLogDirs', 'broker': broker, 'error': 31}]) as mock:
                 self.assertRegex(once(mock, 'topics')[1], r'orders +3 +3 +2 +%s\d+\.\d [KM]iB' % least)
-                self.assertEqual(json.loads(once(mock, 'topics', '--format', 'json')[1])[0]['size_bytes'] is None, least == '>')
+                self.assertEqual(json.loads(once(mock, 'topics', '--format', 'json')[1])[0]['size_bytes'] is None, least == '>=')
 
     def test_groups_of_the_consumer_protocol(self):
         idle = {'name': 'idle', 'topic': 'still', 'type': 'consumer', 'members': 0, 'lag': 5}
@@ -310,7 +310,7 @@ class ConsoleOnAMock(unittest.TestCase):
     def test_every_screen_can_be_written(self):
         with Mock() as mock, tempfile.TemporaryDirectory() as folder:
             terminal = Terminal('%s -b %s' % (BARNABAS, mock.bootstrap), 120)
-            terminal.expect('health +ok')
+            terminal.expect('^ok ')
             for view in VIEWS + ['contexts', 'group readers', 'messages orders:0']:
                 terminal.keys(*':%s' % view, 'Enter')
                 terminal.expect('^barnabas ' + view.split()[0])
@@ -343,7 +343,7 @@ class ConsoleOnAMock(unittest.TestCase):
     def test_the_title_shows_health(self):
         with Mock() as mock:
             terminal = Terminal('TERM=xterm-256color %s -b %s' % (BARNABAS, mock.bootstrap))
-            terminal.expect('health +ok')
+            terminal.expect('^ok ')
             for _ in range(100):
                 title = terminal.tmux('display', '-p', '-t', 'test', '#{pane_title}')
                 if 'barnabas: ok, mock' in title:
@@ -379,7 +379,7 @@ class ConsoleOnAMock(unittest.TestCase):
             terminal.keys('y')
             terminal.expect('^(Reassignment started|Moved|Done).*orders-0')
             terminal.keys('Enter')
-            terminal.expect('^orders +0 +1 not 2')
+            terminal.expect(r'^orders +0 +1 \(preferred 2')
             terminal.keys('e')
             terminal.expect('^y: elect')
             terminal.keys('y')
@@ -535,6 +535,12 @@ class ConsoleOnAMock(unittest.TestCase):
             message, _ = command.communicate(timeout=120)
             self.assertRegex(message, 'its progress could not be read|Unknown outcome')
             self.assertNotEqual(command.returncode, 0)
+
+
+def load_tests(loader, suites, pattern):
+    """With SHARD=K/N in the environment, selects every Nth case, starting with the Kth."""
+    shard, count = map(int, os.environ.get('SHARD', '1/1').split('/'))
+    return unittest.TestSuite([case for suite in suites for case in suite][shard - 1::count])
 
 
 if __name__ == '__main__':

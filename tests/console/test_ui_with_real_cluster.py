@@ -77,7 +77,7 @@ class ThreeBrokers(unittest.TestCase):
         preferred = self.row()['preferred_leader']
         self.servers.broker(preferred).stop()
         moved = self.servers.until('another leader', lambda: self.row()['leader'] not in (None, preferred) and self.row())
-        self.terminal.expect(r'^%s +0 +%d not %d .* under-replicated$' % (TOPIC, moved['leader'], preferred))
+        self.terminal.expect(r'^%s +0 +%d \(preferred %d\) .* under-replicated$' % (TOPIC, moved['leader'], preferred))
         # The preferred leader is down. The election preview must say so, and pressing y must change nothing.
         self.terminal.keys('e')
         self.terminal.expect('Cannot elect: broker %d is (down|not in the ISR)' % preferred)
@@ -163,16 +163,15 @@ class ThreeBrokers(unittest.TestCase):
                                                       lambda b=broker: b.console('quorum')['leader'], seconds=20)
         self.assertEqual(len(set(leaders.values())), 1, leaders)
 
-    def stopped_lag(self, node_id, above, older_than):
-        """Waits until the screen shows follower `node_id` more than `above` records behind, in a sample more than
-        `older_than` seconds old. Returns (lag, whether it is out of the ISR, age of the sample).
+    def stopped_lag(self, node_id, above):
+        """Waits until the replicas pane shows that follower `node_id` has stopped, more than `above` records behind.
+        Returns (lag, whether it is out of the ISR).
         """
         end = time.monotonic() + 30
         while True:
-            shown = self.terminal.expect(r'^%s .*\b%d:<?(\d+)(!?)@(\d+)s' % (TOPIC, node_id))
-            lag, out, age = int(shown.group(1)), shown.group(2) == '!', int(shown.group(3))
-            if lag > above and age > older_than:
-                return lag, out, age
+            shown = self.terminal.expect(r'^ +%d .*follower +(yes|no) +\S+ +(?:up to )?(\d+) .*(ago|unresponsive|down)' % node_id)
+            if int(shown.group(2)) > above:
+                return int(shown.group(2)), shown.group(1) == 'no'
             self.assertLess(time.monotonic(), end, self.terminal.screen())
             time.sleep(0.1)
 
@@ -180,22 +179,22 @@ class ThreeBrokers(unittest.TestCase):
         terminal = self.terminal
         row = self.row()
         follower = next(r['broker'] for r in row['replicas'] if r['broker'] != row['leader'])
-        terminal.expect(r'^%s .*\b%d:\d+ ' % (TOPIC, follower))
+        terminal.expect(r'^ +%d .*follower +yes +\d+ ' % follower)
         process = self.servers.broker(follower).process
         process.send_signal(signal.SIGSTOP)
         writer = Writer(self.servers, self.servers.broker(row['leader']))
         try:
-            lag, out, age = self.stopped_lag(follower, 0, 0)
+            lag, out = self.stopped_lag(follower, 0)
             began = time.monotonic()
             terminal.keys('?')  # An unresponsive broker must not delay key handling.
             terminal.expect('what it does')
             terminal.keys('?')
             terminal.expect('follower lag')
             self.assertLess(time.monotonic() - began, 2)
-            lag, out, age = self.stopped_lag(follower, lag + 20, age)
+            lag, out = self.stopped_lag(follower, lag + 20)
             # Lag is still shown after the follower leaves the ISR.
-            terminal.expect(r'^%s .*\b%d:<?\d+!@\d+s' % (TOPIC, follower), seconds=30)
-            lag, out, age = self.stopped_lag(follower, lag + 20, age)
+            terminal.expect(r'^ +%d .*follower +no ' % follower, seconds=30)
+            lag, out = self.stopped_lag(follower, lag + 20)
             self.assertTrue(out)
             terminal.keys('2')
             terminal.expect(r'^ *%d +%s +(fenced|missing)' % (follower, re.escape(self.servers.broker(follower).address)), 30)
@@ -203,7 +202,7 @@ class ThreeBrokers(unittest.TestCase):
         finally:
             process.send_signal(signal.SIGCONT)
             writer.end()
-        terminal.expect(r'^%s .*\b%d:0( |$).* ok$' % (TOPIC, follower), seconds=30)
+        terminal.expect(r'^ +%d .*follower +yes +\d+ +0 .*caught up' % follower, seconds=30)
 
     def replicas_from_kcat(self):
         listed = self.servers.kcat('-L', '-t', TOPIC).decode()

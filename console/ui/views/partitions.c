@@ -1,7 +1,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "console/ui/views/view.h"
+#include "console/model/causes.h"
+#include "console/ui/views/replicas.h"
 
 static void topic_value(const struct row *row, struct cell *c)
 {
@@ -23,9 +24,8 @@ static void leader_value(const struct row *row, struct cell *c)
     if (p->leader == MODEL_NO_BROKER) {
         c->style = STYLE_CRITICAL;
     } else if (!model_leader_is_preferred(p)) {
-        /* "3 not 2" means that broker 3 is the leader and broker 2 the preferred leader. */
         if (p->replica_count > 0) {
-            text_add(c->text, " not %d", (int)p->replicas[0].broker);
+            text_add(c->text, " (preferred %d)", (int)p->replicas[0].broker);
         }
         c->style = STYLE_WARNING;
     }
@@ -63,8 +63,8 @@ static void isr_value(const struct row *row, struct cell *c)
     if (comma[0] == '\0') {
         cell_text(c, glyph(GLYPH_NONE));
     }
-    /* Append the eligible leader replicas (KIP-966), as in "1,2 elr 3". */
-    const char *eligible = " elr ";
+    /* Append the eligible leader replicas (KIP-966), as in "1,2; eligible 3". */
+    const char *eligible = "; eligible ";
     for (int i = 0; i < p->replica_count; i++) {
         if (p->replicas[i].eligible && !p->replicas[i].in_sync) {
             text_add(c->text, "%s%d", eligible, (int)p->replicas[i].broker);
@@ -74,52 +74,9 @@ static void isr_value(const struct row *row, struct cell *c)
     c->style = model_under_replicated(p) ? STYLE_WARNING : STYLE_NORMAL;
 }
 
-/* Appends one follower's lag to the cell. Leader and follower offsets are read at slightly
- * different times, so a lag within that measurement error is shown as an upper bound ("<N"). The
- * same applies if the follower died while in the ISR and its exact offset is unknown. */
-static void add_lag(struct cell *c, const struct model_replica *r, struct model_lag lag)
-{
-    char text[TEXT_MAX];
-    bool behind = model_known(lag.records) && lag.records > 0;
-    bool upper_bound = behind && model_known(lag.noise) && lag.records <= lag.noise;
-    text_add(c->text, "%d:%s%s", (int)r->broker, upper_bound ? "<" : "",
-             text_number(upper_bound ? lag.noise + 1 : lag.records, text));
-    if (behind && !upper_bound) {
-        const struct model_replica_progress *pace = model_replica_progress_of(r);
-        text_add(c->text, "%s", view_trend_arrow(pace->lag_trend));
-        if (model_known(pace->lag_ms) && pace->lag_ms >= 1000) {
-            text_add(c->text, "~%s", text_age(pace->lag_ms, text));
-        }
-    }
-}
-
-/* Shows each follower's lag. "3:1500^~12s!@9s" means that broker 3 is 1500 records behind, the lag
- * is growing (^) and is about 12 s, the replica is out of the ISR (!), and the sample is 9 s
- * old. */
 static void lag_value(const struct row *row, struct cell *c)
 {
-    const struct model_partition *p = row->item;
-    const char *separator = "";
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
-        if (r->broker != p->leader) {
-            const struct model_lag lag = model_lag_of(p, r);
-            text_add(c->text, "%s", separator);
-            add_lag(c, r, lag);
-            text_add(c->text, "%s", r->in_sync ? "" : "!");
-            separator = " ";
-            c->style = r->in_sync ? c->style : STYLE_WARNING;
-            /* If the follower's offset has not been refreshed recently, append the age of the lag
-             * value. */
-            view_add_age(c, model_known(lag.records) ? lag.taken_ms : 0, row->owner);
-        }
-    }
-    c->number = model_worst_lag(p);
-    c->numeric = true;
-    if (separator[0] == '\0') {
-        cell_text(c, glyph(GLYPH_NONE));
-        c->style = STYLE_DIM;
-    }
+    replicas_summarize_lag(row->owner, row->item, c);
 }
 
 /* Estimates the largest follower lag in bytes from the average record size. */
@@ -198,7 +155,15 @@ static void state_value(const struct row *row, struct cell *c)
     c->number = (int64_t)fault;
     c->numeric = true;
     c->style = silent ? STYLE_WARNING : view_fault_style(fault);
-    if (model_is_reassigning(p)) {
+    const struct model_offset *blocked = model_blocked_offset(row->owner, p);
+    if (fault == MODEL_HEALTHY && !silent && model_quorum_is_lost(row->owner)) {
+        cell_text(c, "no controller");
+        c->style = STYLE_WARNING;
+    } else if (fault == MODEL_HEALTHY && !silent && blocked != NULL) {
+        char status[TEXT_MAX];
+        cell_text(c, model_offset_status(blocked, status));
+        c->style = STYLE_WARNING;
+    } else if (model_is_reassigning(p)) {
         cell_text(c, "moving");
         text_add(c->text, "%s%s", fault == MODEL_HEALTHY ? "" : ", ",
                  fault == MODEL_HEALTHY ? "" : view_fault_name(fault));
@@ -209,7 +174,7 @@ static void state_value(const struct row *row, struct cell *c)
 static const struct column columns[] = {
     {"topic", 12, 0, TEXT_NAME, 0, topic_value},
     {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
-    {"leader", 8, 0, TEXT_LEFT, 0, leader_value},
+    {"leader", 6, 0, TEXT_LEFT, 0, leader_value},
     {"epoch", 5, 0, TEXT_RIGHT, 8, epoch_value},
     {"replicas", 8, 24, TEXT_LEFT, 6, replicas_value},
     {"ISR", 5, 24, TEXT_LEFT, 1, isr_value},
@@ -249,7 +214,8 @@ static void load(struct view *v)
 
 static bool has_problem(const struct row *row)
 {
-    return model_partition_fault(row->item) != MODEL_HEALTHY || leader_is_unresponsive(row);
+    return model_partition_fault(row->item) != MODEL_HEALTHY || leader_is_unresponsive(row) ||
+           model_blocked_offset(row->owner, row->item) != NULL;
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)

@@ -1,6 +1,17 @@
 #include <string.h>
 
+#include "common/base/mem.h"
+#include "console/model/freshness.h"
 #include "console/ui/views/view.h"
+
+/* The groups that have committed offsets for a topic. This is the owner of the topic's row. */
+struct consumers {
+    const struct model *m;
+    const struct model_group *slowest; /* The group with the most lag on this topic, or NULL. */
+    int64_t lag;
+    int count;
+    bool partial; /* Some offsets are unknown, so the lag may be larger. */
+};
 
 static void name_value(const struct row *row, struct cell *c)
 {
@@ -79,21 +90,39 @@ static void size_value(const struct row *row, struct cell *c)
     }
     cell_size(c, any ? sum : placeholder);
     if (any && !all) { /* Some replica sizes are unknown, so the sum is a lower bound. */
-        char lower_bound[TEXT_MAX];
-        c->text[0] = '\0';
-        text_add(c->text, ">%s", text_size(sum, lower_bound));
-        c->plain = false;
+        view_mark_lower_bound(c);
     }
 }
 
 static void rate_value(const struct row *row, struct cell *c)
 {
-    const struct model_topic *t = row->item;
-    int64_t sum = MODEL_UNKNOWN;
-    for (int i = 0; i < t->partition_count; i++) {
-        sum = model_sum(sum, t->partitions[i].rate_milli);
+    view_record_rate(c, model_topic_throughput(row->item));
+}
+
+static void byte_rate_value(const struct row *row, struct cell *c)
+{
+    view_byte_rate(c, model_topic_throughput(row->item));
+}
+
+static void consumer_lag_value(const struct row *row, struct cell *c)
+{
+    const struct consumers *of = row->owner;
+    cell_number(c, of->slowest != NULL ? of->lag : of->partial ? MODEL_UNKNOWN : MODEL_NONE);
+    if (of->partial) {
+        view_mark_lower_bound(c);
     }
-    cell_rate(c, sum);
+    if (of->slowest != NULL) {
+        view_add_age(c, of->slowest->offsets_read_ms, of->m);
+    }
+}
+
+static void groups_value(const struct row *row, struct cell *c)
+{
+    const struct consumers *of = row->owner;
+    cell_text(c, of->slowest == NULL ? "" : of->slowest->group);
+    if (of->count > 1) {
+        text_add(c->text, " (of %d)", of->count);
+    }
 }
 
 /* Shows the largest follower lag in the topic. */
@@ -106,7 +135,8 @@ static void lag_value(const struct row *row, struct cell *c)
 static void overrides_value(const struct row *row, struct cell *c)
 {
     const struct model_topic *t = row->item;
-    const struct model_settings *s = model_find_settings(row->owner, t->name, MODEL_NO_BROKER);
+    const struct consumers *of = row->owner;
+    const struct model_settings *s = model_find_settings(of->m, t->name, MODEL_NO_BROKER);
     int count = 0;
     if (s == NULL || s->read_ms == 0) {
         cell_text(c, NULL);
@@ -126,21 +156,67 @@ static void overrides_value(const struct row *row, struct cell *c)
 static const struct column columns[] = {
     {"topic", 16, 0, TEXT_NAME, 0, name_value},
     {"partitions", 10, 0, TEXT_RIGHT, 0, partitions_value},
-    {"replicas", 8, 0, TEXT_RIGHT, 1, replication_value},
-    {"min ISR", 7, 0, TEXT_RIGHT, 6, min_isr_value},
+    {"replicas", 8, 0, TEXT_RIGHT, 5, replication_value},
+    {"min ISR", 7, 0, TEXT_RIGHT, 8, min_isr_value},
     {"size", 9, 0, TEXT_RIGHT, 5, size_value},
     {"rec/s", 5, 0, TEXT_RIGHT, 2, rate_value},
-    {"worst lag", 9, 0, TEXT_RIGHT, 3, lag_value},
+    {"bytes/s", 12, 0, TEXT_RIGHT, 9, byte_rate_value},
+    {"follower lag", 12, 0, TEXT_RIGHT, 6, lag_value},
+    {"consumer lag", 12, 0, TEXT_RIGHT, 1, consumer_lag_value},
+    {"slowest group", 13, 32, TEXT_NAME, 7, groups_value},
     {"state", 8, 32, TEXT_LEFT, 0, state_value},
-    {"overrides", 9, 80, TEXT_LEFT, 7, overrides_value},
+    {"overrides", 9, 80, TEXT_LEFT, 10, overrides_value},
 };
+
+/* Adds the group to each topic that it reads. A group's offsets are sorted by topic. */
+static void add_group(const struct model *m, const struct model_group *g,
+                      struct consumers *by_topic)
+{
+    for (int i = 0; i < g->offset_count;) {
+        const char *topic = g->offsets[i].topic;
+        int64_t lag = MODEL_UNKNOWN;
+        bool partial = false;
+        for (; i < g->offset_count && strcmp(g->offsets[i].topic, topic) == 0; i++) {
+            lag = model_sum(lag, g->offsets[i].lag);
+            partial = partial || g->offsets[i].lag < MODEL_NONE;
+        }
+        const struct model_topic *t = model_find_topic(m, topic);
+        if (t != NULL) {
+            struct consumers *of = &by_topic[t - m->topics];
+            of->count++;
+            of->partial = of->partial || partial;
+            if (of->slowest == NULL || lag > of->lag) {
+                of->slowest = g;
+                of->lag = lag;
+            }
+        }
+    }
+}
+
+/* Returns an array with one entry per topic, which the caller frees. */
+static struct consumers *find_consumers(const struct model *m)
+{
+    struct consumers *by_topic = mem_array((size_t)m->topic_count + 1, sizeof *by_topic);
+    bool all_read = model_freshness_of(m, 1u << MODEL_GROUPS).complete;
+    for (int i = 0; i < m->group_count; i++) {
+        add_group(m, &m->groups[i], by_topic);
+        all_read = all_read && m->groups[i].offsets_state == MODEL_READ;
+    }
+    for (int i = 0; i < m->topic_count; i++) {
+        by_topic[i].m = m;
+        by_topic[i].partial = by_topic[i].partial || !all_read;
+    }
+    return by_topic;
+}
 
 static void load(struct view *v)
 {
+    struct consumers *by_topic = find_consumers(v->model);
+    v->extra = by_topic;
     for (int i = 0; i < v->model->topic_count; i++) {
         const struct model_topic *t = &v->model->topics[i];
         if ((!t->internal || !v->hide_internal) && model_reason_of_topic(v->scope.reason, t)) {
-            table_add(&v->table, (struct row){{t->name, 0}, t, v->model});
+            table_add(&v->table, (struct row){{t->name, 0}, t, &by_topic[i]});
         }
     }
 }
@@ -157,7 +233,7 @@ const struct view_ops view_topics = {
     .columns = columns,
     .column_count = sizeof columns / sizeof *columns,
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS |
-             1u << MODEL_OFFSETS | 1u << MODEL_SETTINGS,
+             1u << MODEL_OFFSETS | 1u << MODEL_SETTINGS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
     .elects = VIEW_ELECTS_TOPIC,
     .has_settings = true,
     .deletes = true,

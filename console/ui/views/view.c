@@ -24,9 +24,10 @@ const struct view_ops *view_ops_of(enum view_id id)
 
 bool view_is_specific_key(enum input input)
 {
-    return input == INPUT_ELECT || input == INPUT_MOVE || input == INPUT_RESET ||
-           input == INPUT_EVACUATE || input == INPUT_DESCRIBE || input == INPUT_DELETE ||
-           input == INPUT_CANCEL || input == INPUT_SEEK || input == INPUT_FORMAT;
+    return input == INPUT_PICK_LEADER || input == INPUT_ELECT || input == INPUT_MOVE ||
+           input == INPUT_RESET || input == INPUT_EVACUATE || input == INPUT_DESCRIBE ||
+           input == INPUT_DELETE || input == INPUT_CANCEL || input == INPUT_SEEK ||
+           input == INPUT_FORMAT;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -38,6 +39,8 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops->has_problem != NULL;
     case INPUT_ELECT:
         return ops->elects != VIEW_ELECTS_NONE;
+    case INPUT_PICK_LEADER:
+        return ops == &view_partitions;
     case INPUT_MOVE:
         return ops->elects == VIEW_ELECTS_PARTITION;
     case INPUT_CANCEL:
@@ -148,7 +151,8 @@ void view_show(struct view *v, const struct model *m)
 {
     const struct model *before = v->model;
     v->model = m == NULL ? NULL : model_ref(m);
-    v->table.stale = m != NULL && m->unreachable_ms != 0 && v->ops->parts != 0;
+    v->table.stale =
+        m != NULL && (m->unreachable_ms != 0 || model_quorum_is_lost(m)) && v->ops->parts != 0;
     view_reload(v);
     model_unref(before);
 }
@@ -210,10 +214,58 @@ bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m)
     int64_t age_ms = model_now_ms(m) - read_ms;
     bool stale = read_ms != 0 && age_ms > MODEL_UNRESPONSIVE_MS;
     if (stale) {
-        text_add(c->text, "@%s", text_age(age_ms, age));
+        text_add(c->text, " (%s ago)", text_age(age_ms, age));
         c->style = STYLE_WARNING;
     }
     return stale;
+}
+
+static void add_prefix(struct cell *c, const char *prefix)
+{
+    char text[TEXT_MAX] = "";
+    text_add(text, "%s%s", prefix, c->text);
+    memcpy(c->text, text, sizeof text);
+}
+
+void view_mark_lower_bound(struct cell *c)
+{
+    if (model_known(c->number)) {
+        add_prefix(c, ">=");
+        c->plain = false;
+    }
+}
+
+void view_record_rate(struct cell *c, struct model_throughput throughput)
+{
+    cell_rate(c, throughput.rate_milli);
+    if (!throughput.complete) {
+        view_mark_lower_bound(c);
+    }
+}
+
+void view_byte_rate(struct cell *c, struct model_throughput throughput)
+{
+    cell_size(c, throughput.bytes_per_s);
+    text_add(c->text, "%s", model_known(c->number) ? "/s" : "");
+    if (!throughput.complete) {
+        view_mark_lower_bound(c);
+    } else if (c->number > 0) {
+        add_prefix(c, "~");
+    }
+}
+
+struct column view_column(const struct view_ops *ops, const char *title, int rank)
+{
+    for (int i = 0; i < ops->column_count; i++) {
+        struct column column = ops->columns[i];
+        if (strcmp(column.title, title) == 0) {
+            int limit = column.align == TEXT_LEFT ? 8 : 12;
+            column.min_cells = column.min_cells < limit ? column.min_cells : limit;
+            column.rank = rank;
+            return column;
+        }
+    }
+    UNREACHABLE("the view has no column with this title");
 }
 
 const char *view_trend_arrow(enum model_trend trend)

@@ -8,12 +8,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "console/model/model.h"
+#include "console/model/throughput.h"
 #include "console/cluster/message_browser_page.h"
 #include "console/term/table.h"
 
 enum view_id {
-    VIEW_OVERVIEW, /* The first nine views are opened by the keys 1 to 9, or by name. */
+    VIEW_OVERVIEW, /* The views up to VIEW_LOG_DIRS are cluster-wide and have a tab. */
     VIEW_BROKERS,
     VIEW_TOPICS,
     VIEW_PARTITIONS,
@@ -22,7 +22,7 @@ enum view_id {
     VIEW_EVENTS, /* Changes observed since the console started. */
     VIEW_REASSIGNMENTS,
     VIEW_CONFIGS,
-    VIEW_LOG_DIRS, /* This and the following views have no number-key shortcut. */
+    VIEW_LOG_DIRS,
     VIEW_GROUP,    /* One group's members and offsets. */
     VIEW_MESSAGES, /* A page of records from one partition. */
     VIEW_MESSAGE,  /* One record in full. */
@@ -139,7 +139,12 @@ struct view_ops {
     /* Writes line number `index` of the text above the table to `line`, or returns false if there
      * is no such line. This callback may be NULL. */
     bool (*head)(const struct view *v, int index, struct cell *line);
+    /* Draws the view in `area`, in place of the header lines and the table. May be NULL. */
+    void (*draw)(struct view *v, struct screen *s, struct area area);
 };
+
+/* A view with at least this many rows has space for borders on all sides of its panels. */
+enum { VIEW_BOXED_ROWS = 32 };
 
 extern const struct view_ops view_overview;
 extern const struct view_ops view_brokers;
@@ -189,10 +194,17 @@ void view_set_messages(struct view *v, const struct record_page *m);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */
 char *view_title(const struct view *v, char out[TEXT_MAX]);
 
-/* Appends the age of a stale value, such as "@53s", to its table cell and returns true. A value is
- * stale if it was fetched (at `read_ms`) more than MODEL_UNRESPONSIVE_MS ago. */
+/* Appends the age of a stale value, such as " (53s ago)", to its table cell and returns true. A
+ * value is stale if it was fetched (at `read_ms`) more than MODEL_UNRESPONSIVE_MS ago. */
 bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m);
 /* Formatting helpers shared by several views. */
+/* Prefixes a cell's known value with ">=", because some of the data behind it is missing. */
+void view_mark_lower_bound(struct cell *c);
+void view_record_rate(struct cell *c, struct model_throughput throughput);
+void view_byte_rate(struct cell *c, struct model_throughput throughput);
+/* Returns a compact copy of a view's column with another rank, so that a panel shows a value
+ * exactly as that view does. The column must exist. */
+struct column view_column(const struct view_ops *ops, const char *title, int rank);
 /* Returns an up or down arrow for a growing or shrinking value, or "" for a steady one. */
 const char *view_trend_arrow(enum model_trend trend);
 enum style view_progress_style(enum model_progress progress);

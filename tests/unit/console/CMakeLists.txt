@@ -18,6 +18,10 @@ unit_test(test_console_options
   SOURCES test_console_options.c
   USES console_app base)
 
+unit_test(test_console_navigation
+  SOURCES test_console_navigation.c screen_fixture.c cluster_snapshot_fixture.c
+  USES console_ui console_views console_term console_model base)
+
 unit_test(test_console_column_layout
   SOURCES test_console_column_layout.c
   USES console_term console_model base)

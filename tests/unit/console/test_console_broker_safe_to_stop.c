@@ -118,7 +118,7 @@ static void test_unresponsive_broker_is_not_up(void **state)
     assert_true(shows("no reply for 12s"));
     assert_false(shows("  yes"));
     keys("1");
-    assert_true(shows("brokers 1, 2 unresponsive"));
+    assert_true(shows("not responding"));
 }
 
 static void test_unresponsive_leader_is_not_ok(void **state)
@@ -155,7 +155,7 @@ static void test_unresponsive_coordinator_makes_group_stale(void **state)
     later->taken_ms += 53000;
     model_freeze(later);
     ui_show(&ui, later);
-    assert_true(shows("40@53s"));
+    assert_true(shows("40 (53s ago)"));
     assert_false(shows(" ok\n"));
     keys("G\n");
     assert_true(shows("data is 53s old"));

@@ -9,7 +9,7 @@
 
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
-#include "console/model/text_format.h"
+#include "console/model/meter.h"
 #include "console/app/json_output.h"
 #include "console/ui/views/view.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
@@ -85,9 +85,6 @@ static const char *check_pair(const struct key_binding *a, const struct key_bind
     if (a->input == b->input) {
         return "an operation is bound twice";
     }
-    if (a->hint != 0 && a->hint == b->hint) {
-        return "two hints have the same position";
-    }
     for (int k = 0; k < 4 && a->keys[k] != 0; k++) {
         if (binds(b, a->keys[k])) {
             return "a key is bound twice";
@@ -149,9 +146,6 @@ static void test_keys_check_finds_faults(void **state)
     two[0].label = " ";
     assert_string_equal(keys_check(two, 2), "a label or help is empty");
     two[0].label = "up";
-    two[1].hint = 1;
-    assert_string_equal(keys_check(two, 2), "two hints have the same position");
-    two[1].hint = 2;
     two[1].input = INPUT_UP;
     assert_string_equal(keys_check(two, 2), "an operation is bound twice");
 }
@@ -177,17 +171,30 @@ static void type(struct prompt *p, const char *text)
     }
 }
 
-static const char *some_word(int index)
+static void test_meter_is_empty_or_full_only_at_its_limits(void **state)
 {
-    static const char *const words[] = {"topics", "partitions", "", "pause", NULL};
-    return words[index];
+    (void)state;
+    char a[TEXT_MAX];
+    char b[TEXT_MAX];
+    assert_string_not_equal(meter_text(1, 1000, 4, a), meter_text(0, 1000, 4, b));
+    assert_string_equal(meter_text(999, 1000, 4, a), meter_text(3, 4, 4, b));
+    assert_string_equal(meter_text(MODEL_UNKNOWN, 10, 4, a), "    ");
+    assert_string_equal(meter_with_percent(1, 2, 2, a),
+                        text_is_utf8() ? "\u25a0\u00b7  50%" : "#.  50%");
+}
+
+static void offer_two_words(const void *ctx, struct prompt_choices *choices)
+{
+    (void)ctx;
+    prompt_offer(choices, "partitions");
+    prompt_offer(choices, "pause");
 }
 
 static void test_prompt_edits_and_completes(void **state)
 {
     (void)state;
-    struct prompt p;
-    prompt_open(&p, ':', "", some_word);
+    struct prompt p = {0};
+    prompt_open(&p, ':', "", offer_two_words, NULL);
     type(&p, "pa");
     prompt_key(&p, KEY_CODE_TAB);
     assert_string_equal(p.text, "partitions");
@@ -204,12 +211,13 @@ static void test_prompt_edits_and_completes(void **state)
     assert_int_equal(prompt_key(&p, KEY_CODE_UP), PROMPT_IGNORED);
     assert_int_equal(prompt_key(&p, KEY_CODE_BACKSPACE), PROMPT_CANCELLED);
     assert_false(p.open);
-    prompt_open(&p, '/', "", NULL);
+    prompt_open(&p, '/', "", NULL, NULL);
     for (int i = 0; i < 600; i++) {
         prompt_key(&p, 'x');
     }
     assert_int_equal(strlen(p.text), PROMPT_MAX_BYTES);
     assert_int_equal(prompt_key(&p, KEY_CODE_ENTER), PROMPT_ACCEPTED);
+    prompt_free(&p);
 }
 
 static void test_json_holds_null_for_the_unknown(void **state)
@@ -325,6 +333,7 @@ int main(void)
         cmocka_unit_test(test_key_table_is_valid),
         cmocka_unit_test(test_keys_check_finds_faults),
         cmocka_unit_test(test_every_input_has_a_key),
+        cmocka_unit_test(test_meter_is_empty_or_full_only_at_its_limits),
         cmocka_unit_test(test_prompt_edits_and_completes),
         cmocka_unit_test(test_json_holds_null_for_the_unknown),
     };

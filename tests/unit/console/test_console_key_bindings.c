@@ -315,26 +315,11 @@ static void test_the_help_has_every_key_and_command(void **state)
     ui_show(&ui, model);
     for (char view = '1'; view <= '9'; view++) {
         ui_key(&ui, view, ROWS);
-        keys("?");
+        keys("?/!legend:\n");
         assert_int_equal(ui_view(&ui)->id, VIEW_HELP);
         assert_int_equal(ui_view(&ui)->table.shown_count, count);
         keys("?");
     }
-}
-
-static void test_names_are_completed(void **state)
-{
-    (void)state;
-    ui_show(&ui, model);
-    keys(":topic delete o\t");
-    assert_string_equal(ui.prompt.text, "topic delete orders");
-    keys("\t");
-    assert_string_equal(ui.prompt.text, "topic delete o");
-    /* Completion skips the topic whose name has control characters. */
-    keys("\025group delete \t\t\t");
-    assert_string_equal(ui.prompt.text, "group delete audit");
-    keys("\025par\t");
-    assert_string_equal(ui.prompt.text, "partitions");
 }
 
 static void test_open_by_name(void **state)
@@ -438,9 +423,14 @@ static void test_every_completion_is_a_command(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    for (int i = 0; command_complete_line(i) != NULL; i++) {
+    keys(":\033");
+    int count = ui.prompt.choices.count;
+    assert_true(count > VIEW_NAMED_COUNT);
+    for (int i = 0; i < count; i++) {
         keys(":");
-        keys(command_complete_line(i));
+        for (int tab = 0; tab <= i; tab++) {
+            keys("\t");
+        }
         keys("\n");
         assert_null(strstr(ui.message, "unknown command"));
         ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
@@ -485,7 +475,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_keys_that_begin_a_command, start, stop),
         cmocka_unit_test_setup_teardown(test_preview_keeps_its_target, start, stop),
         cmocka_unit_test_setup_teardown(test_the_help_has_every_key_and_command, start, stop),
-        cmocka_unit_test_setup_teardown(test_names_are_completed, start, stop),
         cmocka_unit_test_setup_teardown(test_explicit_and_default_command_targets, start, stop),
         cmocka_unit_test_setup_teardown(test_open_by_name, start, stop),
         cmocka_unit_test_setup_teardown(test_cancel_from_reassignments_view, start, stop),

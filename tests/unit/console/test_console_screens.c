@@ -9,7 +9,7 @@
 
 #include "console/actions/journal_entry.h"
 #include "console/term/screen.h"
-#include "console/model/text_format.h"
+#include "console/model/causes.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
@@ -99,7 +99,7 @@ static void test_golden(void **state)
     check("quorum");
     keys("?");
     check("help");
-    keys("?4:to");
+    keys("?4g:to");
     check("command");
     assert_int_equal(mismatches, 0);
 }
@@ -113,7 +113,7 @@ static void test_request_rate_is_shown(void **state)
     ui_show(&ui, model);
     assert_false(shows("requests/s"));
     ui_show(&ui, m);
-    assert_true(shows("7.5 requests/s") || screen_columns(screen) < 80);
+    assert_true(shows("console sends 7.5 requests/s") || screen_columns(screen) < 80);
     model_unref(m);
 }
 
@@ -125,10 +125,7 @@ static void test_the_newest_rate_is_shown(void **state)
     m->spark[MODEL_SPARK_POINTS - 1] = 1000;
     model_freeze(m);
     ui_show(&ui, m);
-    keys("1G");
-    assert_true(shows(text_is_utf8() ? "\u2588" : "@"));
-    /* A full-length sparkline must not push other columns off the screen. */
-    assert_true((shows("severity") && shows("since")) || screen_columns(screen) < 80);
+    assert_true(shows(text_is_utf8() ? "  \u2588" : "     #") || screen_rows(screen) < 24);
     model_unref(m);
 }
 
@@ -174,32 +171,19 @@ static void test_amounts_are_sorted_from_the_largest(void **state)
     assert_int_equal(t->rows[t->shown[3]].id.number, 2);
 }
 
-/* On an 80-column overview screen, the suggested remedy for each health problem must be shown in
- * full, even beside the longest problem name. */
+/* However small the window, the cursor reaches every problem and shows the end of its remedy. */
 static void test_advice_is_not_truncated(void **state)
 {
     (void)state;
-    if (screen_columns(screen) < 80) {
-        return;
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    int count = model_causes(model, causes);
+    assert_true(count > 2);
+    ui_show(&ui, model);
+    for (int i = 0; i < count; i++) {
+        assert_true(shows(causes[i].what));
+        assert_true(shows(strrchr(causes[i].remedy, ' ')));
+        keys("j");
     }
-    struct model *m = model_copy(model);
-    m->parts[MODEL_CONFIGS].state = MODEL_UNREAD;
-    m->parts[MODEL_CONFIGS].error = NULL;
-    m->unreachable_ms = m->taken_ms + 1000;
-    m->brokers[2].fenced = true;
-    m->topics[1].min_insync = 3;
-    model_freeze(m);
-    ui_show(&ui, m);
-    model_unref(m);
-    keys("1");
-    assert_true(shows("waiting for configs"));
-    assert_true(shows("partitions under min ISR"));
-    assert_true(shows("restore the missing followers"));
-    assert_true(shows("start brokers or check logs"));
-    assert_true(shows("check brokers and network"));
-    keys("/configs\n");
-    /* The overview must also show the selected health problem in a line above the table. */
-    assert_true(shows("unknown  waiting for configs"));
 }
 
 /* After only one poll, as with --once, the events screen has nothing to compare, so it must not
@@ -216,17 +200,6 @@ static void test_events_need_two_snapshots(void **state)
     ui_show(&ui, m);
     assert_true(shows("nothing has changed since"));
     model_unref(m);
-}
-
-static void test_cause_line_shows_its_own_severity(void **state)
-{
-    (void)state;
-    ui_show(&ui, model);
-    keys("1");
-    assert_true(shows("critical all in-sync replicas are down"));
-    keys("jjjjjj");
-    assert_true(shows("notice   leadership moved while a broker was down"));
-    assert_false(shows("critical all"));
 }
 
 static void test_too_small(void **state)
@@ -320,9 +293,11 @@ static void test_unreachable_cluster_is_not_shown_healthy(void **state)
     unreachable->unreachable_error = "127.0.0.1:9092: connection refused";
     model_freeze(unreachable);
     ui_show(&ui, model);
-    assert_true(shows("health   critical")); /* The fixture has an offline partition. */
+    assert_true(shows("\ncritical")); /* The fixture has an offline partition. */
     ui_show(&ui, unreachable);
     check("unreachable");
+    assert_true(shows("incomplete"));
+    assert_false(shows(" up ") || shows("controller 1"));
     keys("4je");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     free(dump());
@@ -407,17 +382,13 @@ static void test_overview_opens_affected_objects(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    struct model_reason reasons[MODEL_MAX_REASONS];
-    int count = model_reasons(model, reasons);
-    keys("\n");
-    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
-    assert_true(shows("offline partitions"));
-    keys("-");
-    /* Pressing Enter on a health problem must list as many items as the overview counted for it. */
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    int count = model_causes(model, causes);
+    /* Pressing Enter on a health problem must list the objects that have it. */
     for (int i = 0; i < count; i++) {
         keys("\n");
-        assert_int_equal(ui_view(&ui)->scope.reason, reasons[i].id);
-        assert_int_equal(ui_view(&ui)->table.row_count, reasons[i].count);
+        assert_int_equal(ui_view(&ui)->scope.reason, causes[i].reason);
+        assert_int_equal(ui_view(&ui)->table.row_count, model->counted[causes[i].reason]);
         keys("-j");
     }
     for (int i = 0; i < 100; i++) {
@@ -591,7 +562,6 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_amounts_are_sorted_from_the_largest, start, stop),
         cmocka_unit_test_setup_teardown(test_advice_is_not_truncated, start, stop),
         cmocka_unit_test_setup_teardown(test_events_need_two_snapshots, start, stop),
-        cmocka_unit_test_setup_teardown(test_cause_line_shows_its_own_severity, start, stop),
         cmocka_unit_test_setup_teardown(test_playback, start, stop),
         cmocka_unit_test_setup_teardown(test_bell_rings_when_health_degrades, start, stop),
         cmocka_unit_test_setup_teardown(test_unreachable_cluster_is_not_shown_healthy, start, stop),

@@ -1,0 +1,84 @@
+"""Converts the output of `tmux capture-pane -e` to an SVG picture.
+
+Blocks and lines are drawn as shapes, as terminals draw them, so that they join up in any font.
+"""
+import itertools
+import re
+from collections import namedtuple
+from xml.sax.saxutils import escape
+
+WIDTH, HEIGHT, MARGIN = 9, 19, 12
+FOREGROUND, BACKGROUND = '#dcdfe4', '#181a20'
+ANSI = [BACKGROUND, '#f0696e', '#8ccd78', '#ebc364', '#3465a4', '#c882e1', '#5ac3cd', FOREGROUND]
+BLOCKS = '▁▂▃▄▅▆▇█'
+# Each path starts at the centre of its cell.
+LINES = {'│': 'm0-9.5v19', '┤': 'h-4m4-9.5v19', '╭': 'm0 9.5v-5q0-4.5 4.5-4.5', '╮': 'm0 9.5v-5q0-4.5-4.5-4.5',
+         '╰': 'm0-9.5v5q0 4.5 4.5 4.5', '╯': 'm0-9.5v5q0 4.5-4.5 4.5'}
+Style = namedtuple('Style', 'foreground background bold dim underline reverse',
+                   defaults=(FOREGROUND, BACKGROUND, False, False, False, False))
+SGR = {0: Style()._asdict(), 1: {'bold': True}, 2: {'dim': True}, 4: {'underline': True}, 7: {'reverse': True},
+       39: {'foreground': FOREGROUND}, 49: {'background': BACKGROUND}}
+
+
+def xterm_colour(number):
+    if number < 16:
+        return ANSI[number % 8]
+    if number >= 232:
+        return '#' + '%02x' % (8 + 10 * (number - 232)) * 3
+    return '#' + ''.join('%02x' % (0, 95, 135, 175, 215, 255)[(number - 16) // step % 6] for step in (36, 6, 1))
+
+
+def apply_sgr(style, parameters):
+    codes = (int(code or 0) for code in parameters.split(';'))
+    for code in codes:
+        if code in SGR:
+            style = style._replace(**SGR[code])
+        elif 30 <= code <= 48:
+            number = (next(codes), next(codes))[1] if code % 10 == 8 else code % 10
+            style = style._replace(**{'foreground' if code < 40 else 'background': xterm_colour(number)})
+        else:
+            raise ValueError('unsupported SGR code %d' % code)
+    return style
+
+
+def draw_run(x, y, text, style):
+    """Yields the SVG elements for text that has a single style."""
+    ink, paper = (style.background, style.foreground) if style.reverse else (style.foreground, style.background)
+    ink = '#858a94' if style.dim else ink
+    if paper != BACKGROUND:
+        yield f'<rect x="{x}" y="{y}" width="{len(text) * WIDTH}" height="{HEIGHT}" fill="{paper}"/>'
+    for shape, characters in itertools.groupby(text, lambda c: c if c in BLOCKS + '─ ' or c in LINES else None):
+        word = ''.join(characters)
+        width = len(word) * WIDTH
+        if shape is None:
+            more = ' font-weight="bold"' * style.bold + ' text-decoration="underline"' * style.underline
+            yield f'<text x="{x}" y="{y + 14}" textLength="{width}" fill="{ink}"{more}>{escape(word)}</text>'
+        elif shape in BLOCKS:
+            height = HEIGHT * (BLOCKS.index(shape) + 1) // 8
+            yield f'<rect x="{x}" y="{y + HEIGHT - height}" width="{width}" height="{height}" fill="{ink}"/>'
+        elif shape == '─':
+            yield f'<path d="M{x} {y + HEIGHT / 2}h{width}" stroke="{ink}"/>'
+        elif shape in LINES:
+            for left in range(x, x + width, WIDTH):
+                yield f'<path d="M{left + WIDTH / 2} {y + HEIGHT / 2}{LINES[shape]}" stroke="{ink}"/>'
+        x += width
+
+
+def render(capture, columns, rows):
+    """Returns the SVG document. Every character of `capture` must be one cell wide."""
+    width, height = columns * WIDTH + 2 * MARGIN, rows * HEIGHT + 2 * MARGIN
+    lines = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}" '
+             'font-family="DejaVu Sans Mono, Menlo, Consolas, monospace" font-size="14.95" fill="none">',
+             '<style>rect { shape-rendering: crispEdges }</style>',
+             f'<rect width="{width}" height="{height}" rx="8" fill="{BACKGROUND}"/>']
+    style = Style()
+    for row, line in enumerate(capture.splitlines()):
+        x, elements = MARGIN, []
+        for index, part in enumerate(re.split(r'\x1b\[([\d;]*)m', line)):
+            if index % 2:
+                style = apply_sgr(style, part)
+            elif part:
+                elements += draw_run(x, MARGIN + row * HEIGHT, part, style)
+                x += len(part) * WIDTH
+        lines.append(''.join(elements))
+    return '\n'.join(filter(None, lines)) + '\n</svg>\n'

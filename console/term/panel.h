@@ -1,0 +1,36 @@
+/* Titled panels and time-series graphs, from which the overview and the detail panes are built. */
+#ifndef CONSOLE_TERM_PANEL_H
+#define CONSOLE_TERM_PANEL_H
+
+#include <stdint.h>
+
+#include "console/model/text_format.h"
+#include "console/term/screen.h"
+
+struct panel_frame {
+    const char *title;
+    const char *note; /* Drawn at the right end of the top border, or NULL. */
+    enum style note_style;
+    /* True for a border on all sides. Otherwise only the top border is drawn, to save space. */
+    bool boxed;
+};
+
+struct area panel_inside(struct area area, bool boxed);
+/* Draws a frame around the edge of `area` and returns the area inside it. Sanitizes the text. */
+struct area panel_draw(struct screen *s, struct area area, struct panel_frame frame);
+/* Draws `text` word-wrapped in `area`, and returns the number of rows used. If `s` is NULL, only
+ * counts them. Sanitizes the text. */
+int panel_draw_text(struct screen *s, struct area area, enum style style, const char *text);
+
+struct graph {
+    const int64_t *values; /* Oldest first. An unavailable value (model_known) leaves a gap. */
+    int count;
+    int unit; /* The factor between units on the axis: 1000 for counts, 1024 for bytes. */
+    char *(*format)(int64_t value, char out[TEXT_MAX]);
+    enum style style;
+};
+
+/* Draws a graph with its axis on the left and the newest value on the right. */
+void panel_draw_graph(struct screen *s, struct area area, const struct graph *graph);
+
+#endif

@@ -1,0 +1,73 @@
+/* The pane below a table, which shows the details of the selected row. */
+#include <sys/param.h>
+
+#include "console/term/panel.h"
+#include "console/ui/ui_internal.h"
+#include "console/ui/views/replicas.h"
+
+enum { MIN_TABLE_ROWS = 5, MIN_PREVIEW_ROWS = 7 };
+
+static struct area bottom_rows(struct area body, int rows)
+{
+    return (struct area){body.row + body.rows - rows, body.column, rows, body.columns};
+}
+
+/* Returns the view that details the selected row. It needs only data that is polled for `v`. */
+static bool preview_target(const struct view *v, const struct row *row, struct view_target *to)
+{
+    *to = (struct view_target){.broker = MODEL_NO_BROKER};
+    if (v->id == VIEW_BROKERS) {
+        to->id = VIEW_LOG_DIRS;
+        to->broker = (int32_t)row->id.number;
+        return true;
+    }
+    return (v->id == VIEW_TOPICS || v->id == VIEW_GROUPS) && v->ops->open(v, row, to);
+}
+
+/* Shows another view in the rows that the table does not need, or in a third of a tall window. */
+static int draw_preview(const struct view *v, const struct view_target *to, struct screen *s,
+                        struct area body)
+{
+    char title[TEXT_MAX];
+    char note[TEXT_MAX] = "";
+    int rows = MAX(body.rows - (int)v->table.row_count - 2, body.rows / 3);
+    if (rows < MIN_PREVIEW_ROWS) {
+        return 0;
+    }
+    struct view *preview = view_new(to);
+    bool boxed = body.rows >= VIEW_BOXED_ROWS;
+    int visible = rows - 2 - boxed;
+    view_show(preview, v->model);
+    if (preview->table.row_count > (size_t)visible) {
+        text_add(note, "first %d of %zu", visible, preview->table.row_count);
+    }
+    struct panel_frame frame = {view_title(preview, title), note, STYLE_DIM, boxed};
+    table_draw_in(&preview->table, s, panel_draw(s, bottom_rows(body, rows), frame),
+                  TABLE_PLAIN_TITLES);
+    view_free(preview);
+    return rows;
+}
+
+int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
+{
+    const struct view *v = ui_view(ui);
+    const struct row *row = table_selected(&v->table);
+    const struct model_partition *p = leader_picker_partition(ui);
+    bool picking = p != NULL;
+    struct view_target to;
+    if (!picking && (row == NULL || ui->hide_details || action_is_open(&ui->action))) {
+        return 0;
+    }
+    if (!picking && v->id != VIEW_PARTITIONS) {
+        return preview_target(v, row, &to) ? draw_preview(v, &to, s, body) : 0;
+    }
+    p = picking ? p : row->item;
+    bool boxed = body.rows >= VIEW_BOXED_ROWS;
+    int rows = MIN(MAX(p->replica_count, 3) + 2 + boxed, body.rows);
+    if (!picking && body.rows - rows < MIN_TABLE_ROWS) {
+        return 0;
+    }
+    replicas_draw(v->model, p, picking ? ui->picker.broker : MODEL_NO_BROKER, s,
+                  bottom_rows(body, rows), boxed);
+    return rows;
+}

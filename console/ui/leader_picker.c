@@ -1,0 +1,74 @@
+/* The picker for a partition's new leader. A choice opens the preview of the `lead` command. */
+#include <stdio.h>
+
+#include "console/ui/action_dialog.h"
+#include "console/ui/ui_internal.h"
+#include "console/ui/views/replicas.h"
+
+const struct model_partition *leader_picker_partition(const struct ui *ui)
+{
+    const struct model *m = ui_displayed_model(ui);
+    return !ui->picker.open || m == NULL
+               ? NULL
+               : model_find_partition(m, ui->picker.topic, ui->picker.partition);
+}
+
+/* Moves the cursor to the next replica in the given direction that can become the leader. */
+static void move_cursor(struct ui *ui, const struct model_partition *p, int step)
+{
+    const struct model_replica *current = model_find_replica(p, ui->picker.broker);
+    int at = current == NULL ? -1 : (int)(current - p->replicas);
+    for (int i = 0; i < p->replica_count; i++) {
+        at = (at + step + 2 * p->replica_count) % p->replica_count;
+        if (replica_can_lead(ui_displayed_model(ui), p, &p->replicas[at])) {
+            ui->picker.broker = p->replicas[at].broker;
+            return;
+        }
+    }
+}
+
+void leader_picker_open(struct ui *ui, const char *topic, int32_t partition)
+{
+    ui->picker =
+        (struct leader_picker){.open = true, .partition = partition, .broker = MODEL_NO_BROKER};
+    snprintf(ui->picker.topic, sizeof ui->picker.topic, "%s", topic);
+    const struct model_partition *p = leader_picker_partition(ui);
+    if (p != NULL) {
+        move_cursor(ui, p, 1);
+    }
+    if (ui->picker.broker == MODEL_NO_BROKER) {
+        ui->picker.open = false;
+        ui_set_message(ui, STYLE_WARNING, "%s-%d has no in-sync follower that could lead it", topic,
+                       (int)partition);
+    }
+}
+
+static void choose(struct ui *ui, int32_t broker)
+{
+    char partition[TEXT_MAX];
+    char id[16];
+    const char *words[COMMANDS_MAX_WORDS + 1] = {"lead", partition, id};
+    snprintf(partition, sizeof partition, "%s-%d", ui->picker.topic, (int)ui->picker.partition);
+    snprintf(id, sizeof id, "%d", (int)broker);
+    ui->picker.open = false;
+    action_dialog_run_command(ui, commands_find(words[0], ""), words, 3);
+}
+
+void leader_picker_handle_key(struct ui *ui, int key)
+{
+    const struct model_partition *p = leader_picker_partition(ui);
+    enum input input = keys_lookup(key);
+    if (p == NULL || input == INPUT_BACK || input == INPUT_QUIT) {
+        ui->picker.open = false;
+    } else if (input == INPUT_UP || input == INPUT_DOWN) {
+        move_cursor(ui, p, input == INPUT_UP ? -1 : 1);
+    } else if (input == INPUT_OPEN) {
+        choose(ui, ui->picker.broker);
+    } else {
+        for (int i = 0; i < p->replica_count; i++) {
+            if (key != 0 && key == replica_picker_key(p, &p->replicas[i])) {
+                choose(ui, p->replicas[i].broker);
+            }
+        }
+    }
+}

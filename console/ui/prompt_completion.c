@@ -1,0 +1,62 @@
+/* Connects the prompt to command_completion.h, and adds what depends on the screen: the names of
+ * views, and the arguments of a command whose target is the selected row. */
+#include <string.h>
+
+#include "console/model/command_completion.h"
+#include "console/ui/ui_internal.h"
+
+struct context {
+    const struct ui *ui;
+    struct prompt_choices *choices;
+};
+
+static const struct model *get_model(void *ctx)
+{
+    const struct context *context = ctx;
+    return ui_displayed_model(context->ui);
+}
+
+static void add(void *ctx, const char *word)
+{
+    const struct context *context = ctx;
+    prompt_offer(context->choices, word);
+}
+
+/* Returns true if the command's first argument may be omitted, because the selected row supplies
+ * it, and the user has not typed it. */
+static bool omits_target(const struct ui *ui, const struct command_words *w)
+{
+    const struct command *c = commands_find(w->words[0], w->words[1]);
+    const struct view *v = ui_view(ui);
+    if (c == NULL || v->model == NULL) {
+        return false;
+    }
+    if (c->id == COMMAND_RESET) {
+        return v->ops->resets && model_find_group(v->model, w->words[1]) == NULL;
+    }
+    return (c->id == COMMAND_LEAD || c->id == COMMAND_REASSIGN) &&
+           v->ops->elects == VIEW_ELECTS_PARTITION && strpbrk(w->words[1], ":-") == NULL;
+}
+
+void command_complete(const void *ctx, struct prompt_choices *choices)
+{
+    struct context context = {ctx, choices};
+    struct completion c = {.prefix = choices->word,
+                           .is_available = commands_in_prompt,
+                           .get_model = get_model,
+                           .add = add,
+                           .ctx = &context};
+    struct command_words w;
+    command_split(choices->line, &w);
+    for (int i = 0; w.count == 0 && i < VIEW_NAMED_COUNT; i++) {
+        completion_offer(&c, view_ops_of((enum view_id)i)->name);
+    }
+    bool omitted = omits_target(context.ui, &w);
+    if (omitted) {
+        w.words[w.count] = "";
+        completion_offer_next(&c, w.words, w.count + 1);
+    }
+    if (!omitted || (w.count == 1 && choices->count == 0)) {
+        completion_offer_next(&c, w.words, w.count);
+    }
+}

@@ -1,0 +1,70 @@
+/* Draws the prompt, and above it the command's usage and the choices for the current word. */
+#include <stdio.h>
+
+#include "console/term/panel.h"
+#include "console/ui/ui_internal.h"
+
+enum { MAX_HELP_ROWS = 3 };
+
+/* Draws the input, scrolled so that the cursor is visible. */
+static void draw_input(const struct prompt *p, struct screen *s, int row)
+{
+    char before[PROMPT_MAX_BYTES + 1];
+    char safe[TEXT_MAX];
+    snprintf(before, sizeof before, "%.*s", (int)p->cursor, p->text);
+    const char *visible = text_suffix(before, screen_columns(s) - 4);
+    int at = screen_put(s, row, 0, STYLE_KEY, (char[]){p->lead, '\0'});
+    at = screen_put(s, row, at, STYLE_DIM, visible == before ? "" : glyph(GLYPH_ELLIPSIS));
+    at = screen_put(s, row, at, STYLE_NORMAL, text_sanitize(visible, safe));
+    screen_put(s, row, at, STYLE_NORMAL, text_sanitize(p->text + p->cursor, safe));
+    screen_cursor(s, row, at);
+}
+
+/* Draws the page of choices that contains the current one. */
+static void draw_choices(const struct prompt *p, struct screen *s, int row)
+{
+    const struct prompt_choices *c = &p->choices;
+    int start = screen_put(s, row, 0, STYLE_DIM, "Tab: ");
+    int limit = screen_columns(s) - 3;
+    int first = 0;
+    for (int i = 0, at = start; i <= p->choice; i++) {
+        if (at + text_cells(c->items[i]) > limit) {
+            first = i;
+            at = start;
+        }
+        at += text_cells(c->items[i]) + 2;
+    }
+    int at = start;
+    int i = first;
+    for (; i < c->count && (i == first || at + text_cells(c->items[i]) <= limit); i++) {
+        at = screen_put(s, row, at, i == p->choice ? STYLE_SELECTED : STYLE_GOOD, c->items[i]) + 2;
+    }
+    if (i < c->count || c->truncated) {
+        screen_put(s, row, at, STYLE_DIM, glyph(GLYPH_ELLIPSIS));
+    }
+}
+
+int prompt_draw(const struct prompt *p, struct screen *s, int row)
+{
+    char usage[TEXT_MAX] = "";
+    struct command_words w;
+    command_split(p->text, &w);
+    const struct command *c = commands_find(w.words[0], w.words[1]);
+    const char *help = c == NULL ? "" : c->help;
+    struct area area = {.rows = MAX_HELP_ROWS, .columns = screen_columns(s)};
+    int help_rows = panel_draw_text(NULL, area, STYLE_NORMAL, help);
+    draw_input(p, s, row);
+    if (p->lead != ':') {
+        return row;
+    }
+    area.rows = help_rows + 2;
+    area.row = row - area.rows;
+    text_add(usage, "%s%s", c == NULL ? "Command" : c->name, c == NULL ? "" : c->synopsis);
+    struct area inside = panel_draw(s, area, (struct panel_frame){.title = usage});
+    inside.rows = help_rows;
+    panel_draw_text(s, inside, STYLE_NORMAL, help);
+    if (p->choices.count > 0) {
+        draw_choices(p, s, row - 1);
+    }
+    return area.row;
+}

@@ -1,0 +1,83 @@
+/* The tab bar, which names the top-level screens and their keys. */
+#include "console/term/screen.h"
+#include "console/ui/ui_internal.h"
+
+/* To add a screen, add a row here and bind its input to any free key in key_bindings.c. */
+static const struct tab {
+    const char *label;
+    enum input input;
+    enum view_id view;
+} tabs[] = {
+    {"Overview", INPUT_VIEW_1, VIEW_OVERVIEW}, {"Brokers", INPUT_VIEW_2, VIEW_BROKERS},
+    {"Topics", INPUT_VIEW_3, VIEW_TOPICS},     {"Partitions", INPUT_VIEW_4, VIEW_PARTITIONS},
+    {"Groups", INPUT_VIEW_5, VIEW_GROUPS},     {"Quorum", INPUT_VIEW_6, VIEW_QUORUM},
+    {"Events", INPUT_VIEW_7, VIEW_EVENTS},     {"Reassignments", INPUT_VIEW_8, VIEW_REASSIGNMENTS},
+    {"Configs", INPUT_VIEW_9, VIEW_CONFIGS},   {"Log dirs", INPUT_VIEW_0, VIEW_LOG_DIRS},
+};
+enum { TAB_COUNT = sizeof tabs / sizeof *tabs };
+
+/* Returns the tab of the current view, or of the view from which the user opened it. */
+static int active_tab(const struct ui *ui)
+{
+    for (int depth = ui->depth - 1; depth >= 0; depth--) {
+        enum view_id id = ui->stack[depth]->id;
+        for (int i = 0; i < TAB_COUNT; i++) {
+            if (tabs[i].view == (id == VIEW_GROUP ? VIEW_GROUPS : id)) {
+                return i;
+            }
+        }
+    }
+    return 0;
+}
+
+bool tab_bar_handle_key(struct ui *ui, enum input input)
+{
+    if (input == INPUT_NEXT_TAB || input == INPUT_PREVIOUS_TAB) {
+        int step = input == INPUT_NEXT_TAB ? 1 : TAB_COUNT - 1;
+        input = tabs[(active_tab(ui) + step) % TAB_COUNT].input;
+    }
+    for (int i = 0; i < TAB_COUNT; i++) {
+        if (tabs[i].input == input) {
+            view_stack_open(ui, tabs[i].view);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Chooses the tabs that show their label; the others show only their key. The labels furthest from
+ * the active tab are dropped first. Returns the number of unused cells. */
+static int fit_labels(int active, int columns, int *first, int *last)
+{
+    int spare = columns - 1;
+    for (int i = 0; i < TAB_COUNT; i++) {
+        spare -= text_cells(tabs[i].label) + 3;
+    }
+    *first = 0;
+    *last = TAB_COUNT - 1;
+    while (spare < 0 && *first < *last) {
+        int dropped = *last - active >= active - *first ? (*last)-- : (*first)++;
+        spare += text_cells(tabs[dropped].label) + 1;
+    }
+    return spare;
+}
+
+void tab_bar_draw(const struct ui *ui, struct screen *s, int row)
+{
+    int active = active_tab(ui);
+    int first = 0;
+    int last = 0;
+    int spare = fit_labels(active, screen_columns(s), &first, &last);
+    int gap = spare >= 2 * TAB_COUNT ? 3 : spare >= TAB_COUNT ? 2 : 1;
+    for (int i = 0, at = 1; i < TAB_COUNT; i++, at += gap) {
+        char key[16];
+        int start = at;
+        at = screen_put(s, row, at, STYLE_KEY, keys_name(keys_first(tabs[i].input), key));
+        if (i >= first && i <= last) {
+            at = screen_put(s, row, at + 1, STYLE_NORMAL, tabs[i].label);
+        }
+        if (i == active) {
+            screen_restyle(s, row, start - 1, at - start + 2, STYLE_ACTIVE_TAB);
+        }
+    }
+}

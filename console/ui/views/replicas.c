@@ -1,0 +1,261 @@
+#include "console/ui/views/replicas.h"
+
+#include "console/model/freshness.h"
+#include "console/term/panel.h"
+
+/* The owner of each row of the panel. */
+struct subject {
+    const struct model *m;
+    const struct model_partition *p;
+};
+
+/* Returns the reason why the replica cannot serve, or NULL if there is none. */
+static const char *failure_of(const struct model *m, const struct model_replica *r)
+{
+    const struct model_broker *b = model_find_broker(m, r->broker);
+    if (b == NULL || !b->alive) {
+        return "down";
+    }
+    return b->unresponsive_since_ms != 0 ? "unresponsive" : r->offline ? "disk offline" : NULL;
+}
+
+bool replica_can_lead(const struct model *m, const struct model_partition *p,
+                      const struct model_replica *r)
+{
+    return r->broker != p->leader && r->in_sync && failure_of(m, r) == NULL;
+}
+
+int replica_picker_key(const struct model_partition *p, const struct model_replica *r)
+{
+    for (int i = 0; i < p->replica_count; i++) {
+        if (p->replicas[i].broker > 9) {
+            int letter = 'a' + (int)(r - p->replicas);
+            return letter < 'j' ? letter : 0; /* The keys j and k move the cursor. */
+        }
+    }
+    return '0' + r->broker;
+}
+
+/* The leader's and the follower's offsets are read at slightly different times. A lag within that
+ * measurement error is only an upper bound. */
+static bool is_upper_bound(struct model_lag lag)
+{
+    return lag.records > 0 && lag.records <= lag.noise;
+}
+
+static void add_lag(struct cell *c, struct model_lag lag)
+{
+    char text[TEXT_MAX];
+    text_add(c->text, "%s%s", is_upper_bound(lag) ? "up to " : "", text_number(lag.records, text));
+}
+
+/* The state of a follower, from best to worst. */
+enum concern { CAUGHT_UP, LAG_UNKNOWN, BEHIND, OUT_OF_SYNC, FAILED };
+
+static enum concern concern_of(const struct model *m, const struct model_partition *p,
+                               const struct model_replica *r)
+{
+    struct model_lag lag = model_lag_of(p, r);
+    return failure_of(m, r) != NULL                  ? FAILED
+           : !r->in_sync                             ? OUT_OF_SYNC
+           : !model_known(lag.records)               ? LAG_UNKNOWN
+           : lag.records > 0 && !is_upper_bound(lag) ? BEHIND
+                                                     : CAUGHT_UP;
+}
+
+void replicas_summarize_lag(const struct model *m, const struct model_partition *p, struct cell *c)
+{
+    const struct model_replica *worst = NULL;
+    struct model_lag lag = {.records = MODEL_NONE};
+    enum concern level = CAUGHT_UP;
+    int64_t oldest_ms = 0;
+    int troubled = 0;
+    for (const struct model_replica *r = p->replicas; r < p->replicas + p->replica_count; r++) {
+        if (r->broker == p->leader) {
+            continue;
+        }
+        enum concern concern = concern_of(m, p, r);
+        struct model_lag its = model_lag_of(p, r);
+        troubled += concern >= OUT_OF_SYNC;
+        oldest_ms = oldest_ms == 0 || its.taken_ms < oldest_ms ? its.taken_ms : oldest_ms;
+        if (worst == NULL || concern > level || (concern == level && its.records > lag.records)) {
+            worst = r;
+            level = concern;
+            lag = its;
+        }
+    }
+    c->number = model_worst_lag(p);
+    c->numeric = true;
+    c->style = level >= OUT_OF_SYNC       ? STYLE_WARNING
+               : model_known(lag.records) ? STYLE_NORMAL
+                                          : STYLE_DIM;
+    if (level == FAILED || (level == OUT_OF_SYNC && !model_known(lag.records))) {
+        text_add(c->text, "broker %d %s", (int)worst->broker,
+                 level == FAILED ? failure_of(m, worst) : "not in sync");
+    } else {
+        add_lag(c, lag);
+        if (level >= BEHIND) {
+            text_add(c->text, " on broker %d", (int)worst->broker);
+        }
+        if (model_known(lag.records)) {
+            view_add_age(c, level == CAUGHT_UP ? oldest_ms : lag.taken_ms, m);
+        }
+    }
+    if (troubled > 1) {
+        text_add(c->text, ", %d more", troubled - 1);
+    }
+}
+
+static void key_value(const struct row *row, struct cell *c)
+{
+    const struct subject *of = row->owner;
+    int key = replica_picker_key(of->p, row->item);
+    if (key != 0 && replica_can_lead(of->m, of->p, row->item)) {
+        text_add(c->text, "[%c]", key);
+        c->style = STYLE_KEY;
+    }
+}
+
+static void broker_value(const struct row *row, struct cell *c)
+{
+    cell_id(c, row->id.number);
+}
+
+static void rack_value(const struct row *row, struct cell *c)
+{
+    const struct subject *of = row->owner;
+    const struct model_broker *b = model_find_broker(of->m, (int32_t)row->id.number);
+    cell_text(c, b == NULL ? NULL : b->rack);
+}
+
+static void role_value(const struct row *row, struct cell *c)
+{
+    const struct subject *of = row->owner;
+    const struct model_replica *r = row->item;
+    bool leads = r->broker == of->p->leader;
+    text_add(c->text, "%s%s", leads ? "leader" : "follower",
+             r->adding     ? ", joining"
+             : r->removing ? ", leaving"
+                           : "");
+    c->style = leads ? STYLE_TITLE : STYLE_NORMAL;
+}
+
+static void in_sync_value(const struct row *row, struct cell *c)
+{
+    const struct model_replica *r = row->item;
+    cell_text(c, r->in_sync ? "yes" : r->eligible ? "no, eligible" : "no");
+    c->style = r->in_sync ? STYLE_GOOD : STYLE_WARNING;
+}
+
+static bool is_current(const struct row *row)
+{
+    const struct subject *of = row->owner;
+    const struct model_replica *r = row->item;
+    return failure_of(of->m, r) == NULL && !model_is_stale(of->m, r->sampled_ms);
+}
+
+static void end_value(const struct row *row, struct cell *c)
+{
+    const struct model_replica *r = row->item;
+    char text[TEXT_MAX];
+    text_add(c->text, "%s%s", r->end_is_lower_bound ? ">=" : "", text_number(r->end_offset, text));
+    c->style = is_current(row) ? STYLE_NORMAL : STYLE_DIM;
+}
+
+static void lag_value(const struct row *row, struct cell *c)
+{
+    const struct subject *of = row->owner;
+    if (row->id.number != of->p->leader) {
+        add_lag(c, model_lag_of(of->p, row->item));
+        c->style = is_current(row) ? STYLE_NORMAL : STYLE_DIM;
+    }
+}
+
+static void behind_value(const struct row *row, struct cell *c)
+{
+    const struct subject *of = row->owner;
+    if (row->id.number != of->p->leader) {
+        cell_estimate(c, model_replica_progress_of(row->item)->lag_ms);
+    }
+}
+
+static void trend_value(const struct row *row, struct cell *c)
+{
+    static const char *const trends[] = {[MODEL_STEADY] = "steady",
+                                         [MODEL_GROWING] = "falling behind",
+                                         [MODEL_SHRINKING] = "catching up"};
+    const struct subject *of = row->owner;
+    const struct model_replica *r = row->item;
+    enum concern concern = concern_of(of->m, of->p, r);
+    enum model_trend trend = model_replica_progress_of(r)->lag_trend;
+    char age[TEXT_MAX];
+    if (concern == FAILED) {
+        text_add(c->text, "broker %s", failure_of(of->m, r));
+        c->style = STYLE_CRITICAL;
+    } else if (r->sampled_ms != 0 && !is_current(row)) {
+        text_add(c->text, "read %s ago", text_age(model_now_ms(of->m) - r->sampled_ms, age));
+        c->style = STYLE_WARNING;
+    } else if (!model_known(model_lag_of(of->p, r).records)) {
+        cell_number(c, MODEL_UNKNOWN);
+    } else if (r->broker != of->p->leader) {
+        cell_text(c, concern == CAUGHT_UP ? "caught up" : trends[trend]);
+        c->style = concern != CAUGHT_UP && trend == MODEL_GROWING ? STYLE_WARNING : STYLE_NORMAL;
+    }
+}
+
+static void size_value(const struct row *row, struct cell *c)
+{
+    const struct model_replica *r = row->item;
+    cell_size(c, r->size_bytes);
+    c->style = is_current(row) ? c->style : STYLE_DIM;
+}
+
+static void leaders_value(const struct row *row, struct cell *c)
+{
+    const struct subject *of = row->owner;
+    const struct model_broker *b = model_find_broker(of->m, (int32_t)row->id.number);
+    cell_number(c, b == NULL ? MODEL_UNKNOWN : b->leaders);
+}
+
+/* The first column appears only in the leader picker. */
+static const struct column columns[] = {
+    {"key", 3, 0, TEXT_LEFT, 0, key_value},
+    {"broker", 6, 0, TEXT_RIGHT, 0, broker_value},
+    {"rack", 4, 16, TEXT_LEFT, 8, rack_value},
+    {"role", 8, 0, TEXT_LEFT, 0, role_value},
+    {"in sync", 7, 0, TEXT_LEFT, 0, in_sync_value},
+    {"end offset", 10, 0, TEXT_RIGHT, 5, end_value},
+    {"lag", 9, 0, TEXT_RIGHT, 0, lag_value},
+    {"time lag", 8, 0, TEXT_RIGHT, 7, behind_value},
+    {"trend", 14, 0, TEXT_LEFT, 0, trend_value},
+    {"size", 9, 0, TEXT_RIGHT, 6, size_value},
+    {"leaders on broker", 7, 0, TEXT_RIGHT, 9, leaders_value},
+};
+
+void replicas_draw(const struct model *m, const struct model_partition *p, int32_t picked,
+                   struct screen *s, struct area area, bool boxed)
+{
+    struct subject of = {m, p};
+    struct table t;
+    char title[TEXT_MAX] = "";
+    char note[TEXT_MAX] = "";
+    char number[TEXT_MAX];
+    bool picking = picked != MODEL_NO_BROKER;
+    text_add(title, "%s %s-%d", picking ? "Choose the new leader of" : "Replicas of",
+             p->topic->name, (int)p->partition);
+    text_add(note, "%d of %d in sync, min ISR %s", model_in_sync_count(p), p->replica_count,
+             text_number(p->topic->min_insync, number));
+    table_init(&t, columns + !picking, (int)(sizeof columns / sizeof *columns) - !picking);
+    for (int i = 0; i < p->replica_count; i++) {
+        table_add(&t, (struct row){{"", p->replicas[i].broker}, &p->replicas[i], &of});
+    }
+    table_end(&t);
+    const struct model_replica *cursor = model_find_replica(p, picked);
+    t.selected = cursor == NULL ? 0 : (size_t)(cursor - p->replicas);
+    t.stale = m->unreachable_ms != 0 || model_quorum_is_lost(m);
+    struct panel_frame frame = {
+        title, note, t.stale ? STYLE_DIM : view_fault_style(model_partition_fault(p)), boxed};
+    table_draw_in(&t, s, panel_draw(s, area, frame),
+                  TABLE_PLAIN_TITLES | (cursor == NULL ? 0 : TABLE_CURSOR));
+    table_free(&t);
+}
