@@ -68,6 +68,7 @@ struct api_context {
     bool auto_create_topics; /* auto.create.topics.enable */
     int32_t fetch_max_bytes; /* fetch.max.bytes */
     struct fetch_sessions *fetch_sessions;
+    struct client_quotas *quotas;
     bool rack_aware; /* replica.selector.class is RackAwareReplicaSelector */
     /* The committed metadata. Pointers into it are valid only during one event-loop callback. */
     const struct image *image;
@@ -98,6 +99,9 @@ struct api_context {
     /* Pauses (if `held` is true) or resumes the reading of further requests from this request's
      * connection. */
     void (*hold_connection)(void *ctx, struct request *request, bool held);
+    /* Stops reading from the request's connection until request->throttled_until_ms, because its
+     * client has exceeded the named quota. */
+    void (*throttle_connection)(void *ctx, struct request *request, const char *quota);
     void *ctx;
     /* The record batch validation jobs that are running on worker threads. The server initializes
      * the list. */
@@ -140,6 +144,8 @@ struct request {
      * asynchronously must set this. */
     void (*cancel)(struct request *request);
     int64_t arrived_ms;
+    int64_t throttled_until_ms;   /* 0 unless the client has exceeded a quota. */
+    const char *quota_client_id;  /* The client id as a C string, once a quota has needed it. */
     void *conn;                   /* The connection; private to the server. */
     struct list node;             /* Entry in the connection's request queue. */
     struct env_send_part *pieces; /* The encoded response. */

@@ -34,6 +34,8 @@ static const struct api_row rows[] = {
     {WIRE_ALTER_PARTITION_REASSIGNMENTS, API_FORWARDED, api_controller_call},
     {WIRE_LIST_PARTITION_REASSIGNMENTS, API_FORWARDED, api_controller_call},
     {WIRE_OFFSET_DELETE, API_BROKER, api_group_call},
+    {WIRE_DESCRIBE_CLIENT_QUOTAS, API_BROKER, api_describe_client_quotas},
+    {WIRE_ALTER_CLIENT_QUOTAS, API_FORWARDED, api_controller_call},
     {WIRE_VOTE, API_CONTROLLER, api_quorum_call},
     {WIRE_BEGIN_QUORUM_EPOCH, API_CONTROLLER, api_quorum_call},
     {WIRE_END_QUORUM_EPOCH, API_CONTROLLER, api_quorum_call},

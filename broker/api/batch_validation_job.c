@@ -2,6 +2,7 @@
  * different connections run in parallel. */
 #include "broker/api/batch_validation_job.h"
 
+#include "broker/api/throttling.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -18,6 +19,7 @@ struct validation_job {
     void (*done)(struct request *request, const struct validation_result *results, size_t count);
     struct buf *frame;
     int64_t now_ms;
+    int64_t cpu_us; /* The CPU time that the worker spent on the job. */
     struct {
         uint8_t *data;
         size_t size;
@@ -42,6 +44,7 @@ static void run(struct env_job *env_job, struct env_fs *fs)
 {
     struct validation_job *job = CONTAINER_OF(env_job, struct validation_job, job);
     (void)fs;
+    int64_t start_us = env_thread_cpu_us(job->api->env);
     for (size_t cost = 0; job->result_count < job->batch_count && cost < COST_MAX;) {
         size_t i = job->result_count++;
         bool validated =
@@ -50,6 +53,7 @@ static void run(struct env_job *env_job, struct env_fs *fs)
         ASSERT(validated);
         cost += job->results[i].cost;
     }
+    job->cpu_us = env_thread_cpu_us(job->api->env) - start_us;
 }
 
 static void on_done(struct env_job *env_job)
@@ -57,6 +61,7 @@ static void on_done(struct env_job *env_job)
     struct validation_job *job = CONTAINER_OF(env_job, struct validation_job, job);
     struct api_context *api = job->api;
     if (job->request != NULL) {
+        throttling_charge_cpu(job->request, job->cpu_us);
         job->done(job->request, job->results, job->result_count);
     }
     job_free(job);

@@ -9,6 +9,7 @@
  *
  * Failure modes: decoding reports an unsupported API or version, or a malformed request, to its
  * caller. Only ApiVersions reaches its handler with an unknown version (KIP-511). */
+#include "broker/api/throttling.h"
 #include "broker/api/handlers.h"
 #include "common/wire/string_codec.h"
 
@@ -61,5 +62,5 @@ int16_t request_decode_body(struct request *request, struct wire_in *in, struct 
 
 void request_dispatch(struct request *request)
 {
-    request->row->handle(request);
+    throttling_execute(request, request->row->handle);
 }

@@ -11,6 +11,7 @@
  * cancelled, and the next request in the fetch session checks the remaining partitions. */
 #include "broker/api/fetch.h"
 
+#include "broker/api/throttling.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -26,6 +27,7 @@ struct fetch {
     struct fetch_set *set;
     bool incremental;    /* The response includes only the partitions that changed. */
     struct list touched; /* The partitions checked for this request. */
+    int32_t quota_bytes; /* The record bytes that the client's quota allows; may be 0. */
     /* The state of the current pass over the partitions. */
     struct list todo;   /* Partitions that have not been checked yet. */
     struct list served; /* Partitions that have records to send. */
@@ -239,6 +241,7 @@ static void respond(struct fetch *fetch)
     if (fetch->urgent && request->header.api_version >= 16) {
         add_leader_hints(request, response, parts, count);
     }
+    throttling_charge(request, QUOTA_FETCH, (double)fetch->bytes);
     put_parts(request, response, parts, count);
     response->session_id = set->session != NULL ? fetch_session_id(set->session) : 0;
     detach(fetch);
@@ -442,11 +445,13 @@ static void wait_for_more(struct fetch *fetch)
 }
 
 /* Returns the size limit of the Fetch response: the request's max_bytes, capped by the broker's
- * fetch.max.bytes. The limit is at least 1, so that an empty response never counts as full. */
+ * fetch.max.bytes and the client's quota. The limit is at least 1, so that an empty response never
+ * counts as full. */
 static int64_t byte_limit(const struct fetch *fetch)
 {
     int64_t wanted = ((const struct fetch_request *)fetch->request->body)->max_bytes;
     int64_t limit = fetch->request->api->fetch_max_bytes;
+    wanted = wanted < fetch->quota_bytes ? wanted : fetch->quota_bytes;
     return wanted < 1 ? 1 : wanted < limit ? wanted : limit;
 }
 
@@ -492,7 +497,7 @@ static void continue_pass(struct fetch *fetch)
         fetch->current = CONTAINER_OF(node, struct fetch_part, due);
         struct log *log = check_partition(fetch, fetch->current);
         int64_t left = remaining_bytes(fetch);
-        if (log != NULL && (left > 0 || fetch->bytes == 0)) {
+        if (log != NULL && fetch->quota_bytes > 0 && (left > 0 || fetch->bytes == 0)) {
             if (!start_read(fetch, fetch->current, log, left)) {
                 /* The read is asynchronous; on_read() continues with the remaining partitions. */
                 return;
@@ -574,7 +579,7 @@ void api_fetch(struct request *request)
         return;
     }
     struct fetch *fetch = arena_alloc(&request->arena, sizeof *fetch);
-    *fetch = (struct fetch){.request = request};
+    *fetch = (struct fetch){.request = request, .quota_bytes = throttling_fetch_allowance(request)};
     fetch->incremental = set != NULL && body->session_epoch > 0;
     fetch->set = set != NULL ? set : new_sessionless_set(request);
     fetch->set->fetch = fetch;
@@ -589,7 +594,7 @@ void api_fetch(struct request *request)
     /* Respond immediately to a request without partitions, such as one that closes a fetch
      * session. */
     bool has_partitions = fetch_set_count(fetch->set) > 0;
-    if (body->max_wait_ms > 0 && has_partitions) {
+    if (body->max_wait_ms > 0 && has_partitions && fetch->quota_bytes > 0) {
         env_timer_set(request->api->env, &fetch->timer, request->arrived_ms + body->max_wait_ms);
     } else {
         fetch->wait_expired = true;

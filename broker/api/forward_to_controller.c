@@ -1,5 +1,6 @@
 /* Passes controller and quorum requests to the module that handles them, and relays the
  * response. */
+#include "broker/api/throttling.h"
 #include "broker/api/handlers.h"
 #include "common/base/assert.h"
 
@@ -58,6 +59,7 @@ void api_controller_call_then(struct request *request,
     struct api_call *call = prepare_call(request, cancel_controller_call);
     ((struct forwarded_request *)request->state)->then = then;
     call->client = request;
+    call->admit_mutation = throttling_admit_mutation;
     call->principal = arena_printf(&request->arena, "%s at %s", request->context.principal->text,
                                    request->context.peer.host);
     /* Do not forward a request that arrived on a controller listener to another controller. The

@@ -111,6 +111,7 @@ void api_init_producer_id(struct request *request);
 void api_describe_configs(struct request *request);
 void api_list_config_resources(struct request *request);
 void api_alter_replica_log_dirs(struct request *request);
+void api_describe_client_quotas(struct request *request);
 void api_describe_log_dirs(struct request *request);
 void api_describe_producers(struct request *request);
 void api_describe_quorum(struct request *request);

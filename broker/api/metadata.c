@@ -6,6 +6,7 @@
  * UNKNOWN_TOPIC_OR_PARTITION until the topic exists. */
 
 #include "broker/api/handlers.h"
+#include "broker/api/throttling.h"
 #include "common/wire/acl_operations.h"
 
 struct fill {
@@ -97,7 +98,8 @@ static void fill_unknown(struct request *request, struct metadata_response_topic
     char *name = wire_str_dup(&request->arena, requested->name);
     out->is_internal = api_topic_internal(name);
     out->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    if (may_create) {
+    int32_t partitions = settings_int(request->api->settings->values, "num.partitions");
+    if (may_create && throttling_admit_mutation(request, partitions)) {
         request->api->auto_create(request->api->ctx, name);
     }
 }

@@ -1,4 +1,5 @@
 /* Completes a request: encodes the response and passes it to the server for sending. */
+#include "broker/api/throttling.h"
 #include "broker/api/api.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -92,6 +93,7 @@ static void complete_request(struct request *request)
 void request_respond(struct request *request, const void *response)
 {
     struct wire_out out = {0};
+    response = throttling_finish(request, response);
     wire_put_i32(&out, 0);
     if (request->envelope != NULL) {
         encode_in_envelope(request, response, &out);

@@ -76,10 +76,10 @@ const struct setting_def table_cluster[] = {
     TEXT("controller.quorum.voters", LIST, "", IMPLEMENTED, 0,
          "The voters of the metadata quorum, as a list of ID@HOST:PORT. If neither this nor "
          "controller.quorum.bootstrap.servers is set, a controller forms a quorum on its own."),
-    NUMBER("controller.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
+    NUMBER("controller.quota.window.num", INT, "11", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The number of rate samples that are kept for controller mutation quotas. These quotas "
            "limit how fast clients create and delete partitions."),
-    NUMBER("controller.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IGNORED, 0,
+    NUMBER("controller.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IMPLEMENTED, 0,
            "The duration of each rate sample for controller mutation quotas. These quotas limit "
            "how fast clients create and delete partitions."),
     NUMBER("controller.socket.timeout.ms", INT, "30000", 0, 0, "ms", IGNORED, 0,

@@ -44,8 +44,8 @@ const struct setting_def table_server[] = {
          0,
          "The addresses on which this node accepts connections, as a list of NAME://HOST:PORT. An "
          "empty host binds to all network interfaces."),
-    NUMBER("max.connection.creation.rate", INT, "2147483647", 0, INT32_MAX, "",
-           UNSUPPORTED(NO_CONNECTION_QUOTAS), CLUSTER | LISTENER,
+    NUMBER("max.connection.creation.rate", INT, "2147483647", 0, INT32_MAX, "", IMPLEMENTED,
+           CLUSTER | LISTENER,
            "The maximum number of new connections that the broker accepts per second."),
     NUMBER("max.connections", INT, "2147483647", 0, INT32_MAX, "",
            UNSUPPORTED(NO_CONNECTION_QUOTAS), CLUSTER | LISTENER,
@@ -87,10 +87,10 @@ const struct setting_def table_server[] = {
     NUMBER("queued.max.requests", INT, "500", 1, INT32_MAX, "", IGNORED, 0,
            "The maximum number of requests that may be queued for processing before the broker "
            "stops reading from its sockets."),
-    NUMBER("quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
-           "The number of rate samples that are kept for enforcing client quotas."),
-    NUMBER("quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IGNORED, 0,
-           "The duration of each rate sample for enforcing client quotas."),
+    NUMBER("quota.window.num", INT, "11", 1, INT32_MAX, "", IMPLEMENTED, 0,
+           "The number of quota windows of unused quota that a client can spend in a burst."),
+    NUMBER("quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IMPLEMENTED, 0,
+           "The duration of a quota window; see quota.window.num."),
     NUMBER("request.timeout.ms", INT, "30000", 0, 0, "ms", IGNORED, 0,
            "Specifies how long this node waits for the response to a request that it sent to "
            "another node."),

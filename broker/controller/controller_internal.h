@@ -338,6 +338,7 @@ HANDLERS(assign_replicas_to_dirs);
 HANDLERS(elect_leaders);
 HANDLERS(create_topics);
 HANDLERS(delete_topics);
+HANDLERS(alter_client_quotas);
 HANDLERS(create_partitions);
 HANDLERS(broker_registration);
 HANDLERS(broker_heartbeat);
@@ -349,5 +350,10 @@ HANDLERS(unregister_broker);
 HANDLERS(update_features);
 HANDLERS(alter_partition_reassignments);
 HANDLERS(list_partition_reassignments);
+
+/* Charges created or deleted partitions to the client's quota. Returns 0, or
+ * THROTTLING_QUOTA_EXCEEDED with a message in `text`. */
+int16_t mutation_quota_charge(const struct api_call *call, int32_t partitions,
+                              struct err_text *text);
 
 #endif

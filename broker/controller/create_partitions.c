@@ -252,6 +252,9 @@ void create_partitions_handle(struct controller *controller, struct api_call *ca
         } else {
             error = add_partitions(&growth, requested);
         }
+        if (error == 0 && !request->validate_only) {
+            error = mutation_quota_charge(call, (int32_t)(records->count - before), &growth.text);
+        }
         if (error != 0 || request->validate_only) {
             record_list_truncate(records, before);
         }

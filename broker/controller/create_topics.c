@@ -293,6 +293,10 @@ static void create_one(struct creation *creation, const struct name_set *repeate
     } else {
         error = create(creation);
     }
+    if (error == 0 && !request->validate_only) {
+        error = mutation_quota_charge(creation->call, creation->result->num_partitions,
+                                      &creation->text);
+    }
     if (error != 0 || request->validate_only) {
         record_list_truncate(creation->records, creation->first_record);
     }

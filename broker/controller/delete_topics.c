@@ -138,6 +138,12 @@ static void delete_one(struct controller *controller, struct api_call *call, int
         }
         return;
     }
+    struct err_text text;
+    int16_t error = mutation_quota_charge(call, topic->partition_count, &text);
+    if (error != 0) {
+        add_result(call, name, &topic->id, error, arena_strdup(call->arena, text.text));
+        return;
+    }
     struct remove_topic_record record;
     wire_defaults(&wire_remove_topic_record, &record);
     record.topic_id = topic->id;

@@ -15,6 +15,7 @@ static const struct controller_api apis[] = {
     {WIRE_DELETE_TOPICS, false, delete_topics_handle, delete_topics_reject},
     {WIRE_ALTER_CONFIGS, false, alter_configs_handle, alter_configs_reject},
     {WIRE_CREATE_PARTITIONS, false, create_partitions_handle, create_partitions_reject},
+    {WIRE_ALTER_CLIENT_QUOTAS, false, alter_client_quotas_handle, alter_client_quotas_reject},
     {WIRE_ELECT_LEADERS, false, elect_leaders_handle, elect_leaders_reject},
     {WIRE_INCREMENTAL_ALTER_CONFIGS, false, incremental_alter_configs_handle,
      incremental_alter_configs_reject},

@@ -10,6 +10,11 @@ int64_t env_now_ms(const struct env *env)
     return env->now_ms;
 }
 
+int64_t env_thread_cpu_us(const struct env *env)
+{
+    return env->thread_cpu_us != NULL ? env->thread_cpu_us() : 0;
+}
+
 int64_t env_wall_ms(const struct env *env)
 {
     return env->wall_ms;

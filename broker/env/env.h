@@ -33,6 +33,9 @@ struct env_file;
 int64_t env_now_ms(const struct env *env);
 /* Returns Unix time in milliseconds. The value can jump, but is constant during a callback. */
 int64_t env_wall_ms(const struct env *env);
+/* Returns the CPU time that the calling thread has used, in microseconds. Worker threads may call
+ * this too. In the simulator it is always 0. */
+int64_t env_thread_cpu_us(const struct env *env);
 uint64_t env_random(struct env *env);
 /* Returns a random UUID whose base64 form does not begin with '-'. */
 struct uuid env_random_uuid(struct env *env);
@@ -300,6 +303,7 @@ struct env {
     struct logger *logger;
     int64_t now_ms;
     int64_t wall_ms;
+    int64_t (*thread_cpu_us)(void); /* May be NULL. */
     struct heap timers;
     struct list posts;
     int open_files_max;

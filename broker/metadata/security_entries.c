@@ -8,6 +8,28 @@
 #include "common/wire/messages.h"
 
 const char *const image_quota_type_names[IMAGE_QUOTA_TYPES] = {"user", "client-id", "ip"};
+const char *const quota_keys[QUOTA_KINDS] = {"producer_byte_rate", "consumer_byte_rate",
+                                             "request_percentage", "controller_mutation_rate",
+                                             "connection_creation_rate"};
+
+static int index_of(const char *const names[], int count, struct wire_str name)
+{
+    int i = 0;
+    while (i < count && !wire_str_is(name, names[i])) {
+        i++;
+    }
+    return i;
+}
+
+enum image_quota_type image_quota_type_of(struct wire_str name)
+{
+    return (enum image_quota_type)index_of(image_quota_type_names, IMAGE_QUOTA_TYPES, name);
+}
+
+enum quota_kind quota_kind_of(struct wire_str key)
+{
+    return (enum quota_kind)index_of(quota_keys, QUOTA_KINDS, key);
+}
 
 enum { OWNED_MAX = 5 };
 
@@ -191,10 +213,7 @@ enum err apply_client_quota(struct apply_ctx *ctx, const void *msg)
     quota->value = record->value;
     for (int32_t i = 0; i < record->entity.count; i++) {
         struct wire_str name = record->entity.items[i].entity_type;
-        int type = 0;
-        while (type < IMAGE_QUOTA_TYPES && !wire_str_is(name, image_quota_type_names[type])) {
-            type++;
-        }
+        enum image_quota_type type = image_quota_type_of(name);
         if (type == IMAGE_QUOTA_TYPES || quota->entity.has[type]) {
             err_set(ctx->text, "ClientQuotaRecord has the unknown or repeated entity type '%s'",
                     wire_str_dup(ctx->arena, name));

@@ -41,6 +41,22 @@ enum image_quota_type {
 
 /* Kafka's names of the entity types: "user", "client-id" and "ip". */
 extern const char *const image_quota_type_names[IMAGE_QUOTA_TYPES];
+/* Returns the entity type with this name, or IMAGE_QUOTA_TYPES if there is none. */
+enum image_quota_type image_quota_type_of(struct wire_str name);
+
+enum quota_kind {
+    QUOTA_PRODUCE,
+    QUOTA_FETCH,
+    QUOTA_REQUEST_TIME,
+    QUOTA_MUTATIONS,
+    QUOTA_CONNECTIONS,
+    QUOTA_KINDS
+};
+
+/* Kafka's names of the quotas, such as "producer_byte_rate". */
+extern const char *const quota_keys[QUOTA_KINDS];
+/* Returns the kind of quota with this name, or QUOTA_KINDS if there is none. */
+enum quota_kind quota_kind_of(struct wire_str key);
 
 /* The subject of a quota (KIP-546). Both arrays are indexed by enum image_quota_type. */
 struct image_quota_entity {

@@ -14,6 +14,13 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
+static int64_t thread_cpu_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
 static int64_t clock_ms(clockid_t clock)
 {
     struct timespec now;
@@ -199,6 +206,7 @@ struct os *os_open(struct logger *logger, struct err_text *text)
         return NULL;
     }
     env_init(&os->env, &os_ops, logger);
+    os->env.thread_cpu_us = thread_cpu_us;
     os->fs.ops = &os_fs_ops;
     os_syncs_init(os);
     os->loop_thread = pthread_self();

@@ -79,7 +79,8 @@ static void update_pause(struct conn *conn)
     /* Pause client connections until the broker is ready to serve. Controller listeners are exempt,
      * because startup depends on their Raft traffic. */
     bool early = !conn->broker->serving && conn->listener->kind == API_BROKER;
-    bool pause = early || conn->held || conn->request_count >= CONN_REQUESTS_MAX ||
+    bool pause = early || conn->held || env_timer_armed(&conn->throttle) ||
+                 conn->request_count >= CONN_REQUESTS_MAX ||
                  conn->request_bytes >= CONN_INPUT_MAX || conn->response_bytes > CONN_OUTPUT_MAX ||
                  env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX;
     if (pause != conn->paused) {
@@ -148,6 +149,32 @@ void node_hold_connection(void *ctx, struct request *request, bool held)
     if (!conn->closed) {
         update_pause(conn);
     }
+}
+
+static void on_throttle_end(struct env_timer *timer)
+{
+    update_pause(CONTAINER_OF(timer, struct conn, throttle));
+}
+
+static void throttle_until(struct conn *conn, int64_t until_ms)
+{
+    if (!conn->closed && until_ms > conn->throttled_until_ms) {
+        conn->throttled_until_ms = until_ms;
+        conn->throttle.fire = on_throttle_end;
+        env_timer_set(conn->broker->env, &conn->throttle, until_ms);
+        update_pause(conn);
+    }
+}
+
+void node_throttle_connection(void *ctx, struct request *request, const char *quota)
+{
+    struct broker *broker = ctx;
+    logger_line(env_logger(broker->env),
+                node_warning_level(broker, &broker->quota_warning, KAFKA_NONE),
+                "throttling %.200s at %s for %lld ms: the client has exceeded its %s quota",
+                request->context.principal->text, request->context.peer.host,
+                (long long)(request->throttled_until_ms - env_now_ms(broker->env)), quota);
+    throttle_until(request->conn, request->throttled_until_ms);
 }
 
 void node_drop_connection(void *ctx, struct request *request, const char *why)
@@ -285,12 +312,14 @@ static bool is_address_at_limit(const struct node_listener *listener, const stru
 static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer *peer)
 {
     struct node_listener *listener = listener_ctx;
-    if (is_address_at_limit(listener, peer)) {
+    const char *limit = "max.connections.per.ip";
+    int32_t delay_ms =
+        is_address_at_limit(listener, peer) ? -1 : connection_rate_admit(listener, peer, &limit);
+    if (delay_ms < 0) {
         logger_line(
             env_logger(listener->broker->env),
             node_warning_level(listener->broker, &listener->broker->conn_limit_warning, KAFKA_NONE),
-            "connection from %s:%u rejected: the address has reached max.connections.per.ip",
-            peer->host, peer->port);
+            "connection from %s:%u rejected: it exceeds %s", peer->host, peer->port, limit);
         env_close(listener->broker->env, id, false);
         return NULL;
     }
@@ -304,6 +333,9 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     list_init(&conn->requests);
     list_init(&conn->node);
     mark_used(conn);
+    if (delay_ms > 0) {
+        throttle_until(conn, env_now_ms(conn->broker->env) + delay_ms);
+    }
     update_pause(conn);
     return conn;
 }
@@ -313,6 +345,7 @@ static void conn_free(struct conn *conn)
     ASSERT(list_empty(&conn->requests) && conn->depth == 0);
     list_remove(&conn->node);
     principal_unref(conn->principal);
+    env_timer_cancel(conn->broker->env, &conn->throttle);
     mem_free(conn);
 }
 
@@ -386,4 +419,6 @@ void node_conns_free(struct broker *broker)
     }
     fetch_sessions_free(broker->api.fetch_sessions);
     broker->api.fetch_sessions = NULL;
+    client_quotas_free(broker->api.quotas);
+    broker->api.quotas = NULL;
 }

@@ -7,6 +7,7 @@
 
 #include "broker/api/api.h"
 #include "broker/controller/controller.h"
+#include "broker/security/client_quotas.h"
 #include "broker/server/broker.h"
 #include "broker/quorum/quorum.h"
 
@@ -23,6 +24,7 @@ struct warning_limit {
 };
 
 struct node_listener {
+    struct token_bucket connection_rate;
     struct broker *broker;
     enum api_listener kind;
     enum security_protocol protocol;
@@ -57,6 +59,8 @@ struct conn {
     int64_t heartbeat_epoch;
     /* The nesting depth of on_frame(). The connection must not be freed while this is positive. */
     int depth;
+    struct env_timer throttle; /* Armed while a quota keeps the connection paused. */
+    int64_t throttled_until_ms;
     bool held; /* A handler has paused reading until it finishes its request. */
     bool paused;
     bool closed;
@@ -208,6 +212,8 @@ struct broker {
     struct list conns;
     struct env_timer idle_conns;
     bool serving;
+    struct token_bucket connection_rate;
+    struct warning_limit quota_warning;
     struct warning_limit redirect_warning;
     struct warning_limit conn_limit_warning;
     struct warning_limit fenced_warning;
@@ -294,6 +300,11 @@ void node_conns_serve(struct broker *broker);
 void node_conns_close(struct broker *broker);
 /* These three functions implement the connection callbacks of struct api_context. */
 void node_hold_connection(void *ctx, struct request *request, bool held);
+void node_throttle_connection(void *ctx, struct request *request, const char *quota);
+/* Counts a new connection. Returns the milliseconds that it must wait before it is read, or -1 if
+ * it must be closed. Unless the result is 0, *limit names the setting or quota that was reached. */
+int32_t connection_rate_admit(struct node_listener *listener, const struct env_peer *peer,
+                              const char **limit);
 void node_send_response(void *ctx, struct request *request);
 void node_drop_connection(void *ctx, struct request *request, const char *why);
 /* Frees the connections and fetch sessions without closing any sockets. */

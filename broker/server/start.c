@@ -364,6 +364,8 @@ static void init_api(struct broker *broker)
     list_init(&broker->api.validations);
     const char *selector = settings_string(values, "replica.selector.class");
     broker->api.rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;
+    broker->api.quotas = client_quotas_new(broker->settings->values);
+    broker->api.throttle_connection = node_throttle_connection;
     broker->api.fetch_sessions = fetch_sessions_new(
         broker->env, settings_int(values, "max.incremental.fetch.session.cache.slots"));
 }

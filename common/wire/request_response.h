@@ -24,6 +24,9 @@ struct api_call {
     const char *principal; /* Identifies the client in log messages. May be NULL. */
     /* The client request to forward in an Envelope, or NULL if the broker created the request. */
     struct request *client;
+    /* Charges partitions that are created or deleted to the quota of `client`, and returns false if
+     * the operation must be rejected. May be NULL. */
+    bool (*admit_mutation)(struct request *client, int32_t partitions);
     /* If true, the request goes to this node's own controller and is never forwarded to the active
      * one. */
     bool local_only;

@@ -1,5 +1,6 @@
 unit_test(test_client_apis SOURCES test_client_apis.c test_client_apis_fetch.c test_client_apis_topics.c test_client_apis_delete_records.c test_client_apis_configs.c sample_requests.c single_broker_fixture.c USES server simenv)
 unit_test(test_replica_client SOURCES test_replica_client.c USES server simenv)
+unit_test(test_client_quotas SOURCES test_client_quotas.c single_broker_fixture.c USES server simenv)
 unit_test(test_follower_fetch SOURCES test_follower_fetch.c single_broker_fixture.c USES server simenv)
 unit_test(test_fetch_session SOURCES test_fetch_session.c single_broker_fixture.c USES server simenv)
 unit_test(test_liveness_probe SOURCES test_liveness_probe.c single_broker_fixture.c USES metadata_inspect server simenv)

@@ -4,8 +4,8 @@ import itertools
 
 # The fields that identify an array element. Elements are paired by these, because Kafka fills most arrays in hash order.
 KEY_FIELDS = ('ApiKey', 'Name', 'Topic', 'TopicName', 'TopicId', 'Partition', 'PartitionIndex', 'PartitionId', 'Index', 'GroupId',
-              'MemberId', 'ProducerId', 'ResourceType', 'ResourceName', 'Key', 'Feature')
-ORDERED_ARRAYS = ('.Records', '.Entries', '.Synonyms', '.RecordErrors', 'DescribeTopicPartitions.Topics',
+              'MemberId', 'ProducerId', 'ResourceType', 'ResourceName', 'Key', 'Feature', 'EntityType')
+ORDERED_ARRAYS = ('.Records', '.Records.Entries', '.Synonyms', '.RecordErrors', 'DescribeTopicPartitions.Topics',
                   'DescribeTopicPartitions.Topics.Partitions')
 # A difference in one of these response arrays is reported with the element's name, such as the config name.
 NAMED_ARRAYS = ('.Configs', '.ApiKeys', 'Features')
@@ -34,6 +34,7 @@ def group_by_key(elements):
     groups = {}
     for element in elements:
         key = tuple(element[name] for name in KEY_FIELDS if name in element)
+        key += (frozenset(tuple(part.values()) for part in element['Entity']),) if 'Entity' in element else ()
         rest = [name for name in element if name not in KEY_FIELDS]
         if len(rest) != 1 or not rest[0].startswith('Partition'):
             groups.setdefault(key, []).append(element)

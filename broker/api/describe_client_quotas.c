@@ -1,0 +1,118 @@
+/* DescribeClientQuotas (KIP-546): lists the quotas of the entities that match a filter. */
+#include <string.h>
+
+#include "broker/api/handlers.h"
+#include "broker/metadata/security_entries.h"
+
+enum { MATCH_NAME, MATCH_DEFAULT, MATCH_ANY };
+
+struct listing {
+    struct request *request;
+    struct describe_client_quotas_response *response;
+    /* The filter's component for each entity type, or NULL. */
+    const struct describe_client_quotas_request_component *filter[IMAGE_QUOTA_TYPES];
+    const struct image_quota_entity *last; /* The entity of the response's last entry. */
+    struct describe_client_quotas_response_value *next_value;
+};
+
+/* Returns 0, or a Kafka error code with a static message in *why. */
+static int16_t read_filter(struct listing *listing, const char **why)
+{
+    const struct describe_client_quotas_request *body = listing->request->body;
+    for (int32_t i = 0; i < body->components.count; i++) {
+        const struct describe_client_quotas_request_component *c = &body->components.items[i];
+        enum image_quota_type type = image_quota_type_of(c->entity_type);
+        if (type == IMAGE_QUOTA_TYPES) {
+            *why = "the filter has an unknown entity type; use user, client-id or ip";
+            return c->entity_type.size == 0 ? KAFKA_INVALID_REQUEST : KAFKA_UNSUPPORTED_VERSION;
+        }
+        if (listing->filter[type] != NULL) {
+            *why = "the filter names an entity type twice";
+            return KAFKA_INVALID_REQUEST;
+        }
+        if (c->match_type < MATCH_NAME || c->match_type > MATCH_ANY ||
+            (c->match_type == MATCH_NAME) != (c->match.size >= 0)) {
+            *why = "a filter needs match type 0 with a name, or match type 1 or 2 without one";
+            return KAFKA_INVALID_REQUEST;
+        }
+        listing->filter[type] = c;
+    }
+    if (listing->filter[IMAGE_QUOTA_IP] != NULL && body->components.count > 1) {
+        *why = "a filter cannot combine ip with user or client-id; send separate requests";
+        return KAFKA_INVALID_REQUEST;
+    }
+    return KAFKA_NONE;
+}
+
+static bool matches(const struct listing *listing, const struct image_quota_entity *entity)
+{
+    const struct describe_client_quotas_request *body = listing->request->body;
+    for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
+        const struct describe_client_quotas_request_component *c = listing->filter[type];
+        if (c == NULL
+                ? body->strict && entity->has[type]
+                : !entity->has[type] || (c->match_type != MATCH_ANY &&
+                                         !wire_str_equal(c->match, wire_str(entity->name[type])))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_same_entity(const struct image_quota_entity *a, const struct image_quota_entity *b)
+{
+    for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
+        if (a->has[type] != b->has[type] ||
+            !wire_str_equal(wire_str(a->name[type]), wire_str(b->name[type]))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool add_quota(void *ctx, const struct image_entry *from)
+{
+    struct listing *listing = ctx;
+    struct describe_client_quotas_response *response = listing->response;
+    const struct image_quota_entity *entity = &from->quota.entity;
+    if (!matches(listing, entity)) {
+        return true;
+    }
+    if (listing->last == NULL || !is_same_entity(listing->last, entity)) {
+        struct describe_client_quotas_response_entry *entry =
+            &response->entries.items[response->entries.count++];
+        listing->last = entity;
+        entry->values.items = listing->next_value;
+        API_ARRAY(listing->request, entry->entity, IMAGE_QUOTA_TYPES);
+        entry->entity.count = 0;
+        for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
+            if (entity->has[type]) {
+                entry->entity.items[entry->entity.count++] =
+                    (struct describe_client_quotas_response_entity){
+                        wire_str(image_quota_type_names[type]), wire_str(entity->name[type])};
+            }
+        }
+    }
+    *listing->next_value++ = (struct describe_client_quotas_response_value){
+        wire_str(from->quota.key), from->quota.value};
+    response->entries.items[response->entries.count - 1].values.count++;
+    return true;
+}
+
+void api_describe_client_quotas(struct request *request)
+{
+    struct describe_client_quotas_response *response = api_response(request);
+    struct listing listing = {.request = request, .response = response};
+    const char *why = "";
+    response->error_code = read_filter(&listing, &why);
+    response->error_message = wire_str(why);
+    response->entries.count = -1;
+    if (response->error_code == KAFKA_NONE) {
+        size_t count = image_entry_count(request->api->image, IMAGE_QUOTA);
+        API_ARRAY(request, response->entries, count);
+        response->entries.count = 0;
+        listing.next_value = arena_array(&request->arena, count, sizeof *listing.next_value);
+        image_each_entry(request->api->image, IMAGE_QUOTA, add_quota, &listing);
+    }
+    request_respond(request, response);
+}

@@ -1,0 +1,138 @@
+#include "broker/api/throttling.h"
+
+#include "broker/api/fetch.h"
+
+/* A token of request_percentage is one percent of a second. As in Kafka, this quota delays a client
+ * by at most a second at a time, so that a single slow request cannot end a consumer's session. */
+enum { CPU_US_PER_TOKEN = 10000, CPU_THROTTLE_MAX_MS = 1000 };
+
+static bool is_cluster_traffic(const struct request *request)
+{
+    int16_t key = request->header.api_key;
+    return request->context.listener == API_CONTROLLER || key == WIRE_WRITE_TXN_MARKERS ||
+           (key == WIRE_ADD_PARTITIONS_TO_TXN && request->header.api_version >= 4) ||
+           (key == WIRE_FETCH && fetch_replica_id(request) >= 0);
+}
+
+/* Returns true for the requests that precede authentication. Throttling them would let anyone delay
+ * all logins, because they all belong to User:ANONYMOUS. */
+static bool is_handshake(int16_t key)
+{
+    return key == WIRE_API_VERSIONS || key == WIRE_SASL_HANDSHAKE || key == WIRE_SASL_AUTHENTICATE;
+}
+
+static struct token_bucket *bucket_of(struct request *request, enum quota_kind kind)
+{
+    struct api_context *api = request->api;
+    if (api->image == NULL || image_entry_count(api->image, IMAGE_QUOTA) == 0 ||
+        is_handshake(request->header.api_key) ||
+        (kind != QUOTA_MUTATIONS && is_cluster_traffic(request))) {
+        return NULL;
+    }
+    if (request->quota_client_id == NULL) {
+        struct wire_str id = request->header.client_id;
+        request->quota_client_id = id.size > 0 ? wire_str_dup(&request->arena, id) : "";
+    }
+    const char *names[IMAGE_QUOTA_TYPES] = {[IMAGE_QUOTA_USER] = request->context.principal->name,
+                                            [IMAGE_QUOTA_CLIENT_ID] = request->quota_client_id};
+    return client_quotas_bucket(api->quotas, api->image, kind, names, env_now_ms(api->env));
+}
+
+static void throttle(struct request *request, enum quota_kind kind, int32_t delay_ms)
+{
+    int64_t until_ms = env_now_ms(request->api->env) + delay_ms;
+    if (delay_ms <= 0 || until_ms <= request->throttled_until_ms) {
+        return;
+    }
+    request->throttled_until_ms = until_ms;
+    /* An Envelope's connection belongs to the forwarding broker, which throttles the client. */
+    if (request->envelope == NULL) {
+        request->api->throttle_connection(request->api->ctx, request, quota_keys[kind]);
+    }
+}
+
+static struct token_bucket *charge(struct request *request, enum quota_kind kind, double tokens)
+{
+    struct token_bucket *bucket = bucket_of(request, kind);
+    if (bucket != NULL) {
+        bucket->balance -= tokens;
+        int32_t delay_ms = token_bucket_wait_ms(bucket, 0);
+        bool capped = kind == QUOTA_REQUEST_TIME && delay_ms > CPU_THROTTLE_MAX_MS;
+        throttle(request, kind, capped ? CPU_THROTTLE_MAX_MS : delay_ms);
+    }
+    return bucket;
+}
+
+void throttling_charge(struct request *request, enum quota_kind kind, double tokens)
+{
+    charge(request, kind, tokens);
+}
+
+void throttling_charge_cpu(struct request *request, int64_t cpu_us)
+{
+    charge(request, QUOTA_REQUEST_TIME, (double)cpu_us / CPU_US_PER_TOKEN);
+}
+
+void throttling_execute(struct request *request, void (*execute)(struct request *request))
+{
+    struct env *env = request->api->env;
+    if (request->header.api_key == WIRE_PRODUCE) {
+        charge(request, QUOTA_PRODUCE, (double)request->frame->size);
+    }
+    /* A request's cost is known only after it has responded, so it delays the next request. */
+    struct token_bucket *cpu = charge(request, QUOTA_REQUEST_TIME, 0);
+    int64_t start_us = cpu != NULL ? env_thread_cpu_us(env) : 0;
+    execute(request);
+    if (cpu != NULL) {
+        cpu->balance -= (double)(env_thread_cpu_us(env) - start_us) / CPU_US_PER_TOKEN;
+    }
+}
+
+int32_t throttling_fetch_allowance(struct request *request)
+{
+    const struct token_bucket *bucket = bucket_of(request, QUOTA_FETCH);
+    if (bucket == NULL) {
+        return INT32_MAX;
+    }
+    /* Allowing one second of overdraft keeps each throttle short and the consumer's rate even. */
+    double bytes = bucket->balance < 0 ? 0 : bucket->balance + bucket->rate;
+    return bytes < INT32_MAX ? (int32_t)bytes : INT32_MAX;
+}
+
+bool throttling_admit_mutation(struct request *request, int32_t partitions)
+{
+    int16_t key = request->header.api_key;
+    /* Older versions do not know THROTTLING_QUOTA_EXCEEDED, so their clients are only delayed. */
+    int first_strict_version = key == WIRE_CREATE_TOPICS       ? 6
+                               : key == WIRE_DELETE_TOPICS     ? 5
+                               : key == WIRE_CREATE_PARTITIONS ? 3
+                                                               : 0;
+    if (request->header.api_version < first_strict_version) {
+        charge(request, QUOTA_MUTATIONS, partitions);
+        return true;
+    }
+    struct token_bucket *bucket = charge(request, QUOTA_MUTATIONS, 0);
+    if (bucket == NULL || bucket->balance < 0) {
+        return bucket == NULL;
+    }
+    bucket->balance -= partitions;
+    return true;
+}
+
+const void *throttling_finish(struct request *request, const void *response)
+{
+    bool forwardable = request->row->listeners & API_IN_ENVELOPE;
+    if (request->throttled_until_ms == 0 && !forwardable) {
+        return response;
+    }
+    const struct wire_message *message = wire_api_of(request->header.api_key)->response;
+    void *copy = arena_dup(&request->arena, response, wire_message_size(message));
+    int32_t *throttle_ms = wire_throttle_time_field(message, request->encode_version, copy);
+    if (throttle_ms != NULL) {
+        /* The response to a forwarded request already holds the controller's throttle time. */
+        throttle(request, QUOTA_MUTATIONS, *throttle_ms);
+        int64_t left_ms = request->throttled_until_ms - env_now_ms(request->api->env);
+        *throttle_ms = left_ms > 0 ? (int32_t)left_ms : 0;
+    }
+    return copy;
+}

@@ -1,0 +1,26 @@
+/* Charges requests to their client's quotas and throttles the client (KIP-219). The response is
+ * sent at once and states the throttle time. The broker also stops reading from the connection for
+ * that long, in case the client ignores it. Traffic between nodes is exempt. */
+#ifndef BROKER_API_THROTTLING_H
+#define BROKER_API_THROTTLING_H
+
+#include "broker/api/api.h"
+#include "broker/security/client_quotas.h"
+
+/* Calls `execute`, which may free the request, and charges its CPU time to request_percentage. Also
+ * charges the size of a Produce request to producer_byte_rate. */
+void throttling_execute(struct request *request, void (*execute)(struct request *request));
+/* Charges `tokens` (see client_quotas.h), and throttles the client if it is then over its quota. */
+void throttling_charge(struct request *request, enum quota_kind kind, double tokens);
+/* Charges CPU time that a worker thread spent on the request. */
+void throttling_charge_cpu(struct request *request, int64_t cpu_us);
+/* Returns how many record bytes a Fetch response may hold: 0 if the client is over its quota, and
+ * INT32_MAX if it has none. */
+int32_t throttling_fetch_allowance(struct request *request);
+/* Charges created or deleted partitions to controller_mutation_rate (KIP-599). Returns false, and
+ * charges nothing, if the operation must be rejected because the client is over its quota. */
+bool throttling_admit_mutation(struct request *request, int32_t partitions);
+/* Returns `response`, or a copy in the request's arena that states the throttle time. */
+const void *throttling_finish(struct request *request, const void *response);
+
+#endif

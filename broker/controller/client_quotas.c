@@ -1,0 +1,208 @@
+/* AlterClientQuotas (KIP-546), and the check of the controller mutation quota (KIP-599).
+ *
+ * Each entry of a request is applied completely or not at all. An entity that the request names
+ * twice is not changed, and gets a single INVALID_REQUEST result. */
+#include <arpa/inet.h>
+#include <math.h>
+#include <string.h>
+
+#include "broker/controller/controller_internal.h"
+#include "broker/metadata/security_entries.h"
+#include "common/wire/messages.h"
+
+struct alteration {
+    const struct alter_client_quotas_request_entry *entry;
+    struct image_quota_entity entity;
+    /* Identifies the entity, as in "user 'alice', default client-id". NULL if it is invalid. */
+    const char *description;
+};
+
+int16_t mutation_quota_charge(const struct api_call *call, int32_t partitions,
+                              struct err_text *text)
+{
+    if (call->admit_mutation == NULL || call->admit_mutation(call->client, partitions)) {
+        return KAFKA_NONE;
+    }
+    err_set(text, "the client has exceeded its controller_mutation_rate quota; retry later");
+    return KAFKA_THROTTLING_QUOTA_EXCEEDED;
+}
+
+static bool read_entity(struct alteration *a, struct arena *arena)
+{
+    struct image_quota_entity *entity = &a->entity;
+    for (int32_t i = 0; i < a->entry->entity.count; i++) {
+        const struct alter_client_quotas_request_entity *part = &a->entry->entity.items[i];
+        enum image_quota_type type = image_quota_type_of(part->entity_type);
+        if (type == IMAGE_QUOTA_TYPES || entity->has[type] || part->entity_name.size == 0) {
+            return false;
+        }
+        entity->has[type] = true;
+        entity->name[type] = wire_str_dup(arena, part->entity_name);
+    }
+    if (entity->has[IMAGE_QUOTA_IP] && a->entry->entity.count > 1) {
+        return false;
+    }
+    for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
+        const char *label = image_quota_type_names[type];
+        if (entity->has[type]) {
+            const char *part = entity->name[type] == NULL
+                                   ? arena_printf(arena, "default %s", label)
+                                   : arena_printf(arena, "%s '%s'", label, entity->name[type]);
+            a->description =
+                a->description == NULL ? part : arena_printf(arena, "%s, %s", a->description, part);
+        }
+    }
+    return a->description != NULL;
+}
+
+/* Quotas are looked up by the text of the client's address, so any other form would never match. */
+static bool check_address(const char *name, struct err_text *text)
+{
+    uint8_t address[16];
+    char canonical[INET6_ADDRSTRLEN];
+    int family = strchr(name, ':') != NULL ? AF_INET6 : AF_INET;
+    if (inet_pton(family, name, address) != 1) {
+        err_set(text, "%.100s is not an IP address; a quota needs the client's numeric address",
+                name);
+        return false;
+    }
+    inet_ntop(family, address, canonical, sizeof canonical);
+    err_set(text, "write the address %.100s as %s", name, canonical);
+    return strcmp(name, canonical) == 0;
+}
+
+static bool check_value(const struct image_quota_entity *entity,
+                        const struct alter_client_quotas_request_op *op, struct err_text *text)
+{
+    enum quota_kind kind = quota_kind_of(op->key);
+    bool for_ip = entity->has[IMAGE_QUOTA_IP];
+    if (kind == QUOTA_KINDS || (kind == QUOTA_CONNECTIONS) != for_ip) {
+        err_set(text, "this entity type has no quota named %.*s; use %s", (int)op->key.size,
+                op->key.data,
+                for_ip ? "connection_creation_rate"
+                       : "producer_byte_rate, consumer_byte_rate, request_percentage or "
+                         "controller_mutation_rate");
+        return false;
+    }
+    bool whole = kind != QUOTA_REQUEST_TIME && kind != QUOTA_MUTATIONS;
+    double max = for_ip ? INT32_MAX : 0x1p63;
+    if (!isfinite(op->value) || op->value <= 0 ||
+        (whole && (op->value > max || (double)(uint64_t)op->value < op->value))) {
+        err_set(text, "%s=%g is invalid: use a positive %snumber, or remove the quota",
+                quota_keys[kind], op->value, whole ? "whole " : "");
+        return false;
+    }
+    return entity->name[IMAGE_QUOTA_IP] == NULL ||
+           check_address(entity->name[IMAGE_QUOTA_IP], text);
+}
+
+static bool check_operations(const struct alteration *a, struct err_text *text)
+{
+    struct name_set keys = {0};
+    bool valid = true;
+    for (int32_t i = 0; valid && i < a->entry->ops.count; i++) {
+        const struct alter_client_quotas_request_op *op = &a->entry->ops.items[i];
+        err_set(text, "the request changes the same quota of %s twice", a->description);
+        valid = name_set_add(&keys, op->key.data, (size_t)op->key.size) &&
+                (op->remove || check_value(&a->entity, op, text));
+    }
+    name_set_free(&keys);
+    return valid;
+}
+
+static void add_records(struct controller *controller, const struct api_call *call,
+                        const struct alteration *a, struct record_list *records)
+{
+    struct client_quota_record_entity parts[IMAGE_QUOTA_TYPES];
+    struct client_quota_record record = {.entity = {parts, a->entry->entity.count}};
+    for (int32_t i = 0; i < record.entity.count; i++) {
+        parts[i].entity_type = a->entry->entity.items[i].entity_type;
+        parts[i].entity_name = a->entry->entity.items[i].entity_name;
+    }
+    for (int32_t i = 0; i < a->entry->ops.count; i++) {
+        const struct alter_client_quotas_request_op *op = &a->entry->ops.items[i];
+        const char *key = wire_str_dup(call->arena, op->key);
+        const struct image_quota *old = image_quota(controller->image, &a->entity, key);
+        if (op->remove ? old == NULL : old != NULL && old->value == op->value) {
+            continue;
+        }
+        record.key = op->key;
+        record.value = op->remove ? 0 : op->value;
+        record.remove = op->remove;
+        record_list_add(records, RECORD_CLIENT_QUOTA, 0, &record);
+        logger_info(controller_logger(controller),
+                    "controller: %s the quota %s=%.15g of %.300s (requested by %s)",
+                    op->remove ? "removed" : "set", key, op->remove ? old->value : op->value,
+                    a->description, call->principal == NULL ? "a client" : call->principal);
+    }
+}
+
+static void add_result(struct api_call *call, const struct alter_client_quotas_request_entry *entry,
+                       int16_t error, const char *message)
+{
+    const struct alter_client_quotas_request *request = call->request;
+    struct alter_client_quotas_response *response = call->response;
+    if (response->entries.count == 0) {
+        response->entries.items = arena_array(call->arena, (size_t)request->entries.count,
+                                              sizeof *response->entries.items);
+    }
+    struct alter_client_quotas_response_entry *result =
+        &response->entries.items[response->entries.count++];
+    result->error_code = error;
+    result->error_message = wire_str(message == NULL ? NULL : arena_strdup(call->arena, message));
+    result->entity.count = entry->entity.count;
+    result->entity.items =
+        arena_array(call->arena, (size_t)entry->entity.count, sizeof *result->entity.items);
+    for (int32_t i = 0; i < entry->entity.count; i++) {
+        result->entity.items[i].entity_type = entry->entity.items[i].entity_type;
+        result->entity.items[i].entity_name = entry->entity.items[i].entity_name;
+    }
+}
+
+void alter_client_quotas_reject(struct api_call *call, int16_t error, const char *message)
+{
+    const struct alter_client_quotas_request *request = call->request;
+    for (int32_t i = 0; i < request->entries.count; i++) {
+        add_result(call, &request->entries.items[i], error, message);
+    }
+}
+
+void alter_client_quotas_handle(struct controller *controller, struct api_call *call,
+                                struct record_list *records)
+{
+    const struct alter_client_quotas_request *request = call->request;
+    int32_t count = request->entries.count;
+    struct alteration *all = arena_array(call->arena, (size_t)count + 1, sizeof *all);
+    struct name_set seen = {0};
+    struct name_set repeated = {0};
+    struct name_set reported = {0};
+    for (int32_t i = 0; i < count; i++) {
+        all[i].entry = &request->entries.items[i];
+        if (read_entity(&all[i], call->arena)) {
+            name_set_count(&seen, &repeated, all[i].description, strlen(all[i].description));
+        }
+    }
+    for (const struct alteration *a = all; a < all + count; a++) {
+        struct err_text text;
+        if (a->description == NULL) {
+            add_result(call, a->entry, KAFKA_INVALID_REQUEST,
+                       "a quota's entity must be a user, a client-id, both, or an ip, and its "
+                       "names must not be empty");
+        } else if (name_set_has(&repeated, a->description, strlen(a->description))) {
+            if (name_set_add(&reported, a->description, strlen(a->description))) {
+                add_result(call, a->entry, KAFKA_INVALID_REQUEST,
+                           "the request names this entity more than once, so it was not changed");
+            }
+        } else if (!check_operations(a, &text)) {
+            add_result(call, a->entry, KAFKA_INVALID_REQUEST, text.text);
+        } else {
+            add_result(call, a->entry, KAFKA_NONE, NULL);
+            if (!request->validate_only) {
+                add_records(controller, call, a, records);
+            }
+        }
+    }
+    name_set_free(&seen);
+    name_set_free(&repeated);
+    name_set_free(&reported);
+}

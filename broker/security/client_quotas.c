@@ -1,0 +1,165 @@
+#include "broker/security/client_quotas.h"
+
+#include <string.h>
+
+#include "common/base/hash.h"
+#include "common/base/list.h"
+#include "common/base/mem.h"
+
+/* Clients choose their own ids, so the least recently used buckets are dropped beyond this size. */
+enum { BUCKETS_MAX_BYTES = 16 << 20 };
+
+/* An entity names each type, refers to its default, or omits it. These forms are the base-3 digits
+ * of the entity's rank, with the user as the highest digit. The lowest rank takes precedence, which
+ * is Kafka's order. */
+enum { NAMED, DEFAULT, OMITTED, FORMS, RANKS = FORMS * FORMS * FORMS };
+
+struct usage {
+    struct token_bucket bucket;
+    struct list node; /* An entry in client_quotas.by_age. */
+    UT_hash_handle hh;
+    char key[];
+};
+
+struct client_quotas {
+    double window_ms[QUOTA_KINDS];
+    /* For each kind, a bit for each rank that has a quota as of `image_offset`. */
+    uint32_t ranks[QUOTA_KINDS];
+    int64_t image_offset;
+    struct usage *by_key;
+    struct list by_age;
+    size_t size_bytes;
+    struct bytes key; /* A buffer for lookups. */
+};
+
+void token_bucket_refill(struct token_bucket *bucket, double rate, double window_ms, int64_t now_ms)
+{
+    double capacity = rate * window_ms / 1000;
+    double balance = bucket->balance + rate * (double)(now_ms - bucket->updated_ms) / 1000;
+    *bucket = (struct token_bucket){rate, bucket->used && balance < capacity ? balance : capacity,
+                                    now_ms, true};
+}
+
+int32_t token_bucket_wait_ms(const struct token_bucket *bucket, double tokens)
+{
+    if (bucket->balance >= tokens) {
+        return 0;
+    }
+    double wait_ms =
+        bucket->rate > 0 ? (tokens - bucket->balance) * 1000 / bucket->rate + 1 : INT32_MAX;
+    return wait_ms < INT32_MAX ? (int32_t)wait_ms : INT32_MAX;
+}
+
+struct client_quotas *client_quotas_new(const struct settings *settings)
+{
+    struct client_quotas *quotas = mem_zalloc(sizeof *quotas);
+    for (int kind = 0; kind < QUOTA_KINDS; kind++) {
+        quotas->window_ms[kind] = 1000.0 * settings_int(settings, "quota.window.num") *
+                                  settings_int(settings, "quota.window.size.seconds");
+    }
+    quotas->window_ms[QUOTA_MUTATIONS] =
+        1000.0 * settings_int(settings, "controller.quota.window.num") *
+        settings_int(settings, "controller.quota.window.size.seconds");
+    quotas->image_offset = -1;
+    list_init(&quotas->by_age);
+    return quotas;
+}
+
+/* Drops buckets that were last used before `before_ms`, until the rest fit in `max_bytes`. */
+static void evict(struct client_quotas *quotas, size_t max_bytes, int64_t before_ms)
+{
+    while (quotas->by_key != NULL && quotas->size_bytes > max_bytes) {
+        struct usage *oldest = CONTAINER_OF(quotas->by_age.next, struct usage, node);
+        if (oldest->bucket.updated_ms >= before_ms) {
+            return;
+        }
+        quotas->size_bytes -= sizeof *oldest + oldest->hh.keylen;
+        list_remove(&oldest->node);
+        HASH_DEL(quotas->by_key, oldest);
+        mem_free(oldest);
+    }
+}
+
+void client_quotas_free(struct client_quotas *quotas)
+{
+    if (quotas != NULL) {
+        evict(quotas, 0, INT64_MAX);
+        bytes_free(&quotas->key);
+        mem_free(quotas);
+    }
+}
+
+static bool add_rank(void *ctx, const struct image_entry *entry)
+{
+    struct client_quotas *quotas = ctx;
+    const struct image_quota_entity *entity = &entry->quota.entity;
+    enum quota_kind kind = quota_kind_of(wire_str(entry->quota.key));
+    int rank = 0;
+    for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
+        rank = rank * FORMS + (!entity->has[type]           ? OMITTED
+                               : entity->name[type] == NULL ? DEFAULT
+                                                            : NAMED);
+    }
+    if (kind != QUOTA_KINDS) {
+        quotas->ranks[kind] |= 1u << rank;
+    }
+    return true;
+}
+
+static const struct image_quota *find_quota(struct client_quotas *quotas, const struct image *image,
+                                            enum quota_kind kind,
+                                            const char *const names[IMAGE_QUOTA_TYPES])
+{
+    if (quotas->image_offset != image_offset(image)) {
+        quotas->image_offset = image_offset(image);
+        memset(quotas->ranks, 0, sizeof quotas->ranks);
+        image_each_entry(image, IMAGE_QUOTA, add_rank, quotas);
+    }
+    const struct image_quota *quota = NULL;
+    for (int rank = 0; quota == NULL && rank < RANKS; rank++) {
+        if (quotas->ranks[kind] & 1u << rank) {
+            struct image_quota_entity entity;
+            for (int type = IMAGE_QUOTA_TYPES - 1, rest = rank; type >= 0; type--, rest /= FORMS) {
+                entity.has[type] = rest % FORMS != OMITTED;
+                entity.name[type] = rest % FORMS == NAMED ? names[type] : NULL;
+            }
+            quota = image_quota(image, &entity, quota_keys[kind]);
+        }
+    }
+    return quota;
+}
+
+struct token_bucket *client_quotas_bucket(struct client_quotas *quotas, const struct image *image,
+                                          enum quota_kind kind,
+                                          const char *const names[IMAGE_QUOTA_TYPES],
+                                          int64_t now_ms)
+{
+    const struct image_quota *quota = find_quota(quotas, image, kind, names);
+    if (quota == NULL) {
+        return NULL;
+    }
+    /* The key uses the client's own names, so a default quota applies to each name separately. */
+    struct bytes *key = &quotas->key;
+    key->size = 0;
+    bytes_append(key, &kind, sizeof kind);
+    bytes_append(key, quota->entity.has, sizeof quota->entity.has);
+    for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
+        if (quota->entity.has[type] && names[type] != NULL) {
+            bytes_append(key, names[type], strlen(names[type]) + 1);
+        }
+    }
+    struct usage *usage = NULL;
+    HASH_FIND(hh, quotas->by_key, key->data, (unsigned)key->size, usage);
+    if (usage == NULL) {
+        evict(quotas, BUCKETS_MAX_BYTES, now_ms);
+        usage = mem_zalloc(sizeof *usage + key->size);
+        memcpy(usage->key, key->data, key->size);
+        HASH_ADD_KEYPTR(hh, quotas->by_key, usage->key, (unsigned)key->size, usage);
+        quotas->size_bytes += sizeof *usage + key->size;
+    } else {
+        list_remove(&usage->node);
+    }
+    list_push(&quotas->by_age, &usage->node);
+    token_bucket_refill(&usage->bucket, quota->value, quotas->window_ms[kind], now_ms);
+    return &usage->bucket;
+}

@@ -1,0 +1,41 @@
+/* Tracks clients' usage against the quotas in the metadata log (KIP-13, KIP-55, KIP-124, KIP-599
+ * and KIP-612; Kafka's ClientQuotaManager). Each node enforces quotas on its own traffic.
+ *
+ * Clients that share a quota share a token bucket. The bucket holds one quota window of usage and
+ * can be overdrawn; its clients are then throttled until it is back at zero. Times are monotonic
+ * milliseconds. Event-loop thread only. */
+#ifndef BROKER_SECURITY_CLIENT_QUOTAS_H
+#define BROKER_SECURITY_CLIENT_QUOTAS_H
+
+#include "broker/metadata/security_entries.h"
+#include "common/base/config.h"
+
+struct token_bucket {
+    double rate;    /* The tokens added per second. */
+    double balance; /* Negative while the bucket is overdrawn. */
+    int64_t updated_ms;
+    bool used; /* False until the first refill, which fills the bucket. */
+};
+
+/* Adds the tokens earned since the last call, up to `window_ms` worth of them. */
+void token_bucket_refill(struct token_bucket *bucket, double rate, double window_ms,
+                         int64_t now_ms);
+/* Returns the time until the balance reaches `tokens`, at most INT32_MAX. */
+int32_t token_bucket_wait_ms(const struct token_bucket *bucket, double tokens);
+
+struct client_quotas;
+
+/* `settings` supplies the quota windows and must outlive the result. */
+struct client_quotas *client_quotas_new(const struct settings *settings);
+void client_quotas_free(struct client_quotas *quotas); /* Accepts NULL. */
+
+/* Returns the refilled bucket of the most specific quota that applies to a client, or NULL if none
+ * does. `names` holds the client's user and client id or, for QUOTA_CONNECTIONS, its IP address. A
+ * token is a byte, a partition, a connection, or one percent of a second of CPU time. The bucket is
+ * valid until a call with a later `now_ms`. */
+struct token_bucket *client_quotas_bucket(struct client_quotas *quotas, const struct image *image,
+                                          enum quota_kind kind,
+                                          const char *const names[IMAGE_QUOTA_TYPES],
+                                          int64_t now_ms);
+
+#endif

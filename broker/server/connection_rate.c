@@ -1,0 +1,63 @@
+/* Limits the rate of new client connections per address, per listener and per broker (KIP-612). A
+ * connection over a limit waits for up to a second, and is closed if it would have to wait longer.
+ */
+#include <string.h>
+
+#include "broker/server/server_internal.h"
+
+enum { MAX_DELAY_MS = 1000, WINDOW_MS = 1000 };
+
+static const char RATE_SETTING[] = "max.connection.creation.rate";
+
+/* Returns `bucket` refilled at the rate of the setting `key`, or NULL if there is no limit. */
+static struct token_bucket *refill(const struct broker *broker, struct token_bucket *bucket,
+                                   const char *key)
+{
+    int32_t rate = settings_int(broker->settings->values, key);
+    token_bucket_refill(bucket, rate, WINDOW_MS, env_now_ms(broker->env));
+    return rate == INT32_MAX ? NULL : bucket;
+}
+
+/* Returns true if the listener carries replication and clients have another listener. */
+static bool is_reserved_for_brokers(const struct node_listener *listener)
+{
+    const struct broker_settings *settings = listener->broker->settings;
+    return settings->advertised.count > 1 &&
+           strcmp(listener->name, settings->inter_broker_listener) == 0;
+}
+
+int32_t connection_rate_admit(struct node_listener *listener, const struct env_peer *peer,
+                              const char **limit)
+{
+    struct broker *broker = listener->broker;
+    const char *listener_key =
+        listener_setting_key(broker->settings, listener->name, NULL, RATE_SETTING);
+    const char *limits[] = {listener_key, RATE_SETTING, quota_keys[QUOTA_CONNECTIONS]};
+    struct token_bucket *buckets[3] = {NULL};
+    if (strcmp(listener_key, RATE_SETTING) != 0) {
+        buckets[0] = refill(broker, &listener->connection_rate, listener_key);
+    }
+    if (listener->kind == API_BROKER && broker->serving && !is_reserved_for_brokers(listener)) {
+        const char *names[IMAGE_QUOTA_TYPES] = {[IMAGE_QUOTA_IP] = peer->host};
+        buckets[1] = refill(broker, &broker->connection_rate, RATE_SETTING);
+        buckets[2] = client_quotas_bucket(broker->api.quotas, broker->image, QUOTA_CONNECTIONS,
+                                          names, env_now_ms(broker->env));
+    }
+    int32_t delay_ms = 0;
+    for (int i = 0; i < 3; i++) {
+        if (buckets[i] != NULL && token_bucket_wait_ms(buckets[i], 1) > delay_ms) {
+            delay_ms = token_bucket_wait_ms(buckets[i], 1);
+            *limit = limits[i];
+        }
+    }
+    /* A rejected connection costs nothing, so one address cannot use up the broker's rate. */
+    if (delay_ms > MAX_DELAY_MS) {
+        return -1;
+    }
+    for (int i = 0; i < 3; i++) {
+        if (buckets[i] != NULL) {
+            buckets[i]->balance--;
+        }
+    }
+    return delay_ms;
+}
