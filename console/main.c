@@ -13,6 +13,8 @@
 #include "console/app/run_action.h"
 #include "console/app/help_text.h"
 #include "console/app/shell_completion.h"
+#include "console/app/topic_consume.h"
+#include "console/app/topic_produce.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/model/text_format.h"
@@ -65,14 +67,24 @@ static const char *find_option_conflict(const struct options *o)
     if (o->replay != NULL && has_command) {
         return "--replay cannot be combined with a command";
     }
-    if (o->format == FORMAT_CSV && !o->once && !(o->command == COMMAND_RESET && o->dry_run)) {
-        return "--format csv requires --once or reset-offsets --dry-run";
+    if (o->format == FORMAT_RAW && o->command != COMMAND_TOPIC_CONSUME) {
+        return "--format raw requires topic consume";
+    }
+    if (o->format == FORMAT_CSV && o->command != COMMAND_TOPIC_CONSUME && !o->once &&
+        !(o->command == COMMAND_RESET && o->dry_run)) {
+        return "--format csv requires --once, topic consume or reset-offsets --dry-run";
     }
     return NULL;
 }
 
 static int dispatch(struct options *o, char next[APP_NEXT_BYTES])
 {
+    if (o->command == COMMAND_TOPIC_CONSUME || (o->once && o->view == VIEW_MESSAGES)) {
+        return topic_consume_run(o);
+    }
+    if (o->command == COMMAND_TOPIC_PRODUCE) {
+        return topic_produce_run(o);
+    }
     if (o->command != COMMAND_NONE) {
         return run_action(o);
     }

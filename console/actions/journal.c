@@ -313,6 +313,31 @@ enum err journal_write_request(struct journal *l, struct action *a, struct err_t
     return e;
 }
 
+enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, const char *what,
+                               const char *result, struct err_text *text)
+{
+    struct journal *l = journal_new();
+    enum err e = journal_root(l->root, text);
+    e = e == ERR_NONE ? journal_create_dirs(l->root, text) : e;
+    if (e == ERR_NONE) {
+        json_t *o = new_event_line("event", result == NULL ? "sending" : "answered");
+        journal_set(o, "cluster_id", json_text_encode(cluster_id));
+        journal_set(o, "asked_at", json_text_encode(bootstrap));
+        journal_set(o, "action", json_string("produce"));
+        journal_set(o, "what", json_text_encode(what));
+        journal_set(o, "result", json_text_encode(result));
+        e = append_audit(l, o, text);
+    }
+    if (e == ERR_NONE) {
+        char name[NAME_BYTES];
+        char safe[TEXT_MAX];
+        syslog(LOG_NOTICE, "%s on cluster %s by %s: %s", what, text_sanitize(cluster_id, safe),
+               user_name(name), result == NULL ? "sending" : result);
+    }
+    journal_free(l);
+    return e;
+}
+
 static const char *result_of(const struct action_response *response)
 {
     if (response->error == ERR_NONE) {

@@ -36,6 +36,11 @@ void journal_write_response(struct journal *l, const struct action *a,
 /* Records the action's final status in the journal if it has finished or needed no changes. */
 void journal_write_outcome(struct journal *l, const struct action *a);
 
+/* Writes an audit line for produced records, which have no plan. `result` is NULL before the first
+ * request, and the outcome after the last. `what` must not contain record contents. */
+enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, const char *what,
+                               const char *result, struct err_text *text);
+
 /* Loads the past action `id` from the journal. The id "last" selects the newest action that may
  * have changed the cluster. On failure, sets `text` and returns ERR_NOT_FOUND, ERR_IO or
  * ERR_CORRUPT. */

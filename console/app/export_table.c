@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "console/term/screen.h"
 #include "console/app/json_output.h"
+#include "console/app/record_output.h"
 
 static bool ends_in(const char *path, const char *ending)
 {
@@ -17,11 +18,26 @@ static bool ends_in(const char *path, const char *ending)
     return size > tail && strcmp(path + size - tail, ending) == 0;
 }
 
+static void print_records(const struct view *v, const char *path, FILE *to)
+{
+    struct record_output output = {.to = to, .json_array = true};
+    output.format = ends_in(path, ".json")  ? FORMAT_JSON
+                    : ends_in(path, ".csv") ? FORMAT_CSV
+                                            : FORMAT_TABLE;
+    if (v->message != NULL) {
+        record_output_print(&output, v->message);
+    }
+    for (size_t i = 0; v->records != NULL && i < v->table.shown_count; i++) {
+        record_output_print(&output, v->table.rows[v->table.shown[i]].item);
+    }
+    record_output_finish(&output);
+}
+
 static void print_rows(struct ui *ui, const char *path, FILE *to)
 {
     struct view *v = ui_view(ui);
-    if (v->messages != NULL && ends_in(path, ".json")) {
-        json_print_messages(v->messages, to);
+    if (v->ops->shows_records) {
+        print_records(v, path, to);
     } else if (v->id == VIEW_CONTEXTS && ends_in(path, ".json")) {
         json_print_contexts(v->contexts, to);
     } else if (ends_in(path, ".csv")) {
@@ -42,9 +58,9 @@ static void write_rows(struct ui *ui, const char *path)
 {
     bool json = ends_in(path, ".json");
     const struct view *v = ui_view(ui);
-    bool unread = v->id == VIEW_CONTEXTS  ? v->contexts == NULL
-                  : v->ops->shows_records ? v->messages == NULL
-                                          : ui_displayed_model(ui) == NULL;
+    bool unread = v->id == VIEW_CONTEXTS ? v->contexts == NULL
+
+                                         : ui_displayed_model(ui) == NULL;
     if (json && (v->id == VIEW_HELP || unread)) {
         ui_set_message(ui, STYLE_NORMAL, "this screen has no data to export as JSON");
         return;
@@ -59,7 +75,9 @@ static void write_rows(struct ui *ui, const char *path)
     }
     if (written) {
         ui_set_message(ui, STYLE_GOOD, "exported to %s%s", path,
-                       json ? " (all fields, unfiltered)" : "");
+                       v->records != NULL ? " (only the records on this page)"
+                       : json             ? " (all fields, unfiltered)"
+                                          : "");
     } else {
         ui_set_message(ui, STYLE_WARNING, "cannot write %s: %s", path, strerror(errno));
     }

@@ -19,7 +19,7 @@
 #include "console/actions/requests/action_executor.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller.h"
-#include "console/app/message_view_loader.h"
+#include "console/app/record_session.h"
 #include "console/app/journal_lookup.h"
 #include "console/app/recording_playback.h"
 #include "console/term/screen.h"
@@ -46,11 +46,11 @@ struct app {
     struct screen *screen;
     struct poll *poll;
     struct ui ui;
-    /* A separate client for actions and record fetches. A broker handles each connection's requests
+    /* A separate client for actions. A broker handles each connection's requests
      * in order, so a slow request on the poller's connection would delay polling. */
     struct admin_client *admin;
     struct executor executor; /* Executes the current action. */
-    struct record_loader loader;
+    struct record_session records;
     /* Monitors all configured clusters; NULL until the user first opens the cluster list. */
     struct context_monitor *contexts;
     /* Saves poll results to disk for later playback; NULL if that is disabled. */
@@ -152,7 +152,7 @@ static void process_ui_output(struct app *app)
     journal_lookup_run(&app->ui, app->journal);
     update_poll_scope(app);
     executor_advance(&app->executor);
-    record_loader_update(&app->loader);
+    record_session_update(&app->records);
     update_context_monitor(app);
     poll_set_interval(app->poll, app->ui.interval_ms);
     poll_set_paused(app->poll, app->ui.paused);
@@ -200,7 +200,6 @@ static void on_poll_ended(void *ctx, const char *why)
     struct app *app = ctx;
     app->ui.now_ms = clock_ms();
     ui_set_poll_error(&app->ui, why);
-    record_loader_tick(&app->loader);
     process_ui_output(app);
 }
 
@@ -322,7 +321,7 @@ static void update_title_and_bell(struct app *app)
 static bool is_idle(const struct app *app)
 {
     enum action_state state = app->ui.action.state;
-    return app->poll == NULL || (poll_is_idle(app->poll) && record_loader_is_idle(&app->loader) &&
+    return app->poll == NULL || (poll_is_idle(app->poll) && record_session_is_idle(&app->records) &&
                                  (state < ACTION_CHECKING || state == ACTION_OUTCOME));
 }
 
@@ -449,7 +448,15 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         app->journal = journal_new();
         executor_init(&app->executor, app->journal, app->admin, &app->ui.action, on_action_response,
                       app);
-        record_loader_init(&app->loader, &app->ui, app->admin, on_read, app);
+        app->records =
+            (struct record_session){.ui = &app->ui,
+                                    .target = o->target,
+                                    .timeout_ms = scripted ? SCRIPT_STAGE_MS : o->timeout_ms,
+                                    .changed = on_read,
+                                    .ctx = app};
+        app->records.target.bootstrap = app->bootstrap;
+        app->records.target.connection = connection;
+        record_session_start(&app->records, &app->loop);
         if (app->playback.folder != NULL && !o->no_history && o->mock == NULL) {
             app->recorder = recorder_new(app->playback.folder, o->redact);
         }
@@ -465,7 +472,7 @@ static void close_cluster(struct app *app)
         poll_free(app->poll);
         admin_client_free(app->admin);
         executor_free(&app->executor);
-        record_loader_free(&app->loader);
+        record_session_stop(&app->records);
         journal_free(app->journal);
     }
 }

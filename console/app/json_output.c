@@ -424,24 +424,6 @@ void json_print(const struct model *m, const struct view_target *target, FILE *t
     print(json_document(m, target), to);
 }
 
-/* Adds a record's key, value or header value to `o` as field `name`. For binary data, that field is
- * null and a field "<name>_hex" holds the bytes in hexadecimal. */
-static void set_part(json_t *o, const char *name, struct message_part part)
-{
-    char other[32];
-    snprintf(other, sizeof other, "%s_hex", name);
-    bool is_text = part.size >= 0 && record_page_is_text(part);
-    json_t *text = is_text ? json_stringn((const char *)part.data, (size_t)part.size) : NULL;
-    set(o, name, text == NULL ? json_null() : text);
-    if (text == NULL && part.size >= 0) {
-        size_t size = (size_t)part.size * 2 + 8;
-        char *hex = mem_alloc(size);
-        record_page_format_line(part, RECORD_PAGE_HEX, hex, size);
-        set(o, other, json_text_encode(hex));
-        mem_free(hex);
-    }
-}
-
 void json_print_contexts(const struct view_contexts *c, FILE *to)
 {
     json_t *list = json_array();
@@ -454,33 +436,6 @@ void json_print_contexts(const struct view_contexts *c, FILE *to)
         set(o, "answers", json_boolean(!x->unreachable));
         set(o, "why", json_text_encode(x->problem));
         set(o, "asked_at", json_text_encode(x->bootstrap));
-        json_array_append_new(list, o);
-    }
-    print(list, to);
-}
-
-void json_print_messages(const struct record_page *m, FILE *to)
-{
-    json_t *list = json_array();
-    for (size_t i = 0; i < m->count; i++) {
-        const struct message *from = &m->items[i];
-        json_t *o = json_object();
-        json_t *headers = json_array();
-        for (int j = 0; j < from->header_count; j++) {
-            json_t *h = json_object();
-            set(h, "key", json_text_encode(from->headers[j].key));
-            set_part(h, "value", from->headers[j].value);
-            json_array_append_new(headers, h);
-        }
-        set(o, "offset", json_integer(from->offset));
-        set(o, "timestamp_ms", number_of(from->timestamp_ms));
-        set(o, "compression", json_text_encode(from->codec));
-        set(o, "marker", json_text_encode(from->marker));
-        set_part(o, "key", from->key);
-        set_part(o, "value", from->value);
-        set(o, "value_bytes",
-            from->value.full_size < 0 ? json_null() : json_integer(from->value.full_size));
-        set(o, "headers", headers);
         json_array_append_new(list, o);
     }
     print(list, to);

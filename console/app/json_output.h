@@ -1,4 +1,4 @@
-/* JSON output for snapshots, records, health checks and actions. console/docs/json.md documents the
+/* JSON output for snapshots, health checks and actions. console/docs/json.md documents the
  * format. */
 #ifndef CONSOLE_APP_JSON_OUTPUT_H
 #define CONSOLE_APP_JSON_OUTPUT_H
@@ -16,7 +16,6 @@ struct json_t;
 struct json_t *json_document(const struct model *m, const struct view_target *target);
 /* Each of these prints one JSON document followed by a newline. */
 void json_print(const struct model *m, const struct view_target *target, FILE *to);
-void json_print_messages(const struct record_page *m, FILE *to);
 void json_print_contexts(const struct view_contexts *c, FILE *to);
 /* Prints the result of --check. */
 void json_print_check(const struct model *m, enum model_health verdict, FILE *to);

@@ -39,15 +39,17 @@ static const char *parse_wait_healthy(struct options *o, const char *value)
 
 static const char *parse_format(struct options *o, const char *value)
 {
-    static const char *const names[] = {
-        [FORMAT_TABLE] = "table", [FORMAT_JSON] = "json", [FORMAT_CSV] = "csv"};
+    static const char *const names[] = {[FORMAT_TABLE] = "table",
+                                        [FORMAT_JSON] = "json",
+                                        [FORMAT_CSV] = "csv",
+                                        [FORMAT_RAW] = "raw"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (strcmp(value, names[i]) == 0) {
             o->format = (enum output_format)i;
             return NULL;
         }
     }
-    return "table, json or csv";
+    return "table, json, csv or raw";
 }
 
 static bool parse_seconds(const char *value, double min, double max, int64_t *out_ms)
@@ -93,6 +95,22 @@ static const char *parse_config(struct options *o, const char *value)
     return strchr(value, '=') == NULL ? "KEY=VALUE" : NULL;
 }
 
+static const char *parse_header(struct options *o, const char *value)
+{
+    if (o->records.header_count == QUERY_MAX_TERMS) {
+        return "fewer --header options";
+    }
+    o->records.headers[o->records.header_count++] = value;
+    return value[0] == '\0' ? "NAME[=VALUE]" : NULL;
+}
+
+static const char *parse_limit(struct options *o, const char *value)
+{
+    char *end = NULL;
+    o->records.limit = strtoll(value, &end, 10);
+    return *end == '\0' && o->records.limit > 0 ? NULL : "a positive number of records";
+}
+
 #define FIELD(member) .field_offset = offsetof(struct options, member)
 
 static const struct option_row rows[] = {
@@ -104,11 +122,12 @@ static const struct option_row rows[] = {
     {"password-file", 0, "FILE", .setting = "password.file"},
     {"socks5", 0, "HOST:PORT", .setting = "socks5"},
     {"map", 0, "FROM=TO[,...]", .setting = "map"},
+    {"schema-registry", 0, "URL", .setting = "schema.registry.url"},
     {"read-only", 0, NULL, "reject all changes to the cluster", FIELD(target.read_only)},
     {"once", 0, "VIEW",
      "print one view and exit: overview, brokers, topics, partitions [TOPIC], groups, quorum, "
      "events, reassignments, configs [TOPIC|BROKER], log-dirs, contexts, group NAME, messages "
-     "TOPIC:PARTITION [earliest|latest|OFFSET|-N|TIME]",
+     "TOPIC[-PARTITION] [earliest|latest|OFFSET|-N|TIME]",
      .parse = parse_once},
     {"replay", 0, "FILE|last",
      "play back recorded cluster state instead of connecting to a cluster; with --once, print the "
@@ -136,8 +155,9 @@ static const struct option_row rows[] = {
      "console.ini marks the cluster as protected, first pass another --confirm with the cluster's "
      "name",
      .parse = parse_confirm},
-    {"format", 0, "table|json|csv",
+    {"format", 0, "table|json|csv|raw",
      "output format (default: table). CSV works with --once and prints raw numbers without units. "
+     "With topic consume, raw prints only the values of committed records. "
      "The JSON format is described in console/docs/json.md",
      .parse = parse_format},
     {"timeout", 0, "SECONDS", "how long to wait for the cluster (default: 5)",
@@ -151,6 +171,28 @@ static const struct option_row rows[] = {
      FIELD(new_topic.replicas), .commands = "topic create"},
     {"config", 0, "KEY=VALUE", "a topic setting; may be repeated", .parse = parse_config,
      .commands = "topic create"},
+    {"from", 0, "FROM", "where to start in each partition (default: earliest): " POSITION_USAGE,
+     FIELD(records.from), .commands = "topic consume"},
+    {"to", 0, "END", "the last offset or time to include (default: latest)", FIELD(records.to),
+     .commands = "topic consume"},
+    {"partition", 'p', "NUMBER", "use only this partition", FIELD(records.partition),
+     .commands = "topic consume|topic produce"},
+    {"key", 'k', "KEY", "the whole key to search for or to produce", FIELD(records.key),
+     .commands = "topic consume|topic produce"},
+    {"value", 0, "TEXT", "text to search for in the value, or the value to produce",
+     FIELD(records.value), .commands = "topic consume|topic produce"},
+    {"header", 'H', "NAME[=VALUE]", "a header to search for or to produce; may be repeated",
+     .parse = parse_header, .commands = "topic consume|topic produce"},
+    {"follow", 'f', NULL, "keep printing new records; --from defaults to -10",
+     FIELD(records.follow), .commands = "topic consume"},
+    {"limit", 'n', "COUNT", "stop after printing this many records", .parse = parse_limit,
+     .commands = "topic consume"},
+    {"committed", 0, NULL, "omit aborted and uncommitted records instead of marking them",
+     FIELD(records.committed), .commands = "topic consume"},
+    {"key-separator", 0, "TEXT", "split each record into key and value at the first TEXT",
+     FIELD(records.key_separator), .commands = "topic produce"},
+    {"tombstone", 0, NULL, "produce a null value, which deletes --key from a compacted topic",
+     FIELD(records.tombstone), .commands = "topic produce"},
     {.name = NULL},
 };
 /* getopt_long returns FIRST_LONG_OPTION + i for the long form of rows[i]. */

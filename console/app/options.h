@@ -12,9 +12,25 @@
 #include "console/model/command_table.h"
 #include "console/ui/views/view.h"
 
-enum output_format { FORMAT_TABLE, FORMAT_JSON, FORMAT_CSV };
+enum output_format { FORMAT_TABLE, FORMAT_JSON, FORMAT_CSV, FORMAT_RAW };
 
 enum { OPTIONS_MAX_WORDS = COMMANDS_MAX_WORDS - 1, OPTIONS_MAX_CONFIRM = 2 };
+
+/* The options of "topic consume" and "topic produce". Strings are NULL unless given. */
+struct record_options {
+    const char *from;
+    const char *to;
+    const char *partition;
+    const char *key;
+    const char *key_separator;
+    const char *value;
+    const char *headers[QUERY_MAX_TERMS];
+    int header_count;
+    int64_t limit; /* 0 for no limit. */
+    bool follow;
+    bool committed;
+    bool tombstone;
+};
 
 struct options {
     enum command_id command;
@@ -29,6 +45,7 @@ struct options {
         const char *configs[OPTIONS_MAX_WORDS];
         int config_count;
     } new_topic;
+    struct record_options records;
     bool dry_run;
     struct target target;
     const char *confirm[OPTIONS_MAX_CONFIRM]; /* Values of --confirm; unused entries are NULL. */

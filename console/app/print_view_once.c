@@ -8,13 +8,9 @@
 #include "common/base/mem.h"
 #include "console/app/multi_cluster_monitor.h"
 #include "console/model/clock.h"
-#include "console/cluster/record_fetcher.h"
-#include "console/cluster/admin_client.h"
 #include "console/app/recording_playback.h"
 #include "console/model/text_format.h"
 #include "console/app/json_output.h"
-
-enum { ONCE_TOPIC_BYTES = 250 };
 
 struct once {
     bool (*is_sufficient)(const struct model *m);
@@ -63,10 +59,6 @@ static void print_model(const struct model *m, const struct view_target *target,
                         enum output_format format, FILE *to)
 {
     char safe[TEXT_MAX];
-    if (format == FORMAT_JSON && target->messages != NULL) {
-        json_print_messages(target->messages, to);
-        return;
-    }
     if (format == FORMAT_JSON) {
         json_print(m, target, to);
         return;
@@ -185,22 +177,13 @@ static int load_last_snapshot(const struct options *options, const struct model 
     return *m == NULL ? 2 : 0;
 }
 
-/* Parses the arguments after the view name. `topic` provides storage for target->topic. Returns
- * false with a message in `text` if they are invalid. */
-static bool parse_target(const struct options *o, struct view_target *target,
-                         char topic[ONCE_TOPIC_BYTES], struct err_text *text)
+/* Parses the arguments after the view name. Returns false with a message in `text` if they are
+ * invalid. */
+static bool parse_target(const struct options *o, struct view_target *target, struct err_text *text)
 {
     const char *word = o->word_count > 0 ? o->words[0] : NULL;
     char *end = NULL;
     *target = (struct view_target){.id = o->view, .broker = MODEL_NO_BROKER};
-    if (o->view == VIEW_MESSAGES) {
-        err_set(text, "usage: --once messages TOPIC:PARTITION [FROM]; FROM is %s",
-                RECORD_PAGE_USAGE);
-        target->topic = topic;
-        return word != NULL && o->word_count <= 2 &&
-               text_parse_partition(word, topic, ONCE_TOPIC_BYTES, &target->partition) &&
-               record_page_parse_start(o->words[1], clock_ms(), &target->from);
-    }
     if (o->view == VIEW_GROUP) {
         err_set(text, "usage: --once group NAME");
         target->group = word;
@@ -216,53 +199,6 @@ static bool parse_target(const struct options *o, struct view_target *target,
     err_set(text, "too many arguments for --once %s", view_ops_of(o->view)->name);
     return word == NULL ||
            (o->word_count == 1 && (o->view == VIEW_CONFIGS || o->view == VIEW_PARTITIONS));
-}
-
-struct record_read {
-    uv_loop_t loop;
-    const struct record_page *messages;
-};
-
-static void on_messages(void *ctx, const struct record_page *m)
-{
-    struct record_read *r = ctx;
-    r->messages = record_page_ref(m);
-    uv_stop(&r->loop);
-}
-
-/* Fetches records from the partition leader. Returns a new reference, or NULL with an error in
- * `text`. */
-static const struct record_page *read_messages(const struct options *o, const struct model *m,
-                                               const struct view_target *target,
-                                               struct err_text *text)
-{
-    struct record_read r = {.messages = NULL};
-    struct admin_client *admin = NULL;
-    struct record_fetcher peek = {0};
-    const struct model_partition *p = model_find_partition(m, target->topic, target->partition);
-    if (p == NULL || p->leader == MODEL_NO_BROKER) {
-        err_set(text, "%.249s-%d %s", target->topic, (int)target->partition,
-                p == NULL ? "does not exist" : "has no leader and cannot be read");
-        return NULL;
-    }
-    uv_loop_init(&r.loop);
-    enum err e = admin_client_new(&r.loop, o->target.bootstrap, o->target.connection, &admin, text);
-    /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
-    ASSERT(e == ERR_NONE);
-    admin_client_set_read_only(admin);
-    record_fetcher_start(&peek, admin, target->topic, target->partition, p->leader, target->from,
-                         on_messages, &r);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
-    admin_client_free(admin);
-    record_fetcher_free(&peek);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
-    uv_loop_close(&r.loop);
-    if (r.messages->error != NULL && r.messages->count == 0) {
-        err_set(text, "%s", r.messages->error);
-        record_page_unref(r.messages);
-        return NULL;
-    }
-    return r.messages;
 }
 
 /* Checks that the named topic, group or broker exists, since an empty table would look like
@@ -292,18 +228,12 @@ static int print_snapshot(const struct options *o, const struct model *m,
                           struct view_target *target)
 {
     struct err_text text;
-    bool good = target_exists(m, target, &text);
-    if (good && target->id == VIEW_MESSAGES) {
-        target->messages = read_messages(o, m, target, &text);
-        good = target->messages != NULL;
-    }
-    if (!good) {
+    if (!target_exists(m, target, &text)) {
         char safe[TEXT_MAX];
         fprintf(stderr, "barnabas: %s\n", text_sanitize(text.text, safe));
         return 3;
     }
     print_model(m, target, o->format, stdout);
-    record_page_unref(target->messages);
     return fflush(stdout) == 0 ? 0 : 1;
 }
 
@@ -364,21 +294,14 @@ int print_snapshot_run(const struct options *options)
     }
     const struct model *m = NULL;
     char why[ONCE_ERROR_BYTES];
-    char topic[ONCE_TOPIC_BYTES];
     struct view_target target;
     struct err_text text;
     unsigned parts = view_ops_of(options->view)->parts;
-    bool good = parse_target(options, &target, topic, &text);
-    if (good && options->replay != NULL && target.id == VIEW_MESSAGES) {
-        err_set(&text,
-                "cannot show messages with --replay: recordings do not contain message data");
-        good = false;
-    }
-    if (!good) {
+    if (!parse_target(options, &target, &text)) {
         fprintf(stderr, "barnabas: %s\n", text.text);
         return 2;
     }
-    struct poll_scope scope = {.everything = target.id != VIEW_MESSAGES, .parts = parts};
+    struct poll_scope scope = {.everything = true, .parts = parts};
     scope.topic_settings = target.id == VIEW_TOPICS;
     scope.broker_settings = target.id == VIEW_REASSIGNMENTS;
     if (target.id == VIEW_CONFIGS && options->word_count > 0) {

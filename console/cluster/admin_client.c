@@ -10,7 +10,7 @@
 #include "common/wire/messages.h"
 #include "console/cluster/config/connection_options.h"
 
-/* The largest response that the console accepts. It leaves ample headroom: a Metadata response for
+/* The default limit on the size of a response. It leaves ample headroom: a Metadata response for
  * 100,000 partitions is smaller than 20 MB. */
 enum { MAX_FRAME_BYTES = 64 << 20 };
 
@@ -26,6 +26,7 @@ struct admin_client {
     bool had_timeout;
     char *bootstrap;
     struct connection_options *connection;
+    uint32_t max_response_bytes;
     bool read_only;
     uv_timer_t rejection_timer;
     /* Requests rejected by read-only mode whose error callbacks have not run yet. */
@@ -106,7 +107,7 @@ static const struct net_conn_events net_events = {
 static void *open_link(void *ctx, const char *host, uint16_t port, struct cluster_link *link)
 {
     struct admin_client *a = ctx;
-    return connection_options_connect(a->connection, a->net, host, port, MAX_FRAME_BYTES,
+    return connection_options_connect(a->connection, a->net, host, port, a->max_response_bytes,
                                       &net_events, link);
 }
 
@@ -150,6 +151,7 @@ enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
     }
     a->bootstrap = mem_strdup(bootstrap);
     a->loop = loop;
+    a->max_response_bytes = MAX_FRAME_BYTES;
     a->net = net_new(loop, NULL);
     uv_timer_init(loop, &a->timer);
     uv_timer_init(loop, &a->rejection_timer);
@@ -182,6 +184,11 @@ void admin_client_free(struct admin_client *a)
     }
     uv_close((uv_handle_t *)&a->timer, on_closed_handle);
     uv_close((uv_handle_t *)&a->rejection_timer, on_closed_handle);
+}
+
+void admin_client_set_max_response(struct admin_client *a, uint32_t bytes)
+{
+    a->max_response_bytes = bytes;
 }
 
 void admin_client_set_read_only(struct admin_client *a)

@@ -26,6 +26,8 @@ void admin_client_free(struct admin_client *a);
  * that they cannot block other requests. */
 void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request);
+/* Raises the limit on the size of a response. Call this before the first request. */
+void admin_client_set_max_response(struct admin_client *a, uint32_t bytes);
 /* Makes the client reject, with ERR_ACCESS, every API that is not known to be read-only. */
 void admin_client_set_read_only(struct admin_client *a);
 /* Returns true if the client is bootstrapped from controllers (KIP-919). Sets *active to the active

@@ -25,7 +25,13 @@ enum command_id {
     COMMAND_PLANS,     /* This and the following commands are not actions. */
     COMMAND_SHOW,      /* Prints a view, as --once does. */
     COMMAND_COMPLETION,
+    COMMAND_TOPIC_CONSUME,
+    COMMAND_TOPIC_PRODUCE,
     COMMAND_MESSAGES,
+    COMMAND_SEARCH,
+    COMMAND_PRODUCE,
+    COMMAND_REPUBLISH,
+    COMMAND_CONFIRM,
     COMMAND_FROM,
     COMMAND_OPEN, /* Opens a topic, broker or group by name. */
     COMMAND_AT,

@@ -515,8 +515,7 @@ static void print_line(FILE *to, char *line)
     fprintf(to, "%.*s\n", (int)size, line);
 }
 
-/* Prints a CSV field, quoting it where RFC 4180 requires. */
-static void print_field(FILE *to, const char *text)
+void table_print_csv_field(FILE *to, const char *text)
 {
     if (strpbrk(text, ",\"\n") == NULL) {
         fputs(text, to);
@@ -534,7 +533,7 @@ static void print_cell(FILE *to, const struct cell *cell)
 {
     char safe[TEXT_MAX];
     if (!cell->plain) {
-        print_field(to, text_sanitize(cell->text, safe));
+        table_print_csv_field(to, text_sanitize(cell->text, safe));
     } else if (!model_known(cell->number)) {
         return; /* An unknown number is an empty field. */
     } else if (cell->milli) {
@@ -551,7 +550,7 @@ void table_print_csv(struct table *t, FILE *to)
         for (int c = 0; c < t->column_count; c++) {
             fputs(c == 0 ? "" : ",", to);
             if (i == 0) {
-                print_field(to, t->columns[c].title);
+                table_print_csv_field(to, t->columns[c].title);
             } else {
                 get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
                 print_cell(to, &cell);

@@ -140,6 +140,8 @@ void table_print(struct table *t, FILE *to);
 /* Prints the filtered rows as CSV with a header line. Numbers are raw bytes, milliseconds or
  * records per second. Unknown numbers are empty fields. */
 void table_print_csv(struct table *t, FILE *to);
+/* Prints sanitized text as a CSV field, quoting it where RFC 4180 requires. */
+void table_print_csv_field(FILE *to, const char *text);
 
 /* Helpers with which a column's value function fills its cell. */
 void cell_text(struct cell *c, const char *text); /* NULL is shown as unknown. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "console/ui/action_dialog.h"
+#include "console/ui/record_commands.h"
 
 void command_open_prompt(struct ui *ui, const char *text)
 {
@@ -13,47 +14,6 @@ void command_open_prompt(struct ui *ui, const char *text)
      * command may apply to the selected item. */
     t->moved = t->moved || !t->at_end;
     prompt_open(&ui->prompt, ':', text, command_complete, ui);
-}
-
-static void seek_messages(struct ui *ui, const char *word)
-{
-    struct view *v = ui_view(ui);
-    struct record_page_start from;
-    if (v->id != VIEW_MESSAGES) {
-        ui_set_message(
-            ui, STYLE_NORMAL,
-            "the :from command works only in the messages view; press Enter on a partition");
-    } else if (!record_page_parse_start(word, ui->now_ms, &from)) {
-        ui_set_message(ui, STYLE_WARNING, ":from expects %s", RECORD_PAGE_USAGE);
-    } else {
-        v->from = from;
-        v->wants_messages = true;
-        v->table.moved = false;
-    }
-}
-
-/* Runs :messages. `rest` holds its arguments, such as "orders:3 -20". */
-static void open_messages(struct ui *ui, const char *rest)
-{
-    struct view_target to = {.id = VIEW_MESSAGES, .broker = MODEL_NO_BROKER};
-    char topic[ACTION_TOPIC_BYTES];
-    char object[PROMPT_MAX_BYTES + 1];
-    size_t size = strcspn(rest, " ");
-    snprintf(object, sizeof object, "%.*s", (int)size, rest);
-    rest += size + strspn(rest + size, " ");
-    if (!text_parse_partition(object, topic, sizeof topic, &to.partition) ||
-        !record_page_parse_start(rest, ui->now_ms, &to.from)) {
-        ui_set_message(ui, STYLE_WARNING, "usage: messages TOPIC:PARTITION [FROM]; FROM is %s",
-                       RECORD_PAGE_USAGE);
-        return;
-    }
-    if (ui_displayed_model(ui) != NULL &&
-        model_find_partition(ui_displayed_model(ui), topic, to.partition) == NULL) {
-        ui_set_message(ui, STYLE_WARNING, "unknown partition %s-%d", topic, (int)to.partition);
-        return;
-    }
-    to.topic = topic;
-    view_stack_open_target(ui, &to);
 }
 
 /* Runs the command ":topic NAME", ":broker ID" or ":group NAME", which opens that object's
@@ -113,15 +73,12 @@ static void set_interval(struct ui *ui, const char *word)
 /* Runs a command that does not change the cluster. `word` is its name and `rest` its arguments. */
 static void run_local_command(struct ui *ui, enum command_id id, const char *word, const char *rest)
 {
+    if (record_commands_run(ui, id, rest)) {
+        return;
+    }
     switch ((int)id) {
     case COMMAND_OPEN:
         open_named(ui, word, rest);
-        break;
-    case COMMAND_MESSAGES:
-        open_messages(ui, rest);
-        break;
-    case COMMAND_FROM:
-        seek_messages(ui, rest);
         break;
     case COMMAND_AT:
         snprintf(ui->at, sizeof ui->at, "%s", rest[0] == '\0' ? "?" : rest);

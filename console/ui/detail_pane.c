@@ -1,8 +1,10 @@
 /* The pane below a table, which shows the details of the selected row. */
 #include <sys/param.h>
 
+#include "common/base/mem.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
+#include "console/ui/views/message_detail.h"
 #include "console/ui/views/replicas.h"
 
 enum { MIN_TABLE_ROWS = 5, MIN_PREVIEW_ROWS = 7 };
@@ -48,6 +50,31 @@ static int draw_preview(const struct view *v, const struct view_target *to, stru
     return rows;
 }
 
+/* Shows the selected record, in several columns if the window is wide. */
+static int draw_record(const struct view *v, const struct message *m, struct screen *s,
+                       struct area body)
+{
+    enum { COLUMN_CELLS = MESSAGE_LINE_CELLS + 2 };
+    char title[TEXT_MAX] = "";
+    int rows = MAX(body.rows - (int)v->table.row_count - 2, body.rows / 3);
+    if (rows < MIN_PREVIEW_ROWS || body.columns < COLUMN_CELLS) {
+        return 0;
+    }
+    message_describe(m, title);
+    struct panel_frame frame = {
+        .title = title, .boxed = body.rows >= VIEW_BOXED_ROWS && body.columns >= COLUMN_CELLS + 4};
+    struct area inside = panel_draw(s, bottom_rows(body, rows), frame);
+    struct message_lines lines = {
+        .limit = (size_t)(inside.rows * MAX(inside.columns / COLUMN_CELLS, 1))};
+    message_lines_add(&lines, m, v->format);
+    for (int i = 0; i < (int)lines.count; i++) {
+        screen_put(s, inside.row + i % inside.rows, inside.column + i / inside.rows * COLUMN_CELLS,
+                   lines.items[i].style, lines.items[i].text);
+    }
+    mem_free(lines.items);
+    return rows;
+}
+
 int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
 {
     const struct view *v = ui_view(ui);
@@ -57,6 +84,9 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     struct view_target to;
     if (!picking && (row == NULL || ui->hide_details || action_is_open(&ui->action))) {
         return 0;
+    }
+    if (v->id == VIEW_MESSAGES && row != NULL) {
+        return draw_record(v, row->item, s, body);
     }
     if (!picking && v->id != VIEW_PARTITIONS) {
         return preview_target(v, row, &to) ? draw_preview(v, &to, s, body) : 0;

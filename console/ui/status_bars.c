@@ -217,6 +217,10 @@ static const struct hint *special_hints(const struct ui *ui)
                                            {"?", "help"},
                                            {"q", "quit"},
                                            {0}};
+    static const struct hint records[] = {{"Enter", "open"}, {"/", "search"},  {"a", "seek"},
+                                          {"f", "format"},   {"p", "produce"}, {"R", "republish"},
+                                          {"?", "help"},     {"q", "quit"},    {0}};
+    static const struct hint draft[] = {{"y", "produce"}, {"Esc", "cancel"}, {"f", "format"}, {0}};
     if (ui->interval_menu_open) {
         return interval;
     }
@@ -226,7 +230,12 @@ static const struct hint *special_hints(const struct ui *ui)
     if (ui->prompt.open) {
         return ui->prompt.lead == '/' ? filter : command;
     }
-    return ui->recorded == NULL ? NULL : ui->model == NULL ? replayed : past;
+    if (ui->recorded == NULL) {
+        return ui_view(ui)->id == VIEW_MESSAGES ? records
+               : ui_view(ui)->id == VIEW_DRAFT  ? draft
+                                                : NULL;
+    }
+    return ui->model == NULL ? replayed : past;
 }
 
 /* Draws as many key hints as fit. Help and quit are always included. */
@@ -305,7 +314,13 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
         return;
     }
     for (int i = 0; top < bottom && v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
-        screen_put(s, top++, 0, line.style, text_sanitize(line.text, safe));
+        if (v->ops->shows_records) {
+            /* The statement of what was searched must not be cut off. */
+            top += panel_draw_text(s, (struct area){top, 0, bottom - top, screen_columns(s)},
+                                   line.style, line.text);
+        } else {
+            screen_put(s, top++, 0, line.style, text_sanitize(line.text, safe));
+        }
         line.text[0] = '\0';
         line.style = STYLE_NORMAL;
     }

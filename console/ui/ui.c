@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "console/model/text_format.h"
 #include "console/ui/action_dialog.h"
+#include "console/ui/record_commands.h"
 #include "console/ui/ui_internal.h"
 
 enum { RESULT_DISPLAY_MS = 5000 };
@@ -32,6 +33,7 @@ void ui_free(struct ui *ui)
     model_unref(ui->recorded);
     action_free(&ui->action);
     mem_free(ui->copy);
+    mem_free(ui->outgoing);
     memset(ui, 0, sizeof *ui);
 }
 
@@ -196,10 +198,6 @@ static bool handle_time_key(struct ui *ui, enum input input)
     return true;
 }
 
-/* The limit on text copied to the clipboard. The text is sent to the terminal in base64, and xterm
- * accepts only about 100 kB. */
-enum { MAX_COPY_BYTES = 48 << 10 };
-
 /* Appends a row's name on a new line: "orders", "orders-3" or a broker id. */
 static void add_name(struct bytes *to, const struct view *v, const struct row *row)
 {
@@ -235,7 +233,7 @@ static void copy_names(struct ui *ui)
     }
     if (names.size == 0) {
         ui_set_message(ui, STYLE_NORMAL, "there is nothing to copy");
-    } else if (names.size > MAX_COPY_BYTES) {
+    } else if (names.size > UI_MAX_COPY_BYTES) {
         ui_set_message(ui, STYLE_WARNING,
                        "too large for the clipboard; press w to export to a file");
     } else {
@@ -305,12 +303,12 @@ static void next_format(struct ui *ui)
                        "the f key works only in the messages view; press Enter on a partition");
         return;
     }
-    ui->format = (enum record_page_format)((ui->format + 1) % RECORD_PAGE_FORMATS);
+    ui->format = (enum record_format)((ui->format + 1) % RECORD_FORMAT_COUNT);
     v->format = ui->format;
     view_reload(v);
-    ui_set_message(ui, STYLE_NORMAL, "format %s%s", record_page_format_name(ui->format),
-                   ui->format == RECORD_PAGE_AUTO ? ": detects JSON, text or binary for each record"
-                                                  : "");
+    ui_set_message(
+        ui, STYLE_NORMAL, "format %s%s", record_format_name(ui->format),
+        ui->format == RECORD_FORMAT_AUTO ? ": detects JSON, text or binary for each record" : "");
 }
 
 static void show_sort_order(struct ui *ui)
@@ -456,6 +454,9 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
     }
     if (ui->picker.open) {
         leader_picker_handle_key(ui, key);
+        return;
+    }
+    if (record_commands_handle_key(ui, key)) {
         return;
     }
     enum input input = keys_lookup(key);

@@ -20,6 +20,8 @@ struct screen;
 
 enum {
     UI_MAX_DEPTH = 32,
+    /* Copied text is sent to the terminal in base64, and xterm accepts only about 100 kB. */
+    UI_MAX_COPY_BYTES = 48 << 10,
     UI_MIN_ROWS = 15,
     UI_MIN_COLUMNS = 60,
     UI_MIN_INTERVAL_MS = 500,
@@ -59,7 +61,7 @@ struct ui {
     const struct model *recorded;
     int past_index; /* Position in the recording, from 1 to past_count. */
     int past_count;
-    enum record_page_format format;
+    enum record_format format;
     /* The health of each configured cluster (not owned); NULL until the cluster list is opened. */
     const struct view_contexts *contexts;
     /* When `quit` is set, the name of the cluster to connect to next, or "" to exit the program. */
@@ -104,6 +106,9 @@ struct ui {
     char *copy; /* Text that the application should copy to the clipboard and then free, or NULL. */
     /* The file to which the application should export the current table, or "". */
     char write_to[PROMPT_MAX_BYTES + 1];
+    /* A confirmed record that the application should produce and then free, or NULL. */
+    struct message *outgoing;
+    char outgoing_topic[ACTION_TOPIC_BYTES];
     enum ui_lookup lookup;
     int32_t lookup_broker;
     char lookup_id[ACTION_ENTRY_ID_BYTES];

@@ -30,5 +30,9 @@ add_test(NAME console_resource_use COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURR
 set_tests_properties(console_resource_use PROPERTIES TIMEOUT 300
   ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>;SANITIZED=${BARNABAS_SANITIZE}")
 
+add_test(NAME console_records COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_records.py -v)
+set_tests_properties(console_records PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77
+  ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
+
 # ctest starts the tests with the highest cost first.
 set_tests_properties(console_cluster console_resource_use console_evacuate PROPERTIES COST 100)

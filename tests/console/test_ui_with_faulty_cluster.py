@@ -315,7 +315,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 terminal.keys(*':%s' % view, 'Enter')
                 terminal.expect('^barnabas ' + view.split()[0])
                 if 'messages' in view:
-                    terminal.expect('^ +[0-9]+  20')
+                    terminal.expect('^ +0 +[0-9]+  20')
                 for ending in 'txt', 'csv', 'json':
                     path = '%s/%s.%s' % (folder, view.split()[0], ending)
                     terminal.keys(*':write %s' % path, 'Enter')

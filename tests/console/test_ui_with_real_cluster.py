@@ -289,15 +289,15 @@ class ThreeBrokers(unittest.TestCase):
         value = json.dumps({'order': 7, 'by': 'Olga', 'pad': 'x' * 300})  # The padding makes kcat compress the batch.
         self.servers.kcat('-P', '-t', TOPIC, '-p', '0', '-k', 'peeked', '-z', 'lz4', '-H', 'trace=9', data=value.encode())
         terminal.keys('g', 'Enter')
-        terminal.expect('^last 100, following; log offsets 0 to \\d+')
+        terminal.expect('^Following: .* offsets \\d+ to \\d+')
         terminal.expect(r'^ +\d+ .* peeked +\{"order": 7')
         terminal.keys('G', 'Enter')
         terminal.expect('^offset \\d+, .* compressed: lz4')
-        terminal.expect('^header trace, 1 bytes$')
+        terminal.expect('^header trace, 1 byte$')
         terminal.expect('^  "by": "Olga",$')
         terminal.keys('Escape', 'a')
         terminal.keys('e', 'a', 'r', 'l', 'i', 'e', 's', 't', 'Enter')
-        terminal.expect('^from the earliest offset; ')
+        terminal.expect('^from earliest to latest')
         terminal.keys('q')
         once = subprocess.run([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, '--once', 'messages', TOPIC + ':0', '-1', '--format', 'json'],
                               capture_output=True, text=True)

@@ -164,6 +164,7 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/compare_console_with_kafka_tools.py
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
     [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py
+    [ -z "$HAVE_JAVA" ] || try console-transactional-records env APACHE_KAFKA_JARS="$JARS" "$CACHE/python/bin/python" -B tests/console/test_transactional_records.py
     # CI skips this slow test, which starts Apache Kafka twice.
     [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
 }

@@ -60,6 +60,16 @@ const struct setting_def client_config_defs[] = {
     ROW("ssl.enabled.protocols", SETTING_LIST, "TLSv1.2,TLSv1.3", "TLSv1.2|TLSv1.3", 0,
         "allowed TLS versions; the oldest one listed is the minimum"),
 
+    ROW("schema.registry.url", SETTING_LIST, NULL, NULL, 0,
+        "http or https addresses of the schema registry with which to decode Avro records"),
+    ROW("schema.registry.ssl.truststore.location", SETTING_STRING, NULL, NULL, 0,
+        "CA certificates for the schema registry, in PEM format; defaults to the system trust "
+        "store"),
+    ROW("basic.auth.user.info", SETTING_PASSWORD, NULL, NULL, 0,
+        "USER:PASSWORD for the schema registry"),
+    ROW("bearer.auth.token", SETTING_PASSWORD, NULL, NULL, 0,
+        "bearer token for the schema registry"),
+
     IGNORED("sasl.client.callback.handler.class"),
     IGNORED("sasl.kerberos.service.name"),
     IGNORED("sasl.login.callback.handler.class"),

@@ -149,6 +149,7 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
     for (int i = 0; e == ERR_NONE && i < t->set_count; i++) {
         e = apply_argument(c->settings, &t->set[i], text);
     }
+    t->settings = c->settings;
     t->command_config = settings_string(c->settings, "command.config");
     if (e == ERR_NONE) {
         e = client_config_load(c->settings, &unused, text);

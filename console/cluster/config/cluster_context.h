@@ -30,6 +30,7 @@ struct target {
     struct target_option set[TARGET_MAX_SET];
     int set_count;
     struct connection_options *connection; /* NULL for direct plaintext connections. */
+    const struct settings *settings;       /* All connection settings (client_config.h). */
     const char *command_config;            /* Path of the Kafka client properties file, or NULL. */
     const char *notice;                    /* A warning to show once at startup, or "". */
     const char *context;                   /* The cluster's section name in console.ini, or NULL. */

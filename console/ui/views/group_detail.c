@@ -161,8 +161,13 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     if (l->offset == NULL) {
         return false;
     }
-    to->id = VIEW_PARTITIONS;
+    to->id = VIEW_MESSAGES;
     to->topic = l->offset->topic;
+    to->partition = l->offset->partition;
+    /* Start at the record that the group reads next. A group that has caught up has none. */
+    bool has_next = model_known(l->offset->committed) && l->offset->lag != 0;
+    to->from = has_next ? (struct position){POSITION_OFFSET, l->offset->committed}
+                        : (struct position){POSITION_BEFORE_END, QUERY_TAIL_OFFSETS};
     return true;
 }
 

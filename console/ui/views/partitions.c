@@ -224,7 +224,7 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     to->id = VIEW_MESSAGES;
     to->topic = row->id.name;
     to->partition = (int32_t)row->id.number;
-    return record_page_parse_start("", 0, &to->from);
+    return position_parse_browsing("", 0, &to->from);
 }
 
 const struct view_ops view_partitions = {

@@ -13,7 +13,7 @@ static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_CONFIGS] = &view_configs,   [VIEW_LOG_DIRS] = &view_log_dirs,
     [VIEW_GROUP] = &view_group,       [VIEW_MESSAGES] = &view_messages,
     [VIEW_MESSAGE] = &view_message,   [VIEW_CONTEXTS] = &view_contexts,
-    [VIEW_HELP] = &view_help,
+    [VIEW_DRAFT] = &view_draft,       [VIEW_HELP] = &view_help,
 };
 
 const struct view_ops *view_ops_of(enum view_id id)
@@ -27,7 +27,8 @@ bool view_is_specific_key(enum input input)
     return input == INPUT_PICK_LEADER || input == INPUT_ELECT || input == INPUT_MOVE ||
            input == INPUT_RESET || input == INPUT_EVACUATE || input == INPUT_DESCRIBE ||
            input == INPUT_DELETE || input == INPUT_CANCEL || input == INPUT_SEEK ||
-           input == INPUT_FORMAT;
+           input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
+           input == INPUT_REPUBLISH;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -44,7 +45,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_MOVE:
         return ops->elects == VIEW_ELECTS_PARTITION;
     case INPUT_CANCEL:
-        return ops == &view_reassignments;
+        return ops == &view_reassignments || ops == &view_messages;
     case INPUT_RESET:
         return ops->resets;
     case INPUT_EVACUATE:
@@ -53,7 +54,12 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops->deletes;
     case INPUT_DESCRIBE:
         return ops->has_settings;
+    case INPUT_TAIL:
+    case INPUT_PRODUCE:
+        return ops == &view_topics || ops == &view_messages;
     case INPUT_SEEK:
+        return ops == &view_messages;
+    case INPUT_REPUBLISH:
     case INPUT_FORMAT:
         return ops->shows_records;
     default:
@@ -113,10 +119,16 @@ struct view *view_new(const struct view_target *to)
     v->scope.broker = to->broker;
     v->scope.reason = to->reason;
     v->scope.partition = to->partition;
-    v->scope.offset = to->offset;
-    v->messages = to->messages == NULL ? NULL : record_page_ref(to->messages);
-    v->from = to->from;
-    v->wants_messages = to->id == VIEW_MESSAGES && to->messages == NULL;
+    v->message = to->message == NULL ? NULL : message_copy(to->message);
+    if (to->records != NULL) {
+        v->records = to->records;
+        v->records->refs++;
+    } else if (to->id == VIEW_MESSAGES) {
+        struct query query;
+        query_init(&query, to->topic, to->partition);
+        query_seek(&query, to->from);
+        v->records = record_list_new(&query);
+    }
     table_init(&v->table, v->ops->columns, v->ops->column_count);
     return v;
 }
@@ -129,7 +141,8 @@ void view_free(struct view *v)
     table_free(&v->table);
     model_unref(v->model);
     mem_free(v->extra);
-    record_page_unref(v->messages);
+    record_list_unref(v->records);
+    mem_free(v->message);
     mem_free(v->scope.topic);
     mem_free(v->scope.group);
     mem_free(v);
@@ -166,19 +179,6 @@ void view_release_snapshot(struct view *v)
     v->model = NULL;
 }
 
-void view_set_messages(struct view *v, const struct record_page *m)
-{
-    if (v->id != VIEW_MESSAGES || strcmp(v->scope.topic, m->topic) != 0 ||
-        v->scope.partition != m->partition || v->from.kind != m->from.kind ||
-        v->from.value != m->from.value) {
-        return;
-    }
-    const struct record_page *before = v->messages;
-    v->messages = record_page_ref(m);
-    view_reload(v);
-    record_page_unref(before);
-}
-
 char *view_title(const struct view *v, char out[TEXT_MAX])
 {
     char safe[TEXT_MAX];
@@ -190,7 +190,7 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     if (v->scope.topic != NULL) {
         text_add(out, " of %s", text_sanitize(v->scope.topic, safe));
     }
-    if (v->id == VIEW_MESSAGES || v->id == VIEW_MESSAGE) {
+    if (v->ops->shows_records && v->scope.partition != ANY_PARTITION) {
         text_add(out, "-%d", (int)v->scope.partition);
     }
     if (v->scope.group != NULL) {

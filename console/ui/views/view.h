@@ -9,7 +9,8 @@
 #include <stdint.h>
 
 #include "console/model/throughput.h"
-#include "console/cluster/message_browser_page.h"
+#include "console/records/format.h"
+#include "console/records/record_list.h"
 #include "console/term/table.h"
 
 enum view_id {
@@ -24,8 +25,9 @@ enum view_id {
     VIEW_CONFIGS,
     VIEW_LOG_DIRS,
     VIEW_GROUP,    /* One group's members and offsets. */
-    VIEW_MESSAGES, /* A page of records from one partition. */
+    VIEW_MESSAGES, /* The records of a topic or partition that match a query. */
     VIEW_MESSAGE,  /* One record in full. */
+    VIEW_DRAFT,    /* The preview of a record to produce. */
     VIEW_CONTEXTS, /* The clusters defined in console.ini. */
     VIEW_HELP,
     VIEW_COUNT,
@@ -36,7 +38,6 @@ enum view_id {
 struct view_scope {
     char *topic;       /* Show only this topic, or all topics if NULL. The view owns the string. */
     int32_t partition; /* The partition whose records are shown; used only by the message views. */
-    int64_t offset;    /* The offset of the record to show; used only by VIEW_MESSAGE. */
     char *group;
     int32_t broker; /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
@@ -71,13 +72,10 @@ struct view {
     /* Memory that the view's load() function allocates for its table rows; freed on every
      * reload. */
     void *extra;
-    /* The next four fields are for the views that display Kafka records. Records are fetched on
-     * demand (see message_view_loader.h), not by the periodic cluster poll. */
-    /* The fetched records (reference-counted); NULL until they arrive. */
-    const struct record_page *messages;
-    struct record_page_start from;
-    bool wants_messages; /* The application should fetch records starting at `from`. */
-    enum record_page_format format;
+    /* VIEW_MESSAGES holds a reference to a list that record_session.h fills. */
+    struct record_list *records;
+    struct message *message; /* The record that VIEW_MESSAGE or VIEW_DRAFT shows and owns. */
+    enum record_format format;
     /* The health of each configured cluster, for the cluster list. Not owned; NULL until loaded. */
     const struct view_contexts *contexts;
 };
@@ -88,10 +86,10 @@ struct view_target {
     enum view_id id;
     const char *topic;
     int32_t partition;
-    int64_t offset;
-    /* Records that were already fetched (not owned), or NULL if the view must fetch them. */
-    const struct record_page *messages;
-    struct record_page_start from;
+    /* The list for VIEW_MESSAGES, or NULL for a new one that starts at `from`. */
+    struct record_list *records;
+    struct position from;
+    const struct message *message;
     const char *group;
     int32_t broker;
     enum model_reason_id reason;
@@ -159,6 +157,7 @@ extern const struct view_ops view_log_dirs;
 extern const struct view_ops view_group;
 extern const struct view_ops view_messages;
 extern const struct view_ops view_message;
+extern const struct view_ops view_draft;
 extern const struct view_ops view_contexts;
 extern const struct view_ops view_help;
 
@@ -188,9 +187,6 @@ void view_show(struct view *v, const struct model *m);
 void view_release_snapshot(struct view *v);
 /* Reloads the rows after a change to hide_internal, problems_only or format. */
 void view_reload(struct view *v);
-/* Displays fetched records and takes a reference. Ignores them if the view now shows a different
- * partition or start position. */
-void view_set_messages(struct view *v, const struct record_page *m);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */
 char *view_title(const struct view *v, char out[TEXT_MAX]);
 

@@ -26,9 +26,10 @@ unit_test(test_console_column_layout
   SOURCES test_console_column_layout.c
   USES console_term console_model base)
 
-unit_test(test_console_message_browser_page
-  SOURCES test_console_message_browser_page.c
-  USES console_ui console_model wire base)
+unit_test(test_console_records
+  SOURCES test_console_records.c
+  USES console_records console_model wire base
+  LINKS PkgConfig::AVRO)
 
 unit_test(test_console_key_bindings
   SOURCES test_console_key_bindings.c cluster_snapshot_fixture.c

@@ -389,7 +389,7 @@ static void test_explicit_and_default_command_targets(void **state)
         {"1:topic\n", "usage: topic list|describe|"},
         {"1:topic delete\n", "usage: topic delete TOPIC"},
         {"1:balance\n", "usage: balance leaders|bytes"},
-        {"1:messages orders:99\n", "unknown partition orders-99"},
+        {"1:messages orders:99\n", "unknown topic or partition orders:99"},
         {"1:topic nosuch\n", "unknown topic nosuch"},
         {"1:broker 77\n", "unknown broker 77"},
         {"1:broker\n", "usage: broker list"},

@@ -19,28 +19,46 @@ static void read_messages(void)
     static const uint8_t raw[] = "\x00\x01\xff\033[2J";
     struct view *v = ui_view(&ui);
     assert_int_equal(v->id, VIEW_MESSAGES);
-    assert_true(v->wants_messages);
-    struct record_page *m = record_page_new(v->scope.topic, v->scope.partition, v->from);
-    m->log_start = 0;
-    m->log_end = 100;
-    /* calloc() is safe here, because the page frees this array with mem_free(), which wraps
-     * free(). */
-    m->items = calloc(3, sizeof *m->items);
-    m->count = 3;
-    m->items[0] = (struct message){.offset = 97,
-                                   .timestamp_ms = FIXTURE_NOW_MS - 2000,
-                                   .codec = "zstd",
-                                   .key = {key, 2, 2},
-                                   .value = {value, sizeof value - 1, sizeof value - 1}};
-    m->items[1] = (struct message){.offset = 98,
-                                   .timestamp_ms = FIXTURE_NOW_MS - 1000,
-                                   .key = {NULL, -1, -1},
-                                   .value = {raw, sizeof raw - 1, sizeof raw - 1}};
-    m->items[2] = (struct message){
-        .offset = 99, .timestamp_ms = FIXTURE_NOW_MS, .marker = "transaction commit marker"};
-    view_set_messages(v, m);
-    record_page_unref(m);
-    v->wants_messages = false;
+    const struct message records[] = {{.offset = 97,
+                                       .timestamp_ms = FIXTURE_NOW_MS - 2000,
+                                       .codec = BATCH_ZSTD,
+                                       .key.raw = {key, 2},
+                                       .value.raw = {value, sizeof value - 1}},
+                                      {.offset = 98,
+                                       .timestamp_ms = FIXTURE_NOW_MS - 1000,
+                                       .status = MESSAGE_UNCOMMITTED,
+                                       .key.raw = {NULL, -1},
+                                       .value.raw = {raw, sizeof raw - 1}},
+                                      {.offset = 99,
+                                       .timestamp_ms = FIXTURE_NOW_MS,
+                                       .is_marker = true,
+                                       .status = MESSAGE_ABORTED}};
+    for (int i = 0; i < 3; i++) {
+        record_list_add(v->records, &records[i]);
+    }
+    v->records->report = (struct scan_report){.counts = {.bytes = 250, .records = 2, .matches = 2},
+                                              .caught_up = true,
+                                              .partitions = 1,
+                                              .first_offset = 97,
+                                              .offsets_read = 3};
+    view_reload(v);
+}
+
+static void test_republish_requires_a_drawn_preview(void **state)
+{
+    (void)state;
+    ui_show(&ui, model);
+    keys("4g\n");
+    read_messages();
+    keys("R");
+    assert_true(shows("select a record"));
+    for (const char *key = "kR\ny"; *key != '\0'; key++) {
+        ui_key(&ui, *key, screen_rows(screen));
+    }
+    assert_null(ui.outgoing);
+    assert_true(shows("The original is aborted"));
+    keys("y");
+    assert_int_equal(ui.outgoing->offset, 98);
 }
 
 static void test_messages(void **state)
@@ -60,26 +78,21 @@ static void test_messages(void **state)
     assert_int_equal(mismatches, 0);
 }
 
-/* The view ignores records that were fetched for an earlier start position. */
-static void test_outdated_fetch_is_ignored(void **state)
+static void test_start_position(void **state)
 {
     (void)state;
     ui_show(&ui, model);
     keys("4g\n");
     struct view *v = ui_view(&ui);
-    struct record_page *late = record_page_new("orders", 0, v->from);
     keys(":from soon\n");
     assert_true(shows(":from expects earliest, latest"));
     keys("a-20\n");
-    assert_int_equal(v->from.value, 20);
-    view_set_messages(v, late);
-    assert_null(v->messages);
-    record_page_unref(late);
+    assert_int_equal(v->records->query.from.value, 20);
     keys("-:messages orders:2 earliest\n");
     assert_int_equal(ui_view(&ui)->scope.partition, 2);
-    assert_int_equal(ui_view(&ui)->from.kind, RECORD_PAGE_EARLIEST);
-    keys("-:messages orders\n");
-    assert_true(shows("usage: messages TOPIC:PARTITION"));
+    assert_int_equal(ui_view(&ui)->records->query.from.kind, POSITION_EARLIEST);
+    keys("-:messages\n");
+    assert_true(shows("usage: messages TOPIC[-PARTITION]"));
     keys("f");
     assert_true(shows("the f key works only in the messages view"));
     ui_show_recorded(&ui, model, 1, 2);
@@ -111,8 +124,9 @@ static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_messages, start, stop),
+        cmocka_unit_test_setup_teardown(test_republish_requires_a_drawn_preview, start, stop),
         cmocka_unit_test_setup_teardown(test_contexts_view, start, stop),
-        cmocka_unit_test_setup_teardown(test_outdated_fetch_is_ignored, start, stop),
+        cmocka_unit_test_setup_teardown(test_start_position, start, stop),
     };
     return screen_rows(screen) < UI_MIN_ROWS ? 0
                                              : cmocka_run_group_tests_name(name, tests, NULL, NULL);

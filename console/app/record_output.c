@@ -1,0 +1,160 @@
+#include "console/app/record_output.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include <jansson.h>
+#include "console/model/time_format.h"
+
+enum { MIN_KEY_CELLS = 8, MAX_KEY_CELLS = 40 };
+
+/* The result is valid until the next call. */
+static const char *line_of(struct record_output *out, struct wire_bytes data,
+                           enum record_format format)
+{
+    out->text.size = 0;
+    record_format_line(data, INT32_MAX, format, &out->text);
+    return (char *)out->text.data;
+}
+
+static const char *field_text(struct record_output *out, const struct message_field *field)
+{
+    return field->raw.size < 0 ? "null"
+                               : line_of(out, message_field_content(field), RECORD_FORMAT_AUTO);
+}
+
+static const char *headers_text(struct record_output *out, const struct message *m)
+{
+    out->text.size = 0;
+    record_format_headers(m, INT32_MAX, RECORD_FORMAT_AUTO, &out->text);
+    return (char *)out->text.data;
+}
+
+static void set_field(struct record_output *out, json_t *object, const char *name,
+                      const struct message_field *field)
+{
+    char other[32];
+    struct wire_bytes data = message_field_content(field);
+    bool is_text = data.size >= 0 && record_is_text(data);
+    json_object_set_new(object, name,
+                        is_text ? json_stringn((const char *)data.data, (size_t)data.size)
+                                : json_null());
+    if (!is_text && data.size >= 0) {
+        snprintf(other, sizeof other, "%s_hex", name);
+        json_object_set_new(object, other, json_string(line_of(out, data, RECORD_FORMAT_HEX)));
+    }
+    if (field->schema_id > 0) {
+        snprintf(other, sizeof other, "%s_schema_id", name);
+        json_object_set_new(object, other, json_integer(field->schema_id));
+    }
+}
+
+static json_t *unless_negative(int64_t number)
+{
+    return number < 0 ? json_null() : json_integer(number);
+}
+
+static void print_json(struct record_output *out, const struct message *m)
+{
+    json_t *headers = json_array();
+    json_t *object = json_pack(
+        "{si sI so ss? ss? ss?}", "partition", (int)m->partition, "offset", (json_int_t)m->offset,
+        "timestamp_ms", unless_negative(m->timestamp_ms), "compression", message_codec_name(m),
+        "transaction", message_status_name(m), "marker", message_marker_name(m));
+    set_field(out, object, "key", &m->key);
+    set_field(out, object, "value", &m->value);
+    json_object_set_new(object, "value_bytes", unless_negative(m->value.raw.size));
+    for (int32_t i = 0; i < m->header_count; i++) {
+        json_t *header = json_object();
+        set_field(out, header, "key",
+                  &(struct message_field){.raw = message_header_name(&m->headers[i])});
+        set_field(out, header, "value", &(struct message_field){.raw = m->headers[i].value});
+        json_array_append_new(headers, header);
+    }
+    json_object_set_new(object, "headers", headers);
+    fputs(!out->json_array ? "" : out->count == 0 ? "[\n" : ",\n", out->to);
+    json_dumpf(object, out->to, JSON_COMPACT | JSON_ENSURE_ASCII);
+    fputs(out->json_array ? "" : "\n", out->to);
+    json_decref(object);
+}
+
+static void print_csv_header(struct record_output *out)
+{
+    if (out->count == 0) {
+        fputs("offset,time,key,value,headers,size,partition,transaction\r\n", out->to);
+    }
+}
+
+static void print_csv(struct record_output *out, const struct message *m)
+{
+    const char *status = m->is_marker ? message_marker_name(m) : message_status_name(m);
+    print_csv_header(out);
+    fprintf(out->to, "%" PRId64 ",%" PRId64 ",", m->offset, m->timestamp_ms);
+    table_print_csv_field(out->to, m->is_marker ? "" : field_text(out, &m->key));
+    fputc(',', out->to);
+    table_print_csv_field(out->to, m->is_marker ? "" : field_text(out, &m->value));
+    fputc(',', out->to);
+    table_print_csv_field(out->to, headers_text(out, m));
+    fputc(',', out->to);
+    if (m->value.raw.size >= 0) {
+        fprintf(out->to, "%d", (int)m->value.raw.size);
+    }
+    fprintf(out->to, ",%d,%s\r\n", (int)m->partition, status == NULL ? "" : status);
+}
+
+static void print_row(struct record_output *out, const struct message *m)
+{
+    char time[TEXT_MAX];
+    const char *key = m->is_marker ? "" : field_text(out, &m->key);
+    int cells = strlen(key) > MAX_KEY_CELLS ? MAX_KEY_CELLS : text_cells(key);
+    out->key_cells = out->count == 0 ? MIN_KEY_CELLS : out->key_cells;
+    out->key_cells = cells > out->key_cells ? cells : out->key_cells;
+    if (out->count == 0) {
+        fprintf(out->to, "part  %10s  %-19s  %-*s  value\n", "offset", "time", out->key_cells,
+                "key");
+    }
+    fprintf(out->to, "%4d  %10" PRId64 "  %-19s  %s%*s  ", (int)m->partition, m->offset,
+            time_format_local(m->timestamp_ms < 0 ? MODEL_NONE : m->timestamp_ms, time), key,
+            out->key_cells - cells, "");
+    if (message_is_dirty(m)) {
+        fprintf(out->to, "[%s] ", message_status_name(m));
+    }
+    if (m->is_marker) {
+        fprintf(out->to, "(%s)", message_marker_name(m));
+    } else {
+        fputs(field_text(out, &m->value), out->to);
+    }
+    fprintf(out->to, "%s%s\n", m->header_count > 0 ? "  headers: " : "", headers_text(out, m));
+}
+
+static void print_raw(struct record_output *out, const struct message *m)
+{
+    struct wire_bytes data = message_field_content(&m->value);
+    if (out->is_terminal) {
+        fputs(line_of(out, data, RECORD_FORMAT_TEXT), out->to);
+    } else if (data.size > 0) {
+        fwrite(data.data, 1, (size_t)data.size, out->to);
+    }
+    fputc('\n', out->to);
+}
+
+void record_output_print(struct record_output *out, const struct message *m)
+{
+    static void (*const printers[])(struct record_output *,
+                                    const struct message *) = {[FORMAT_TABLE] = print_row,
+                                                               [FORMAT_JSON] = print_json,
+                                                               [FORMAT_CSV] = print_csv,
+                                                               [FORMAT_RAW] = print_raw};
+    printers[out->format](out, m);
+    out->count++;
+}
+
+void record_output_finish(struct record_output *out)
+{
+    if (out->format == FORMAT_JSON && out->json_array) {
+        fputs(out->count == 0 ? "[]\n" : "\n]\n", out->to);
+    } else if (out->format == FORMAT_CSV) {
+        print_csv_header(out);
+    }
+    bytes_free(&out->text);
+}

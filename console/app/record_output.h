@@ -1,0 +1,23 @@
+/* Prints records one at a time and in full. console/docs/json.md documents the JSON fields. */
+#ifndef CONSOLE_APP_RECORD_OUTPUT_H
+#define CONSOLE_APP_RECORD_OUTPUT_H
+
+#include "console/app/options.h"
+
+struct record_output {
+    /* The caller sets these fields and zeroes the rest. */
+    FILE *to;
+    enum output_format format;
+    bool json_array;  /* Print one JSON array instead of one object per line. */
+    bool is_terminal; /* Escape even FORMAT_RAW. */
+
+    int64_t count;
+    int key_cells;
+    struct bytes text;
+};
+
+void record_output_print(struct record_output *out, const struct message *m);
+/* Completes the output and releases the memory. */
+void record_output_finish(struct record_output *out);
+
+#endif

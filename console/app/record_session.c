@@ -1,0 +1,139 @@
+#include "console/app/record_session.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "console/actions/requests/record_producer.h"
+#include "console/records/scanner.h"
+
+enum { REDRAW_MS = 100 };
+
+static void on_redraw(uv_timer_t *timer)
+{
+    struct record_session *s = timer->data;
+    s->changed(s->ctx);
+}
+
+/* A search continues behind other screens. A tail stops while it is hidden, and while a command is
+ * being typed that may refer to the selected record. */
+static void update_pause(struct record_session *s)
+{
+    const struct view *v = ui_view(s->ui);
+    bool full = record_list_is_full(s->list);
+    bool held = s->list->query.follow ? v->records != s->list || (full && v->table.moved) : full;
+    s->list->paused = held || (s->list->query.follow && s->list->report.caught_up &&
+                               (s->ui->paused || s->ui->prompt.open));
+    scanner_set_paused(s->scanner, s->list->paused);
+}
+
+static void on_record(void *ctx, const struct message *m)
+{
+    struct record_session *s = ctx;
+    while (record_list_is_full(s->list)) {
+        record_list_drop_oldest(s->list, 1);
+    }
+    record_list_add(s->list, m);
+    update_pause(s);
+}
+
+static void on_progress(void *ctx, const struct scan_report *report)
+{
+    struct record_session *s = ctx;
+    const struct scan_report *before = &s->list->report;
+    if (report->offsets_read == before->offsets_read &&
+        report->counts.records == before->counts.records && report->finished == before->finished &&
+        report->caught_up == before->caught_up && strcmp(report->problem, before->problem) == 0) {
+        return;
+    }
+    s->list->report = *report;
+    /* The rows must be reloaded at once, because they may point to dropped records. */
+    if (ui_view(s->ui)->records == s->list) {
+        view_reload(ui_view(s->ui));
+    }
+    if (!uv_is_active((uv_handle_t *)&s->redraw)) {
+        uv_timer_start(&s->redraw, on_redraw, REDRAW_MS, 0);
+    }
+}
+
+static void stop_scan(struct record_session *s)
+{
+    scanner_free(s->scanner);
+    record_list_unref(s->list);
+    s->scanner = NULL;
+    s->list = NULL;
+}
+
+static void update_scan(struct record_session *s)
+{
+    static const struct scanner_events events = {on_record, on_progress};
+    struct record_list *shown = ui_view(s->ui)->records;
+    if (s->list != NULL && (s->list->refs == 1 || s->list->needs_scan || s->list->cancelled ||
+                            s->list->report.finished)) {
+        stop_scan(s);
+    }
+    if (shown != NULL && shown->needs_scan && !shown->cancelled) {
+        if (s->list != NULL) {
+            record_list_restart(s->list);
+            stop_scan(s);
+        }
+        s->list = shown;
+        shown->refs++;
+        shown->needs_scan = false;
+        s->scanner =
+            scanner_new(s->redraw.loop, &s->target, &shown->query, s->timeout_ms, &events, s, NULL);
+        ASSERT(s->scanner != NULL); /* The poller accepted the same addresses. */
+    }
+    if (s->list != NULL) {
+        update_pause(s);
+    }
+}
+
+static void on_produced(void *ctx)
+{
+    struct record_session *s = ctx;
+    char text[TEXT_MAX];
+    bool produced = record_producer_result(s->producer)->produced > 0;
+    ui_set_message(s->ui, produced ? STYLE_GOOD : STYLE_CRITICAL, "%s",
+                   record_producer_describe(s->producer, text));
+    s->ui->bell = s->ui->bell || !produced;
+    record_producer_free(s->producer);
+    s->producer = NULL;
+    mem_free(s->ui->outgoing);
+    s->ui->outgoing = NULL;
+    s->changed(s->ctx);
+}
+
+void record_session_start(struct record_session *s, uv_loop_t *loop)
+{
+    uv_timer_init(loop, &s->redraw);
+    s->redraw.data = s;
+}
+
+void record_session_update(struct record_session *s)
+{
+    update_scan(s);
+    if (s->ui->outgoing != NULL && s->producer == NULL) {
+        s->producer = record_producer_new(s->redraw.loop, &s->target, s->ui->outgoing_topic,
+                                          s->timeout_ms, NULL);
+        ASSERT(s->producer != NULL);
+        record_producer_send(s->producer, s->ui->outgoing, 1, on_produced, s);
+    }
+}
+
+bool record_session_is_idle(const struct record_session *s)
+{
+    return s->producer == NULL && (s->list == NULL || s->list->paused || s->list->report.caught_up);
+}
+
+void record_session_stop(struct record_session *s)
+{
+    stop_scan(s);
+    if (s->producer != NULL) {
+        char text[TEXT_MAX];
+        fprintf(stderr, "barnabas: closed while producing. %s\n",
+                record_producer_describe(s->producer, text));
+    }
+    record_producer_free(s->producer);
+    uv_close((uv_handle_t *)&s->redraw, NULL);
+}

@@ -1,0 +1,260 @@
+#include "console/app/topic_consume.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#ifdef __GLIBC__
+#include <malloc.h>
+#endif
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "console/app/record_output.h"
+#include "console/model/clock.h"
+#include "console/model/meter.h"
+#include "console/records/scanner.h"
+
+enum { PROGRESS_MS = 250, WARNING_MS = 10000, FOLLOW_OFFSETS = 10, MAX_GAP_LINES = 20 };
+
+struct consume {
+    const struct options *options;
+    struct query query;
+    uv_loop_t loop;
+    uv_signal_t signals[2];
+    struct scanner *scanner;
+    struct scan_report report;
+    struct record_output output;
+    bool limit_reached;
+    int write_errno;
+    uint64_t next_notice_ms;
+    int progress_cells; /* The width of the progress line that is on the terminal. */
+    char warned[TEXT_MAX];
+};
+
+static void print_notice(const char *text)
+{
+    char safe[TEXT_MAX];
+    if (text[0] != '\0') {
+        fprintf(stderr, "barnabas: %s\n", text_sanitize(text, safe));
+    }
+}
+
+bool topic_parse_operand(const struct options *o, struct query *q, struct err_text *error)
+{
+    char topic[TEXT_MAX];
+    int32_t partition = ANY_PARTITION;
+    const char *name = o->words[o->once ? 0 : 1];
+    bool split = (o->once || strchr(name, ':') != NULL) &&
+                 text_parse_partition(name, topic, sizeof topic, &partition);
+    query_init(q, split ? topic : name, split ? partition : ANY_PARTITION);
+    err_set(error, "the partition is given twice");
+    return o->records.partition == NULL ||
+           (!split && query_set(q, "partition", o->records.partition, 0, error));
+}
+
+static bool build_query(const struct options *o, struct query *q, struct err_text *error)
+{
+    const struct record_options *r = &o->records;
+    bool valid = topic_parse_operand(o, q, error);
+    if (o->once) {
+        err_set(error, "%s",
+                o->replay != NULL
+                    ? "cannot show messages with --replay: recordings do not contain message data"
+                    : "usage: --once messages TOPIC[-PARTITION] [FROM]; FROM is " POSITION_USAGE);
+        return o->replay == NULL && o->word_count >= 1 && o->word_count <= 2 &&
+               position_parse_browsing(o->words[1], clock_ms(), &q->from);
+    }
+    if (o->dry_run || (r->follow && r->to != NULL)) {
+        err_set(error, "%s",
+                o->dry_run ? "--dry-run does not apply to topic consume"
+                           : "--follow cannot be combined with --to");
+        return false;
+    }
+    q->follow = r->follow;
+    q->from = r->follow ? (struct position){POSITION_BEFORE_END, FOLLOW_OFFSETS} : q->from;
+    /* Raw output has no place to mark a record as aborted. */
+    q->committed_only = r->committed || o->format == FORMAT_RAW;
+    const char *const values[][2] = {
+        {"from", r->from}, {"to", r->to}, {"key", r->key}, {"value", r->value}};
+    for (size_t i = 0; valid && i < sizeof values / sizeof *values; i++) {
+        valid = values[i][1] == NULL || query_set(q, values[i][0], values[i][1], clock_ms(), error);
+    }
+    for (int i = 0; valid && i < r->header_count; i++) {
+        valid = query_set(q, "header", r->headers[i], 0, error);
+    }
+    return valid;
+}
+
+static void erase_progress(struct consume *c)
+{
+    if (c->progress_cells > 0) {
+        fprintf(stderr, "\r%*s\r", c->progress_cells, "");
+        c->progress_cells = 0;
+    }
+}
+
+static void stop(struct consume *c)
+{
+    scanner_set_paused(c->scanner, true);
+    uv_stop(&c->loop);
+}
+
+static void on_record(void *ctx, const struct message *m)
+{
+    struct consume *c = ctx;
+    if (m->is_marker && !c->options->once) {
+        return;
+    }
+    erase_progress(c);
+    record_output_print(&c->output, m);
+    c->limit_reached = c->output.count == c->options->records.limit;
+    c->write_errno = ferror(stdout) ? errno : 0;
+    if (c->limit_reached || c->write_errno != 0) {
+        stop(c);
+    }
+}
+
+static void on_progress(void *ctx, const struct scan_report *report)
+{
+    struct consume *c = ctx;
+    char meter[TEXT_MAX];
+    char size[TEXT_MAX];
+    c->report = *report;
+    c->write_errno = fflush(stdout) != 0 ? errno : c->write_errno;
+    if (report->finished || c->write_errno != 0) {
+        stop(c);
+    } else if (uv_now(&c->loop) < c->next_notice_ms) {
+        return;
+    } else if (c->query.follow) {
+        const char *problem = report->problem_count > 0 ? report->problem : report->decode_problem;
+        if (strcmp(problem, c->warned) != 0) {
+            print_notice(problem[0] == '\0' ? "all partitions are being read again" : problem);
+            snprintf(c->warned, sizeof c->warned, "%s", problem);
+            c->next_notice_ms = uv_now(&c->loop) + WARNING_MS;
+        }
+    } else if (report->offsets_total > 0 && isatty(STDERR_FILENO)) {
+        meter_with_percent(report->offsets_read, report->offsets_total, 20, meter);
+        text_add(meter, "  %s read, %" PRId64 " found%s", text_size(report->counts.bytes, size),
+                 report->counts.matches, report->problem_count > 0 ? ", with errors" : "");
+        erase_progress(c);
+        fputs(meter, stderr);
+        c->progress_cells = text_cells(meter);
+        c->next_notice_ms = uv_now(&c->loop) + PROGRESS_MS;
+    }
+}
+
+static void on_signal(uv_signal_t *handle, int number)
+{
+    (void)number;
+    stop(handle->data);
+}
+
+static void print_gaps(const struct consume *c)
+{
+    char text[TEXT_MAX];
+    int gaps = 0;
+    bool problem_printed = false;
+    for (int i = 0; i < c->report.partitions; i++) {
+        if (scanner_describe_gap(c->scanner, i, text) && gaps++ < MAX_GAP_LINES) {
+            problem_printed = problem_printed || strcmp(text, c->report.problem) == 0;
+            print_notice(text);
+        }
+    }
+    if (gaps > MAX_GAP_LINES) {
+        fprintf(stderr, "barnabas: %d more partitions were not read completely\n",
+                gaps - MAX_GAP_LINES);
+    }
+    print_notice(problem_printed ? "" : c->report.problem);
+}
+
+static int print_statement(const struct consume *c)
+{
+    const struct scan_report *r = &c->report;
+    char text[TEXT_MAX] = "";
+    if (c->write_errno != 0) {
+        text_add(text, "cannot write to standard output: %s", strerror(c->write_errno));
+        print_notice(c->write_errno == EPIPE ? "" : text);
+        return 1;
+    }
+    bool incomplete = r->incomplete || (!r->caught_up && !c->limit_reached);
+    if (c->options->once && !incomplete && r->counts.undecoded == 0) {
+        return 0;
+    }
+    text_add(text, "%s: ",
+             incomplete         ? "INCOMPLETE"
+             : r->finished      ? "complete"
+             : c->limit_reached ? "stopped at --limit"
+                                : "stopped");
+    scan_report_summary(r, &c->query, text);
+    text_add(text, "; ");
+    if (c->query.partition != ANY_PARTITION) {
+        text_add(text, "partition %d only, ", (int)c->query.partition);
+    }
+    query_describe(&c->query, text);
+    print_notice(text);
+    if (r->counts.aborted + r->counts.uncommitted > 0) {
+        fprintf(stderr,
+                "barnabas: %" PRId64 " aborted and %" PRId64 " uncommitted records were %s\n",
+                r->counts.aborted, r->counts.uncommitted,
+                c->query.committed_only ? "omitted" : "included");
+    }
+    print_notice(r->decode_problem);
+    if (incomplete) {
+        print_gaps(c);
+    }
+    return incomplete ? 1 : 0;
+}
+
+static int scan(struct consume *c)
+{
+#ifdef __GLIBC__
+    /* Reuse the memory of Fetch responses, since page faults would cost more than the search. */
+    mallopt(M_MMAP_THRESHOLD, 8 << 20);
+    mallopt(M_TRIM_THRESHOLD, 24 << 20);
+#endif
+    for (int i = 0; i < 2; i++) {
+        uv_signal_init(&c->loop, &c->signals[i]);
+        c->signals[i].data = c;
+        /* A second signal ends the process even while it is blocked on a pipe. */
+        uv_signal_start_oneshot(&c->signals[i], on_signal, i == 0 ? SIGINT : SIGTERM);
+    }
+    c->next_notice_ms = uv_now(&c->loop) + PROGRESS_MS;
+    uv_run(&c->loop, UV_RUN_DEFAULT);
+    uv_close((uv_handle_t *)&c->signals[0], NULL);
+    uv_close((uv_handle_t *)&c->signals[1], NULL);
+    erase_progress(c);
+    if (c->report.partitions == 0) {
+        print_notice(c->report.problem_count > 0 ? c->report.problem
+                                                 : "interrupted: nothing was read");
+        return 3;
+    }
+    record_output_finish(&c->output);
+    c->write_errno = fflush(stdout) != 0 ? errno : c->write_errno;
+    return print_statement(c);
+}
+
+int topic_consume_run(const struct options *o)
+{
+    static const struct scanner_events events = {on_record, on_progress};
+    struct consume c = {.options = o,
+                        .output = {.to = stdout,
+                                   .format = o->format,
+                                   .json_array = o->once,
+                                   .is_terminal = isatty(STDOUT_FILENO)}};
+    struct err_text error;
+    int status = 2;
+    uv_loop_init(&c.loop);
+    if (build_query(o, &c.query, &error)) {
+        c.scanner = scanner_new(&c.loop, &o->target, &c.query, o->timeout_ms, &events, &c, &error);
+    }
+    if (c.scanner == NULL) {
+        print_notice(error.text);
+    } else {
+        status = scan(&c);
+    }
+    scanner_free(c.scanner);
+    uv_run(&c.loop, UV_RUN_DEFAULT);
+    uv_loop_close(&c.loop);
+    query_free(&c.query);
+    return status;
+}

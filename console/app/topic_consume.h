@@ -1,0 +1,16 @@
+/* Implements `topic consume` and `--once messages`. Records go to standard output, and the
+ * statement of what was and was not read goes to standard error. */
+#ifndef CONSOLE_APP_TOPIC_CONSUME_H
+#define CONSOLE_APP_TOPIC_CONSUME_H
+
+#include "console/app/options.h"
+
+/* Returns the exit status: 0 if the range was read or the limit reached, 1 if records may have been
+ * missed, 2 for invalid arguments, or 3 if the topic was not found or the cluster did not respond.
+ */
+int topic_consume_run(const struct options *o);
+/* Initializes `q` from the TOPIC[:PARTITION] argument and --partition. Returns false with a message
+ * if they are invalid; `q` must be freed either way. */
+bool topic_parse_operand(const struct options *o, struct query *q, struct err_text *error);
+
+#endif

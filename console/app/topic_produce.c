@@ -1,0 +1,246 @@
+#include "console/app/topic_produce.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "common/base/mem.h"
+#include "console/actions/requests/record_producer.h"
+#include "console/app/run_action.h"
+#include "console/app/topic_consume.h"
+#include "console/model/json_strings.h"
+
+enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
+
+struct produce {
+    const struct options *options;
+    struct query destination;
+    uv_loop_t loop;
+    struct record_producer *producer;
+    struct record_header headers[QUERY_MAX_TERMS];
+    struct message *pending; /* The records point into the arguments or the input buffer. */
+    size_t pending_count;
+    size_t pending_capacity;
+    int64_t completed; /* The length of the prefix of the input that has been produced. */
+    struct err_text input_error;
+};
+
+static volatile sig_atomic_t interrupted;
+
+static void on_signal(int number)
+{
+    interrupted = number;
+}
+
+static void on_done(void *loop)
+{
+    uv_stop(loop);
+}
+
+static bool has_failed(const struct produce *p)
+{
+    return p->input_error.text[0] != '\0' ||
+           record_producer_result(p->producer)->error.text[0] != '\0';
+}
+
+static void flush(struct produce *p)
+{
+    record_producer_send(p->producer, p->pending, p->pending_count, on_done, &p->loop);
+    uv_run(&p->loop, UV_RUN_DEFAULT);
+    for (size_t i = 0; i < p->pending_count && p->pending[i].offset >= 0; i++) {
+        p->completed++;
+    }
+    p->pending_count = 0;
+}
+
+static void add_record(struct produce *p, struct wire_bytes line)
+{
+    const struct record_options *r = &p->options->records;
+    struct message m = {.partition = p->destination.partition,
+                        .key.raw = message_text_bytes(r->key),
+                        .value.raw = line,
+                        .headers = p->headers,
+                        .header_count = r->header_count};
+    if (r->key_separator != NULL) {
+        const uint8_t *at =
+            memmem(line.data, (size_t)line.size, r->key_separator, strlen(r->key_separator));
+        if (at == NULL) {
+            err_set(&p->input_error, "record %" PRId64 " does not contain the key separator",
+                    p->completed + (int64_t)p->pending_count + 1);
+            return;
+        }
+        m.key.raw = (struct wire_bytes){line.data, (int32_t)(at - line.data)};
+        at += strlen(r->key_separator);
+        m.value.raw = (struct wire_bytes){at, (int32_t)(line.data + line.size - at)};
+    }
+    if (p->options->dry_run) {
+        p->completed++;
+        return;
+    }
+    *MEM_PUSH(p->pending, p->pending_count, p->pending_capacity) = m;
+    if (p->pending_count == MAX_PENDING) {
+        flush(p);
+    }
+}
+
+/* Produces and removes the complete lines. The first `searched` bytes contain no newline. */
+static void produce_lines(struct produce *p, struct bytes *input, size_t searched)
+{
+    size_t start = 0;
+    for (size_t i = searched; i < input->size && !has_failed(p); i++) {
+        if (input->data[i] == '\n') {
+            add_record(p, (struct wire_bytes){input->data + start, (int32_t)(i - start)});
+            start = i + 1;
+        }
+    }
+    if (p->pending_count > 0) {
+        flush(p);
+    }
+    input->size -= start;
+    memmove(input->data, input->data + start, input->size);
+}
+
+static void produce_standard_input(struct produce *p)
+{
+    struct bytes input = {0};
+    bool shows_progress = isatty(STDERR_FILENO) && !isatty(STDIN_FILENO);
+    if (isatty(STDIN_FILENO)) {
+        fprintf(stderr, "Type one record per line. Press Ctrl+D to finish.\n");
+    }
+    for (ssize_t size = 1; size > 0 && !has_failed(p);) {
+        size_t kept = input.size;
+        size = interrupted ? -1 : read(STDIN_FILENO, bytes_extend(&input, READ_BYTES), READ_BYTES);
+        if (size < 0 || kept > MAX_LINE_BYTES) {
+            err_set(&p->input_error, "standard input: %s",
+                    interrupted ? "interrupted"
+                    : size < 0  ? strerror(errno)
+                                : "a line exceeds 64 MiB");
+            break;
+        }
+        input.size = kept + (size_t)size;
+        if (size == 0 && kept > 0) {
+            bytes_append(&input, "\n", 1);
+        }
+        produce_lines(p, &input, kept);
+        if (shows_progress) {
+            fprintf(stderr, "%" PRId64 " records\r", p->completed);
+        }
+    }
+    bytes_free(&input);
+}
+
+static void produce_all(struct produce *p)
+{
+    const struct options *o = p->options;
+    /* The first signal lets the records in flight finish, so that their outcome is known. */
+    struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
+    flush(p); /* Check that the topic exists before the user starts typing. */
+    if (has_failed(p)) {
+        return;
+    }
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+    for (int i = 0; i < o->records.header_count; i++) {
+        p->headers[i] = message_parse_header(o->records.headers[i]);
+    }
+    if (o->records.tombstone || o->records.value != NULL) {
+        add_record(p, message_text_bytes(o->records.value));
+    } else if (o->word_count == 2) {
+        produce_standard_input(p);
+    }
+    for (int i = 2; i < o->word_count && !has_failed(p); i++) {
+        add_record(p, message_text_bytes(o->words[i]));
+    }
+    if (p->pending_count > 0 && !has_failed(p)) {
+        flush(p);
+    }
+}
+
+static int report(const struct produce *p)
+{
+    char text[TEXT_MAX];
+    const struct produce_result *r = record_producer_result(p->producer);
+    const char *error = r->error.text[0] != '\0' ? r->error.text : p->input_error.text;
+    if (p->options->format == FORMAT_JSON) {
+        json_t *object =
+            json_pack("{sI sI sI so so so}", "produced", (json_int_t)r->produced, "unknown",
+                      (json_int_t)r->unknown, "input_completed", (json_int_t)p->completed,
+                      "partition", r->produced > 0 ? json_integer(r->partition) : json_null(),
+                      "offset", r->produced > 0 ? json_integer(r->offset) : json_null(), "error",
+                      json_text_encode(has_failed(p) ? error : NULL));
+        json_dumpf(object, stdout, JSON_ENSURE_ASCII);
+        json_decref(object);
+        putchar('\n');
+    } else if (has_failed(p)) {
+        fprintf(stderr, "barnabas: %s%s%s\n", record_producer_describe(p->producer, text),
+                p->input_error.text[0] != '\0' ? "; " : "", p->input_error.text);
+        if (r->produced > 0) {
+            fprintf(stderr,
+                    "barnabas: record %" PRId64
+                    " of the input is the first that was not acknowledged\n",
+                    p->completed + 1);
+        }
+    } else if (p->options->dry_run) {
+        printf("Dry run: %" PRId64 " record%s would be produced to %s\n", p->completed,
+               p->completed == 1 ? "" : "s", p->destination.topic);
+    } else {
+        puts(record_producer_describe(p->producer, text));
+    }
+    return r->unknown > 0 || r->timed_out ? RUN_ACTION_UNKNOWN
+           : has_failed(p)                ? RUN_ACTION_FAILED
+                                          : RUN_ACTION_DONE;
+}
+
+/* Returns RUN_ACTION_DONE if the command may run. Otherwise sets `error`. */
+static int check_options(const struct options *o, struct err_text *error)
+{
+    const struct record_options *r = &o->records;
+    if (r->key != NULL && r->key_separator != NULL) {
+        err_set(error, "--key cannot be combined with --key-separator");
+        return RUN_ACTION_USAGE;
+    }
+    if (r->tombstone && (r->key == NULL || r->value != NULL || o->word_count > 2)) {
+        err_set(error, "--tombstone requires --key and no value");
+        return RUN_ACTION_USAGE;
+    }
+    if (o->target.read_only && !o->dry_run) {
+        err_set(error, "nothing was produced: this console is read-only");
+        return RUN_ACTION_FAILED;
+    }
+    if (o->target.is_protected && !o->dry_run &&
+        (o->confirm[0] == NULL || strcmp(o->confirm[0], o->target.context) != 0)) {
+        err_set(error, "nothing was produced: this cluster is protected and requires --confirm %s",
+                o->target.context);
+        return RUN_ACTION_FAILED;
+    }
+    return RUN_ACTION_DONE;
+}
+
+int topic_produce_run(const struct options *o)
+{
+    struct produce p = {.options = o};
+    struct err_text error;
+    uv_loop_init(&p.loop);
+    int status = topic_parse_operand(o, &p.destination, &error) ? check_options(o, &error)
+                                                                : RUN_ACTION_USAGE;
+    if (status == RUN_ACTION_DONE) {
+        p.producer =
+            record_producer_new(&p.loop, &o->target, p.destination.topic, o->timeout_ms, &error);
+        status = RUN_ACTION_USAGE;
+    }
+    if (p.producer == NULL) {
+        fprintf(stderr, "barnabas: %s\n", error.text);
+    } else {
+        produce_all(&p);
+        status = report(&p);
+    }
+    record_producer_free(p.producer);
+    uv_run(&p.loop, UV_RUN_DEFAULT);
+    uv_loop_close(&p.loop);
+    mem_free(p.pending);
+    query_free(&p.destination);
+    return status;
+}

@@ -1,0 +1,10 @@
+/* Implements `topic produce`, which sends one record per argument or line of standard input. */
+#ifndef CONSOLE_APP_TOPIC_PRODUCE_H
+#define CONSOLE_APP_TOPIC_PRODUCE_H
+
+#include "console/app/options.h"
+
+/* Returns one of the exit codes of run_action.h. */
+int topic_produce_run(const struct options *o);
+
+#endif

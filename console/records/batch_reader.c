@@ -1,0 +1,192 @@
+#include "console/records/batch_reader.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "common/base/mem.h"
+
+enum { MAX_HEADERS = 100000, MAX_CONTROL_BATCH_BYTES = 4096 };
+
+/* A transaction marker, or the first offset of an aborted transaction. */
+struct transaction_event {
+    int64_t producer_id;
+    int64_t offset;
+    bool is_marker;
+    enum message_status outcome;
+};
+
+static int compare_events(const void *left, const void *right)
+{
+    const struct transaction_event *a = left;
+    const struct transaction_event *b = right;
+    if (a->producer_id != b->producer_id) {
+        return a->producer_id < b->producer_id ? -1 : 1;
+    }
+    return a->offset != b->offset ? (a->offset < b->offset ? -1 : 1) : a->is_marker - b->is_marker;
+}
+
+static enum message_status marker_outcome(const uint8_t *data, const struct batch *batch)
+{
+    struct record_iterator records;
+    struct record record;
+    int type = -1;
+    if (record_iterator_init(&records, data, batch->size, MAX_CONTROL_BATCH_BYTES, NULL) ==
+        ERR_NONE) {
+        type = record_iterator_next(&records, &record) ? record_control_type(record.key) : -1;
+        record_iterator_free(&records);
+    }
+    return type == CONTROL_COMMIT  ? MESSAGE_COMMITTED
+           : type == CONTROL_ABORT ? MESSAGE_ABORTED
+                                   : MESSAGE_PLAIN;
+}
+
+void batch_reader_init(struct batch_reader *r, const struct fetch_response_partition *data,
+                       int64_t next_offset, int64_t end_offset)
+{
+    *r = (struct batch_reader){
+        .next_offset = next_offset,
+        .partition = data->partition_index,
+        .end_offset = end_offset,
+        .stable_offset = data->last_stable_offset,
+        .unread = wire_in_of(data->records.data,
+                             data->records.size > 0 ? (size_t)data->records.size : 0)};
+    for (int32_t i = 0; i < data->aborted_transactions.count; i++) {
+        const struct fetch_response_aborted_transaction *aborted =
+            &data->aborted_transactions.items[i];
+        *MEM_PUSH(r->events, r->event_count, r->event_capacity) = (struct transaction_event){
+            aborted->producer_id, aborted->first_offset, false, MESSAGE_ABORTED};
+    }
+    struct batch batch;
+    for (struct wire_in in = r->unread;
+         batch_parse(in.at, wire_in_left(&in), &batch, NULL) == ERR_NONE; in.at += batch.size) {
+        if ((batch.attributes & BATCH_CONTROL) != 0) {
+            *MEM_PUSH(r->events, r->event_count, r->event_capacity) = (struct transaction_event){
+                batch.producer_id, batch.base_offset, true, marker_outcome(in.at, &batch)};
+        }
+    }
+    if (r->event_count > 1) {
+        qsort(r->events, r->event_count, sizeof *r->events, compare_events);
+    }
+}
+
+void batch_reader_free(struct batch_reader *r)
+{
+    record_iterator_free(&r->records);
+    mem_free(r->events);
+    mem_free(r->headers);
+    *r = (struct batch_reader){0};
+}
+
+static enum message_status transaction_status(const struct batch_reader *r,
+                                              const struct batch *batch)
+{
+    struct transaction_event key = {.producer_id = batch->producer_id,
+                                    .offset = batch_last_offset(batch)};
+    size_t next = 0;
+    for (size_t end = r->event_count; next < end;) {
+        size_t middle = (next + end) / 2;
+        if (compare_events(&r->events[middle], &key) <= 0) {
+            next = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    if (next > 0 && r->events[next - 1].producer_id == key.producer_id &&
+        !r->events[next - 1].is_marker) {
+        return MESSAGE_ABORTED;
+    }
+    if (batch->base_offset < r->stable_offset) {
+        return MESSAGE_COMMITTED;
+    }
+    /* Another producer's open transaction may be what holds the last stable offset back. */
+    bool ended = next < r->event_count && r->events[next].producer_id == key.producer_id;
+    return ended ? r->events[next].outcome : MESSAGE_UNCOMMITTED;
+}
+
+/* Moves past the batch's last offset, whose record compaction may have removed. */
+static enum batch_read close_batch(struct batch_reader *r, const struct batch *batch, bool readable,
+                                   struct err_text *error)
+{
+    int64_t end =
+        batch_next_offset(batch) < r->end_offset ? batch_next_offset(batch) : r->end_offset;
+    if (!readable) {
+        err_wrap(error, "offsets %" PRId64 " to %" PRId64 " are unreadable", r->next_offset,
+                 end - 1);
+    }
+    r->next_offset = end > r->next_offset ? end : r->next_offset;
+    r->batch_is_open = false;
+    record_iterator_free(&r->records);
+    return readable ? BATCH_READ_AGAIN : BATCH_READ_SKIPPED;
+}
+
+static enum batch_read open_batch(struct batch_reader *r, struct err_text *error)
+{
+    struct batch batch;
+    const uint8_t *data = r->unread.at;
+    enum err e = batch_parse(data, wire_in_left(&r->unread), &batch, error);
+    if (e != ERR_NONE) {
+        /* A broker may cut the last batch of a response short. */
+        return e == ERR_TRUNCATED ? BATCH_READ_END : BATCH_READ_FAILED;
+    }
+    r->unread.at += batch.size;
+    if (batch.base_offset >= r->end_offset || batch_next_offset(&batch) <= r->next_offset) {
+        return close_batch(r, &batch, true, error);
+    }
+    if (!batch_crc_ok(data, &batch)) {
+        err_set(error, "CRC mismatch");
+        return close_batch(r, &batch, false, error);
+    }
+    if (batch.records_count == 0) {
+        return close_batch(r, &batch, true, error);
+    }
+    if (record_iterator_init(&r->records, data, batch.size, BATCH_READER_MAX_BYTES, error) !=
+        ERR_NONE) {
+        return close_batch(r, &batch, false, error);
+    }
+    r->batch_is_open = true;
+    r->status = (batch.attributes & BATCH_CONTROL) != 0         ? marker_outcome(data, &batch)
+                : (batch.attributes & BATCH_TRANSACTIONAL) != 0 ? transaction_status(r, &batch)
+                                                                : MESSAGE_PLAIN;
+    return BATCH_READ_AGAIN;
+}
+
+enum batch_read batch_reader_next(struct batch_reader *r, struct message *out,
+                                  struct err_text *error)
+{
+    const struct batch *batch = &r->records.batch;
+    struct record record;
+    if (r->next_offset >= r->end_offset) {
+        return BATCH_READ_END;
+    }
+    if (!r->batch_is_open) {
+        return open_batch(r, error);
+    }
+    do {
+        if (!record_iterator_next(&r->records, &record) || record.offset >= r->end_offset) {
+            err_set(error, "malformed record");
+            return close_batch(r, batch, r->records.in.error == ERR_NONE, error);
+        }
+    } while (record.offset < r->next_offset);
+    r->next_offset = record.offset + 1;
+    if (record.header_count > MAX_HEADERS) {
+        err_set(error, "offset %" PRId64 " was skipped: it has over %d headers", record.offset,
+                MAX_HEADERS);
+        return BATCH_READ_SKIPPED;
+    }
+    size_t header_count = 0;
+    for (struct record_header header; record_next_header(&record, &header);) {
+        *MEM_PUSH(r->headers, header_count, r->header_capacity) = header;
+    }
+    *out = (struct message){.partition = r->partition,
+                            .offset = record.offset,
+                            .timestamp_ms = record.timestamp,
+                            .producer_id = batch->producer_id,
+                            .codec = batch_codec(batch),
+                            .status = r->status,
+                            .is_marker = (batch->attributes & BATCH_CONTROL) != 0,
+                            .key.raw = record.key,
+                            .value.raw = record.value,
+                            .headers = r->headers,
+                            .header_count = (int32_t)header_count};
+    return BATCH_READ_RECORD;
+}

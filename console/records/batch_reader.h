@@ -1,0 +1,44 @@
+/* Iterates over the records that one Fetch response holds for one partition, and determines the
+ * outcome of their transactions (KIP-98). It does no I/O. */
+#ifndef CONSOLE_RECORDS_BATCH_READER_H
+#define CONSOLE_RECORDS_BATCH_READER_H
+
+#include "common/wire/messages.h"
+#include "console/records/message.h"
+
+enum { BATCH_READER_MAX_BYTES = 256 << 20 }; /* The limit on a batch, compressed or not. */
+
+struct batch_reader {
+    int64_t next_offset; /* Every earlier offset has been returned, skipped or found absent. */
+    /* The remaining fields are private. */
+    int32_t partition;
+    int64_t end_offset;
+    int64_t stable_offset;
+    struct wire_in unread;
+    bool batch_is_open;
+    struct record_iterator records;
+    enum message_status status;
+    struct transaction_event *events;
+    size_t event_count;
+    size_t event_capacity;
+    struct record_header *headers;
+    size_t header_capacity;
+};
+
+/* Reads offsets [next_offset, end_offset). Only the record bytes of `data` must outlive `r`. Unless
+ * the fetch was read_committed, it must have started at or after the last stable offset. */
+void batch_reader_init(struct batch_reader *r, const struct fetch_response_partition *data,
+                       int64_t next_offset, int64_t end_offset);
+void batch_reader_free(struct batch_reader *r);
+
+enum batch_read {
+    BATCH_READ_RECORD,  /* `out` is valid until the next call. */
+    BATCH_READ_AGAIN,   /* A batch was opened or closed, which may have taken some time. */
+    BATCH_READ_SKIPPED, /* `error` names offsets that are unreadable. Reading can continue. */
+    BATCH_READ_FAILED,  /* `error` says why the next batch cannot be located. */
+    BATCH_READ_END
+};
+enum batch_read batch_reader_next(struct batch_reader *r, struct message *out,
+                                  struct err_text *error);
+
+#endif

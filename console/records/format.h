@@ -1,0 +1,32 @@
+/* Formats keys, values and headers for a terminal.
+ *
+ * The output holds only characters that occupy a cell in the current locale. All others, including
+ * C0 and C1 controls and bidirectional marks, are written as escapes such as \x1b. Every function
+ * appends to `out` and leaves it NUL-terminated. */
+#ifndef CONSOLE_RECORDS_FORMAT_H
+#define CONSOLE_RECORDS_FORMAT_H
+
+#include "console/records/message.h"
+
+enum record_format {
+    RECORD_FORMAT_AUTO,
+    RECORD_FORMAT_TEXT,
+    RECORD_FORMAT_JSON,
+    RECORD_FORMAT_HEX,
+    RECORD_FORMAT_COUNT
+};
+const char *record_format_name(enum record_format format);
+
+/* Returns true for valid UTF-8 with no ASCII control characters except tabs and line breaks. */
+bool record_is_text(struct wire_bytes data);
+/* Formats the first `max_bytes` of `data` as one line of text or hexadecimal digits. */
+void record_format_line(struct wire_bytes data, int32_t max_bytes, enum record_format format,
+                        struct bytes *out);
+/* Formats the first `max_bytes` of `data` as lines of text, indented JSON or a hex dump. */
+void record_format_full(struct wire_bytes data, int32_t max_bytes, enum record_format format,
+                        struct bytes *out);
+/* Formats headers as "a=1, b=2", stopping once `out` holds `max_bytes`. */
+void record_format_headers(const struct message *m, int32_t max_bytes, enum record_format format,
+                           struct bytes *out);
+
+#endif

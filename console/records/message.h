@@ -1,0 +1,57 @@
+/* One record as the console shows or produces it. Record contents are kept apart from the polled
+ * cluster state, so they never reach a recording. */
+#ifndef CONSOLE_RECORDS_MESSAGE_H
+#define CONSOLE_RECORDS_MESSAGE_H
+
+#include "common/wire/batch.h"
+
+enum { ANY_PARTITION = -1 };
+
+enum message_status {
+    MESSAGE_PLAIN, /* The record is not part of a transaction. */
+    MESSAGE_COMMITTED,
+    MESSAGE_ABORTED,
+    /* The record is beyond the last stable offset, and no marker for it has been read (KIP-98). */
+    MESSAGE_UNCOMMITTED
+};
+
+struct message_field {
+    struct wire_bytes raw; /* The size is -1 for null. */
+    /* If positive, the field was decoded with this schema, and `decoded` holds the JSON. */
+    int32_t schema_id;
+    struct wire_bytes decoded;
+};
+
+struct message {
+    int32_t partition;
+    int64_t offset;
+    int64_t timestamp_ms; /* Unix time; negative if the record has none. */
+    int64_t producer_id;
+    enum batch_codec codec;
+    enum message_status status;
+    bool is_marker; /* A control record, whose `status` is the outcome of its transaction. */
+    struct message_field key;
+    struct message_field value;
+    struct record_header *headers;
+    int32_t header_count;
+};
+
+/* Returns a deep copy in one allocation of message_bytes(m). Release it with mem_free(). */
+struct message *message_copy(const struct message *m);
+size_t message_bytes(const struct message *m);
+/* Returns the decoded form of a field if it has one, and otherwise its bytes. */
+struct wire_bytes message_field_content(const struct message_field *field);
+/* These return static names, or NULL for a plain, ordinary or uncompressed record respectively. */
+const char *message_status_name(const struct message *m);
+const char *message_marker_name(const struct message *m);
+const char *message_codec_name(const struct message *m);
+/* Returns true for an aborted or uncommitted record, which read_committed consumers do not see. */
+bool message_is_dirty(const struct message *m);
+
+/* The results of these functions borrow from their arguments. NULL text gives null bytes. */
+struct wire_bytes message_text_bytes(const char *text);
+struct wire_bytes message_header_name(const struct record_header *header);
+/* Parses NAME=VALUE, or NAME alone for a null value. */
+struct record_header message_parse_header(const char *text);
+
+#endif

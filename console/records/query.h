@@ -1,0 +1,75 @@
+/* Selects records of a topic: the partitions, the range and the conditions that must all hold. */
+#ifndef CONSOLE_RECORDS_QUERY_H
+#define CONSOLE_RECORDS_QUERY_H
+
+#include "console/model/text_format.h"
+#include "console/records/message.h"
+
+#define POSITION_USAGE "earliest, latest, an offset, -N for the last N, or a time: 2h (ago), 14:30"
+
+enum { QUERY_MAX_TERMS = 16, QUERY_TAIL_OFFSETS = 100 };
+
+enum position_kind { POSITION_EARLIEST, POSITION_BEFORE_END, POSITION_OFFSET, POSITION_TIME };
+
+/* A position that applies to each partition separately. */
+struct position {
+    enum position_kind kind;
+    int64_t value; /* Offsets before the high watermark, an offset, or Unix time in ms. */
+};
+
+enum term_kind {
+    TERM_KEY,    /* The key equals the text. */
+    TERM_VALUE,  /* The value contains the text. */
+    TERM_HEADER, /* A header equals NAME=VALUE, or has the name NAME. */
+    TERM_TEXT    /* The key, the value or a header contains the text. */
+};
+
+struct query_term {
+    enum term_kind kind;
+    const char *source; /* The text as it was typed. */
+    struct wire_str header_name;
+    struct wire_bytes text;
+    struct wire_bytes binary; /* The bytes that text such as 0x1f00 also stands for, or null. */
+};
+
+struct query {
+    struct arena arena; /* Owns the strings. */
+    const char *topic;
+    int32_t partition; /* A partition, or ANY_PARTITION for all. */
+    struct position from;
+    struct position to;  /* An offset or a time is inclusive. */
+    bool follow;         /* Continue with new records. `to` must be the end of the log. */
+    bool committed_only; /* Omit aborted and uncommitted records. */
+    struct query_term terms[QUERY_MAX_TERMS];
+    int term_count;
+};
+
+/* Parses POSITION_USAGE. Returns false if `word` is invalid. */
+bool position_parse(const char *word, int64_t now_ms, struct position *out);
+/* Like position_parse, but "latest" and "" include the last QUERY_TAIL_OFFSETS offsets. */
+bool position_parse_browsing(const char *word, int64_t now_ms, struct position *out);
+
+/* Selects every record that the partition or topic now has. Release `q` with query_free(). */
+void query_init(struct query *q, const char *topic, int32_t partition);
+void query_free(struct query *q);
+/* Selects the range from `from` to the end. A position relative to the end also follows the log. */
+void query_seek(struct query *q, struct position from);
+/* Sets "from", "to" or "partition", or adds a "key", "value", "header" or "text" term. Returns
+ * false with a message if the value is invalid. */
+bool query_set(struct query *q, const char *name, const char *value, int64_t now_ms,
+               struct err_text *error);
+/* If *line starts with NAME=VALUE or NAME="VALUE" for one of the NULL-terminated `names`, advances
+ * *line, copies VALUE into `arena` and returns NAME. Otherwise returns NULL. */
+const char *query_next_assignment(const char **line, const char *const names[], struct arena *arena,
+                                  const char **value);
+/* Applies a line such as `timeout key=K from=2h`. Each other word or "phrase" is a text term. */
+bool query_parse(struct query *q, const char *line, int64_t now_ms, struct err_text *error);
+
+bool query_has_term(const struct query *q, enum term_kind kind);
+bool query_covers_time(const struct query *q, int64_t timestamp_ms);
+/* Evaluates the terms, case-sensitively, on both the bytes and the decoded form of each field. */
+bool query_matches(const struct query *q, const struct message *m);
+/* Appends the terms and the range, such as `key is "7", from earliest to latest`. */
+void query_describe(const struct query *q, char out[TEXT_MAX]);
+
+#endif

@@ -1,0 +1,81 @@
+#include "console/records/record_list.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+
+struct record_list *record_list_new(struct query *query)
+{
+    struct record_list *list = mem_alloc(sizeof *list);
+    *list = (struct record_list){.refs = 1, .query = *query, .needs_scan = true};
+    return list;
+}
+
+void record_list_unref(struct record_list *list)
+{
+    if (list != NULL && --list->refs == 0) {
+        record_list_drop_oldest(list, list->count);
+        query_free(&list->query);
+        mem_free(list->items);
+        mem_free(list);
+    }
+}
+
+static void end_transaction(struct record_list *list, const struct message *marker)
+{
+    for (size_t i = list->count; i-- > 0;) {
+        struct message *m = list->items[i].message;
+        if (m->partition == marker->partition && m->producer_id == marker->producer_id &&
+            m->status == MESSAGE_UNCOMMITTED) {
+            m->status = marker->status;
+        }
+    }
+}
+
+void record_list_add(struct record_list *list, const struct message *m)
+{
+    if (m->is_marker) {
+        end_transaction(list, m);
+        if (list->query.term_count > 0 || !query_covers_time(&list->query, m->timestamp_ms)) {
+            return;
+        }
+    }
+    struct record_list_item *at = MEM_PUSH(list->items, list->count, list->capacity);
+    for (; at > list->items && at[-1].message->partition != m->partition; at--) {
+        const struct message *before = at[-1].message;
+        if (before->timestamp_ms == m->timestamp_ms ? before->partition < m->partition
+                                                    : before->timestamp_ms < m->timestamp_ms) {
+            break;
+        }
+        *at = at[-1];
+    }
+    *at = (struct record_list_item){list->added++, message_copy(m)};
+    list->bytes += message_bytes(m);
+}
+
+bool record_list_is_full(const struct record_list *list)
+{
+    return list->count >= RECORD_LIST_MAX_RECORDS ||
+           (list->bytes >= RECORD_LIST_MAX_BYTES && list->count > 1);
+}
+
+void record_list_drop_oldest(struct record_list *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        list->bytes -= message_bytes(list->items[i].message);
+        mem_free(list->items[i].message);
+    }
+    list->count -= count;
+    if (list->count > 0) {
+        memmove(list->items, list->items + count, list->count * sizeof *list->items);
+    }
+}
+
+void record_list_restart(struct record_list *list)
+{
+    record_list_drop_oldest(list, list->count);
+    list->report = (struct scan_report){0};
+    list->added = 0;
+    list->needs_scan = true;
+    list->cancelled = list->paused = false;
+}

@@ -1,0 +1,41 @@
+/* The records that one screen holds for a query. The list is bounded: when it is full, either the
+ * scan pauses or, when following the log, the oldest records are dropped. */
+#ifndef CONSOLE_RECORDS_RECORD_LIST_H
+#define CONSOLE_RECORDS_RECORD_LIST_H
+
+#include "console/records/scan_report.h"
+
+enum { RECORD_LIST_MAX_RECORDS = 2000, RECORD_LIST_MAX_BYTES = 8 << 20 };
+
+struct record_list_item {
+    int64_t id; /* Unique within the list. */
+    struct message *message;
+};
+
+struct record_list {
+    int refs;
+    struct query query;
+    struct scan_report report;
+    bool needs_scan; /* The application must start a scan from the beginning. */
+    bool cancelled;  /* The application must end the scan. */
+    bool paused;     /* The application has paused the scan. */
+    /* Ordered by offset within each partition, and otherwise by timestamp. */
+    struct record_list_item *items;
+    size_t count;
+    size_t capacity;
+    size_t bytes;
+    int64_t added; /* The number of records added, including those dropped since. */
+};
+
+/* Takes ownership of the contents of `query`. The caller owns one reference. */
+struct record_list *record_list_new(struct query *query);
+void record_list_unref(struct record_list *list); /* Accepts NULL. */
+/* Adds a copy of `m`. A marker also sets the outcome of its transaction's earlier records, and is
+ * listed only if the query has no terms. */
+void record_list_add(struct record_list *list, const struct message *m);
+bool record_list_is_full(const struct record_list *list);
+void record_list_drop_oldest(struct record_list *list, size_t count);
+/* Empties the list and requests a new scan. */
+void record_list_restart(struct record_list *list);
+
+#endif

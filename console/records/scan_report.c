@@ -1,0 +1,22 @@
+#include "console/records/scan_report.h"
+
+#include <inttypes.h>
+
+void scan_report_summary(const struct scan_report *r, const struct query *q, char out[TEXT_MAX])
+{
+    const struct scan_counts *n = &r->counts;
+    char size[TEXT_MAX];
+    if (q->term_count > 0 || n->matches != n->records) {
+        text_add(out, "%" PRId64 " match%s in ", n->matches, n->matches == 1 ? "" : "es");
+    }
+    text_add(out, "%" PRId64 " record%s (%s)", n->records, n->records == 1 ? "" : "s",
+             text_size(n->bytes, size));
+    if (r->partitions == 1 && r->offsets_read > 0) {
+        text_add(out, ", offsets %" PRId64 " to %" PRId64, r->first_offset,
+                 r->first_offset + r->offsets_read - 1);
+    } else if (r->partitions > 1 && r->partitions_read == r->partitions) {
+        text_add(out, ", all %d partitions", r->partitions);
+    } else if (r->partitions > 1) {
+        text_add(out, ", %d of %d partitions", r->partitions_read, r->partitions);
+    }
+}

@@ -1,0 +1,35 @@
+/* The statement of what a scan has and has not read. Its texts must be sanitized for display. */
+#ifndef CONSOLE_RECORDS_SCAN_REPORT_H
+#define CONSOLE_RECORDS_SCAN_REPORT_H
+
+#include "console/records/query.h"
+
+struct scan_counts {
+    int64_t bytes;   /* Bytes fetched. */
+    int64_t records; /* Records examined, without transaction markers. */
+    int64_t matches;
+    int64_t aborted; /* Aborted and uncommitted matches, including omitted ones. */
+    int64_t uncommitted;
+    int64_t undecoded; /* Records that name a schema but could not be decoded. */
+};
+
+struct scan_report {
+    struct scan_counts counts;
+    bool finished; /* No more records will be delivered. */
+    bool
+        caught_up; /* Each partition has reached the end that it had at the start, or has failed. */
+    bool incomplete;     /* Records may have been missed; `problem` or `decode_problem` says why. */
+    int partitions;      /* The partitions selected; 0 until metadata has arrived. */
+    int partitions_read; /* The partitions that were read to the end without a problem. */
+    int64_t offsets_total;
+    int64_t offsets_read;
+    int64_t first_offset; /* Where reading started, if one partition is selected. */
+    int problem_count;
+    char problem[TEXT_MAX]; /* The first problem, or "". */
+    char decode_problem[TEXT_MAX];
+};
+
+/* Appends a summary such as "2 matches in 11000 records (1.2 MiB), all 6 partitions". */
+void scan_report_summary(const struct scan_report *r, const struct query *q, char out[TEXT_MAX]);
+
+#endif

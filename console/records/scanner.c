@@ -1,0 +1,279 @@
+#include "console/records/scanner_internal.h"
+
+#include <inttypes.h>
+
+#include "common/base/mem.h"
+#include "console/records/schema_registry.h"
+
+enum { STEP_NS = 10 * 1000 * 1000, RECORDS_PER_CLOCK_READ = 64, SCHEMA_POLL_MS = 5 };
+
+/* Returns false while the field's schema is being fetched. */
+static bool decode_field(struct scanner *s, struct message_field *field, struct bytes *storage,
+                         bool is_searched, bool *failed)
+{
+    struct err_text error;
+    enum err e =
+        schema_registry_decode(s->registry, field, storage, (int64_t)uv_now(s->idle.loop), &error);
+    if (e != ERR_NONE && e != ERR_BUSY) {
+        *failed = true;
+        if (!s->decode_error_hides_matches) {
+            s->decode_error = error;
+            /* Data that names no registered schema is ordinary binary data. */
+            s->decode_error_hides_matches =
+                e == ERR_UNREACHABLE || (is_searched && e != ERR_NOT_FOUND);
+        }
+    }
+    return e != ERR_BUSY;
+}
+
+/* Decodes the value only if it is searched or shown. Returns false while a schema is awaited. */
+static bool decode_message(struct scanner *s, struct message *m)
+{
+    bool searches_text = query_has_term(s->query, TERM_TEXT);
+    bool searches_key = searches_text || query_has_term(s->query, TERM_KEY);
+    bool searches_value = searches_text || query_has_term(s->query, TERM_VALUE);
+    bool failed = false;
+    if (!decode_field(s, &m->key, &s->decoded_key, searches_key, &failed) ||
+        ((searches_value || query_matches(s->query, m)) &&
+         !decode_field(s, &m->value, &s->decoded_value, searches_value, &failed))) {
+        return false;
+    }
+    s->counts.undecoded += failed;
+    return true;
+}
+
+static void evaluate_message(struct scanner *s)
+{
+    struct message *m = &s->message;
+    if (m->is_marker) {
+        s->events->record(s->ctx, m);
+        return;
+    }
+    bool in_range = query_covers_time(s->query, m->timestamp_ms);
+    s->awaits_schema = in_range && s->registry != NULL && !decode_message(s, m);
+    if (s->awaits_schema) {
+        return;
+    }
+    s->counts.records++;
+    if (in_range && query_matches(s->query, m)) {
+        s->counts.aborted += m->status == MESSAGE_ABORTED;
+        s->counts.uncommitted += m->status == MESSAGE_UNCOMMITTED;
+        if (!s->query->committed_only || !message_is_dirty(m)) {
+            s->counts.matches++;
+            s->events->record(s->ctx, m);
+        }
+    }
+}
+
+/* Processes one partition's part of a response. Returns false if it stopped before the end. */
+static bool process_partition(struct scanner *s, struct batch_reader *reader, uint64_t deadline_ns)
+{
+    struct scan_partition *p = scanner_partition(s, reader->partition);
+    struct err_text error;
+    for (unsigned i = 1; !s->paused; i++) {
+        enum batch_read read =
+            s->awaits_schema ? BATCH_READ_RECORD : batch_reader_next(reader, &s->message, &error);
+        if (read == BATCH_READ_RECORD) {
+            evaluate_message(s);
+        } else if (read == BATCH_READ_SKIPPED) {
+            scan_partition_add_gap(p, error.text);
+        } else if (read == BATCH_READ_FAILED) {
+            scan_partition_fail(s, p, false, error.text);
+            return true;
+        } else if (read == BATCH_READ_END) {
+            return true;
+        }
+        if (s->awaits_schema) {
+            break;
+        }
+        p->next = reader->next_offset;
+        if (p->next >= p->end && !s->query->follow) {
+            p->phase = SCAN_ENDED;
+        }
+        if ((read != BATCH_READ_RECORD || i % RECORDS_PER_CLOCK_READ == 0) &&
+            uv_hrtime() > deadline_ns) {
+            break;
+        }
+    }
+    return false;
+}
+
+/* Works on the oldest response. Returns false if there is none. */
+static bool process_response(struct scanner *s)
+{
+    LIST_FOREACH(node, &s->requests) {
+        struct scan_request *request = CONTAINER_OF(node, struct scan_request, link);
+        if (s->processing == NULL && request->frame != NULL) {
+            s->processing = request;
+        }
+    }
+    struct scan_request *request = s->processing;
+    if (request == NULL) {
+        return false;
+    }
+    uint64_t deadline_ns = uv_hrtime() + STEP_NS;
+    while (request->reader_count > 0 && process_partition(s, request->readers, deadline_ns)) {
+        batch_reader_free(request->readers++);
+        request->reader_count--;
+    }
+    /* The record callback may have blocked on a pipe for a long time. */
+    uv_update_time(s->idle.loop);
+    if (request->reader_count == 0) {
+        scan_request_free(request);
+        s->processing = NULL;
+    }
+    return true;
+}
+
+static bool has_reached_end(const struct scan_partition *p)
+{
+    return p->has_range && p->next >= p->end;
+}
+
+bool scanner_describe_gap(const struct scanner *s, int index, char out[TEXT_MAX])
+{
+    const struct scan_partition *p = &s->partitions[index];
+    bool has_unread = !has_reached_end(p) || p->error != NULL;
+    snprintf(out, TEXT_MAX, "%s-%d: ", s->query->topic, (int)p->id);
+    if (p->gap != NULL) {
+        text_add(out, "%s", p->gap);
+        if (p->gap_count > 1) {
+            text_add(out, " (first of %d gaps)", p->gap_count);
+        }
+        text_add(out, "%s", has_unread ? "; " : "");
+    }
+    if (!p->has_range) {
+        text_add(out, "not read");
+    } else if (p->next < p->end) {
+        text_add(out, "offsets %" PRId64 " to %" PRId64 " not read", p->next, p->end - 1);
+    } else if (has_unread) {
+        text_add(out, "not read from offset %" PRId64, p->next);
+    }
+    if (p->error != NULL) {
+        text_add(out, ": %s", p->error);
+    }
+    return has_unread || p->gap != NULL;
+}
+
+static void build_report(const struct scanner *s, struct scan_report *r)
+{
+    bool started = s->partition_count > 0;
+    *r = (struct scan_report){.counts = s->counts,
+                              .partitions = s->partition_count,
+                              .finished = started,
+                              .caught_up = started};
+    if (s->failed || (!started && s->error.text[0] != '\0')) {
+        text_add(r->problem, "%s", s->error.text);
+        r->problem_count++;
+    }
+    for (int i = 0; i < s->partition_count; i++) {
+        const struct scan_partition *p = &s->partitions[i];
+        bool has_problem = p->error != NULL || p->gap != NULL;
+        if (has_problem && r->problem_count++ == 0) {
+            scanner_describe_gap(s, i, r->problem);
+        }
+        r->finished = r->finished && p->phase == SCAN_ENDED;
+        r->caught_up = r->caught_up && (has_reached_end(p) || p->error != NULL);
+        r->partitions_read += has_reached_end(p) && !has_problem;
+        r->first_offset = p->first;
+        r->offsets_read += p->next - p->first;
+        r->offsets_total += (p->next > p->end ? p->next : p->end) - p->first;
+    }
+    if (s->counts.undecoded > 0) {
+        text_add(r->decode_problem, "%" PRId64 " not decoded: %s", s->counts.undecoded,
+                 s->decode_error.text);
+    }
+    r->finished = r->finished || s->failed;
+    r->incomplete = r->problem_count > 0 || s->decode_error_hides_matches;
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    scanner_wake(timer->data);
+}
+
+static void step(uv_idle_t *idle)
+{
+    struct scanner *s = idle->data;
+    struct scan_report report;
+    bool worked = !s->paused && !s->failed && process_response(s);
+    if (!s->paused && !s->failed) {
+        scanner_send_requests(s);
+    }
+    build_report(s, &report);
+    if (!worked || s->awaits_schema) {
+        uv_idle_stop(idle);
+        if (!report.finished && !s->paused) {
+            uv_timer_start(&s->timer, on_timer, s->awaits_schema ? SCHEMA_POLL_MS : SCAN_POLL_MS,
+                           0);
+        }
+    }
+    s->events->progress(s->ctx, &report);
+}
+
+void scanner_wake(struct scanner *s)
+{
+    uv_idle_start(&s->idle, step);
+}
+
+void scanner_set_paused(struct scanner *s, bool paused)
+{
+    if (s->paused && !paused) {
+        scanner_wake(s);
+    }
+    s->paused = paused;
+}
+
+struct scanner *scanner_new(struct uv_loop_s *loop, const struct target *target,
+                            const struct query *query, int64_t timeout_ms,
+                            const struct scanner_events *events, void *ctx, struct err_text *error)
+{
+    struct scanner *s = mem_alloc(sizeof *s);
+    *s = (struct scanner){.query = query,
+                          .events = events,
+                          .ctx = ctx,
+                          .open_handles = 2,
+                          .started_ms = (int64_t)uv_now(loop),
+                          .fetch_bytes = SCAN_MIN_FETCH_BYTES};
+    if (topic_client_init(&s->client, loop, target, query->topic, timeout_ms, error) != ERR_NONE) {
+        mem_free(s);
+        return NULL;
+    }
+    admin_client_set_max_response(s->client.admin, BATCH_READER_MAX_BYTES);
+    s->registry = schema_registry_new(target->settings, timeout_ms);
+    list_init(&s->requests);
+    uv_idle_init(loop, &s->idle);
+    uv_timer_init(loop, &s->timer);
+    s->idle.data = s->timer.data = s;
+    scanner_wake(s);
+    return s;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct scanner *s = handle->data;
+    if (--s->open_handles == 0) {
+        mem_free(s);
+    }
+}
+
+void scanner_free(struct scanner *s)
+{
+    if (s == NULL) {
+        return;
+    }
+    topic_client_free(&s->client);
+    LIST_FOREACH(node, &s->requests) {
+        scan_request_free(CONTAINER_OF(node, struct scan_request, link));
+    }
+    for (int i = 0; i < s->partition_count; i++) {
+        mem_free(s->partitions[i].error);
+        mem_free(s->partitions[i].gap);
+    }
+    mem_free(s->partitions);
+    schema_registry_free(s->registry);
+    bytes_free(&s->decoded_key);
+    bytes_free(&s->decoded_value);
+    uv_close((uv_handle_t *)&s->idle, on_closed);
+    uv_close((uv_handle_t *)&s->timer, on_closed);
+}

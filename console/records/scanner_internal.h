@@ -1,0 +1,99 @@
+/* State shared by scanner.c, which processes records, and scanner_requests.c, which fetches them.
+ */
+#ifndef CONSOLE_RECORDS_SCANNER_INTERNAL_H
+#define CONSOLE_RECORDS_SCANNER_INTERNAL_H
+
+#include <uv.h>
+
+#include "common/base/list.h"
+#include "console/records/batch_reader.h"
+#include "console/records/scanner.h"
+#include "console/records/topic_client.h"
+
+enum { SCAN_POLL_MS = 250, SCAN_MIN_FETCH_BYTES = 256 << 10 };
+
+/* The request that a partition needs next. */
+enum scan_phase {
+    SCAN_LIST_START,
+    SCAN_LIST_END,
+    SCAN_LIST_TIME,
+    SCAN_FETCH_STABLE,   /* Only a read_committed fetch lists the aborted transactions. */
+    SCAN_FETCH_UNSTABLE, /* Only a read_uncommitted fetch passes the last stable offset. */
+    SCAN_ENDED
+};
+
+struct scan_partition {
+    int32_t id;
+    enum scan_phase phase;
+    bool added_later; /* The partition was created during the scan, so all its records are new. */
+    bool has_range;   /* `first`, `next` and `end` are known. */
+    int64_t first;
+    int64_t next;
+    int64_t end; /* Exclusive. A scan that follows the log continues past it. */
+    int64_t log_start;
+    int64_t high_watermark;
+    struct scan_request *request; /* The request in flight or being processed, or NULL. */
+    bool awaits_response;
+    uint64_t last_turn; /* The number of the last request that listed this partition first. */
+    int64_t ready_at_ms;
+    int64_t blocked_since_ms; /* When the scan reached an open transaction, or 0. */
+    int64_t failing_since_ms;
+    char *error; /* Why the last request failed, or NULL. */
+    char *gap;   /* The first range of offsets that was skipped, or NULL. */
+    int gap_count;
+};
+
+struct scan_request {
+    struct list link;
+    struct scanner *scanner;
+    struct arena arena;
+    int32_t broker;
+    int64_t sent_ms;
+    struct buf *frame; /* The Fetch response that `readers` point into, or NULL while in flight. */
+    struct batch_reader *readers;
+    int reader_count;
+};
+
+struct scanner {
+    uv_idle_t idle;
+    uv_timer_t timer;
+    int open_handles;
+    const struct query *query;
+    const struct scanner_events *events;
+    void *ctx;
+    bool paused;
+
+    struct topic_client client;
+    int64_t started_ms;
+    int64_t metadata_due_ms;
+    bool metadata_in_flight;
+    struct err_text error; /* The last metadata error, or "". */
+    bool failed;           /* `error` has ended the scan. */
+    struct scan_partition *partitions;
+    int partition_count;
+    struct list requests;
+    uint64_t request_count;
+    int32_t fetch_bytes;
+
+    struct scan_request *processing; /* The response that `message` points into, or NULL. */
+    struct message message;
+    bool awaits_schema; /* `message` has been read but not yet evaluated. */
+    struct schema_registry *registry;
+    struct bytes decoded_key;
+    struct bytes decoded_value;
+    struct err_text decode_error;
+    bool decode_error_hides_matches;
+    struct scan_counts counts;
+};
+
+/* Schedules a step for the next iteration of the event loop. */
+void scanner_wake(struct scanner *s);
+void scanner_send_requests(struct scanner *s);
+/* Returns NULL if the query does not select partition `id`. */
+struct scan_partition *scanner_partition(struct scanner *s, int32_t id);
+void scan_request_free(struct scan_request *request);
+void scan_partition_fail(struct scanner *s, struct scan_partition *p, bool retriable,
+                         const char *why);
+void scan_partition_add_gap(struct scan_partition *p, const char *description);
+
+#endif

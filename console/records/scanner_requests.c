@@ -1,0 +1,426 @@
+/* The scanner's Metadata, ListOffsets and Fetch requests, and its recovery from their errors. */
+#include "console/records/scanner_internal.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+
+enum {
+    LATEST_TIMESTAMP = -1,
+    EARLIEST_TIMESTAMP = -2,
+    MAX_FETCH_VERSION = 12, /* Later versions identify topics only by id. */
+    MAX_FETCH_BYTES = 4 << 20,
+    BUFFER_BYTES = 16 << 20, /* The target for the responses of all brokers together. */
+    SLOW_FETCH_MS = 1000,
+    METADATA_INTERVAL_MS = 5000,
+    /* Most transactions end within this time, so new records are shown with their outcome. */
+    TRANSACTION_WAIT_MS = 2000
+};
+
+static int64_t now_ms(const struct scanner *s)
+{
+    return (int64_t)uv_now(s->idle.loop);
+}
+
+struct scan_partition *scanner_partition(struct scanner *s, int32_t id)
+{
+    int64_t index = (int64_t)id - MAX(s->query->partition, 0);
+    return index >= 0 && index < s->partition_count ? &s->partitions[index] : NULL;
+}
+
+void scan_partition_fail(struct scanner *s, struct scan_partition *p, bool retriable,
+                         const char *why)
+{
+    if (p->error == NULL) {
+        p->failing_since_ms = now_ms(s);
+    }
+    mem_free(p->error);
+    p->error = mem_strdup(why);
+    p->ready_at_ms = now_ms(s) + SCAN_POLL_MS;
+    s->metadata_due_ms = MIN(s->metadata_due_ms, now_ms(s));
+    if (!retriable ||
+        (!s->query->follow && now_ms(s) - p->failing_since_ms >= s->client.retry_ms)) {
+        p->phase = SCAN_ENDED;
+    }
+}
+
+static void clear_error(struct scan_partition *p)
+{
+    mem_free(p->error);
+    p->error = NULL;
+}
+
+void scan_partition_add_gap(struct scan_partition *p, const char *description)
+{
+    if (p->gap_count++ == 0) {
+        p->gap = mem_strdup(description);
+    }
+}
+
+void scan_request_free(struct scan_request *request)
+{
+    struct scanner *s = request->scanner;
+    for (int i = 0; i < s->partition_count; i++) {
+        struct scan_partition *p = &s->partitions[i];
+        if (p->request == request) {
+            p->request = NULL;
+            if (p->has_range && p->next >= p->high_watermark) {
+                p->ready_at_ms = now_ms(s) + SCAN_POLL_MS;
+            }
+        }
+    }
+    for (int i = 0; i < request->reader_count; i++) {
+        batch_reader_free(&request->readers[i]);
+    }
+    list_remove(&request->link);
+    buf_unref(request->frame);
+    arena_free(&request->arena);
+    mem_free(request);
+}
+
+static void on_metadata(void *ctx, const struct client_result *result)
+{
+    struct scanner *s = ctx;
+    bool started = s->partition_count > 0;
+    enum err e = topic_client_update(&s->client, result, &s->error);
+    s->metadata_in_flight = false;
+    s->metadata_due_ms = now_ms(s) + (e == ERR_NONE ? METADATA_INTERVAL_MS : SCAN_POLL_MS);
+    scanner_wake(s);
+    if (e != ERR_NONE) {
+        s->failed =
+            e != ERR_BUSY || (!started && now_ms(s) - s->started_ms >= s->client.timeout_ms);
+    } else if (s->query->partition >= s->client.partition_count) {
+        err_set(&s->error, "%s-%d does not exist: the topic's last partition is %d",
+                s->query->topic, (int)s->query->partition, (int)s->client.partition_count - 1);
+        s->failed = true;
+    } else if (!started || s->query->follow) {
+        int count = s->query->partition == ANY_PARTITION ? s->client.partition_count : 1;
+        s->partitions = mem_realloc(s->partitions, (size_t)count * sizeof *s->partitions);
+        for (int i = s->partition_count; i < count; i++) {
+            s->partitions[i] = (struct scan_partition){.id = i + MAX(s->query->partition, 0),
+                                                       .added_later = started};
+        }
+        s->partition_count = count;
+    }
+}
+
+/* Returns the partition that an entry of a response belongs to, or NULL if the entry is an error or
+ * was not requested. */
+static struct scan_partition *accept_entry(struct scan_request *request, int32_t id, int16_t code)
+{
+    struct scan_partition *p = scanner_partition(request->scanner, id);
+    if (p == NULL || p->request != request || !p->awaits_response) {
+        return NULL;
+    }
+    p->awaits_response = false;
+    if (code == KAFKA_NONE) {
+        return p;
+    }
+    bool out_of_range = code == KAFKA_OFFSET_OUT_OF_RANGE;
+    p->phase = out_of_range ? SCAN_LIST_START : p->phase;
+    scan_partition_fail(request->scanner, p, out_of_range || kafka_error_retriable(code),
+                        kafka_error_name(code));
+    return NULL;
+}
+
+/* Fails the partitions for which no entry arrived. */
+static void end_response(struct scan_request *request, const struct client_result *result,
+                         int16_t code)
+{
+    struct scanner *s = request->scanner;
+    const char *why = result->error != ERR_NONE ? result->error_message
+                      : code != KAFKA_NONE      ? kafka_error_name(code)
+                                                : "the broker omitted or throttled the partition";
+    for (int i = 0; i < s->partition_count; i++) {
+        if (s->partitions[i].request == request && s->partitions[i].awaits_response) {
+            scan_partition_fail(s, &s->partitions[i], result->error != ERR_UNSUPPORTED, why);
+        }
+    }
+    if (request->reader_count > 0) {
+        request->frame = buf_ref(result->frame);
+    } else {
+        scan_request_free(request);
+    }
+    scanner_wake(s);
+}
+
+static int64_t resolve(const struct scan_partition *p, struct position position)
+{
+    switch (position.kind) {
+    case POSITION_EARLIEST:
+        return p->log_start;
+    case POSITION_BEFORE_END:
+        return MAX(p->log_start, p->high_watermark - position.value);
+    case POSITION_OFFSET:
+        return position.value;
+    case POSITION_TIME:
+        break;
+    }
+    /* Timestamps need not increase, so a range that ends at a time is read to the end. */
+    return p->high_watermark;
+}
+
+static void set_range(const struct query *q, struct scan_partition *p, int64_t first)
+{
+    /* An offset beyond the end is a mistake only if it was meant for this partition. */
+    p->first = p->next = q->partition == ANY_PARTITION ? MIN(first, p->high_watermark) : first;
+    p->end = MIN(resolve(p, q->to) + (q->to.kind == POSITION_OFFSET), p->high_watermark);
+    p->has_range = true;
+    clear_error(p);
+}
+
+/* Moves the next offset into the log, at the start and after OFFSET_OUT_OF_RANGE. */
+static void start_fetching(const struct query *q, struct scan_partition *p)
+{
+    char gap[TEXT_MAX] = "";
+    int64_t resume = q->follow ? p->log_start : MIN(p->log_start, p->end);
+    if (p->next < resume) {
+        text_add(gap, "offsets %" PRId64 " to %" PRId64 " were deleted before they could be read",
+                 p->next, resume - 1);
+        p->first = p->first == p->next ? resume : p->first;
+        p->next = resume;
+    } else if (p->next > p->high_watermark) {
+        text_add(gap, "offset %" PRId64 " is beyond the end of the log, which is at %" PRId64,
+                 p->next, p->high_watermark);
+        p->next = p->end = p->high_watermark;
+        p->first = MIN(p->first, p->next);
+    }
+    if (gap[0] != '\0') {
+        scan_partition_add_gap(p, gap);
+        clear_error(p);
+    }
+    p->phase = p->next >= p->end && !q->follow ? SCAN_ENDED : SCAN_FETCH_STABLE;
+}
+
+static void apply_offset(struct scanner *s, struct scan_partition *p, int64_t offset)
+{
+    const struct query *q = s->query;
+    if (p->phase == SCAN_LIST_TIME) {
+        set_range(q, p,
+                  offset < 0 ? p->high_watermark
+                             : MAX(p->log_start, MIN(offset, p->high_watermark)));
+        start_fetching(q, p);
+    } else if (offset < 0) {
+        scan_partition_fail(s, p, true, "the leader returned no offset");
+    } else if (p->phase == SCAN_LIST_START) {
+        p->log_start = offset;
+        p->phase = SCAN_LIST_END;
+    } else if (!p->has_range && q->from.kind == POSITION_TIME) {
+        p->high_watermark = offset;
+        p->phase = SCAN_LIST_TIME;
+    } else {
+        p->high_watermark = offset;
+        if (!p->has_range) {
+            set_range(q, p, p->added_later ? p->log_start : resolve(p, q->from));
+        }
+        start_fetching(q, p);
+    }
+}
+
+static void on_offsets(void *ctx, const struct client_result *result)
+{
+    struct scan_request *request = ctx;
+    const struct list_offsets_response *response = result->response;
+    int32_t count = response != NULL && response->topics.count == 1
+                        ? response->topics.items->partitions.count
+                        : 0;
+    for (int32_t i = 0; i < count; i++) {
+        const struct list_offsets_response_partition *entry =
+            &response->topics.items->partitions.items[i];
+        struct scan_partition *p = accept_entry(request, entry->partition_index, entry->error_code);
+        if (p != NULL) {
+            apply_offset(request->scanner, p, entry->offset);
+        }
+    }
+    end_response(request, result, KAFKA_NONE);
+}
+
+static void handle_open_transaction(struct scanner *s, struct scan_partition *p)
+{
+    p->blocked_since_ms = p->blocked_since_ms == 0 ? now_ms(s) : p->blocked_since_ms;
+    bool waited = p->next < p->end || now_ms(s) - p->blocked_since_ms >= TRANSACTION_WAIT_MS;
+    if (waited && !(s->query->follow && s->query->committed_only)) {
+        p->phase = SCAN_FETCH_UNSTABLE;
+    } else {
+        p->ready_at_ms = now_ms(s) + SCAN_POLL_MS;
+    }
+}
+
+static void apply_records(struct scan_request *request, struct scan_partition *p,
+                          const struct fetch_response_partition *entry)
+{
+    struct scanner *s = request->scanner;
+    struct batch batch;
+    bool is_stable = p->next < entry->last_stable_offset;
+    bool has_batch = entry->records.size > 0 &&
+                     batch_parse(entry->records.data, (size_t)entry->records.size, &batch, NULL) !=
+                         ERR_TRUNCATED;
+    p->high_watermark = entry->high_watermark;
+    if (p->phase == SCAN_FETCH_UNSTABLE && is_stable) {
+        /* The transaction has ended meanwhile. Fetch again to learn its outcome. */
+        p->phase = SCAN_FETCH_STABLE;
+    } else if (has_batch) {
+        batch_reader_init(&request->readers[request->reader_count++], entry, p->next,
+                          s->query->follow ? INT64_MAX : p->end);
+        s->counts.bytes += entry->records.size;
+        p->blocked_since_ms = 0;
+    } else if (p->phase == SCAN_FETCH_STABLE && !is_stable && p->next < p->high_watermark) {
+        handle_open_transaction(s, p);
+    } else if (p->next < MAX(p->end, p->high_watermark)) {
+        /* Earlier partitions may have filled the response (KIP-74). */
+        if (request->reader_count == 0) {
+            scan_partition_fail(s, p, true, "the leader returned no records");
+        }
+        return;
+    }
+    clear_error(p);
+}
+
+static void on_records(void *ctx, const struct client_result *result)
+{
+    struct scan_request *request = ctx;
+    struct scanner *s = request->scanner;
+    const struct fetch_response *response = result->response;
+    int32_t count = response != NULL && response->responses.count == 1
+                        ? response->responses.items->partitions.count
+                        : 0;
+    for (int32_t i = 0; i < count; i++) {
+        const struct fetch_response_partition *entry =
+            &response->responses.items->partitions.items[i];
+        struct scan_partition *p = accept_entry(request, entry->partition_index, entry->error_code);
+        if (p != NULL) {
+            apply_records(request, p, entry);
+        }
+    }
+    /* Large fetches are efficient, but would time out on a slow link. */
+    int32_t brokers = 0;
+    LIST_FOREACH(node, &s->requests) {
+        brokers++;
+    }
+    bool slow = response == NULL || response->throttle_time_ms > 0 ||
+                now_ms(s) - request->sent_ms > SLOW_FETCH_MS;
+    int32_t limit = MIN(MAX_FETCH_BYTES, BUFFER_BYTES / MAX(brokers, 1));
+    s->fetch_bytes =
+        MAX(SCAN_MIN_FETCH_BYTES, MIN(limit, slow ? s->fetch_bytes / 2 : s->fetch_bytes * 2));
+    end_response(request, result, response == NULL ? KAFKA_NONE : response->error_code);
+}
+
+static struct client_request build_list_offsets(struct scan_request *request,
+                                                struct scan_partition **partitions, int count)
+{
+    const struct scanner *s = request->scanner;
+    struct list_offsets_request *body = arena_alloc(&request->arena, sizeof *body);
+    struct list_offsets_request_topic *topic = arena_alloc(&request->arena, sizeof *topic);
+    struct list_offsets_request_partition *entries =
+        arena_array(&request->arena, (size_t)count, sizeof *entries);
+    for (int i = 0; i < count; i++) {
+        enum scan_phase phase = partitions[i]->phase;
+        wire_struct_defaults(&wire_struct_list_offsets_request_partition, &entries[i]);
+        entries[i].partition_index = partitions[i]->id;
+        entries[i].timestamp = phase == SCAN_LIST_START ? EARLIEST_TIMESTAMP
+                               : phase == SCAN_LIST_END ? LATEST_TIMESTAMP
+                                                        : s->query->from.value;
+    }
+    *topic = (struct list_offsets_request_topic){wire_str(s->query->topic), {entries, count}};
+    *body = (struct list_offsets_request){.replica_id = -1, .topics = {topic, 1}};
+    return client_request_of(WIRE_LIST_OFFSETS, body, s->client.timeout_ms, on_offsets, request);
+}
+
+static struct client_request build_fetch(struct scan_request *request,
+                                         struct scan_partition **partitions, int count)
+{
+    const struct scanner *s = request->scanner;
+    struct fetch_request *body = arena_alloc(&request->arena, sizeof *body);
+    struct fetch_request_topic *topic = arena_alloc(&request->arena, sizeof *topic);
+    struct fetch_request_partition *entries =
+        arena_array(&request->arena, (size_t)count, sizeof *entries);
+    request->readers = arena_array(&request->arena, (size_t)count, sizeof *request->readers);
+    for (int i = 0; i < count; i++) {
+        wire_struct_defaults(&wire_struct_fetch_request_partition, &entries[i]);
+        entries[i].partition = partitions[i]->id;
+        entries[i].fetch_offset = partitions[i]->next;
+        entries[i].partition_max_bytes = s->fetch_bytes;
+    }
+    *topic = (struct fetch_request_topic){.topic = wire_str(s->query->topic),
+                                          .partitions = {entries, count}};
+    wire_defaults(&wire_fetch_request, body);
+    body->max_bytes = s->fetch_bytes;
+    body->isolation_level = partitions[0]->phase == SCAN_FETCH_STABLE;
+    body->topics.items = topic;
+    body->topics.count = 1;
+    struct client_request fetch =
+        client_request_of(WIRE_FETCH, body, s->client.timeout_ms, on_records, request);
+    fetch.max_version = MAX_FETCH_VERSION;
+    return fetch;
+}
+
+static bool is_ready(const struct scanner *s, const struct scan_partition *p)
+{
+    return p->phase != SCAN_ENDED && p->request == NULL && p->ready_at_ms <= now_ms(s);
+}
+
+/* Sends one request to the leader of ready partition `first`. Partitions take turns at the front,
+ * because only the first is sure to receive a batch that exceeds the size limit (KIP-74). */
+static void send_request(struct scanner *s, int first)
+{
+    struct scan_request *request = mem_alloc(sizeof *request);
+    *request = (struct scan_request){
+        .scanner = s, .broker = s->client.leaders[s->partitions[first].id], .sent_ms = now_ms(s)};
+    list_push(&s->requests, &request->link);
+    for (int i = first + 1; i < s->partition_count; i++) {
+        const struct scan_partition *p = &s->partitions[i];
+        if (s->client.leaders[p->id] == request->broker && is_ready(s, p) &&
+            p->last_turn < s->partitions[first].last_turn) {
+            first = i;
+        }
+    }
+    s->partitions[first].last_turn = ++s->request_count;
+    enum scan_phase phase = s->partitions[first].phase;
+    struct scan_partition **partitions =
+        arena_array(&request->arena, (size_t)s->partition_count, sizeof *partitions);
+    int count = 0;
+    for (int i = 0; i < s->partition_count; i++) {
+        struct scan_partition *p = &s->partitions[(first + i) % s->partition_count];
+        if (s->client.leaders[p->id] == request->broker && p->phase == phase &&
+            p->request == NULL && (p->error == NULL || is_ready(s, p))) {
+            p->request = request;
+            p->awaits_response = true;
+            partitions[count++] = p;
+        }
+    }
+    struct client_request built = phase < SCAN_FETCH_STABLE
+                                      ? build_list_offsets(request, partitions, count)
+                                      : build_fetch(request, partitions, count);
+    admin_client_send(s->client.admin, cluster_broker(request->broker), &built);
+}
+
+static bool is_busy(struct scanner *s, int32_t broker)
+{
+    LIST_FOREACH(node, &s->requests) {
+        if (CONTAINER_OF(node, struct scan_request, link)->broker == broker) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void scanner_send_requests(struct scanner *s)
+{
+    for (int i = 0; i < s->partition_count; i++) {
+        struct scan_partition *p = &s->partitions[i];
+        if (!is_ready(s, p)) {
+            continue;
+        }
+        if (s->client.leaders[p->id] < 0) {
+            scan_partition_fail(s, p, true, "the partition has no leader");
+        } else if (!is_busy(s, s->client.leaders[p->id])) {
+            send_request(s, i);
+        }
+    }
+    if (!s->metadata_in_flight && now_ms(s) >= s->metadata_due_ms) {
+        s->metadata_in_flight = true;
+        topic_client_refresh(&s->client, on_metadata, s);
+    }
+}

@@ -1,0 +1,39 @@
+/* Connections to a cluster and the partition leaders of one topic, for reading or writing records.
+ * The connections are not shared, so large responses delay no other request. */
+#ifndef CONSOLE_RECORDS_TOPIC_CLIENT_H
+#define CONSOLE_RECORDS_TOPIC_CLIENT_H
+
+#include "common/wire/messages.h"
+#include "console/cluster/admin_client.h"
+#include "console/cluster/config/cluster_context.h"
+
+struct topic_client {
+    struct admin_client *admin;
+    const char *topic;
+    int64_t timeout_ms; /* The limit on one request. */
+    /* How long to retry a partition. By default this outlasts the 9 s that Apache Kafka takes to
+     * replace a crashed leader. */
+    int64_t retry_ms;
+    char cluster_id[64];
+    struct uuid topic_id;
+    int32_t *leaders;        /* The leader of each partition, or -1. */
+    int32_t partition_count; /* 0 until metadata has arrived. It never decreases. */
+    struct metadata_request request;
+    struct metadata_request_topic request_topic;
+};
+
+/* `topic` and target->connection must outlive `c`. Errors are those of admin_client_new(). */
+enum err topic_client_init(struct topic_client *c, struct uv_loop_s *loop,
+                           const struct target *target, const char *topic, int64_t timeout_ms,
+                           struct err_text *error);
+/* Cancels all requests, as admin_client_free() does. */
+void topic_client_free(struct topic_client *c);
+/* Sends a Metadata request, which never creates the topic. */
+void topic_client_refresh(struct topic_client *c,
+                          void (*done)(void *ctx, const struct client_result *result), void *ctx);
+/* Applies the response to topic_client_refresh(). On failure, sets `error` and returns ERR_BUSY if
+ * a retry may help, or ERR_INVALID if it cannot. */
+enum err topic_client_update(struct topic_client *c, const struct client_result *result,
+                             struct err_text *error);
+
+#endif

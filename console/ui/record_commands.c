@@ -1,0 +1,299 @@
+#include "console/ui/record_commands.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "console/ui/ui_internal.h"
+
+static const struct message *selected_message(const struct view *v)
+{
+    const struct row *row = table_selected(&v->table);
+    return v->id == VIEW_MESSAGES && row != NULL ? row->item : v->message;
+}
+
+/* Returns the topic of the view or of its selected row, or NULL after showing a message. */
+static const char *require_topic(struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    const struct row *row = table_selected(&v->table);
+    if (row != NULL && (v->id == VIEW_TOPICS || v->ops->row_partitions)) {
+        return row->id.name;
+    }
+    if (v->scope.topic == NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "select a topic first; press 3 for the list of topics");
+    }
+    return v->scope.topic;
+}
+
+/* Resolves TOPIC or TOPIC-PARTITION. A topic with exactly that name takes precedence. */
+static bool resolve_name(struct ui *ui, const char *name, char topic[ACTION_TOPIC_BYTES],
+                         int32_t *partition)
+{
+    const struct model *m = ui_displayed_model(ui);
+    if (m != NULL && model_find_topic(m, name) != NULL) {
+        snprintf(topic, ACTION_TOPIC_BYTES, "%.249s", name);
+        *partition = ANY_PARTITION;
+    } else if (m == NULL || !text_parse_partition(name, topic, ACTION_TOPIC_BYTES, partition) ||
+               model_find_partition(m, topic, *partition) == NULL) {
+        ui_set_message(ui, STYLE_WARNING, "unknown topic or partition %s", name);
+        return false;
+    }
+    return true;
+}
+
+static void open_messages(struct ui *ui, const char *arguments)
+{
+    char topic[ACTION_TOPIC_BYTES];
+    char name[TEXT_MAX] = "";
+    struct view_target to = {.id = VIEW_MESSAGES, .topic = topic, .broker = MODEL_NO_BROKER};
+    size_t size = strcspn(arguments, " ");
+    text_add(name, "%.*s", (int)size, arguments);
+    if (size == 0 || !position_parse_browsing(arguments + size + strspn(arguments + size, " "),
+                                              ui->now_ms, &to.from)) {
+        ui_set_message(ui, STYLE_WARNING, "usage: messages TOPIC[-PARTITION] [FROM]; FROM is %s",
+                       POSITION_USAGE);
+    } else if (resolve_name(ui, name, topic, &to.partition)) {
+        view_stack_open_target(ui, &to);
+    }
+}
+
+static void restart_scan(struct view *v)
+{
+    record_list_restart(v->records);
+    v->table.moved = false;
+    view_reload(v);
+}
+
+static void seek(struct ui *ui, const char *word)
+{
+    struct view *v = ui_view(ui);
+    struct position from;
+    if (v->id != VIEW_MESSAGES) {
+        ui_set_message(ui, STYLE_NORMAL,
+                       "the :from command works only in the messages view; press t on a topic");
+    } else if (!position_parse_browsing(word, ui->now_ms, &from)) {
+        ui_set_message(ui, STYLE_WARNING, ":from expects %s", POSITION_USAGE);
+    } else {
+        query_seek(&v->records->query, from);
+        restart_scan(v);
+    }
+}
+
+/* A search covers all partitions unless it names one, because clients hash keys differently. */
+static void search(struct ui *ui, const char *line)
+{
+    const char *topic = require_topic(ui);
+    struct query query;
+    struct err_text error;
+    if (topic == NULL) {
+        return;
+    }
+    query_init(&query, topic, ANY_PARTITION);
+    commands_usage("search", "", &error);
+    if (line[0] == '\0' || !query_parse(&query, line, ui->now_ms, &error)) {
+        ui_set_message(ui, STYLE_WARNING, "%s", error.text);
+        query_free(&query);
+        return;
+    }
+    if (ui_view(ui)->records != NULL && ui_view(ui)->records->query.term_count > 0) {
+        view_stack_pop(ui);
+    }
+    struct view_target to = {.id = VIEW_MESSAGES,
+                             .topic = query.topic,
+                             .partition = query.partition,
+                             .records = record_list_new(&query),
+                             .broker = MODEL_NO_BROKER};
+    view_stack_open_target(ui, &to);
+    record_list_unref(to.records);
+}
+
+static bool may_produce(struct ui *ui)
+{
+    const char *why = ui->read_only          ? "this console is read-only"
+                      : ui->recorded != NULL ? "the screen shows a recording"
+                      : ui->outgoing != NULL ? "the previous record is still being sent"
+                                             : NULL;
+    if (why != NULL) {
+        ui_set_message(ui, STYLE_WARNING, "cannot produce: %s", why);
+    }
+    return why == NULL;
+}
+
+static void preview(struct ui *ui, const char *topic, const struct message *m)
+{
+    if (may_produce(ui)) {
+        view_stack_push(ui, &(struct view_target){.id = VIEW_DRAFT,
+                                                  .topic = topic,
+                                                  .partition = m->partition,
+                                                  .message = m,
+                                                  .broker = MODEL_NO_BROKER});
+    }
+}
+
+static void produce(struct ui *ui, const char *line)
+{
+    static const char *const names[] = {"key", "header", NULL};
+    char topic[ACTION_TOPIC_BYTES];
+    struct arena arena = {0};
+    struct message m = {.key.raw = message_text_bytes(NULL),
+                        .headers = arena_array(&arena, strlen(line) + 1, sizeof *m.headers)};
+    const char *destination = arena_printf(&arena, "%.*s", (int)strcspn(line, " "), line);
+    line += strlen(destination);
+    line += strspn(line, " ");
+    for (const char *name, *value;
+         (name = query_next_assignment(&line, names, &arena, &value)) != NULL;) {
+        if (strcmp(name, "key") == 0) {
+            m.key.raw = message_text_bytes(value);
+        } else {
+            m.headers[m.header_count++] = message_parse_header(value);
+        }
+    }
+    m.value.raw = message_text_bytes(line);
+    if (line[0] == '\0') {
+        struct err_text usage;
+        commands_usage("produce", "", &usage);
+        ui_set_message(ui, STYLE_WARNING, "%s", usage.text);
+    } else if (resolve_name(ui, destination, topic, &m.partition)) {
+        preview(ui, topic, &m);
+    }
+    arena_free(&arena);
+}
+
+static const struct message *require_record(struct ui *ui)
+{
+    const struct message *m = selected_message(ui_view(ui));
+    if (m == NULL || m->is_marker || ui_view(ui)->id == VIEW_DRAFT) {
+        ui_set_message(ui, STYLE_NORMAL, "select a record in the messages view first");
+        return NULL;
+    }
+    return m;
+}
+
+static void republish(struct ui *ui, const char *destination)
+{
+    char topic[ACTION_TOPIC_BYTES];
+    const struct message *original = require_record(ui);
+    if (original == NULL) {
+        return;
+    }
+    struct message copy = *original;
+    if (destination[0] == '\0') {
+        preview(ui, ui_view(ui)->scope.topic, &copy);
+    } else if (resolve_name(ui, destination, topic, &copy.partition)) {
+        preview(ui, topic, &copy);
+    }
+}
+
+/* `name` is the cluster name that the user typed, or NULL if the user pressed y. */
+static void confirm(struct ui *ui, const char *name)
+{
+    const struct view *v = ui_view(ui);
+    /* A table has no widths until it is drawn, so keys typed ahead cannot confirm a preview. */
+    if (v->id != VIEW_DRAFT || v->table.widths[0] == 0) {
+        ui_set_message(ui, STYLE_NORMAL, "a record must be previewed before it can be confirmed");
+    } else if (ui->protected_name != NULL &&
+               (name == NULL || strcmp(name, ui->protected_name) != 0)) {
+        ui_set_message(ui, STYLE_WARNING, "this cluster is protected; to produce, type :confirm %s",
+                       ui->protected_name);
+    } else if (may_produce(ui)) {
+        ui->outgoing = message_copy(v->message);
+        snprintf(ui->outgoing_topic, sizeof ui->outgoing_topic, "%s", v->scope.topic);
+        view_stack_pop(ui);
+        ui_set_message(ui, STYLE_NORMAL, "producing to %s", ui->outgoing_topic);
+    }
+}
+
+bool record_commands_run(struct ui *ui, enum command_id id, const char *arguments)
+{
+    static void (*const handlers[])(struct ui *, const char *) = {
+        [COMMAND_MESSAGES] = open_messages, [COMMAND_FROM] = seek,
+        [COMMAND_SEARCH] = search,          [COMMAND_PRODUCE] = produce,
+        [COMMAND_REPUBLISH] = republish,    [COMMAND_CONFIRM] = confirm};
+    if (id >= sizeof handlers / sizeof *handlers || handlers[id] == NULL) {
+        return false;
+    }
+    handlers[id](ui, arguments);
+    return true;
+}
+
+static void prompt_for_destination(struct ui *ui, bool republishing)
+{
+    struct view *v = ui_view(ui);
+    char line[TEXT_MAX] = "";
+    const char *topic = require_topic(ui);
+    const struct message *m = republishing ? require_record(ui) : NULL;
+    if (topic == NULL || (republishing && m == NULL) || !may_produce(ui)) {
+        return;
+    }
+    int32_t partition = m != NULL                ? m->partition
+                        : v->id == VIEW_MESSAGES ? v->scope.partition
+                                                 : ANY_PARTITION;
+    text_add(line, "%s %s", republishing ? "republish" : "produce", topic);
+    if (partition != ANY_PARTITION) {
+        /* Unlike a dash, a colon cannot be part of another topic's name. */
+        text_add(line, ":%d", (int)partition);
+    }
+    text_add(line, "%s", republishing ? "" : " ");
+    command_open_prompt(ui, line);
+}
+
+static void copy_value(struct ui *ui, const struct message *m)
+{
+    struct bytes text = {0};
+    record_format_line(message_field_content(&m->value), UI_MAX_COPY_BYTES + 1, RECORD_FORMAT_AUTO,
+                       &text);
+    if (text.size > UI_MAX_COPY_BYTES) {
+        ui_set_message(ui, STYLE_WARNING,
+                       "too large for the clipboard; press w to export to a .json file");
+    } else {
+        mem_free(ui->copy);
+        ui->copy = mem_strdup((char *)text.data);
+        ui_set_message(ui, STYLE_NORMAL, "copied the record's value");
+    }
+    bytes_free(&text);
+}
+
+static bool handle_list_key(struct ui *ui, struct view *v, enum input input)
+{
+    struct record_list *list = v->records;
+    if (input == INPUT_FILTER) {
+        command_open_prompt(ui, "search ");
+    } else if (input == INPUT_CANCEL) {
+        list->cancelled = !list->report.finished;
+    } else if (input == INPUT_REFRESH) {
+        restart_scan(v);
+    } else if (input == INPUT_NEXT_MATCH && record_list_is_full(list) && !list->report.finished &&
+               !list->cancelled) {
+        record_list_drop_oldest(list, list->count);
+        v->table.moved = false;
+        view_reload(v);
+    } else if (input == INPUT_LAST && list->query.follow) {
+        v->table.moved = false;
+        view_reload(v);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+bool record_commands_handle_key(struct ui *ui, int key)
+{
+    struct view *v = ui_view(ui);
+    const struct message *selected = selected_message(v);
+    enum input input = keys_lookup(key);
+    if (v->id == VIEW_DRAFT && key == 'y') {
+        confirm(ui, NULL);
+    } else if (input == INPUT_TAIL) {
+        const char *topic = require_topic(ui);
+        if (topic != NULL) {
+            open_messages(ui, topic);
+        }
+    } else if (input == INPUT_PRODUCE || input == INPUT_REPUBLISH) {
+        prompt_for_destination(ui, input == INPUT_REPUBLISH);
+    } else if (input == INPUT_COPY && selected != NULL) {
+        copy_value(ui, selected);
+    } else {
+        return v->id == VIEW_MESSAGES && handle_list_key(ui, v, input);
+    }
+    return true;
+}

@@ -1,0 +1,151 @@
+/* The views of one record in full: a record that was read, or one that is about to be produced. */
+#include "console/ui/views/message_detail.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/base/utf8.h"
+#include "console/model/time_format.h"
+#include "console/ui/views/view.h"
+
+enum { MAX_LINES = 4000, BYTES_PER_LINE = 64 };
+
+static void add_text(struct message_lines *lines, enum style style, const char *text)
+{
+    while (*text != '\0' && lines->count < lines->limit) {
+        struct message_line *line = MEM_PUSH(lines->items, lines->count, lines->capacity);
+        size_t size =
+            utf8_prefix_size(text, strnlen(text, sizeof line->text), sizeof line->text - 1);
+        snprintf(line->text, sizeof line->text, "%.*s", (int)size, text);
+        line->text[strcspn(line->text, "\n")] = '\0';
+        size = text_line(line->text, MESSAGE_LINE_CELLS);
+        line->text[size] = '\0';
+        line->style = style;
+        text += size + (text[size] == '\n');
+    }
+    if (*text != '\0') {
+        lines->items[lines->count - 1] =
+            (struct message_line){"(the rest is not shown)", STYLE_DIM};
+    }
+}
+
+static void add_field(struct message_lines *lines, const char *name,
+                      const struct message_field *field, enum record_format format)
+{
+    char title[TEXT_MAX] = "";
+    struct bytes body = {0};
+    struct wire_bytes data =
+        format == RECORD_FORMAT_HEX ? field->raw : message_field_content(field);
+    int32_t max_bytes = (int32_t)lines->limit * BYTES_PER_LINE;
+    if (data.size < 0) {
+        text_add(title, "%s: null", name);
+    } else {
+        text_add(title, "%s, %d byte%s%s", name, (int)field->raw.size,
+                 field->raw.size == 1 ? "" : "s", data.size > max_bytes ? " (truncated)" : "");
+    }
+    if (field->schema_id > 0) {
+        text_add(title, ", schema %d", (int)field->schema_id);
+    }
+    add_text(lines, STYLE_TITLE, title);
+    record_format_full(data, max_bytes, format, &body);
+    add_text(lines, STYLE_NORMAL, (char *)body.data);
+    bytes_free(&body);
+}
+
+void message_lines_add(struct message_lines *lines, const struct message *m,
+                       enum record_format format)
+{
+    add_field(lines, "key", &m->key, format);
+    for (int32_t i = 0; i < m->header_count && lines->count < lines->limit; i++) {
+        struct bytes name = {0};
+        bytes_printf(&name, "header ");
+        record_format_line(message_header_name(&m->headers[i]), TEXT_MAX, RECORD_FORMAT_TEXT,
+                           &name);
+        add_field(lines, (char *)name.data, &(struct message_field){.raw = m->headers[i].value},
+                  format);
+        bytes_free(&name);
+    }
+    add_field(lines, "value", &m->value, format);
+}
+
+void message_describe(const struct message *m, char out[TEXT_MAX])
+{
+    char time[TEXT_MAX];
+    text_add(out, "offset %" PRId64 ", %s", m->offset,
+             time_format_local(m->timestamp_ms < 0 ? MODEL_NONE : m->timestamp_ms, time));
+    if (m->is_marker || m->status != MESSAGE_PLAIN) {
+        text_add(out, ", %s (producer %" PRId64 ")",
+                 m->is_marker ? message_marker_name(m) : message_status_name(m), m->producer_id);
+    }
+    if (m->codec != BATCH_NONE) {
+        text_add(out, ", compressed: %s", message_codec_name(m));
+    }
+}
+
+static void line_value(const struct row *row, struct cell *c)
+{
+    const struct message_line *line = row->item;
+    cell_text(c, line->text);
+    c->style = line->style;
+}
+
+static const struct column column = {"", 20, 0, TEXT_LEFT, 0, line_value};
+
+static void load(struct view *v)
+{
+    struct message_lines lines = {.limit = MAX_LINES};
+    message_lines_add(&lines, v->message, v->format);
+    v->extra = lines.items;
+    for (size_t i = 0; i < lines.count; i++) {
+        table_add(&v->table, (struct row){{"", (int64_t)i}, &lines.items[i], v});
+    }
+}
+
+static bool record_head(const struct view *v, int index, struct cell *line)
+{
+    message_describe(v->message, line->text);
+    line->style = message_is_dirty(v->message) ? STYLE_WARNING : STYLE_NORMAL;
+    return index == 0;
+}
+
+static bool draft_head(const struct view *v, int index, struct cell *line)
+{
+    const struct message *m = v->message;
+    line->style = index == 1 ? STYLE_NORMAL : STYLE_WARNING;
+    if (index == 0) {
+        text_add(line->text, "Produce this record? It cannot be undone.  y: produce  Esc: cancel");
+    } else if (index == 1 && m->partition != ANY_PARTITION) {
+        text_add(line->text, "to %s-%d", v->scope.topic, (int)m->partition);
+    } else if (index == 1) {
+        text_add(line->text, "to %s, in %s", v->scope.topic,
+                 m->key.raw.size < 0 ? "any partition"
+                                     : "the partition that Java clients choose for this key");
+    } else if (index == 2 && message_is_dirty(m)) {
+        text_add(line->text, "The original is %s, but every consumer will see this copy.",
+                 message_status_name(m));
+    } else {
+        return false;
+    }
+    return true;
+}
+
+const struct view_ops view_message = {
+    .name = "message",
+    .columns = &column,
+    .column_count = 1,
+    .parts = 1u << MODEL_CLUSTER,
+    .shows_records = true,
+    .load = load,
+    .head = record_head,
+};
+
+const struct view_ops view_draft = {
+    .name = "new message",
+    .columns = &column,
+    .column_count = 1,
+    .parts = 1u << MODEL_CLUSTER,
+    .shows_records = true,
+    .load = load,
+    .head = draft_head,
+};

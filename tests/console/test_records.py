@@ -1,0 +1,303 @@
+"""Tests searching, following and producing records on three nodes. Set APACHE_KAFKA_JARS to use Apache Kafka."""
+import base64
+import http.server
+import json
+import os
+import pty
+import socket
+import ssl
+import struct
+import subprocess
+import threading
+import unittest
+
+from records_fixture import RecordsTest
+import apache_kafka_fixture
+import cluster_fixture
+import kafka_client
+import tmux_driver
+from record_batch_builder import batch_of, crc32c
+
+# ORDER_BYTES is ORDER as written by the DatumWriter of Apache Avro for Python 1.11.1.
+SCHEMA = {'type': 'record', 'name': 'Order', 'namespace': 'shop', 'fields': [
+    {'name': 'id', 'type': 'long'}, {'name': 'by', 'type': 'string'}, {'name': 'price', 'type': 'double'},
+    {'name': 'weight', 'type': 'float'}, {'name': 'paid', 'type': 'boolean'},
+    {'name': 'state', 'type': {'type': 'enum', 'name': 'State', 'symbols': ['NEW', 'SHIPPED']}},
+    {'name': 'tags', 'type': {'type': 'map', 'values': {'type': 'array', 'items': 'int'}}},
+    {'name': 'blob', 'type': 'bytes', 'default': '\0'}, {'name': 'code', 'type': {'type': 'fixed', 'name': 'Code', 'size': 2}},
+    {'name': 'parent', 'type': ['null', 'Order']}]}
+ORDER = dict(id=-9007199254740993, by='Zo\u00eb "Z"\0', price=19.99, weight=0.1, paid=True, state='SHIPPED',
+             tags={'a': [1, -2], 'b': []}, blob='0x00ff', code='0x6162',
+             parent=dict(id=1, by='', price=0, weight=0, paid=False, state='NEW', tags={}, blob='0x', code='0x6162', parent=None))
+ORDER_BYTES = bytes.fromhex('8180808080808020125a6fc3ab20225a22003d0ad7a370fd3340cdcccc3d010204026104020300026200000400ff6162'
+                            '02020000000000000000000000000000000000616200')
+
+
+def framed(schema_id, data):
+    return struct.pack('>bi', 0, schema_id) + data
+
+
+class Registry(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.paths.append(self.path)
+        schema = {'/schemas/ids/1': SCHEMA, '/schemas/ids/2': 'string'}.get(self.path.split('?')[0])
+        allowed = self.headers['Authorization'] in ('Basic ' + base64.b64encode(b'alice:secret').decode(), 'Bearer token')
+        status, body = (401, {}) if not allowed else (200, {'schema': json.dumps(schema)}) if schema else (404, {'error_code': 40403})
+        self.send_response(status)
+        self.send_header('Content-Length', len(json.dumps(body)))
+        self.end_headers()
+        self.wfile.write(json.dumps(body).encode())
+
+    def log_message(self, *unused):
+        pass
+
+
+class Records(RecordsTest):
+    @classmethod
+    def setUpClass(cls):
+        cluster = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+        cls.servers = cluster(3, 'offsets.topic.num.partitions=1', 'log.cleaner.backoff.ms=100').start()
+        cls.addClassCleanup(cls.servers.close)
+
+    def append(self, batch):
+        with kafka_client.Conn(self.leader().address) as conn:
+            cluster_fixture.wait_for('the append', lambda: conn.produce(self.topic, {0: batch})[0][0] == 0)
+
+    def test_whole_log_is_searched(self):
+        self.create(3)
+        self.produce('-p', '0', '--key-separator', ':', data=b''.join(b'k%d:v%d\n' % (i, i) for i in range(11000)))
+        self.produce('-p', '2', '-k', 'k7468', '-H', 'trace=9', 'elsewhere')
+        self.assertCountEqual(self.values('--from', 'earliest', '--to', 'latest', '--key', 'k7468'), ['v7468', 'elsewhere'])
+        self.assertRegex(self.stderr, 'complete: 2 matches in 11001 records .*, all 3 partitions')
+        for args, expected in (('-k k746', ['v746']), ('-k 0x6b37', ['v7']), ('--value sewh', ['elsewhere']), ('-H trace', ['elsewhere']),
+                               ('-H trace=9 -k k7468', ['elsewhere']), ('-H trace=8', []), ('--from 5 --to 6', ['v5', 'v6']),
+                               ('-p 0 --from -1', ['v10999']), ('-p 0 --limit 2', ['v0', 'v1'])):
+            self.assertEqual(self.values(*args.split()), expected, args)
+        self.assertRegex(self.stderr, 'stopped at --limit.*offsets 0 to 1; partition 0 only')
+        self.assertEqual(self.barnabas('--once', 'messages', self.topic + ':0', 'earliest', '--format', 'csv').count('\n'), 11001)
+        first, second, cancelled, found = self.screens(':messages %s-0 earliest' % self.topic, 'n', 'x', '/k7468')
+        self.assertRegex(first, r'Paused: .*offsets 0 to 1999\n.* 18%.*n: next page')
+        self.assertRegex(second, r'2000 .* k2000 +v2000')
+        self.assertRegex(cancelled, 'Cancelled: .*offsets 0 to 3999')
+        self.assertRegex(found, '(?s)Complete: 2 matches in 11001 records.*v7468.*elsewhere')
+
+    def test_time_range_with_unordered_timestamps(self):
+        self.create(configs=[('retention.ms', '-1')])
+        for minute in 1, 3, 9, 0, 4:
+            batch = bytearray(batch_of([b'%d' % minute]))
+            struct.pack_into('>qq', batch, 27, minute * 60000, minute * 60000)
+            struct.pack_into('>I', batch, 17, crc32c(batch[21:]))
+            self.append(batch)
+        self.assertEqual(self.values('--from', '1970-01-01T00:02Z', '--to', '1970-01-01T00:04Z'), ['3', '4'])
+        self.assertEqual(self.values('--from', '1h'), [])
+
+    def test_codecs_and_records_larger_than_a_fetch(self):
+        self.create(4, configs=[('max.message.bytes', '9000000')])
+        codecs = ['gzip', 'snappy', 'lz4', 'zstd']
+        for codec in codecs:
+            self.servers.kcat('-P', '-t', self.topic, '-p', '0', '-z', codec, data=b'a' * 500)
+        self.assertEqual([(r['compression'], r['value']) for r in self.consume()], [(codec, 'a' * 500) for codec in codecs])
+        for partition in '03':
+            self.produce('-p', partition, data=b'x' * 5000000 + b'end')
+        self.assertEqual([len(value) for value in self.values('--value', 'xend')], [5000003] * 2)
+        self.assertIn('5000003 bytes (truncated)', self.screens(':messages %s:3' % self.topic, 'Enter')[1])
+
+    def test_compacted_topic(self):
+        self.create(configs=[('cleanup.policy', 'compact'), ('segment.bytes', '1048576'), ('min.cleanable.dirty.ratio', '0')])
+        self.produce('--key-separator', ':', 'kept:1', 'replaced:1', 'replaced:2')
+        for key in 'replaced', 'last':
+            self.produce('-k', key, data=b'x' * 600000)
+        cluster_fixture.wait_for('compaction', lambda: [r['offset'] for r in self.consume()] == [0, 3, 4])
+        self.assertEqual(self.consume('--from', '1', '--to', '2'), [])
+
+    def start_blocked_scan(self):
+        """Starts a scan of offsets 0 to 2999, which blocks on its output while it processes the first response."""
+        self.produce(data=b''.join(b'%01000d\n' % i for i in range(3000)))
+        scan = self.start('consume', '--format', 'raw')
+        self.assertEqual(int(scan.stdout.readline()), 0)
+        return scan
+
+    def test_leader_crash(self):
+        self.create(replicas=3)
+        scan = self.start_blocked_scan()
+        producer = self.start('produce')
+        print('before', file=producer.stdin, flush=True)
+        cluster_fixture.wait_for('the first record', lambda: self.values('--from', '3000'))
+        self.servers.wait_in_sync(self.topic, 1)
+        leader = self.leader()
+        leader.kill9()
+        self.addCleanup(leader.start)
+        print('after', file=producer.stdin, flush=True)
+        self.assertEqual([int(line) for line in scan.stdout], list(range(1, 3000)))
+        self.assertEqual(scan.wait(), 0)
+        self.assertEqual(producer.communicate(), ('Produced 2 records to %s\n' % self.topic, ''))
+        self.assertEqual(self.values('--from', '3000'), ['before', 'after'])
+
+    def test_retention_overtakes_the_scan(self):
+        self.create()
+        scan = self.start_blocked_scan()
+        self.delete_records(2998)
+        *_, last_before_gap, second_last, last = map(int, scan.stdout)
+        self.assertEqual((second_last, last, scan.wait()), (2998, 2999, 1))
+        self.assertRegex(scan.stderr.read(), '(?s)INCOMPLETE.*offsets %d to 2997 were deleted' % (last_before_gap + 1))
+        self.assertEqual(len(self.consume()), 2)
+        self.consume('-p', '0', '--from', '4000', status=1)
+        self.assertIn('offset 4000 is beyond the end of the log', self.stderr)
+
+    def test_offline_partition(self):
+        self.create(3)
+        self.produce('-p', '1', 'readable')
+        leader = self.leader()
+        leader.stop()
+        self.addCleanup(leader.start)
+        self.assertEqual(self.values('--timeout', '1.5', status=1), ['readable'])
+        self.assertRegex(self.stderr, '(?s)INCOMPLETE.*2 of 3 partitions.*%s-0: not read: ' % self.topic)
+
+    def test_follow_includes_new_partitions(self):
+        self.create(2)
+        self.produce('old')
+        tail = self.start('consume', '--follow', '--format', 'raw')
+        self.assertEqual(tail.stdout.readline(), 'old\n')
+        self.barnabas('topic', 'grow', self.topic, '3', '--confirm', self.topic)
+        for partition in '012':
+            self.produce('-p', partition, partition)
+            self.assertEqual(tail.stdout.readline(), partition + '\n')
+        tail.terminate()
+        self.assertRegex(tail.stderr.read(), 'stopped: 4 records .*all 3 partitions')
+
+    def test_group_opens_the_record_at_its_committed_offset(self):
+        self.create()
+        self.produce('first', 'poison', 'third')
+        with kafka_client.Conn(self.leader().address) as conn:
+            def commit():
+                found = conn.request(10, 0, kafka_client.text('stuck'))
+                error, node = found.take('hi')
+                if error == 0:
+                    with kafka_client.Conn(self.servers.broker(node).address) as coordinator:
+                        body = kafka_client.text('stuck') + struct.pack('>ihqi', -1, 0, -1, 1) + kafka_client.text(self.topic)
+                        return coordinator.request(8, 2, body + struct.pack('>iiqh', 1, 0, 1, 0)).data[-2:] == b'\0\0'
+            cluster_fixture.wait_for('the commit', commit)
+        self.assertRegex(self.screens('5', ':group stuck', 'Enter', 'Enter')[-1], '(?s)offset 1, .*poison')
+
+    def test_partitioner_matches_java(self):
+        """The reference is librdkafka's Java-compatible murmur2 partitioner."""
+        self.create(7)
+        lines = b''.join(b'%s%d:v\n' % (b'\xc3\xa9' * (i % 5), i) for i in range(200))
+        self.produce('--key-separator', ':', data=lines)
+        self.servers.kcat('-P', '-t', self.topic, '-K', ':', '-X', 'partitioner=murmur2', data=lines)
+        placed = self.servers.kcat('-C', '-t', self.topic, '-e', '-f', '%k %p\n').splitlines()
+        self.assertEqual((len(placed), len(set(placed))), (400, 200))
+
+    def test_produce_errors(self):
+        self.produce('a', status=1)
+        self.consume(status=3)
+        self.assertIn('not found', self.stderr)
+        self.create(configs=[('max.message.bytes', '1000')])
+        self.produce('-p', '1', 'a', status=1)
+        self.produce('a' * 600, 'b' * 600, 'c' * 2000, 'd', status=1)
+        self.assertRegex(self.stderr, '(?s)Produced 2 records.*max.message.bytes.*record 3 of the input')
+        self.produce('--key-separator', ':', data=b'k:\nbad\nk:v\n', status=1)
+        self.assertIn('record 2 does not contain the key separator', self.stderr)
+        self.produce('-k', 'k', '--tombstone')
+        self.assertEqual(self.values(), ['a' * 600, 'b' * 600, '', None])
+
+    def test_safeguards_and_republish(self):
+        self.create(3)
+        self.configure('read.only = true')
+        self.produce('no', status=1)
+        self.assertIn('cannot produce: this console is read-only', self.screens(':produce %s no' % self.topic)[0])
+        self.configure('protected = true')
+        self.produce('no', '--confirm', 'test', status=1)
+        self.produce('no', '--dry-run')
+        audit = self.home + '/barnabas/audit.jsonl'
+        os.mkdir(audit)
+        self.produce('no', '--confirm', 'prod', status=1)
+        self.assertIn('cannot write the audit log', self.stderr)
+        os.rmdir(audit)
+        shown = self.screens(':produce %s-1 key="private key" header=h=private private text' % self.topic, 'y', ':confirm test',
+                             ':confirm prod', ':messages ' + self.topic, 'R Enter', ':confirm prod')
+        self.assertIn('this cluster is protected', shown[2])
+        self.assertIn('Produced 1 record to %s-1 at offset 1' % self.topic, shown[-1])
+        self.assertEqual(self.servers.kcat('-C', '-t', self.topic, '-e', '-f', '%p|%k|%h|%s\n'), b'1|private key|h=private|private text\n' * 2)
+        text = cluster_fixture.read(audit)
+        self.assertEqual([json.loads(line)['result'] for line in text.splitlines()], [None, 'done'] * 2)
+        self.assertNotIn('private', text)
+
+    def test_control_characters_are_escaped(self):
+        self.create()
+        controls = '\x1b\x07\x08\x7f\x9b\x85\u202e\u2066\u200f\u061c\u2028'
+        for text in controls, controls[4:]:
+            self.produce('-k', text, '-H', text + '=' + text, text)
+        outputs = self.screens(':messages ' + self.topic, 'f', 'Enter')
+        for form in 'table', 'csv', 'json', 'raw':
+            master, terminal = pty.openpty()
+            subprocess.run(self.command + ['topic', 'consume', self.topic, '--format', form], stdout=terminal, stderr=terminal, env=self.env, check=True)
+            output = b''
+            while b'complete' not in output:
+                output += os.read(master, 65536)
+            outputs.append(output.decode())
+            os.close(master)
+            os.close(terminal)
+        for output in outputs:
+            self.assertIn('\\u202e', output.lower())
+            self.assertFalse(set(controls) & set(output))
+        self.assertEqual(self.barnabas('topic', 'consume', self.topic, '-n', '1', '--format', 'raw'), controls + '\n')
+
+    def start_registry(self):
+        pem = self.home + '/registry.pem'
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=registry', '-addext',
+                        'subjectAltName=IP:127.0.0.1', '-keyout', pem + '.key', '-out', pem], check=True, capture_output=True)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(pem, pem + '.key')
+        server = http.server.HTTPServer(('127.0.0.1', 0), Registry)
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        server.paths = []
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        self.env['no_proxy'] = '*'
+        return server, pem
+
+    def test_avro(self):
+        self.create()
+        server, pem = self.start_registry()
+        self.produce('--key-separator', '|', data=framed(2, b'\x04id') + b'|plain')
+        self.append(batch_of([framed(1, ORDER_BYTES)] * 2 + [framed(3, b'unregistered')]))
+        url = 'schema.registry.url = http://127.0.0.1:1,https://127.0.0.1:%d/\n' % server.server_port
+        trusted = url + 'schema.registry.ssl.truststore.location = %s\n' % pem
+        for settings, remedy in (url, 'ssl.truststore.location'), (trusted, 'HTTP 401'):
+            self.configure(settings)
+            self.assertEqual(self.consume('--value', 'SHIPPED', status=1), [])
+            self.assertRegex(self.stderr, '(?s)INCOMPLETE.*4 not decoded.*' + remedy)
+        for credentials in 'basic.auth.user.info = alice:secret', 'bearer.auth.token = token':
+            self.configure(trusted + credentials)
+            server.paths.clear()
+            self.assertEqual([json.loads(value) for value in self.values('--value', '"state":"SHIPPED"')], [ORDER] * 2)
+            self.assertIn('1 not decoded: schema 3 is not in the registry', self.stderr)
+            self.assertEqual(len(server.paths), 3)
+        self.assertEqual(self.values('--key', 'id'), ['plain'])
+        self.assertIn('  "price": 19.99,', self.screens(':messages ' + self.topic, '/SHIPPED', 'Enter', 'R Enter', 'y')[2])
+        self.assertEqual(self.servers.kcat('-C', '-t', self.topic, '-o', '4', '-e', '-f', '%s'), framed(1, ORDER_BYTES))
+        self.append(batch_of([framed(1, ORDER_BYTES[:size]) for size in range(len(ORDER_BYTES))]))
+        self.assertEqual(self.consume('--from', '5', '--value', 'SHIPPED', status=1), [])
+        self.assertIn('%d not decoded' % len(ORDER_BYTES), self.stderr)
+
+    def test_silent_registry_does_not_block_the_screen(self):
+        self.create()
+        self.append(batch_of([framed(1, ORDER_BYTES)]))
+        with socket.create_server(('127.0.0.1', 0)) as silent:
+            silent.settimeout(60)
+            terminal = tmux_driver.Terminal('no_proxy=127.0.0.1 %s --timeout 600 --schema-registry http://127.0.0.1:%d'
+                                            % (' '.join(self.command), silent.getsockname()[1]))
+            self.addCleanup(terminal.close)
+            terminal.keys('3', '/' + self.topic, 'Enter')
+            terminal.expect('^' + self.topic)
+            terminal.keys('t')
+            with silent.accept()[0]:
+                terminal.keys('x')
+                terminal.expect('^Cancelled: 0 records')
+
+
+if __name__ == '__main__':
+    cluster_fixture.need('kcat', 'tmux', 'openssl')
+    unittest.main()

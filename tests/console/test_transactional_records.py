@@ -1,0 +1,67 @@
+"""Tests how aborted and uncommitted records are shown. Needs confluent-kafka; APACHE_KAFKA_JARS selects Apache Kafka."""
+import json
+import unittest
+
+from confluent_kafka import Producer
+
+from records_fixture import RecordsTest
+import apache_kafka_fixture
+import cluster_fixture
+
+
+class Transactions(RecordsTest):
+    @classmethod
+    def setUpClass(cls):
+        cluster = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+        cls.servers = cluster(1, 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1',
+                              'transaction.state.log.num.partitions=1').start()
+        cls.addClassCleanup(cls.servers.close)
+
+    def producer(self, name):
+        producer = Producer({'bootstrap.servers': self.servers.bootstrap, 'transactional.id': self.topic + name,
+                             'transaction.timeout.ms': 600000, 'log_level': 0})
+        producer.init_transactions(120)
+        return producer
+
+    def begin(self, producer, *values):
+        producer.begin_transaction()
+        for value in values:
+            producer.produce(self.topic, value)
+        self.assertEqual(producer.flush(60), 0)
+        return producer
+
+    def wait_for_end(self, offset):
+        cluster_fixture.wait_for('the marker', lambda: json.loads(
+            self.barnabas('--once', 'messages', self.topic, '-1', '--format', 'json'))[0]['offset'] == offset)
+
+    def test_outcomes(self):
+        self.create()
+        first, second = self.producer('1'), self.producer('2')
+        self.begin(first, 'a').commit_transaction()
+        self.begin(first, 'b').abort_transaction()
+        self.begin(first, 'c').commit_transaction()
+        self.begin(first, 'd')
+        self.begin(second, 'e').abort_transaction()
+        self.begin(second, 'f').commit_transaction()
+        self.produce('g')
+        self.wait_for_end(11)
+        expected = dict(a='committed', b='aborted', c='committed', d='uncommitted', e='aborted', f='committed', g=None)
+        self.assertEqual({r['value']: r['transaction'] for r in self.consume()}, expected)
+        self.assertEqual(self.barnabas('topic', 'consume', self.topic, '--format', 'raw').split(), list('acfg'))
+        self.assertIn('2 aborted and 1 uncommitted records were omitted', self.stderr)
+        for text in self.screens(':messages ' + self.topic)[0], self.barnabas('--once', 'messages', self.topic):
+            self.assertRegex(text, r'(?s)  a\n.*\[aborted\] b\n.*abort marker.*  c\n.*\[uncommitted\] d\n')
+        tail = self.start('consume', '--follow', '--from', 'earliest', '--format', 'raw', '--limit', '5')
+        self.assertEqual(tail.stdout.readline(), 'a\n')
+        first.commit_transaction()
+        self.assertEqual(tail.stdout.read().split(), list('cdfg'))
+
+    def test_aborted_transaction_spans_fetches(self):
+        self.create()
+        self.begin(self.producer('1'), *['x' * 100000] * 30).abort_transaction()
+        self.wait_for_end(30)
+        self.assertEqual([r['transaction'] for r in self.consume('--from', '3')], ['aborted'] * 27)
+
+
+if __name__ == '__main__':
+    unittest.main()

@@ -1,0 +1,309 @@
+/* Tests reading record batches, decoding Avro, formatting records and parsing queries. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <avro.h>
+#include <cmocka.h>
+
+#include "common/wire/batch.h"
+#include "console/model/model.h"
+#include "console/records/avro_json.h"
+#include "console/records/batch_reader.h"
+#include "console/records/format.h"
+#include "console/records/record_list.h"
+#include "console/model/time_format.h"
+
+/* Appends a batch of three records at offset `base`, with keys "a", null and "c". */
+static void add_batch(struct bytes *out, int64_t base, enum batch_codec codec, uint16_t flags)
+{
+    struct batch_builder b;
+    struct record_header header = {wire_str("trace"), message_text_bytes("17")};
+    batch_builder_init(&b);
+    b.base_offset = base;
+    b.codec = codec;
+    b.flags = flags;
+    batch_builder_add(&b, 1000, message_text_bytes("a"), message_text_bytes("{\"n\":1}"), &header,
+                      1);
+    batch_builder_add(&b, 2000, message_text_bytes(NULL), message_text_bytes("two"), NULL, 0);
+    batch_builder_add(&b, 3000, message_text_bytes("c"), message_text_bytes(NULL), NULL, 0);
+    assert_int_equal(batch_build(&b, out, NULL), ERR_NONE);
+    batch_builder_free(&b);
+}
+
+/* Reads offsets [from, to). `expected` lists each offset with its status, then the next offset. */
+static void assert_read(struct fetch_response_partition response, const struct bytes *data,
+                        int64_t from, int64_t to, const char *expected)
+{
+    struct batch_reader reader;
+    struct message m;
+    struct err_text error;
+    char seen[TEXT_MAX] = "";
+    response.records = (struct wire_records){data->data, (int32_t)data->size, NULL};
+    batch_reader_init(&reader, &response, from, to);
+    for (enum batch_read read; (read = batch_reader_next(&reader, &m, &error)) != BATCH_READ_END;) {
+        assert_int_not_equal(read, BATCH_READ_FAILED);
+        if (read == BATCH_READ_SKIPPED) {
+            text_add(seen, "(%s) ", error.text);
+        } else if (read == BATCH_READ_RECORD) {
+            text_add(seen, "%d%.1s ", (int)m.offset,
+                     m.is_marker                 ? "m"
+                     : m.status == MESSAGE_PLAIN ? ""
+                                                 : message_status_name(&m));
+        }
+    }
+    text_add(seen, "next %d", (int)reader.next_offset);
+    assert_string_equal(seen, expected);
+    batch_reader_free(&reader);
+}
+
+static const struct fetch_response_partition stable = {.last_stable_offset = 100};
+
+static void test_all_compression_types(void **state)
+{
+    (void)state;
+    for (int codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
+        struct bytes data = {0};
+        add_batch(&data, 40, (enum batch_codec)codec, 0);
+        add_batch(&data, 43, (enum batch_codec)codec, 0);
+        assert_read(stable, &data, 41, 45, "41 42 43 44 next 45");
+        data.size--;
+        assert_read(stable, &data, 41, 45, "41 42 next 43");
+        bytes_free(&data);
+    }
+}
+
+static void test_corrupt_batch_is_reported_and_skipped(void **state)
+{
+    (void)state;
+    struct bytes data = {0};
+    add_batch(&data, 0, BATCH_NONE, 0);
+    data.data[data.size - 2] ^= 1;
+    add_batch(&data, 3, BATCH_NONE, 0);
+    assert_read(stable, &data, 0, 6, "(offsets 0 to 2 are unreadable: CRC mismatch) 3 4 5 next 6");
+    bytes_free(&data);
+}
+
+/* Compaction removes whole batches and the ends of batches, and can leave an empty batch. */
+static void test_compacted_log(void **state)
+{
+    (void)state;
+    struct bytes data = {0};
+    struct batch batch;
+    add_batch(&data, 10, BATCH_NONE, 0);
+    assert_int_equal(batch_parse(data.data, data.size, &batch, NULL), ERR_NONE);
+    batch.last_offset_delta = 9;
+    batch_write_header(data.data, &batch);
+    assert_read(stable, &data, 0, 5, "next 5");
+    assert_read(stable, &data, 0, 50, "10 11 12 next 20");
+    batch.base_offset = 30;
+    batch.records_count = 0;
+    batch.size = BATCH_HEADER_BYTES;
+    batch_write_header(bytes_extend(&data, batch.size), &batch);
+    assert_read(stable, &data, 15, 50, "next 40");
+    bytes_free(&data);
+}
+
+static void test_transaction_outcomes(void **state)
+{
+    (void)state;
+    struct bytes data = {0};
+    struct batch_builder marker;
+    struct fetch_response_aborted_transaction aborted = {.producer_id = -1, .first_offset = 0};
+    struct fetch_response_partition response = {.last_stable_offset = 8,
+                                                .aborted_transactions = {&aborted, 1}};
+    add_batch(&data, 0, BATCH_NONE, BATCH_TRANSACTIONAL);
+    assert_read(response, &data, 1, 8, "1a 2a next 3");
+    batch_builder_init(&marker);
+    marker.base_offset = 3;
+    marker.flags = BATCH_TRANSACTIONAL | BATCH_CONTROL;
+    batch_builder_add(&marker, 0, (struct wire_bytes){(uint8_t[]){0, 0, 0, CONTROL_ABORT}, 4},
+                      message_text_bytes(""), NULL, 0);
+    assert_int_equal(batch_build(&marker, &data, NULL), ERR_NONE);
+    batch_builder_free(&marker);
+    add_batch(&data, 4, BATCH_NONE, BATCH_TRANSACTIONAL);
+    assert_read(response, &data, 2, 5, "2a 3m 4c next 5");
+    assert_read((struct fetch_response_partition){0}, &data, 2, 5, "2a 3m 4u next 5");
+    bytes_free(&data);
+}
+
+static void test_avro_limits(void **state)
+{
+    (void)state;
+    static const char linked_list[] = "{\"type\":\"record\",\"name\":\"L\",\"fields\":[{\"name\":"
+                                      "\"n\",\"type\":[\"null\",\"L\"]}]}";
+    uint8_t nodes[150] = {0};
+    avro_schema_t schema;
+    struct bytes out = {0};
+    memset(nodes, 2, sizeof nodes - 1);
+    assert_int_equal(avro_schema_from_json_literal(linked_list, &schema), 0);
+    assert_int_equal(avro_json_decode(schema, (struct wire_bytes){nodes + 140, 10}, &out),
+                     ERR_NONE);
+    assert_int_equal(avro_json_decode(schema, (struct wire_bytes){nodes, 150}, &out),
+                     ERR_TOO_LARGE);
+    assert_int_equal(avro_json_decode(schema, message_text_bytes("\x04"), &out), ERR_CORRUPT);
+    avro_schema_decref(schema);
+    schema = avro_schema_array(avro_schema_null());
+    /* An array of 16,384 nulls is valid, but its JSON is out of proportion to its four bytes. */
+    assert_int_equal(
+        avro_json_decode(schema, (struct wire_bytes){(uint8_t[]){0x80, 0x80, 2, 0}, 4}, &out),
+        ERR_TOO_LARGE);
+    avro_schema_decref(schema);
+    bytes_free(&out);
+}
+
+static void test_search_syntax(void **state)
+{
+    (void)state;
+    struct query q;
+    char text[TEXT_MAX] = "";
+    query_init(&q, "orders", ANY_PARTITION);
+    assert_true(query_parse(&q, "key='a b' \"id\":\"7\" x=1 from=5 partition=2", 0, NULL));
+    query_describe(&q, text);
+    assert_string_equal(
+        text,
+        "key is \"a b\", contains \"\"id\":\"7\"\", contains \"x=1\", from offset 5 to latest");
+    assert_int_equal(q.partition, 2);
+    assert_false(query_parse(&q, "to=4", 0, NULL));
+    query_free(&q);
+}
+
+static void assert_formatted(struct wire_bytes data, enum record_format format,
+                             const char *expected)
+{
+    struct bytes out = {0};
+    record_format_full(data, INT32_MAX, format, &out);
+    assert_string_equal((const char *)out.data, expected);
+    bytes_free(&out);
+}
+
+static void test_format_detection(void **state)
+{
+    (void)state;
+    struct bytes line = {0};
+    assert_true(record_is_text(message_text_bytes("caf\u00e9\t1\n")));
+    assert_false(record_is_text(message_text_bytes("\x1b[2J")));
+    assert_false(record_is_text(message_text_bytes("\xc3(")));
+    assert_false(record_is_text(message_text_bytes("\xc0\x80")));
+    assert_formatted(message_text_bytes("plain"), RECORD_FORMAT_AUTO, "plain");
+    assert_formatted(message_text_bytes("{\"a\":[1,2.50],\"b\":{},\"c\":\"{,\\\"\"}"),
+                     RECORD_FORMAT_AUTO,
+                     "{\n  \"a\": [\n    1,\n    2.50\n  ],\n  \"b\": {},\n  \"c\": \"{,\\\"\"\n}");
+    assert_formatted(message_text_bytes("\x01\x02 A"), RECORD_FORMAT_AUTO,
+                     "00000000  01 02 20 41"
+                     "                                      "
+                     " ...A\n");
+    assert_formatted(message_text_bytes("{}"), RECORD_FORMAT_TEXT, "{}");
+    record_format_line(message_text_bytes("a\nbc"), 3, RECORD_FORMAT_AUTO, &line);
+    record_format_line(message_text_bytes("\x01z"), 9, RECORD_FORMAT_AUTO, &line);
+    assert_string_equal((char *)line.data, "a\\nb0x017a");
+    bytes_free(&line);
+}
+
+/* 2026-12-18 12:00:00 UTC */
+#define NOW INT64_C(1797595200000)
+
+static void assert_time(const char *word, int64_t expected)
+{
+    int64_t at = 0;
+    assert_true(time_parse(word, NOW, &at));
+    assert_int_equal(at, expected);
+}
+
+/* Only JSON is pretty-printed. Text that merely resembles JSON must keep its whitespace. */
+static void test_only_json_is_pretty_printed(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {"[WARN] disk is full",
+                                        "[2026-12-20 10:00:01] 3 retries",
+                                        "[12 13]",
+                                        "{user} logged in",
+                                        "[1, 2] 3",
+                                        "{\"a\": 1} {\"b\": 2}",
+                                        "[\"a\" \"b\"]",
+                                        "a plain, short: line",
+                                        "[1"};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        assert_formatted(message_text_bytes(texts[i]), RECORD_FORMAT_AUTO, texts[i]);
+        assert_formatted(message_text_bytes(texts[i]), RECORD_FORMAT_JSON, texts[i]);
+    }
+    assert_formatted(message_text_bytes(" [ -1.5e3 , true,null ]\n"), RECORD_FORMAT_AUTO,
+                     "[\n  -1.5e3,\n  true,\n  null\n]");
+    struct bytes truncated = {0};
+    record_format_full(message_text_bytes("{\"a\":true}"), 7, RECORD_FORMAT_AUTO, &truncated);
+    assert_string_equal((char *)truncated.data, "{\n  \"a\": tr");
+    bytes_free(&truncated);
+}
+
+static void test_parse_time(void **state)
+{
+    (void)state;
+    static const char *const wrong[] = {"",
+                                        "12",
+                                        "2x",
+                                        "25:00",
+                                        "12:60",
+                                        "2026-13-01T00:00",
+                                        "2026-12-19T00:00",
+                                        "12:00:00:00",
+                                        "yesterday",
+                                        "-2h"};
+    char text[TEXT_MAX];
+    int64_t at = 0;
+    assert_time("90s", NOW - 90000);
+    assert_time("2h", NOW - 7200000);
+    assert_time("3d", NOW - INT64_C(259200000));
+    assert_time("11:30", NOW - 1800000 - 3600000); /* The test's time zone is UTC+1. */
+    assert_time("12:59:59", NOW - 1000);
+    assert_time("14:00", NOW - INT64_C(82800000)); /* A time later than now means yesterday. */
+    assert_time("2026-12-18T11:00", NOW - 7200000);
+    assert_time("2026-12-18 11:00:30", NOW - 7170000);
+    assert_time("2026-12-18T11:00Z", NOW - 3600000);
+    assert_time("2026-12-18T11:00:00-01:00", NOW);
+    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
+        assert_false(time_parse(wrong[i], NOW, &at));
+    }
+    assert_string_equal(time_format_local(NOW, text), "2026-12-18 13:00:00");
+    assert_string_equal(time_format_utc(NOW, text), "2026-12-18T12:00:00.000");
+}
+
+static void test_parse_start_position(void **state)
+{
+    (void)state;
+    struct position from;
+    assert_true(position_parse_browsing("", NOW, &from));
+    assert_int_equal(from.kind, POSITION_BEFORE_END);
+    assert_true(position_parse_browsing("-20", NOW, &from));
+    assert_int_equal(from.kind, POSITION_BEFORE_END);
+    assert_int_equal(from.value, 20);
+    assert_true(position_parse_browsing("20", NOW, &from));
+    assert_int_equal(from.kind, POSITION_OFFSET);
+    assert_true(position_parse_browsing("earliest", NOW, &from));
+    assert_int_equal(from.kind, POSITION_EARLIEST);
+    assert_true(position_parse_browsing("2h", NOW, &from));
+    assert_int_equal(from.kind, POSITION_TIME);
+    assert_int_equal(from.value, NOW - 7200000);
+    assert_false(position_parse_browsing("-0", NOW, &from));
+    assert_false(position_parse_browsing("soon", NOW, &from));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_all_compression_types),
+        cmocka_unit_test(test_corrupt_batch_is_reported_and_skipped),
+        cmocka_unit_test(test_compacted_log),
+        cmocka_unit_test(test_transaction_outcomes),
+        cmocka_unit_test(test_avro_limits),
+        cmocka_unit_test(test_search_syntax),
+        cmocka_unit_test(test_format_detection),
+        cmocka_unit_test(test_only_json_is_pretty_printed),
+        cmocka_unit_test(test_parse_time),
+        cmocka_unit_test(test_parse_start_position),
+    };
+    setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
+    tzset();
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
