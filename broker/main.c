@@ -27,8 +27,9 @@ static void on_signal(void *ctx, int signum)
 {
     struct program *program = ctx;
     if (signum == SIGHUP) {
-        logger_info(program->logger,
-                    "ignoring SIGHUP: barnabasd does not reload its configuration file");
+        logger_info(program->logger, "SIGHUP: reloading any TLS certificates; the configuration "
+                                     "file is read only at startup");
+        broker_reload_certificates(program->broker);
         return;
     }
     if (!program->stopping) {
@@ -167,7 +168,9 @@ static int with_settings(struct os *os, const struct logger *logger, const struc
         broker_settings_help(settings, print_line, NULL);
     } else if (options->help_man) {
         print_man(settings);
-    } else if (load(settings, os, options, &text) != ERR_NONE) {
+    } else if (load(settings, os, options, &text) != ERR_NONE ||
+               (options->check_config &&
+                broker_check_certificates(os_env(os), settings, &text) != ERR_NONE)) {
         code = report_error(BROKER_EXIT_USAGE, text.text);
     } else {
         log_ignored_settings(settings, logger);

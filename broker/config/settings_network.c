@@ -37,9 +37,7 @@ const struct setting_def table_server[] = {
          "The Java classes that report Yammer metrics."),
     TEXT("listener.security.protocol.map", STRING,
          "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", IMPLEMENTED,
-         0,
-         "The security protocol of each listener, as a list of NAME:PROTOCOL. Barnabas requires "
-         "PLAINTEXT for every listener that is in use."),
+         0, "The security protocol of each listener, as a list of NAME:PROTOCOL."),
     TEXT("listeners", LIST, "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093", IMPLEMENTED,
          0,
          "The addresses on which this node accepts connections, as a list of NAME://HOST:PORT. An "

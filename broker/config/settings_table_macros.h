@@ -29,7 +29,6 @@ enum {
 #define NO_CONNECTION_QUOTAS "the only configurable connection limit is max.connections.per.ip"
 #define NO_PLUGINS           "Java plug-ins cannot be loaded"
 #define NO_TIERED_STORAGE    "there is no tiered storage, so only local segments are served"
-#define NO_TLS               "connections do not use TLS"
 
 #define ROW_IMPLEMENTED         .effect = EFFECT_IMPLEMENTED
 #define ROW_IGNORED             .effect = EFFECT_IGNORED

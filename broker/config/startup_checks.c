@@ -135,13 +135,13 @@ static bool every_interface(const struct endpoint *e)
 static bool is_protocol_supported(const char *listener, enum security_protocol protocol,
                                   struct err_text *text)
 {
-    if (protocol != SECURITY_PLAINTEXT) {
+    if (security_protocol_uses_sasl(protocol)) {
         err_set(text,
-                "listener %s uses %s, but this version of Barnabas supports only PLAINTEXT: remove "
+                "listener %s uses %s, but this version of Barnabas does not support SASL: remove "
                 "the listener or change its protocol",
                 listener, security_protocol_name(protocol));
     }
-    return protocol == SECURITY_PLAINTEXT;
+    return !security_protocol_uses_sasl(protocol);
 }
 
 /* Checks that the controller listener's security protocol is supported. This also matters on a

@@ -238,7 +238,9 @@ static int16_t apply_entry(struct change *change, struct wire_str key, enum oper
         image_config_value(change->controller->image, change->type, change->name, name);
     bool same =
         new_value == NULL ? current == NULL : current != NULL && strcmp(current, new_value) == 0;
-    if (!same) {
+    /* As in Kafka, setting a store's location to its current value makes the broker reload it. */
+    bool reloads = new_value != NULL && strstr(name, "store.location") != NULL;
+    if (!same || reloads) {
         add_config_record(change->records, change->type, change->resource, key,
                           wire_str(new_value));
     }

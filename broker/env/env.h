@@ -214,7 +214,8 @@ struct env_peer {
 /* Connection callbacks. Input uses Kafka's framing: the int32 size prefix is checked against
  * max_frame_bytes and stripped. The `frame` callback takes ownership of its buffer. */
 struct env_conn_events {
-    /* An outbound connection was established. A failed attempt calls `closed` instead. */
+    /* An outbound connection was established, or an accepted one completed its TLS handshake. A
+     * failed attempt calls `closed` instead. */
     void (*connected)(void *ctx, env_conn conn);
     void (*frame)(void *ctx, env_conn conn, struct buf *frame);
     /* The output queue became empty after it had exceeded ENV_QUEUE_HIGH bytes. */
@@ -294,6 +295,7 @@ struct env_ops {
     void (*conn_pause)(struct env *env, env_conn conn, bool paused);
     void (*conn_set_max_frame)(struct env *env, env_conn conn, uint32_t max_frame_bytes);
     void (*close)(struct env *env, env_conn conn, bool flush_first);
+    const struct env_tls_ops *tls; /* See tls.h. NULL if TLS is not available. */
 };
 
 /* The state that the production and simulated environments have in common. Each embeds this struct

@@ -13,14 +13,6 @@ _Static_assert((int)NET_QUEUE_HIGH == (int)ENV_QUEUE_HIGH,
 
 enum { SEND_BATCH = 16, RESERVED_FDS = 16, CONNS_MIN = 4 };
 
-struct os_conn {
-    struct os *os;
-    struct net_conn *net;
-    const struct env_conn_events *events;
-    void *ctx;
-    env_conn handle;
-};
-
 struct os_listener {
     struct os *os;
     struct env_listener *listener;
@@ -59,8 +51,7 @@ static void slot_release(struct os *os, struct os_conn *conn)
     mem_free(conn);
 }
 
-/* Returns NULL if the handle is stale or invalid. */
-static struct os_conn *find(const struct os *os, env_conn handle)
+struct os_conn *os_conn_find(const struct os *os, env_conn handle)
 {
     if (handle.index >= os->slot_count) {
         return NULL;
@@ -156,7 +147,7 @@ static void *on_accepted(void *ctx, struct net_conn *net, const struct net_peer 
     /* Save this pointer, because the `accepted` callback may free the listener. */
     struct os *os = l->os;
     void *owner = listener->accepted(listener->listener_ctx, handle, &from);
-    if (find(os, handle) == NULL) {
+    if (os_conn_find(os, handle) == NULL) {
         return NULL; /* The callback closed the connection. */
     }
     conn->ctx = owner;
@@ -242,7 +233,7 @@ static struct net_piece translate(const struct env_send_part *p)
 void os_send(struct env *env, env_conn handle, const struct env_send_part *pieces, int count)
 {
     struct os *os = (struct os *)env;
-    const struct os_conn *conn = find(os, handle);
+    const struct os_conn *conn = os_conn_find(os, handle);
     if (conn == NULL) {
         for (int i = 0; i < count; i++) {
             if (pieces[i].file != NULL) {
@@ -266,13 +257,13 @@ void os_send(struct env *env, env_conn handle, const struct env_send_part *piece
 
 size_t os_conn_queued(const struct env *env, env_conn handle)
 {
-    const struct os_conn *conn = find((const struct os *)env, handle);
+    const struct os_conn *conn = os_conn_find((const struct os *)env, handle);
     return conn != NULL ? net_conn_queued(conn->net) : 0;
 }
 
 void os_conn_pause(struct env *env, env_conn handle, bool paused)
 {
-    const struct os_conn *conn = find((const struct os *)env, handle);
+    const struct os_conn *conn = os_conn_find((const struct os *)env, handle);
     if (conn != NULL) {
         net_conn_pause(conn->net, paused);
     }
@@ -280,7 +271,7 @@ void os_conn_pause(struct env *env, env_conn handle, bool paused)
 
 void os_conn_set_max_frame(struct env *env, env_conn handle, uint32_t max_frame_bytes)
 {
-    const struct os_conn *conn = find((const struct os *)env, handle);
+    const struct os_conn *conn = os_conn_find((const struct os *)env, handle);
     if (conn != NULL) {
         net_conn_set_max_frame(conn->net, max_frame_bytes);
     }
@@ -289,7 +280,7 @@ void os_conn_set_max_frame(struct env *env, env_conn handle, uint32_t max_frame_
 void os_close(struct env *env, env_conn handle, bool flush_first)
 {
     struct os *os = (struct os *)env;
-    struct os_conn *conn = find(os, handle);
+    struct os_conn *conn = os_conn_find(os, handle);
     if (conn == NULL) {
         return;
     }

@@ -67,6 +67,7 @@ static const struct env_ops os_ops = {
     .conn_pause = os_conn_pause,
     .conn_set_max_frame = os_conn_set_max_frame,
     .close = os_close,
+    .tls = &os_tls_ops,
 };
 
 static void on_wake(uv_timer_t *timer)
@@ -271,6 +272,7 @@ void os_free(struct os *os)
     if (os->close_queue != NULL) {
         os_queue_close(&os->env, os->close_queue);
     }
+    os_tls_free(os);
     os_workers_end(os);
     os_syncs_fini(os);
     net_free(os->net);

@@ -30,8 +30,8 @@ struct env *os_env(struct os *os);
 /* Returns the blocking file API, for use before and after os_run(). */
 struct env_fs *os_fs(struct os *os);
 
-/* Delivers SIGTERM, SIGINT and SIGHUP to `signalled` on the event loop. SIGHUP stays ignored under
- * nohup. Call this at most once; without it, signals keep their default actions. */
+/* Delivers SIGTERM, SIGINT and SIGHUP to `signalled` on the event loop.
+ * Call this at most once; without it, signals keep their default actions. */
 void os_on_signal(struct os *os, void (*signalled)(void *ctx, int signum), void *ctx);
 
 /* Runs the event loop until os_stop() has been called and all submitted jobs have completed,

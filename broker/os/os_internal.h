@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "broker/env/fsync_error_tracker.h"
+#include "broker/env/tls.h"
 #include "broker/os/os.h"
 #include "common/net/net.h"
 
@@ -17,7 +18,10 @@ enum {
     OS_DRAIN_MS = 1000,
     OS_TRIM_EVERY_MS = 60 * 1000,
     OS_KEPT_BYTES = 64 * 1024 * 1024, /* Free memory that malloc keeps before it trims the heap. */
-    OS_THREADS_MAX = 8
+    OS_THREADS_MAX = 8,
+    OS_POOL_TLS =
+        ENV_WORKERS, /* The thread pool for handshakes, which is private to this module. */
+    OS_POOLS
 };
 
 /* The thread pool for one kind of job. `lock` guards the fields that follow it. */
@@ -35,7 +39,14 @@ struct os_thread_pool {
     bool stopping;
 };
 
-struct os_conn;
+struct os_conn {
+    struct os *os;
+    struct net_conn *net;
+    struct net_layer *tls; /* Owned by `net`. NULL on a plaintext connection. */
+    const struct env_conn_events *events;
+    void *ctx;
+    env_conn handle;
+};
 
 /* An entry in the connection table. */
 struct os_slot {
@@ -75,7 +86,7 @@ struct os {
     uint64_t random[OS_RANDOM_WORDS];
     size_t random_left;
 
-    struct os_thread_pool pools[ENV_WORKERS];
+    struct os_thread_pool pools[OS_POOLS];
     pthread_mutex_t done_lock;
     struct list done;              /* Completed jobs; guarded by done_lock. */
     size_t outstanding;            /* The number of submitted jobs whose `done` has not run yet. */
@@ -84,6 +95,7 @@ struct os {
     _Atomic size_t open_files;
 
     struct net *net;
+    struct os_tls_context *tls_contexts; /* A linked list, with one entry per listener name. */
     struct os_slot *slots;
     size_t slot_count;
     size_t slot_capacity;
@@ -97,6 +109,7 @@ void os_update_clock(struct os *os);
 void os_workers_init(struct os *os);
 void os_workers_end(struct os *os); /* Joins the threads. No job may be outstanding. */
 void os_workers_deliver(struct os *os);
+struct env_queue *os_pool_queue_open(struct os_thread_pool *pool);
 struct env_queue *os_queue_open(struct env *env, enum env_worker worker);
 void os_queue_close(struct env *env, struct env_queue *queue);
 void os_job_submit(struct env *env, struct env_queue *queue, struct env_job *job);
@@ -133,6 +146,11 @@ void os_conn_pause(struct env *env, env_conn conn, bool paused);
 void os_conn_set_max_frame(struct env *env, env_conn conn, uint32_t max_frame_bytes);
 void os_close(struct env *env, env_conn conn, bool flush_first);
 void os_conns_invalidate(struct os *os); /* Invalidates all connection handles. */
+/* Returns NULL if the handle is stale or invalid. */
+struct os_conn *os_conn_find(const struct os *os, env_conn handle);
+
+extern const struct env_tls_ops os_tls_ops;
+void os_tls_free(struct os *os); /* No job may be outstanding. */
 
 /* Raises the open file limit to the hard limit. Returns the resulting limit, or 0 if it is
  * unknown. */

@@ -97,12 +97,6 @@ static void on_signal(uv_signal_t *handle, int signum)
     }
 }
 
-static bool was_ignored(int signum)
-{
-    struct sigaction now;
-    return sigaction(signum, NULL, &now) == 0 && now.sa_handler == SIG_IGN;
-}
-
 void os_on_signal(struct os *os, void (*signalled)(void *ctx, int signum), void *ctx)
 {
     static const int wanted[OS_SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
@@ -110,9 +104,6 @@ void os_on_signal(struct os *os, void (*signalled)(void *ctx, int signum), void 
     os->signalled = signalled;
     os->signalled_ctx = ctx;
     for (int i = 0; i < OS_SIGNALS; i++) {
-        if (wanted[i] == SIGHUP && was_ignored(SIGHUP)) {
-            continue;
-        }
         uv_signal_t *handle = &os->signals[os->signal_count++];
         uv_signal_init(&os->loop, handle);
         handle->data = os;

@@ -32,10 +32,11 @@ struct env_queue {
 static const struct {
     const char *name;
     unsigned size; /* The number of threads, or 0 for one per CPU. */
-} pool_specs[ENV_WORKERS] = {
+} pool_specs[OS_POOLS] = {
     [ENV_WORKER_META] = {"bnb-meta", 1},     [ENV_WORKER_APPEND] = {"bnb-append", 2},
     [ENV_WORKER_COMMIT] = {"bnb-commit", 2}, [ENV_WORKER_READ] = {"bnb-read", 2},
     [ENV_WORKER_BULK] = {"bnb-bulk", 0},     [ENV_WORKER_CPU] = {"bnb-cpu", 0},
+    [OS_POOL_TLS] = {"bnb-tls", 0},
 };
 
 /* Adds a job to the done list. Returns true if the event loop must be woken. */
@@ -127,11 +128,15 @@ static int start_thread(struct os_thread_pool *pool)
 
 struct env_queue *os_queue_open(struct env *env, enum env_worker worker)
 {
-    struct os *os = (struct os *)env;
+    return os_pool_queue_open(&((struct os *)env)->pools[worker]);
+}
+
+struct env_queue *os_pool_queue_open(struct os_thread_pool *pool)
+{
     struct env_queue *queue = mem_zalloc(sizeof *queue);
     list_init(&queue->node);
     list_init(&queue->jobs);
-    queue->pool = &os->pools[worker];
+    queue->pool = pool;
     return queue;
 }
 
@@ -214,7 +219,7 @@ void os_workers_init(struct os *os)
 {
     pthread_mutex_init(&os->done_lock, NULL);
     list_init(&os->done);
-    for (int i = 0; i < ENV_WORKERS; i++) {
+    for (int i = 0; i < OS_POOLS; i++) {
         struct os_thread_pool *pool = &os->pools[i];
         pool->os = os;
         pool->name = pool_specs[i].name;
@@ -229,7 +234,7 @@ void os_workers_init(struct os *os)
 void os_workers_end(struct os *os)
 {
     ASSERT(os->outstanding == 0);
-    for (int i = 0; i < ENV_WORKERS; i++) {
+    for (int i = 0; i < OS_POOLS; i++) {
         struct os_thread_pool *pool = &os->pools[i];
         pthread_mutex_lock(&pool->lock);
         pool->stopping = true;

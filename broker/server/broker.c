@@ -114,6 +114,9 @@ void broker_free(struct broker *broker)
     for (int i = 0; i < broker->dir_count; i++) {
         log_dir_free(broker->dirs[i]);
     }
+    for (int i = 0; i < broker->listener_count; i++) {
+        listener_tls_free(&broker->listeners[i]);
+    }
     api_free_orphans(&broker->api);
     env_post_cancel(broker->env, &broker->step);
     image_free(broker->image);

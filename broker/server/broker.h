@@ -67,6 +67,12 @@ struct broker *broker_format(struct env *env, struct broker_settings *settings,
 /* Begins a controlled shutdown: the broker keeps serving until its partition leaderships have
  * moved. A second call stops the broker without waiting, and further calls have no effect. */
 void broker_stop(struct broker *broker);
+/* Reads the keystores and truststores again, and logs the result for each TLS listener. Established
+ * connections stay open. A listener whose new stores are unusable keeps the previous ones. */
+void broker_reload_certificates(struct broker *broker);
+/* Checks the TLS settings and files without starting a node. Blocks while it reads the files. */
+enum err broker_check_certificates(struct env *env, const struct broker_settings *settings,
+                                   struct err_text *text);
 /* Frees memory without writing to disk. Call after `stopped`, or to simulate a crash. */
 void broker_free(struct broker *broker);
 

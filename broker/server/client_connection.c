@@ -267,6 +267,16 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
     update_pause(conn);
 }
 
+static void on_tls_established(void *ctx, env_conn id)
+{
+    struct conn *conn = ctx;
+    (void)id;
+    conn->in_tls_handshake = false;
+    if (!listener_tls_authenticate(conn)) {
+        conn_close(conn, LOGGER_DEBUG, "the client certificate has no principal", false);
+    }
+}
+
 static void on_drained(void *ctx, env_conn id)
 {
     (void)id;
@@ -278,7 +288,9 @@ static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
     struct conn *conn = ctx;
     (void)id;
     conn->closed = true;
-    if (reason != ERR_CLOSED) {
+    if (reason != ERR_CLOSED && conn->in_tls_handshake) {
+        listener_tls_log_failure(conn, why);
+    } else if (reason != ERR_CLOSED) {
         log_closed(conn, LOGGER_INFO, why);
     }
     drop_requests(conn);
@@ -290,7 +302,7 @@ static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
 }
 
 static const struct env_conn_events conn_events = {
-    .frame = on_frame, .drained = on_drained, .closed = on_closed};
+    .connected = on_tls_established, .frame = on_frame, .drained = on_drained, .closed = on_closed};
 
 /* Returns true if the peer's address has reached max.connections.per.ip. As in Kafka, broker and
  * controller listeners are counted separately, so that clients cannot lock out the metadata
@@ -332,6 +344,10 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     conn->heartbeat_broker_id = -1;
     list_init(&conn->requests);
     list_init(&conn->node);
+    conn->in_tls_handshake = security_protocol_uses_tls(listener->protocol);
+    if (conn->in_tls_handshake) {
+        env_tls_start(conn->broker->env, id, listener->name, NULL);
+    }
     mark_used(conn);
     if (delay_ms > 0) {
         throttle_until(conn, env_now_ms(conn->broker->env) + delay_ms);

@@ -112,6 +112,9 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
             apply_layer(broker, name,
                         name[0] == '\0' ? SETTING_LAYER_CLUSTER : SETTING_LAYER_BROKER);
             changed = true;
+            if (name[0] != '\0') {
+                broker_reload_certificates(broker);
+            }
         }
     }
     if (changed) {

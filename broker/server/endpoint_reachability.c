@@ -1,6 +1,6 @@
 /* Verifies that a broker's advertised endpoint leads to that broker.
  *
- * Happy path: when a broker is unfenced, the controller connects to one of its plaintext endpoints.
+ * Happy path: when a broker is unfenced, the controller connects to one of its endpoints.
  * It confirms the cluster id with DescribeCluster, and the broker id with DescribeConfigs, which a
  * broker accepts only for its own id. The check repeats every RECHECK_MS.
  *
@@ -9,12 +9,14 @@
  * crashed, which is when the liveness probe needs the endpoint. */
 #include "broker/server/endpoint_reachability.h"
 
+#include <strings.h>
+
 #include "broker/server/node_client.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 
 enum { ATTEMPT_TIMEOUT_MS = 3000, BACKOFF_MIN_MS = 100, RECHECK_MS = 10000 };
-enum { PROTOCOL_PLAINTEXT = 0, RESOURCE_BROKER = 4 };
+enum { RESOURCE_BROKER = 4 };
 
 struct endpoint_check {
     UT_hash_handle hh; /* Entry in broker->endpoint_checks. */
@@ -94,7 +96,24 @@ static void on_cluster_response(void *ctx, const struct client_result *reply)
     node_client_send(check->client, &request);
 }
 
-static void begin_attempt(struct endpoint_check *check, const struct image_endpoint *endpoint)
+/* Selects the credentials for an endpoint: this node's inter-broker ones for the inter-broker
+ * listener, and otherwise those for the controller listener, which are all that a controller-only
+ * node has. Returns false if none fit. A password is never sent over a different protocol. */
+static bool select_channel(const struct broker_settings *settings,
+                           const struct image_endpoint *endpoint, struct channel_config *out)
+{
+    bool is_inter_broker = strcasecmp(endpoint->listener, settings->inter_broker_listener) == 0;
+    *out = is_inter_broker ? settings->inter_broker_channel : settings->controller_channel;
+    if (endpoint->security_protocol == SECURITY_PLAINTEXT ||
+        (endpoint->security_protocol == SECURITY_SSL &&
+         security_protocol_uses_tls(out->protocol))) {
+        out->protocol = (enum security_protocol)endpoint->security_protocol;
+    }
+    return endpoint->security_protocol == (int16_t)out->protocol;
+}
+
+static void begin_attempt(struct endpoint_check *check, const struct image_endpoint *endpoint,
+                          const struct channel_config *channel)
 {
     struct env *env = check->broker->env;
     struct describe_cluster_request *body = arena_alloc(&check->arena, sizeof *body);
@@ -102,10 +121,7 @@ static void begin_attempt(struct endpoint_check *check, const struct image_endpo
     struct client_request request = client_request_of(
         WIRE_DESCRIBE_CLUSTER, body, ATTEMPT_TIMEOUT_MS, on_cluster_response, check);
     check->identified = false;
-    struct channel_config channel =
-        channel_config_of(check->broker->settings, endpoint->listener,
-                          (enum security_protocol)endpoint->security_protocol);
-    check->client = node_client_new(env, &channel, endpoint->host, endpoint->host, endpoint->port);
+    check->client = node_client_new(env, channel, endpoint->host, endpoint->host, endpoint->port);
     node_client_send(check->client, &request);
     env_timer_after(env, &check->timer, ATTEMPT_TIMEOUT_MS);
 }
@@ -139,10 +155,10 @@ static int64_t record_failure(struct endpoint_check *check, int32_t endpoint_cou
         check->backoff_ms *= 2;
         if (check->backoff_ms >= RECHECK_MS) {
             logger_warn(env_logger(check->broker->env),
-                        "this controller cannot reach broker %d at any of its plaintext "
+                        "this controller cannot reach broker %d at any of its "
                         "advertised.listeners. If that broker crashes, failover will start only "
                         "after broker.session.timeout.ms has passed. For faster failover, "
-                        "advertise a listener that the controller can reach",
+                        "advertise a listener that the controller can reach and authenticate to",
                         check->broker_id);
         }
     }
@@ -159,8 +175,9 @@ static void on_timer(struct env_timer *timer)
     }
     const struct image_broker *peer = image_broker(check->broker->image, check->broker_id);
     const struct image_endpoint *endpoint = &peer->endpoints[check->endpoint_index];
-    if (check->client == NULL && endpoint->security_protocol == PROTOCOL_PLAINTEXT) {
-        begin_attempt(check, endpoint);
+    struct channel_config channel;
+    if (check->client == NULL && select_channel(check->broker->settings, endpoint, &channel)) {
+        begin_attempt(check, endpoint, &channel);
         return;
     }
     int64_t delay_ms = RECHECK_MS;

@@ -6,6 +6,7 @@
  * cancelled request is read and discarded. */
 #include "broker/server/node_client.h"
 
+#include "broker/env/tls.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -164,6 +165,9 @@ static void open_connection(struct node_client *client)
     client->conn_open = true;
     client->conn = env_connect(client->env, client->host, client->port, NODE_CLIENT_MAX_FRAME_BYTES,
                                &conn_events, client);
+    if (security_protocol_uses_tls(client->channel.protocol)) {
+        env_tls_start(client->env, client->conn, client->channel.listener, client->host);
+    }
 }
 
 static void arm_timer(struct node_client *client)

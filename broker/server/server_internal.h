@@ -9,6 +9,7 @@
 #include "broker/controller/controller.h"
 #include "broker/security/client_quotas.h"
 #include "broker/server/broker.h"
+#include "broker/server/listener_tls.h"
 #include "broker/quorum/quorum.h"
 
 enum { NODE_DIRS_MAX = 64, NODE_LISTENERS_MAX = 8, NODE_HOST_MAX = 256, NODE_FEATURES_MAX = 16 };
@@ -34,6 +35,7 @@ struct node_listener {
     char advertised_host[NODE_HOST_MAX];
     uint16_t advertised_port;
     struct env_listener env;
+    struct listener_tls tls;
     bool listening;
 };
 
@@ -62,6 +64,7 @@ struct conn {
     struct env_timer throttle; /* Armed while a quota keeps the connection paused. */
     int64_t throttled_until_ms;
     bool held; /* A handler has paused reading until it finishes its request. */
+    bool in_tls_handshake;
     bool paused;
     bool closed;
 };
@@ -209,6 +212,7 @@ struct broker {
 
     struct node_listener listeners[NODE_LISTENERS_MAX];
     int listener_count;
+    bool tls_loaded; /* Every TLS listener has its certificates. */
     struct list conns;
     struct env_timer idle_conns;
     bool serving;

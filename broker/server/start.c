@@ -228,7 +228,7 @@ void node_start_dirs(struct broker *broker)
     }
     if (broker->format_only) {
         open_dirs(broker);
-    } else {
+    } else if (listener_tls_load_all(broker)) {
         logger_info(env_logger(broker->env), "starting barnabasd %s as node %d", BARNABAS_VERSION,
                     broker->node_id);
         node_preflight(broker, paths.items[broker->settings->metadata_dir_index], open_dirs);
@@ -275,6 +275,7 @@ static bool listen_all(struct broker *broker)
         snprintf(listener->host, sizeof listener->host, "%s", configured->items[i].host);
         listener->port = configured->items[i].port;
         listener->protocol = configured->items[i].protocol;
+        listener_tls_init(listener);
         enum err error = node_listen(listener, max_frame_bytes, &text);
         if (error != ERR_NONE) {
             node_fail(broker, BROKER_EXIT_REFUSED, "listener %s: %s%s", listener->name, text.text,

@@ -326,7 +326,7 @@ void net_conn_watch(struct net_conn *c)
     if (c->state == NET_CONNECTING) {
         events = UV_WRITABLE;
     } else if (c->state == NET_HANDSHAKING) {
-        events = c->layer_events;
+        events = c->layers.events;
     } else {
         bool wants_input =
             is_reading(c) || ((c->closed_by_owner || c->state == NET_LINGER) && !c->input_ended);

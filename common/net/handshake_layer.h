@@ -1,4 +1,4 @@
-/* Protocol layers, such as SOCKS and TLS, between the socket of an outbound connection and its
+/* Protocol layers, such as SOCKS and TLS, between the socket of a connection and its
  * Kafka frames.
  *
  * After the socket connects, the layers perform their handshakes in the order in which they were
@@ -38,7 +38,20 @@ struct net_layer {
 };
 
 /* Adds TLS or SOCKS to a connection, which takes ownership of `layer`. Call immediately after
- * net_connect, and add TLS last. A TLS connection cannot send file ranges. */
+ * net_connect or in the `accepted` callback, and add TLS last. An accepted connection with a layer
+ * also receives the `connected` event. */
 void net_conn_layer(struct net_conn *conn, struct net_layer *layer);
+
+/* One call of a layer's `open` function, which another thread may execute. */
+struct net_handshake_step;
+
+/* Moves the connection's handshake off the event loop. Whenever the socket is ready, `submit` must
+ * arrange for net_handshake_step_run on any thread, followed by net_handshake_step_finish on the
+ * event loop, which frees the step. Both calls are required even if the connection has closed. */
+void net_conn_offload_handshake(struct net_conn *conn,
+                                void (*submit)(void *ctx, struct net_handshake_step *step),
+                                void *ctx);
+void net_handshake_step_run(struct net_handshake_step *step);
+void net_handshake_step_finish(struct net_handshake_step *step);
 
 #endif

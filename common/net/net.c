@@ -102,6 +102,7 @@ void net_release(struct net *net)
     if (--net->refs == 0) {
         ASSERT(net->closing && list_empty(&net->conns) && list_empty(&net->dead));
         heap_free(&net->deadlines);
+        mem_free(net->staging);
         mem_free(net);
     }
 }
@@ -152,7 +153,9 @@ void net_socket_close(struct net_socket *s)
 {
     s->owner = NULL;
     uv_close((uv_handle_t *)&s->poll, on_socket_closed);
-    close(s->fd);
+    if (s->fd >= 0) { /* A handshake step may have taken over the descriptor. */
+        close(s->fd);
+    }
     s->fd = -1;
 }
 

@@ -22,6 +22,7 @@ enum {
     NET_ROUND_ACCEPTS = 64,
     NET_BACKLOG = 4096,
     NET_SCRATCH_BYTES = 16 * 1024,
+    NET_STAGING_BYTES = 128 * 1024,
     /* The TCP connect timeout. It covers the kernel's SYN attempts at 0, 1 and 3 s; after that,
      * starting a new connection is faster than waiting for the next retransmission. */
     NET_CONNECT_MS = 4 * 1000,
@@ -56,6 +57,7 @@ struct net {
     bool draining;
     bool closing;
     uint8_t scratch[NET_SCRATCH_BYTES];
+    uint8_t *staging; /* NET_STAGING_BYTES of output about to be encrypted; allocated on demand */
 };
 
 /* A polled socket. It outlives its owner until libuv has closed the handle. */
@@ -79,19 +81,27 @@ enum net_state {
 
 struct net_connector;
 
+/* The SOCKS and TLS sessions of a connection, and the progress of their handshakes. */
+struct net_layers {
+    struct net_layer *items[NET_MAX_LAYERS]; /* in handshake order */
+    int count;
+    int open_count;
+    int events; /* poll events that the current handshake is waiting for */
+    void (*submit)(void *ctx, struct net_handshake_step *step); /* NULL: run steps on the loop */
+    void *submit_ctx;
+    struct net_handshake_step *step; /* the step in progress, which uses the socket and a layer */
+};
+
 struct net_conn {
     struct list node;  /* entry in net.conns, or in net.dead once closed */
     struct list ready; /* entry in net.ready, the list of connections with pending I/O */
     struct net *net;
     const struct net_conn_events *events;
     void *ctx;
-    struct net_socket *socket;                /* NULL until a socket is opened */
-    struct net_connector *connector;          /* DNS and connect state; NULL once connected */
-    struct net_layer *layers[NET_MAX_LAYERS]; /* SOCKS and TLS sessions, in handshake order */
+    struct net_socket *socket;       /* NULL until a socket is opened */
+    struct net_connector *connector; /* DNS and connect state; NULL once connected */
+    struct net_layers layers;
     struct net_layer *stream; /* the TLS session for reads and writes, or NULL for plain TCP */
-    int layer_count;
-    int layers_open;
-    int layer_events; /* poll events that the current handshake is waiting for */
     enum net_state state;
     bool closed_by_owner; /* net_close was called; output is flushed without callbacks */
     bool paused;
@@ -163,6 +173,8 @@ int net_sys_socket(int family);
 int net_sys_accept(int fd, struct sockaddr *from, socklen_t *size);
 /* Makes the connection fail if sent data stays unacknowledged for `unacked_ms`. */
 void net_sys_set_user_timeout(int fd, unsigned unacked_ms);
+/* While a socket is corked, the kernel sends only full TCP segments. This is only a hint. */
+void net_sys_cork(int fd, bool corked);
 /* Calls sendmsg. `more` tells the kernel that further data follows immediately (MSG_MORE). */
 ssize_t net_sys_send(int fd, const struct msghdr *msg, bool more);
 ssize_t net_sys_send_range(int fd, int file, int64_t at, size_t size);

@@ -2,18 +2,22 @@
  * Consecutive buffers share one sendmsg. File ranges use sendfile, and are loaded into the page
  * cache first so that disk reads do not block the event loop.
  *
+ * Under TLS, both kinds pass through one staging buffer that all connections share. A connection
+ * that cannot send therefore holds no more than one encrypted record.
+ *
  * The socket is polled for writability only after an incomplete write, so a typical response costs
  * one system call. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/net/net_internal.h"
 
-enum { IOVS = 64, MAX_IDLE_RING_CAPACITY = 64, STREAM_BYTES = 16 * 1024 };
+enum { IOVS = 64, MAX_IDLE_RING_CAPACITY = 64, TLS_RECORD_BYTES = 16 * 1024 };
 
 static bool is_file(const struct net_piece *p)
 {
@@ -72,7 +76,7 @@ void net_send(struct net_conn *c, const struct net_piece *pieces, int count)
     ASSERT(c->state != NET_DEAD && !c->closed_by_owner && count >= 0);
     for (int i = 0; i < count; i++) {
         struct net_piece p = pieces[i];
-        ASSERT(!is_file(&p) || (p.fd >= 0 && p.at >= 0 && c->stream == NULL));
+        ASSERT(!is_file(&p) || (p.fd >= 0 && p.at >= 0));
         if (piece_left(&p) == 0) {
             piece_free(&p);
         } else {
@@ -105,21 +109,9 @@ void net_output_drop(struct net_conn *c)
     c->out_capacity = 0;
 }
 
-/* Sends the start of the first queued buffer over TLS. Buffers are never combined, so a retry after
- * EAGAIN passes the same bytes, as OpenSSL requires. */
-static ssize_t send_stream(struct net_conn *c, struct err_text *why)
-{
-    const struct net_piece *p = piece_at(c, 0);
-    size_t size = p->bytes.size < STREAM_BYTES ? p->bytes.size : STREAM_BYTES;
-    return c->stream->ops->write(c->stream, p->bytes.data, size, why);
-}
-
 /* Sends the in-memory buffers at the head of the send queue, stopping at the first file range. */
-static ssize_t send_bytes(struct net_conn *c, size_t budget, struct err_text *text)
+static ssize_t send_bytes(struct net_conn *c, size_t budget)
 {
-    if (c->stream != NULL) {
-        return send_stream(c, text);
-    }
     struct iovec iov[IOVS];
     struct msghdr msg = {.msg_iov = iov};
     size_t total = 0;
@@ -166,14 +158,61 @@ void net_prefetch_done(struct net_wait *wait)
     mem_free(wait);
 }
 
-static ssize_t send_range(struct net_conn *c, size_t budget)
+/* Returns how much of the first queued file range is in the page cache, up to `limit` bytes. */
+static size_t cached_size(const struct net_conn *c, size_t limit)
 {
     const struct net_piece *p = piece_at(c, 0);
-    size_t size = p->size < budget ? p->size : budget;
+    size_t size = p->size < limit ? p->size : limit;
     if (p->prefetch != NULL && (int64_t)size > c->prefetched_until - p->at) {
         size = (size_t)(c->prefetched_until - p->at);
     }
-    return net_sys_send_range(c->socket->fd, p->fd, p->at, size);
+    return size;
+}
+
+static ssize_t send_range(struct net_conn *c, size_t budget)
+{
+    const struct net_piece *p = piece_at(c, 0);
+    return net_sys_send_range(c->socket->fd, p->fd, p->at, cached_size(c, budget));
+}
+
+/* Copies the start of the queue to `staging`: one file range, or the buffers before the next one.
+ */
+static ssize_t stage_output(const struct net_conn *c, uint8_t *staging)
+{
+    const struct net_piece *first = piece_at(c, 0);
+    if (is_file(first)) {
+        return pread(first->fd, staging, cached_size(c, NET_STAGING_BYTES), first->at);
+    }
+    size_t total = 0;
+    for (uint32_t i = 0; i < c->out_count && total < NET_STAGING_BYTES && !is_file(piece_at(c, i));
+         i++) {
+        struct slice bytes = piece_at(c, i)->bytes;
+        size_t size =
+            bytes.size < NET_STAGING_BYTES - total ? bytes.size : NET_STAGING_BYTES - total;
+        memcpy(staging + total, bytes.data, size);
+        total += size;
+    }
+    return (ssize_t)total;
+}
+
+/* Sends the start of the queue over TLS. After EAGAIN, the next call stages at least the same bytes
+ * again, as OpenSSL requires. */
+static ssize_t send_encrypted(struct net_conn *c, struct err_text *why)
+{
+    if (c->net->staging == NULL) {
+        c->net->staging = mem_alloc(NET_STAGING_BYTES);
+    }
+    ssize_t staged = stage_output(c, c->net->staging);
+    for (ssize_t sent = 0; sent < staged;) {
+        ssize_t n =
+            c->stream->ops->write(c->stream, c->net->staging + sent, (size_t)(staged - sent), why);
+        if (n <= 0) {
+            errno = n == 0 ? EPIPE : errno;
+            return sent > 0 && errno == EAGAIN ? sent : -1;
+        }
+        sent += n;
+    }
+    return staged;
 }
 
 static void consume_output(struct net_conn *c, size_t size)
@@ -240,6 +279,11 @@ void net_output_flush(struct net_conn *c)
     ASSERT(c->state == NET_OPEN && c->socket != NULL);
     size_t budget = NET_ROUND_OUT_BYTES;
     size_t before = c->queued;
+    /* OpenSSL writes each record separately, and a TCP segment for each would be expensive. */
+    bool cork = c->stream != NULL && (c->out_count > 1 || c->queued > TLS_RECORD_BYTES);
+    if (cork) {
+        net_sys_cork(c->socket->fd, true);
+    }
     while (c->out_count > 0 && budget > 0 && c->wait == NULL) {
         bool range = is_file(piece_at(c, 0));
         if (range && start_prefetch(c)) {
@@ -247,7 +291,9 @@ void net_output_flush(struct net_conn *c)
         }
         struct err_text why;
         why.text[0] = '\0';
-        ssize_t n = range ? send_range(c, budget) : send_bytes(c, budget, &why);
+        ssize_t n = c->stream != NULL ? send_encrypted(c, &why)
+                    : range           ? send_range(c, budget)
+                                      : send_bytes(c, budget);
         if (n < 0 && errno == EINTR) {
             continue;
         }
@@ -268,6 +314,9 @@ void net_output_flush(struct net_conn *c)
         }
         consume_output(c, (size_t)n);
         budget -= (size_t)n < budget ? (size_t)n : budget;
+    }
+    if (cork) {
+        net_sys_cork(c->socket->fd, false);
     }
     c->blocked = c->out_count > 0 && c->wait == NULL;
     if (c->closed_by_owner && c->queued < before && !c->net->draining) {

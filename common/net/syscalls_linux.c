@@ -19,6 +19,12 @@ void net_sys_set_user_timeout(int fd, unsigned unacked_ms)
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unacked_ms, sizeof unacked_ms);
 }
 
+void net_sys_cork(int fd, bool corked)
+{
+    int value = corked;
+    setsockopt(fd, IPPROTO_TCP, TCP_CORK, &value, sizeof value);
+}
+
 ssize_t net_sys_send(int fd, const struct msghdr *msg, bool more)
 {
     return sendmsg(fd, msg, MSG_NOSIGNAL | MSG_DONTWAIT | (more ? MSG_MORE : 0));

@@ -34,6 +34,12 @@ void net_sys_set_user_timeout(int fd, unsigned unacked_ms)
     (void)unacked_ms;
 }
 
+void net_sys_cork(int fd, bool corked)
+{
+    (void)fd;
+    (void)corked;
+}
+
 ssize_t net_sys_send(int fd, const struct msghdr *msg, bool more)
 {
     (void)more;

@@ -14,19 +14,15 @@
 #include "common/base/mem.h"
 #include "common/net/tls_internal.h"
 
-struct net_tls {
-    SSL_CTX *ctx;
-    bool any_name;
-    bool has_client_cert;
-};
-
 struct tls_layer {
     struct net_layer layer;
-    SSL *ssl;
-    bool has_client_cert;
+    struct net_tls context; /* holds a reference to the SSL_CTX */
+    SSL *ssl; /* created by the first handshake step, so that a silent client costs little */
+    bool is_server;
     bool is_open;
     bool broken;
-    struct err_text verify_error; /* why the server certificate was rejected, or "" */
+    bool needs_input;              /* OpenSSL has no complete record in its buffer */
+    struct err_text *verify_error; /* during a handshake step, receives a certificate error */
     char host[];
 };
 
@@ -40,65 +36,31 @@ static int on_verify(int verified, X509_STORE_CTX *store)
 {
     const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct tls_layer *t = SSL_get_ex_data(ssl, 0);
-    if (verified == 0 && t->verify_error.text[0] == '\0') {
-        net_tls_describe_verify_error(store, t->host, &t->verify_error);
+    if (verified == 0 && t->verify_error != NULL && t->verify_error->text[0] == '\0') {
+        net_tls_describe_verify_error(store, t->is_server ? NULL : t->host, t->verify_error);
     }
     return verified;
 }
 
-static enum err configure_context(struct net_tls *tls, const struct net_tls_options *o,
-                                  struct err_text *text)
+/* Explains the error in OpenSSL's queue. */
+static enum err describe_error(const struct tls_layer *t, struct err_text *why)
 {
-    SSL_CTX *ctx = tls->ctx;
-    long min_version = o->require_tls13 ? TLS1_3_VERSION : TLS1_2_VERSION;
-    SSL_CTX_set_min_proto_version(ctx, min_version);
-    SSL_CTX_set_mode(ctx, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
-    SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, on_verify);
-    enum err e = ERR_NONE;
-    if (o->truststore.name != NULL) {
-        e = net_tls_load(ctx, &o->truststore, false, text);
-    } else if (SSL_CTX_set_default_verify_paths(ctx) != 1) {
-        err_set(text, "cannot read the system's CA certificates: set ssl.truststore.location");
-        e = ERR_IO;
-    }
-    return e == ERR_NONE && o->keystore.name != NULL ? net_tls_load(ctx, &o->keystore, true, text)
-                                                     : e;
-}
-
-enum err net_tls_new(const struct net_tls_options *o, struct net_tls **out, struct err_text *text)
-{
-    struct net_tls *tls = mem_zalloc(sizeof *tls);
-    tls->ctx = SSL_CTX_new(TLS_client_method());
-    tls->any_name = o->skip_hostname_verification;
-    tls->has_client_cert = o->keystore.name != NULL;
-    ASSERT(tls->ctx != NULL);
-    enum err e = configure_context(tls, o, text);
-    if (e != ERR_NONE) {
-        net_tls_free(tls);
-        return e;
-    }
-    *out = tls;
-    return ERR_NONE;
-}
-
-void net_tls_free(struct net_tls *tls)
-{
-    if (tls != NULL) {
-        SSL_CTX_free(tls->ctx);
-        mem_free(tls);
-    }
+    bool has_certificate = SSL_get_certificate(t->ssl) != NULL;
+    return t->is_server ? net_tls_describe_server_error(ERR_peek_error(), why)
+                        : net_tls_describe_error(ERR_peek_error(), has_certificate, why);
 }
 
 static enum net_step fail_handshake(struct tls_layer *t, int error, enum err *reason,
                                     struct err_text *why)
 {
     t->broken = true;
-    if (t->verify_error.text[0] != '\0') {
-        *reason = ERR_ACCESS;
-        *why = t->verify_error;
+    if (why->text[0] != '\0') {
+        *reason = ERR_ACCESS; /* The peer's certificate could not be verified. */
     } else if (error == SSL_ERROR_SSL) {
-        *reason = net_tls_describe_error(ERR_peek_error(), t->has_client_cert, why);
+        *reason = describe_error(t, why);
+    } else if (t->is_server) {
+        *reason = ERR_CLOSED;
+        err_set(why, "the client closed the connection");
     } else {
         /* A plaintext listener reads the ClientHello as an oversized frame and disconnects. */
         *reason = ERR_CLOSED;
@@ -109,15 +71,53 @@ static enum net_step fail_handshake(struct tls_layer *t, int error, enum err *re
     return NET_STEP_FAILED;
 }
 
+/* Sets the server name to send and to verify. Returns false if the name is invalid. */
+static bool set_host(struct tls_layer *t)
+{
+    struct in6_addr numeric;
+    bool is_name =
+        inet_pton(AF_INET, t->host, &numeric) != 1 && inet_pton(AF_INET6, t->host, &numeric) != 1;
+    if (is_name) {
+        SSL_set_tlsext_host_name(t->ssl, t->host);
+    }
+    if (t->context.any_name) {
+        return true;
+    }
+    /* OpenSSL would treat an empty name as a request to skip host name verification. */
+    X509_VERIFY_PARAM *params = SSL_get0_param(t->ssl);
+    return t->host[0] != '\0' && (is_name ? X509_VERIFY_PARAM_set1_host(params, t->host, 0)
+                                          : X509_VERIFY_PARAM_set1_ip_asc(params, t->host)) == 1;
+}
+
+static bool start_session(struct tls_layer *t, int fd)
+{
+    t->ssl = SSL_new(t->context.ctx);
+    ASSERT(t->ssl != NULL);
+    SSL_set_ex_data(t->ssl, 0, t);
+    SSL_set_fd(t->ssl, fd);
+    SSL_set_verify(t->ssl, t->is_server ? t->context.server_verify_mode : SSL_VERIFY_PEER,
+                   on_verify);
+    if (t->is_server) {
+        SSL_set_mode(t->ssl, SSL_MODE_NO_AUTO_CHAIN); /* Send exactly the keystore's chain. */
+        SSL_set_accept_state(t->ssl);
+        return true;
+    }
+    SSL_set_connect_state(t->ssl);
+    return set_host(t);
+}
+
 static enum net_step tls_open(struct net_layer *l, int fd, enum err *reason, struct err_text *why)
 {
     struct tls_layer *t = tls_layer_of(l);
-    if (t->verify_error.text[0] != '\0') {
+    if (t->ssl == NULL && !start_session(t, fd)) {
+        err_set(why, "cannot verify a certificate for the invalid host name '%s'", t->host);
         return fail_handshake(t, SSL_ERROR_NONE, reason, why);
     }
-    SSL_set_fd(t->ssl, fd);
     ERR_clear_error();
+    why->text[0] = '\0';
+    t->verify_error = why;
     int n = SSL_do_handshake(t->ssl);
+    t->verify_error = NULL;
     if (n == 1) {
         t->is_open = true;
         return NET_STEP_OPEN;
@@ -151,7 +151,7 @@ static ssize_t translate_io_error(struct tls_layer *t, int n, struct err_text *w
             ERR_clear_error();
             return 0; /* EOF without close_notify is safe because frames are length-prefixed */
         }
-        net_tls_describe_error(ERR_peek_error(), t->has_client_cert, why);
+        describe_error(t, why);
         ERR_clear_error();
         errno = EPROTO;
         return -1;
@@ -164,6 +164,7 @@ static ssize_t tls_read(struct net_layer *l, void *to, size_t size, struct err_t
     ERR_clear_error();
     errno = 0;
     int n = SSL_read(t->ssl, to, size < INT32_MAX ? (int)size : INT32_MAX);
+    t->needs_input = n <= 0;
     return n > 0 ? n : translate_io_error(t, n, why);
 }
 
@@ -193,7 +194,7 @@ static ssize_t tls_write(struct net_layer *l, const void *from, size_t size, str
 static bool tls_pending(const struct net_layer *l)
 {
     const struct tls_layer *t = (const struct tls_layer *)(const void *)l;
-    return SSL_pending(t->ssl) > 0;
+    return !t->needs_input && SSL_has_pending(t->ssl) == 1;
 }
 
 static void tls_free(struct net_layer *l)
@@ -205,6 +206,7 @@ static void tls_free(struct net_layer *l)
         ERR_clear_error();
     }
     SSL_free(t->ssl);
+    SSL_CTX_free(t->context.ctx);
     mem_free(t);
 }
 
@@ -219,28 +221,27 @@ struct net_layer *net_tls_layer(const struct net_tls *tls, const char *host)
 {
     size_t size = strlen(host) + 1;
     struct tls_layer *t = mem_zalloc(sizeof *t + size);
-    struct in6_addr numeric;
-    bool is_name =
-        inet_pton(AF_INET, host, &numeric) != 1 && inet_pton(AF_INET6, host, &numeric) != 1;
     t->layer.ops = &ops;
-    t->has_client_cert = tls->has_client_cert;
+    t->context = *tls;
+    SSL_CTX_up_ref(tls->ctx);
     memcpy(t->host, host, size);
-    t->ssl = SSL_new(tls->ctx);
-    ASSERT(t->ssl != NULL);
-    SSL_set_ex_data(t->ssl, 0, t);
-    SSL_set_connect_state(t->ssl);
-    X509_VERIFY_PARAM *verify_params = SSL_get0_param(t->ssl);
-    if (is_name) {
-        SSL_set_tlsext_host_name(t->ssl, t->host);
-    }
-    if (!tls->any_name) {
-        /* OpenSSL would treat an empty name as a request to skip host name verification. */
-        bool set = size > 1 && (is_name ? X509_VERIFY_PARAM_set1_host(verify_params, host, 0)
-                                        : X509_VERIFY_PARAM_set1_ip_asc(verify_params, host)) == 1;
-        if (!set) {
-            err_set(&t->verify_error, "cannot verify a certificate for the invalid host name '%s'",
-                    host);
-        }
-    }
     return &t->layer;
+}
+
+struct net_layer *net_tls_server_layer(const struct net_tls *tls)
+{
+    struct net_layer *layer = net_tls_layer(tls, "");
+    tls_layer_of(layer)->is_server = true;
+    return layer;
+}
+
+bool net_tls_peer_subject(struct net_layer *layer, struct bytes *out)
+{
+    const struct tls_layer *t = tls_layer_of(layer);
+    ASSERT(t->is_open);
+    const X509 *certificate = SSL_get0_peer_certificate(t->ssl);
+    if (certificate != NULL) {
+        net_tls_append_subject(X509_get_subject_name(certificate), out);
+    }
+    return certificate != NULL;
 }

@@ -1,4 +1,4 @@
-/* A client-side connection layer for TLS 1.2 and 1.3.
+/* A connection layer for TLS 1.2 and 1.3, for clients and servers.
  *
  * The server certificate must chain to a trusted CA, be within its validity period and match the
  * host name. Verification errors identify the certificate and the Kafka setting to check. */
@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/net/handshake_layer.h"
 
@@ -22,21 +23,54 @@ struct net_tls_store {
     const char *password; /* password of the PKCS 12 store or PEM key, or NULL */
 };
 
+bool net_tls_store_is_pem(const struct net_tls_store *store);
+
 struct net_tls_options {
     struct net_tls_store truststore; /* trusted CAs; defaults to the system's */
-    struct net_tls_store keystore;   /* optional client certificate, chain and private key */
+    struct net_tls_store keystore;   /* certificate, chain and private key; optional for clients */
     bool skip_hostname_verification; /* disables host name verification */
     bool require_tls13;
+    bool forbid_tls13;
+    const char *cipher_suites;       /* comma-separated IANA names; NULL or "" for the defaults */
+    bool request_client_certificate; /* A server verifies the certificate if a client has one. */
+    bool require_client_certificate;
 };
 
 /* Creates a TLS context that connections can share. The options are not retained. Returns
  * ERR_INVALID if a store cannot be loaded, with a message that names the store. */
 enum err net_tls_new(const struct net_tls_options *options, struct net_tls **out,
                      struct err_text *text);
-/* Frees the TLS context. All connections that use it must be closed first. `tls` may be NULL. */
+/* Frees the TLS context. Connections that use it are not affected. `tls` may be NULL. */
 void net_tls_free(struct net_tls *tls);
 
 /* Creates the TLS layer for one connection to `host`, a host name or IP address. */
 struct net_layer *net_tls_layer(const struct net_tls *tls, const char *host);
+/* Creates the TLS layer for one accepted connection. The context must have a keystore. */
+struct net_layer *net_tls_server_layer(const struct net_tls *tls);
+/* Appends the distinguished name of the peer's verified certificate to `out`, NUL-terminated and in
+ * the RFC 2253 form of Java's X500Principal.getName. Returns false if the peer sent no certificate.
+ * The handshake must be complete. */
+bool net_tls_peer_subject(struct net_layer *layer, struct bytes *out);
+
+struct net_tls_validity {
+    bool is_valid; /* The current time is within the validity period. */
+    int days_left;
+    struct err_text text; /* "the certificate of kafka-1 expires on 2027-03-01 12:00 UTC" */
+};
+
+/* Describes the validity period of the keystore's certificate. Returns false if there is none. */
+bool net_tls_validity(const struct net_tls *tls, struct net_tls_validity *out);
+
+/* The ways in which a new keystore and truststore may differ from those that they replace. */
+struct net_tls_allowed_changes {
+    bool subject;
+    bool fewer_alt_names;
+    bool loss_of_trust; /* The truststore may stop accepting the keystore's own certificate. */
+};
+
+/* Returns true if `next` has a currently valid certificate and differs from `current` only as
+ * allowed. Otherwise explains the problem in `why`. Source: KIP-226, KIP-978. */
+bool net_tls_can_replace(const struct net_tls *current, const struct net_tls *next,
+                         struct net_tls_allowed_changes allowed, struct err_text *why);
 
 #endif

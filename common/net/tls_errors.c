@@ -8,15 +8,14 @@
 
 enum { NAMES_BYTES = 200 };
 
-/* Formats the common name, or the full distinguished name if there is no common name. */
-static void format_name(const X509_NAME *name, char out[128])
+void net_tls_format_name(const X509_NAME *name, char out[128])
 {
     if (X509_NAME_get_text_by_NID(name, NID_commonName, out, 128) <= 0) {
         X509_NAME_oneline(name, out, 128);
     }
 }
 
-static void format_date(const ASN1_TIME *when, char out[32])
+void net_tls_format_date(const ASN1_TIME *when, char out[32])
 {
     struct tm parts;
     if (ASN1_TIME_to_tm(when, &parts) != 1 ||
@@ -45,8 +44,9 @@ static void format_alt_names(X509 *certificate, char out[NAMES_BYTES])
                      ASN1_STRING_length(name->d.dNSName));
         } else if (name->type == GEN_IPADD) {
             int family = ASN1_STRING_length(name->d.iPAddress) == 4 ? AF_INET : AF_INET6;
-            if (inet_ntop(family, ASN1_STRING_get0_data(name->d.iPAddress), address,
-                          sizeof address) != NULL) {
+            bool complete = family == AF_INET || ASN1_STRING_length(name->d.iPAddress) == 16;
+            if (complete && inet_ntop(family, ASN1_STRING_get0_data(name->d.iPAddress), address,
+                                      sizeof address) != NULL) {
                 add_name(out, address, (int)strlen(address));
             }
         }
@@ -54,7 +54,7 @@ static void format_alt_names(X509 *certificate, char out[NAMES_BYTES])
     GENERAL_NAMES_free(names);
     if (count == 0) {
         char common[128];
-        format_name(X509_get_subject_name(certificate), common);
+        net_tls_format_name(X509_get_subject_name(certificate), common);
         add_name(out, common, (int)strlen(common));
     }
 }
@@ -63,25 +63,26 @@ void net_tls_describe_verify_error(X509_STORE_CTX *store, const char *host, stru
 {
     X509 *certificate = X509_STORE_CTX_get_current_cert(store);
     int error = X509_STORE_CTX_get_error(store);
+    const char *peer = host != NULL ? "broker" : "client";
     char subject[128] = "";
     char issuer[128] = "";
     char names[NAMES_BYTES] = "";
     char date[32];
     if (certificate == NULL) {
-        err_set(why, "the broker's certificate was rejected: %s",
+        err_set(why, "the %s's certificate was rejected: %s", peer,
                 X509_verify_cert_error_string(error));
         return;
     }
-    format_name(X509_get_subject_name(certificate), subject);
-    format_name(X509_get_issuer_name(certificate), issuer);
+    net_tls_format_name(X509_get_subject_name(certificate), subject);
+    net_tls_format_name(X509_get_issuer_name(certificate), issuer);
     switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
-        format_date(X509_get0_notAfter(certificate), date);
-        err_set(why, "the certificate of %s expired on %s: the broker needs a new one", subject,
-                date);
+        net_tls_format_date(X509_get0_notAfter(certificate), date);
+        err_set(why, "the certificate of %s expired on %s: the %s needs a new one", subject, date,
+                peer);
         break;
     case X509_V_ERR_CERT_NOT_YET_VALID:
-        format_date(X509_get0_notBefore(certificate), date);
+        net_tls_format_date(X509_get0_notBefore(certificate), date);
         err_set(why, "the certificate of %s is not valid before %s: check the local clock", subject,
                 date);
         break;
@@ -99,9 +100,9 @@ void net_tls_describe_verify_error(X509_STORE_CTX *store, const char *host, stru
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
         err_set(why,
-                "the broker's certificate is signed by %s, which is not trusted: set "
+                "the %s's certificate is signed by %s, which is not trusted: set "
                 "ssl.truststore.location to a file that contains this CA",
-                issuer);
+                peer, issuer);
         break;
     default:
         err_set(why, "the certificate of %s was rejected: %s", subject,
@@ -141,6 +142,44 @@ enum err net_tls_describe_error(unsigned long error, bool has_client_cert, struc
         return ERR_ACCESS;
     default:
         err_set(why, "TLS: %s", reason);
+        return ERR_ACCESS;
+    }
+}
+
+enum err net_tls_describe_server_error(unsigned long error, struct err_text *why)
+{
+    const char *reason = ERR_reason_error_string(error);
+    reason = reason != NULL ? reason : "unknown reason";
+    switch (ERR_GET_REASON(error)) {
+    case SSL_R_UNEXPECTED_EOF_WHILE_READING:
+        err_set(why, "the client closed the connection");
+        return ERR_CLOSED;
+    case SSL_R_WRONG_VERSION_NUMBER:
+    case SSL_R_HTTP_REQUEST:
+    case SSL_R_PACKET_LENGTH_TOO_LONG:
+        err_set(why, "the client does not use TLS: set its security.protocol to SSL or SASL_SSL");
+        return ERR_UNSUPPORTED;
+    case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
+        err_set(why, "the client sent no certificate, but ssl.client.auth is 'required': give it a "
+                     "certificate from a CA in the listener's truststore");
+        return ERR_ACCESS;
+    case SSL_R_UNSUPPORTED_PROTOCOL:
+    case SSL_R_NO_SHARED_CIPHER:
+        err_set(why,
+                "%s: compare the client's ssl.enabled.protocols and ssl.cipher.suites with the "
+                "listener's",
+                reason);
+        return ERR_UNSUPPORTED;
+    default:
+        if (ERR_GET_REASON(error) >= SSL_AD_REASON_OFFSET &&
+            ERR_GET_REASON(error) <= SSL_AD_REASON_OFFSET + UINT8_MAX) {
+            err_set(why,
+                    "the client aborted (%s): check that the listener's certificate is valid, "
+                    "names the host that the client uses, and has a CA that the client trusts",
+                    reason);
+        } else {
+            err_set(why, "TLS: %s", reason);
+        }
         return ERR_ACCESS;
     }
 }

@@ -44,12 +44,14 @@ static enum err invalid_certificate(const struct net_tls_store *s, struct err_te
 
 static enum err add_trusted_certificate(SSL_CTX *ctx, X509 *certificate)
 {
-    return X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), certificate) == 1 ? ERR_NONE
-                                                                              : ERR_INVALID;
+    /* A server names its CAs, so that a client with several certificates can choose one. */
+    bool added = X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), certificate) == 1 &&
+                 SSL_CTX_add_client_CA(ctx, certificate) == 1;
+    return added ? ERR_NONE : ERR_INVALID;
 }
 
-/* The first certificate identifies the client. The others form its chain. */
-static enum err add_client_certificate(SSL_CTX *ctx, X509 *certificate, bool first)
+/* The first certificate identifies this end of the connection. The others form its chain. */
+static enum err add_own_certificate(SSL_CTX *ctx, X509 *certificate, bool first)
 {
     if (first) {
         return SSL_CTX_use_certificate(ctx, certificate) == 1 ? ERR_NONE : ERR_INVALID;
@@ -76,7 +78,7 @@ static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool is_ke
     X509 *certificate;
     while (e == ERR_NONE &&
            (certificate = PEM_read_bio_X509(bio, NULL, password_callback, NULL)) != NULL) {
-        e = is_keystore ? add_client_certificate(ctx, certificate, count == 0)
+        e = is_keystore ? add_own_certificate(ctx, certificate, count == 0)
                         : add_trusted_certificate(ctx, certificate);
         X509_free(certificate);
         count++;
@@ -84,6 +86,9 @@ static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool is_ke
     BIO_free(bio);
     if (e != ERR_NONE) {
         return invalid_certificate(s, text);
+    }
+    if (count > 0 && ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
+        return invalid_store(s, "a PEM block is damaged or incomplete", text);
     }
     ERR_clear_error(); /* OpenSSL reports the end of the input as an error */
     if (count == 0) {
@@ -123,6 +128,12 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool is
     }
     bool read = PKCS12_parse(store, s->password, &key, &certificate, &others) == 1;
     PKCS12_free(store);
+    if (!read && ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED) {
+        return invalid_store(s,
+                             "the store uses an obsolete cipher; convert it to PEM with `openssl "
+                             "pkcs12 -legacy -in OLD -out NEW`",
+                             text);
+    }
     if (!read) {
         return invalid_store(s, "cannot open the store: the password is wrong or missing", text);
     }
@@ -131,15 +142,14 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool is
     if (is_keystore && (certificate == NULL || key == NULL)) {
         e = invalid_store(s, "no private key with a certificate found", text);
     } else if (is_keystore) {
-        e = add_client_certificate(ctx, certificate, true) == ERR_NONE
-                ? use_key(ctx, s, key, text)
-                : invalid_certificate(s, text);
+        e = add_own_certificate(ctx, certificate, true) == ERR_NONE ? use_key(ctx, s, key, text)
+                                                                    : invalid_certificate(s, text);
     } else if (certificate != NULL && add_trusted_certificate(ctx, certificate) != ERR_NONE) {
         e = invalid_certificate(s, text);
     }
     for (int i = 0; e == ERR_NONE && i < count; i++) {
         X509 *other = sk_X509_value(others, i);
-        if ((is_keystore ? add_client_certificate(ctx, other, false)
+        if ((is_keystore ? add_own_certificate(ctx, other, false)
                          : add_trusted_certificate(ctx, other)) != ERR_NONE) {
             e = invalid_certificate(s, text);
         }
@@ -153,6 +163,11 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool is
     return e;
 }
 
+bool net_tls_store_is_pem(const struct net_tls_store *s)
+{
+    return memmem(s->data, s->size, "-----BEGIN ", 11) != NULL;
+}
+
 enum err net_tls_load(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keystore,
                       struct err_text *text)
 {
@@ -161,12 +176,12 @@ enum err net_tls_load(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keyst
         return invalid_store(s, "the store is larger than 16 MB", text);
     }
     if (s->size >= sizeof jks_magic && memcmp(s->data, jks_magic, sizeof jks_magic) == 0) {
-        return invalid_store(
-            s,
-            "Java keystores (JKS) are not supported; convert the file with `keytool "
-            "-importkeystore -srckeystore OLD -destkeystore NEW -deststoretype PKCS12`",
-            text);
+        err_set(text,
+                "%s: Java keystores (JKS) are not supported; convert the file with `keytool "
+                "-importkeystore -srckeystore %s -destkeystore NEW.p12 -deststoretype PKCS12`",
+                s->name, s->name);
+        return ERR_INVALID;
     }
-    bool pem = memmem(s->data, s->size, "-----BEGIN ", 11) != NULL;
-    return pem ? load_pem(ctx, s, is_keystore, text) : load_pkcs12(ctx, s, is_keystore, text);
+    return net_tls_store_is_pem(s) ? load_pem(ctx, s, is_keystore, text)
+                                   : load_pkcs12(ctx, s, is_keystore, text);
 }

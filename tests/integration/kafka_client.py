@@ -29,9 +29,12 @@ class Reader:
 class Conn:
     """A blocking connection with one request in flight. Raises OSError if the broker is unreachable."""
 
-    def __init__(self, address, seconds=60):
+    def __init__(self, address, seconds=60, tls=None, source=None):
+        """`tls` is an ssl.SSLContext, and `source` the local address to connect from."""
         host, port = address.rsplit(':', 1)
-        self.sock = socket.create_connection((host, int(port)), seconds)
+        self.sock = socket.create_connection((host, int(port)), seconds, source and (source, 0))
+        if tls:
+            self.sock = tls.wrap_socket(self.sock, server_hostname=host)
 
     def __enter__(self):
         return self
@@ -86,6 +89,18 @@ class Conn:
         response = self.request(0, 3, body)
         topics = response.array(lambda: (response.text(), response.array(lambda: response.take('ihqq'))))
         return {partition: (error, offset) for partition, error, offset, _ in topics[0][1]}
+
+    def fetch(self, topic, partition, offset, max_bytes):
+        """Returns the record batches from `offset` on, without waiting. After an error the result is empty."""
+        body = struct.pack('>iiiibi', -1, 0, 0, max_bytes, 0, 1) + text(topic) + struct.pack('>iiqi', 1, partition, offset, max_bytes)
+        response = self.request(1, 4, body)
+        response.take('ii'), response.text(), response.take('iihqq'), response.array(lambda: response.take('qq')), response.take('i')
+        return response.data[response.at:]
+
+    def set_broker_config(self, broker, key, value):
+        """Sets a dynamic config of a broker id, or of '' for all brokers. Returns the Kafka error code."""
+        body = struct.pack('>ib', 1, 4) + text(broker) + struct.pack('>i', 1) + text(key) + b'\0' + text(value) + b'\0'
+        return self.request(44, 0, body).take('iih')[2]
 
     def elect_preferred(self, timeout_ms=10000):
         """Runs a preferred leader election for all partitions. Returns the top-level error code."""

@@ -149,13 +149,6 @@ static const struct {
     {{"listeners=PLAINTEXT://a:1", "advertised.listeners=PLAINTEXT://0.0.0.0:1"},
      "--set: advertised.listeners: PLAINTEXT: '0.0.0.0' is a wildcard address: specify a host that "
      "clients can reach"},
-    {{"listeners=SSL://a:1"},
-     "--set: listeners: listener SSL uses SSL, but this version of Barnabas supports only "
-     "PLAINTEXT: remove the listener or change its protocol"},
-    {{"process.roles=broker", "listeners=A://a:1",
-      "listener.security.protocol.map=A:PLAINTEXT,CONTROLLER:SSL"},
-     "--set: listener.security.protocol.map: listener CONTROLLER uses SSL, but this version of "
-     "Barnabas supports only PLAINTEXT: remove the listener or change its protocol"},
     {{"listeners=1,2,3,4,5,6,7,8,9"},
      "--set: listeners: the list has 9 entries, but at most 8 are allowed"},
     {{"listeners=PLAINTEXT://a:1,CONTROLLER://a:1"},

@@ -25,11 +25,10 @@ static void unsupported_values_are_rejected(void **state)
     static const char *const CASES[][2] = {
         {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
         {"super.users", "User:admin"},
-        {"ssl.client.auth", "required"},
-        {"ssl.keystore.password", "hush"},
+        {"ssl.provider", "Example"},
         {"sasl.enabled.mechanisms", "PLAIN"},
         {"delegation.token.secret.key", "hush"},
-        {"listener.name.plaintext.ssl.client.auth", "required"},
+        {"listener.name.plaintext.ssl.provider", "Example"},
         {"listener.name.plaintext.plain.sasl.jaas.config", "hush"},
         {"listener.name.plaintext.max.connections", "10"},
         {"create.topic.policy.class.name", "example.Policy"},
@@ -59,8 +58,8 @@ static void unsupported_values_are_rejected(void **state)
 static void each_listener_is_checked(void **state)
 {
     (void)state;
-    assert_int_equal(check_file("listener.name.a.ssl.client.auth=required\n"
-                                "listener.name.b.ssl.client.auth=none\n",
+    assert_int_equal(check_file("listener.name.a.ssl.provider=Example\n"
+                                "listener.name.b.ssl.provider=\n",
                                 NULL),
                      ERR_UNSUPPORTED);
 }

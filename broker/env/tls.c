@@ -1,0 +1,25 @@
+#include "broker/env/tls.h"
+
+enum err env_tls_load(struct env *env, const struct env_tls_config *config, struct err_text *text)
+{
+    if (env->ops->tls == NULL) {
+        err_set(text, "this environment does not support TLS");
+        return ERR_UNSUPPORTED;
+    }
+    return env->ops->tls->load(env, config, text);
+}
+
+void env_tls_reload(struct env *env, const struct env_tls_config *config)
+{
+    env->ops->tls->reload(env, config);
+}
+
+void env_tls_start(struct env *env, env_conn conn, const char *listener, const char *host)
+{
+    env->ops->tls->start(env, conn, listener, host);
+}
+
+bool env_tls_peer_subject(struct env *env, env_conn conn, struct bytes *out)
+{
+    return env->ops->tls->peer_subject(env, conn, out);
+}

@@ -1,0 +1,283 @@
+/* Implements broker/env/tls.h: loads and reloads TLS contexts, and schedules handshakes.
+ *
+ * Handshakes run on their own thread pool, which serves its queues in turn. Each listener has
+ * queues for half of the threads, and one more for outbound connections. A flood on one listener
+ * therefore leaves half of the CPUs free, and another listener's handshake does not wait behind it.
+ */
+#include <string.h>
+#include <strings.h>
+
+#include "broker/os/os_internal.h"
+#include "common/base/arena.h"
+#include "common/base/assert.h"
+#include "common/net/tls.h"
+
+enum { STORE_MAX_BYTES = 16 << 20, EXPIRY_WARNING_DAYS = 30, DAY_MS = 24 * 60 * 60 * 1000 };
+
+/* A serial queue of the TLS thread pool. */
+struct handshake_queue {
+    struct env *env;
+    struct env_queue *queue;
+};
+
+struct os_tls_context {
+    struct os_tls_context *next;
+    struct env *env;
+    char *listener;
+    struct net_tls *tls;
+    struct env_timer expiry_timer;
+    struct env_queue *reload_queue;
+    struct handshake_queue queues[1 + OS_THREADS_MAX / 2]; /* The first is for outbound use. */
+    unsigned queue_count;
+    unsigned accepted_count;
+};
+
+/* Reads a store into `contents`, and points `out` at it. */
+static enum err read_store(struct env_fs *fs, const struct env_tls_store *store,
+                           const char *inline_name, struct bytes *contents,
+                           struct net_tls_store *out, struct err_text *text)
+{
+    if (store->pem != NULL) {
+        *out = (struct net_tls_store){inline_name, store->pem, strlen(store->pem), NULL};
+    } else if (store->path != NULL) {
+        enum err error = env_fs_read_file(fs, store->path, STORE_MAX_BYTES, contents, text);
+        const void *data = contents->data != NULL ? (const void *)contents->data : "";
+        *out = (struct net_tls_store){store->path, data, contents->size, store->password};
+        return error;
+    }
+    return ERR_NONE;
+}
+
+static enum err build_tls(struct env_fs *fs, const struct env_tls_config *config,
+                          struct net_tls **out, struct err_text *text)
+{
+    struct net_tls_options options = {
+        .skip_hostname_verification = !config->verify_host_name,
+        .require_tls13 = !config->enable_tls12,
+        .forbid_tls13 = !config->enable_tls13,
+        .cipher_suites = config->cipher_suites,
+        .request_client_certificate = config->request_client_certificate,
+        .require_client_certificate = config->require_client_certificate};
+    struct bytes keys = {0};
+    struct bytes trusted = {0};
+    enum err error =
+        read_store(fs, &config->keystore, "ssl.keystore.key and ssl.keystore.certificate.chain",
+                   &keys, &options.keystore, text);
+    if (error == ERR_NONE) {
+        error = read_store(fs, &config->truststore, "ssl.truststore.certificates", &trusted,
+                           &options.truststore, text);
+    }
+    if (error == ERR_NONE) {
+        if (options.keystore.name != NULL && net_tls_store_is_pem(&options.keystore)) {
+            options.keystore.password = config->key_password;
+        }
+        error = net_tls_new(&options, out, text);
+    }
+    if (keys.data != NULL) {
+        explicit_bzero(keys.data, keys.size);
+    }
+    bytes_free(&keys);
+    bytes_free(&trusted);
+    return error;
+}
+
+static void check_expiry(struct env_timer *timer)
+{
+    struct os_tls_context *context = CONTAINER_OF(timer, struct os_tls_context, expiry_timer);
+    struct net_tls_validity validity;
+    if (net_tls_validity(context->tls, &validity) &&
+        (!validity.is_valid || validity.days_left < EXPIRY_WARNING_DAYS)) {
+        logger_line(env_logger(context->env), validity.is_valid ? LOGGER_WARN : LOGGER_ERROR,
+                    "listener %s: %s: replace it and reload the broker (SIGHUP)", context->listener,
+                    validity.text.text);
+    }
+    env_timer_after(context->env, timer, DAY_MS);
+}
+
+static struct os_tls_context *find_context(const struct os *os, const char *listener)
+{
+    struct os_tls_context *context = os->tls_contexts;
+    while (context != NULL && strcasecmp(context->listener, listener) != 0) {
+        context = context->next;
+    }
+    return context;
+}
+
+static struct os_tls_context *add_context(struct os *os, const char *listener)
+{
+    struct os_thread_pool *pool = &os->pools[OS_POOL_TLS];
+    struct os_tls_context *context = mem_zalloc(sizeof *context);
+    context->env = &os->env;
+    context->listener = mem_strdup(listener);
+    context->expiry_timer.fire = check_expiry;
+    context->reload_queue = env_queue_open(&os->env, ENV_WORKER_READ);
+    context->queue_count = 1 + pool->size / 2;
+    for (unsigned i = 0; i < context->queue_count; i++) {
+        context->queues[i] = (struct handshake_queue){&os->env, os_pool_queue_open(pool)};
+    }
+    context->next = os->tls_contexts;
+    os->tls_contexts = context;
+    return context;
+}
+
+static void install(struct os_tls_context *context, struct net_tls *tls)
+{
+    net_tls_free(context->tls);
+    context->tls = tls;
+    check_expiry(&context->expiry_timer);
+}
+
+static enum err tls_load(struct env *env, const struct env_tls_config *config,
+                         struct err_text *text)
+{
+    struct os *os = (struct os *)env;
+    struct net_tls *tls = NULL;
+    enum err error = build_tls(&os->fs, config, &tls, text);
+    if (error != ERR_NONE) {
+        return error;
+    }
+    struct net_tls_validity validity;
+    if (net_tls_validity(tls, &validity) && !validity.is_valid) {
+        err_set(text, "%s", validity.text.text);
+        error = ERR_STALE;
+    }
+    struct os_tls_context *context = find_context(os, config->listener);
+    if (context == NULL || error == ERR_NONE) {
+        install(context != NULL ? context : add_context(os, config->listener), tls);
+    } else {
+        net_tls_free(tls);
+    }
+    return error;
+}
+
+struct reload_job {
+    struct env_job job;
+    struct os_tls_context *context;
+    struct env_tls_config config;
+    struct arena arena; /* Holds the strings of `config`. */
+    struct net_tls *tls;
+    enum err error;
+    struct err_text text;
+};
+
+static void reload_run(struct env_job *job, struct env_fs *fs)
+{
+    struct reload_job *reload = CONTAINER_OF(job, struct reload_job, job);
+    reload->error = build_tls(fs, &reload->config, &reload->tls, &reload->text);
+}
+
+static void reload_done(struct env_job *job)
+{
+    struct reload_job *reload = CONTAINER_OF(job, struct reload_job, job);
+    struct os_tls_context *context = reload->context;
+    struct net_tls_allowed_changes allowed = {.subject = reload->config.allow_dn_changes,
+                                              .fewer_alt_names = reload->config.allow_san_changes,
+                                              .loss_of_trust = !reload->config.connects_nodes};
+    if (reload->error == ERR_NONE &&
+        net_tls_can_replace(context->tls, reload->tls, allowed, &reload->text)) {
+        struct net_tls_validity validity;
+        logger_info(env_logger(context->env), "listener %s: reloaded the TLS certificates; %s",
+                    context->listener,
+                    net_tls_validity(reload->tls, &validity) ? validity.text.text
+                                                             : "there is no keystore");
+        install(context, reload->tls);
+    } else {
+        logger_error(env_logger(context->env),
+                     "listener %s: keeping the previous TLS certificates: %s", context->listener,
+                     reload->text.text);
+        net_tls_free(reload->tls);
+    }
+    arena_free(&reload->arena);
+    mem_free(reload);
+}
+
+static void tls_reload(struct env *env, const struct env_tls_config *config)
+{
+    struct reload_job *reload = mem_zalloc(sizeof *reload);
+    reload->job = (struct env_job){.run = reload_run, .done = reload_done};
+    reload->context = find_context((struct os *)env, config->listener);
+    ASSERT(reload->context != NULL);
+    struct env_tls_config *copy = &reload->config;
+    *copy = *config;
+    const char **strings[] = {&copy->listener,
+                              &copy->keystore.path,
+                              &copy->keystore.pem,
+                              &copy->keystore.password,
+                              &copy->truststore.path,
+                              &copy->truststore.pem,
+                              &copy->truststore.password,
+                              &copy->key_password,
+                              &copy->cipher_suites};
+    for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++) {
+        if (*strings[i] != NULL) {
+            *strings[i] = arena_printf(&reload->arena, "%s", *strings[i]);
+        }
+    }
+    env_job_submit(env, reload->context->reload_queue, &reload->job);
+}
+
+struct handshake_job {
+    struct env_job job;
+    struct net_handshake_step *step;
+};
+
+static void handshake_run(struct env_job *job, struct env_fs *fs)
+{
+    (void)fs;
+    net_handshake_step_run(CONTAINER_OF(job, struct handshake_job, job)->step);
+}
+
+static void handshake_done(struct env_job *job)
+{
+    struct handshake_job *handshake = CONTAINER_OF(job, struct handshake_job, job);
+    net_handshake_step_finish(handshake->step);
+    mem_free(handshake);
+}
+
+static void submit_handshake(void *ctx, struct net_handshake_step *step)
+{
+    const struct handshake_queue *queue = ctx;
+    struct handshake_job *handshake = mem_alloc(sizeof *handshake);
+    *handshake = (struct handshake_job){{.run = handshake_run, .done = handshake_done}, step};
+    env_job_submit(queue->env, queue->queue, &handshake->job);
+}
+
+static void tls_start(struct env *env, env_conn handle, const char *listener, const char *host)
+{
+    struct os_conn *conn = os_conn_find((struct os *)env, handle);
+    struct os_tls_context *context = find_context((struct os *)env, listener);
+    ASSERT(context != NULL);
+    if (conn == NULL) {
+        return;
+    }
+    unsigned queue = host != NULL ? 0 : 1 + context->accepted_count++ % (context->queue_count - 1);
+    conn->tls =
+        host != NULL ? net_tls_layer(context->tls, host) : net_tls_server_layer(context->tls);
+    net_conn_layer(conn->net, conn->tls);
+    net_conn_offload_handshake(conn->net, submit_handshake, &context->queues[queue]);
+}
+
+static bool tls_peer_subject(struct env *env, env_conn handle, struct bytes *out)
+{
+    const struct os_conn *conn = os_conn_find((struct os *)env, handle);
+    return conn != NULL && conn->tls != NULL && net_tls_peer_subject(conn->tls, out);
+}
+
+const struct env_tls_ops os_tls_ops = {
+    .load = tls_load, .reload = tls_reload, .start = tls_start, .peer_subject = tls_peer_subject};
+
+void os_tls_free(struct os *os)
+{
+    while (os->tls_contexts != NULL) {
+        struct os_tls_context *context = os->tls_contexts;
+        os->tls_contexts = context->next;
+        for (unsigned i = 0; i < context->queue_count; i++) {
+            env_queue_close(&os->env, context->queues[i].queue);
+        }
+        env_queue_close(&os->env, context->reload_queue);
+        env_timer_cancel(&os->env, &context->expiry_timer);
+        net_tls_free(context->tls);
+        mem_free(context->listener);
+        mem_free(context);
+    }
+}

@@ -1,0 +1,21 @@
+/* Reads Kafka's ssl.* settings for one listener (Kafka's SslFactory and DefaultSslEngineFactory).
+ */
+#ifndef BROKER_SECURITY_TLS_SETTINGS_H
+#define BROKER_SECURITY_TLS_SETTINGS_H
+
+#include "broker/config/broker_config.h"
+#include "broker/env/tls.h"
+
+/* Fills `out` without reading any file. Its strings point into `listener`, its settings and
+ * `arena`. Returns ERR_INVALID if settings are missing or contradict each other. */
+enum err tls_settings_read(const struct channel_config *listener, struct arena *arena,
+                           struct env_tls_config *out, struct err_text *text);
+/* Logs a warning for each ssl.* setting that does not apply where an operator may expect it to. */
+void tls_settings_warn_unused(const struct broker_settings *bs, const struct logger *logger);
+
+enum { TLS_LISTENERS_MAX = BROKER_LISTENERS_MAX + 1 };
+/* Lists the TLS listeners that this node binds or connects to, and returns their number. */
+size_t tls_settings_listeners(const struct broker_settings *bs,
+                              struct channel_config out[TLS_LISTENERS_MAX]);
+
+#endif

@@ -1,0 +1,139 @@
+#include "broker/server/listener_tls.h"
+
+#include "broker/security/ssl_principal_mapper.h"
+#include "broker/security/tls_settings.h"
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
+
+enum { LOG_WINDOW_MS = 30000, LOG_LINES_PER_WINDOW = 20 };
+
+static struct ssl_principal_mapper *compile_mapping_rules(const struct broker_settings *settings,
+                                                          const char *listener,
+                                                          struct err_text *text)
+{
+    const char *key = listener_setting_key(settings, listener, NULL, "ssl.principal.mapping.rules");
+    return ssl_principal_mapper_new(settings_string(settings->values, key), text);
+}
+
+static enum err load_listener(struct env *env, const struct channel_config *listener,
+                              bool in_background, struct err_text *text)
+{
+    struct arena arena = {0};
+    struct env_tls_config config;
+    enum err error = tls_settings_read(listener, &arena, &config, text);
+    if (error == ERR_NONE && in_background) {
+        env_tls_reload(env, &config);
+    } else if (error == ERR_NONE) {
+        error = env_tls_load(env, &config, text);
+    }
+    arena_free(&arena);
+    return error;
+}
+
+static enum err load_all(struct env *env, const struct broker_settings *settings,
+                         bool allow_expired, struct err_text *text)
+{
+    struct channel_config listeners[TLS_LISTENERS_MAX];
+    size_t count = tls_settings_listeners(settings, listeners);
+    tls_settings_warn_unused(settings, env_logger(env));
+    for (size_t i = 0; i < count; i++) {
+        struct ssl_principal_mapper *mapper =
+            compile_mapping_rules(settings, listeners[i].listener, text);
+        enum err error =
+            mapper != NULL ? load_listener(env, &listeners[i], false, text) : ERR_INVALID;
+        ssl_principal_mapper_free(mapper);
+        if (error != ERR_NONE && !(error == ERR_STALE && allow_expired)) {
+            err_wrap(text, "listener %s", listeners[i].listener);
+            return error;
+        }
+    }
+    return ERR_NONE;
+}
+
+enum err broker_check_certificates(struct env *env, const struct broker_settings *settings,
+                                   struct err_text *text)
+{
+    return load_all(env, settings, false, text);
+}
+
+bool listener_tls_load_all(struct broker *broker)
+{
+    /* An expired certificate is only logged, because the other listeners can still serve, and a
+     * dynamic config may replace it. */
+    struct err_text text = {""};
+    broker->tls_loaded = load_all(broker->env, broker->settings, true, &text) == ERR_NONE;
+    if (!broker->tls_loaded) {
+        node_fail(broker, BROKER_EXIT_USAGE, "%s", text.text);
+    }
+    return broker->tls_loaded;
+}
+
+void broker_reload_certificates(struct broker *broker)
+{
+    struct channel_config listeners[TLS_LISTENERS_MAX];
+    size_t count = broker->tls_loaded ? tls_settings_listeners(broker->settings, listeners) : 0;
+    for (size_t i = 0; i < count; i++) {
+        /* Dynamic configs that are replayed at startup must apply before the first client connects.
+         */
+        struct err_text text = {""};
+        if (load_listener(broker->env, &listeners[i], broker->serving, &text) != ERR_NONE) {
+            logger_error(env_logger(broker->env),
+                         "listener %s: keeping the previous TLS certificates: %s",
+                         listeners[i].listener, text.text);
+        }
+    }
+}
+
+void listener_tls_init(struct node_listener *listener)
+{
+    if (listener->protocol == SECURITY_SSL) {
+        listener->tls.mapper =
+            compile_mapping_rules(listener->broker->settings, listener->name, NULL);
+        ASSERT(listener->tls.mapper != NULL); /* listener_tls_load_all() has checked the rules. */
+    }
+}
+
+void listener_tls_free(struct node_listener *listener)
+{
+    ssl_principal_mapper_free(listener->tls.mapper);
+}
+
+bool listener_tls_authenticate(struct conn *conn)
+{
+    const struct ssl_principal_mapper *mapper = conn->listener->tls.mapper;
+    struct bytes subject = {0};
+    if (mapper == NULL || !env_tls_peer_subject(conn->broker->env, conn->id, &subject)) {
+        return true;
+    }
+    struct err_text why = {""};
+    struct principal *principal =
+        ssl_principal_mapper_apply(mapper, (const char *)subject.data, &why);
+    bytes_free(&subject);
+    if (principal == NULL) {
+        listener_tls_log_failure(conn, why.text);
+        return false;
+    }
+    logger_debug(env_logger(conn->broker->env), "listener %s: %s:%u has the certificate of %s",
+                 conn->listener->name, conn->peer.host, conn->peer.port, principal->text);
+    principal_unref(conn->principal);
+    conn->principal = principal;
+    return true;
+}
+
+void listener_tls_log_failure(const struct conn *conn, const char *why)
+{
+    struct listener_tls *tls = &conn->listener->tls;
+    int64_t now_ms = env_now_ms(conn->broker->env);
+    if (now_ms >= tls->log_window_end_ms) {
+        tls->log_window_end_ms = now_ms + LOG_WINDOW_MS;
+        tls->logged_count = 0;
+    }
+    tls->logged_count++;
+    logger_line(env_logger(conn->broker->env),
+                tls->logged_count <= LOG_LINES_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG,
+                "listener %s: TLS connection from %s:%u failed: %s%s", conn->listener->name,
+                conn->peer.host, conn->peer.port, why,
+                tls->logged_count == LOG_LINES_PER_WINDOW
+                    ? " (further failures are not logged for up to 30 s)"
+                    : "");
+}

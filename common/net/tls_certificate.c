@@ -1,0 +1,199 @@
+/* Inspects certificates: distinguished names, validity periods and changes on reload. */
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/net/tls_internal.h"
+
+/* Returns the keyword of an attribute type in RFC 2253, section 2.3, or NULL if it has none. */
+static const char *attribute_keyword(const ASN1_OBJECT *type)
+{
+    static const struct {
+        int nid;
+        const char *keyword;
+    } KEYWORDS[] = {{NID_commonName, "CN"},
+                    {NID_localityName, "L"},
+                    {NID_stateOrProvinceName, "ST"},
+                    {NID_organizationName, "O"},
+                    {NID_organizationalUnitName, "OU"},
+                    {NID_countryName, "C"},
+                    {NID_streetAddress, "STREET"},
+                    {NID_domainComponent, "DC"},
+                    {NID_userId, "UID"}};
+    for (size_t i = 0; i < sizeof KEYWORDS / sizeof KEYWORDS[0]; i++) {
+        if (KEYWORDS[i].nid == OBJ_obj2nid(type)) {
+            return KEYWORDS[i].keyword;
+        }
+    }
+    return NULL;
+}
+
+static void append_escaped(const unsigned char *value, int size, struct bytes *out)
+{
+    int start = 0;
+    int end = size;
+    while (start < end && value[start] == ' ') {
+        start++;
+    }
+    while (end > start && value[end - 1] == ' ') {
+        end--;
+    }
+    for (int i = 0; i < size; i++) {
+        if (value[i] == '\0') {
+            bytes_printf(out, "\\00");
+        } else {
+            bool escape = i < start || i >= end || strchr("\"#+,;<=>\\", value[i]) != NULL;
+            bytes_printf(out, "%s%c", escape ? "\\" : "", value[i]);
+        }
+    }
+}
+
+/* Appends KEYWORD=text, or OID=#hex for other attributes, such as an email address. */
+static void append_attribute(const X509_NAME_ENTRY *entry, struct bytes *out)
+{
+    const ASN1_OBJECT *type = X509_NAME_ENTRY_get_object(entry);
+    const ASN1_STRING *value = X509_NAME_ENTRY_get_data(entry);
+    const char *keyword = attribute_keyword(type);
+    char oid[256] = "";
+    OBJ_obj2txt(oid, sizeof oid, type, 1);
+    bytes_printf(out, "%s=", keyword != NULL ? keyword : oid);
+    unsigned char *data = NULL;
+    int size = keyword != NULL ? ASN1_STRING_to_UTF8(&data, value) : -1;
+    if (size >= 0) {
+        append_escaped(data, size, out);
+    } else {
+        size = i2d_ASN1_PRINTABLE(value, &data);
+        bytes_printf(out, "#");
+        for (int i = 0; i < size; i++) {
+            bytes_printf(out, "%02x", data[i]);
+        }
+    }
+    OPENSSL_free(data);
+}
+
+static int component_of(const X509_NAME *name, int index)
+{
+    return X509_NAME_ENTRY_set(X509_NAME_get_entry(name, index));
+}
+
+/* OpenSSL's own RFC 2253 output differs from Java's in keywords, escapes and order, so it would not
+ * match ACLs that were written for Kafka. */
+void net_tls_append_subject(const X509_NAME *name, struct bytes *out)
+{
+    bytes_printf(out, "%s", "");
+    for (int end = X509_NAME_entry_count(name); end > 0;) {
+        int start = end - 1;
+        while (start > 0 && component_of(name, start - 1) == component_of(name, start)) {
+            start--;
+        }
+        for (int i = start; i < end; i++) {
+            append_attribute(X509_NAME_get_entry(name, i), out);
+            bytes_printf(out, "%s", i + 1 < end ? "+" : start > 0 ? "," : "");
+        }
+        end = start;
+    }
+}
+
+bool net_tls_validity(const struct net_tls *tls, struct net_tls_validity *out)
+{
+    const X509 *certificate = SSL_CTX_get0_certificate(tls->ctx);
+    if (certificate == NULL) {
+        return false;
+    }
+    const ASN1_TIME *start = X509_get0_notBefore(certificate);
+    const ASN1_TIME *end = X509_get0_notAfter(certificate);
+    bool early = X509_cmp_current_time(start) >= 0;
+    bool expired = X509_cmp_current_time(end) <= 0;
+    char name[128];
+    char date[32];
+    int seconds = 0;
+    *out = (struct net_tls_validity){.is_valid = !early && !expired};
+    ASN1_TIME_diff(&out->days_left, &seconds, NULL, end);
+    net_tls_format_name(X509_get_subject_name(certificate), name);
+    net_tls_format_date(early ? start : end, date);
+    err_set(&out->text, "the certificate of %s %s %s", name,
+            early     ? "is not valid before"
+            : expired ? "expired on"
+                      : "expires on",
+            date);
+    return true;
+}
+
+static bool keeps_alt_names(const X509 *current, const X509 *next)
+{
+    GENERAL_NAMES *before = X509_get_ext_d2i(current, NID_subject_alt_name, NULL, NULL);
+    GENERAL_NAMES *after = X509_get_ext_d2i(next, NID_subject_alt_name, NULL, NULL);
+    bool found = true;
+    for (int i = 0; found && i < sk_GENERAL_NAME_num(before); i++) {
+        found = false;
+        for (int k = 0; !found && k < sk_GENERAL_NAME_num(after); k++) {
+            found = GENERAL_NAME_cmp(sk_GENERAL_NAME_value(before, i),
+                                     sk_GENERAL_NAME_value(after, k)) == 0;
+        }
+    }
+    GENERAL_NAMES_free(before);
+    GENERAL_NAMES_free(after);
+    return found;
+}
+
+/* Verifies the keystore's certificate as a node with the same truststore would. Returns an
+ * X509_V_ code. */
+static int verify_own_certificate(const struct net_tls *tls, int purpose)
+{
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get_extra_chain_certs(tls->ctx, &chain);
+    X509_STORE_CTX *store = X509_STORE_CTX_new();
+    ASSERT(store != NULL);
+    X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(tls->ctx), SSL_CTX_get0_certificate(tls->ctx),
+                        chain);
+    X509_STORE_CTX_set_purpose(store, purpose);
+    int result = X509_verify_cert(store) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(store);
+    X509_STORE_CTX_free(store);
+    ERR_clear_error();
+    return result;
+}
+
+static bool keeps_trust(const struct net_tls *current, const struct net_tls *next, int purpose,
+                        struct err_text *why)
+{
+    int result = verify_own_certificate(next, purpose);
+    if (result == X509_V_OK || verify_own_certificate(current, purpose) != X509_V_OK) {
+        return true;
+    }
+    err_set(why,
+            "other nodes with this truststore would reject the certificate (%s): check its "
+            "extended key usage, and that every truststore contains its CA",
+            X509_verify_cert_error_string(result));
+    return false;
+}
+
+bool net_tls_can_replace(const struct net_tls *current, const struct net_tls *next,
+                         struct net_tls_allowed_changes allowed, struct err_text *why)
+{
+    const X509 *before = SSL_CTX_get0_certificate(current->ctx);
+    const X509 *after = SSL_CTX_get0_certificate(next->ctx);
+    struct net_tls_validity validity;
+    if (!net_tls_validity(next, &validity)) {
+        err_set(why, "the keystore cannot be removed without a restart");
+        return before == NULL;
+    }
+    if (!validity.is_valid) {
+        *why = validity.text;
+        return false;
+    }
+    if (before == NULL) {
+        return true;
+    }
+    if (!allowed.subject && X509_subject_name_cmp(before, after) != 0) {
+        err_set(why, "the new certificate has a different distinguished name, which requires a "
+                     "restart or ssl.allow.dn.changes=true");
+        return false;
+    }
+    if (!allowed.fewer_alt_names && !keeps_alt_names(before, after)) {
+        err_set(why, "the new certificate lacks a subject alternative name of the current one, "
+                     "which requires a restart or ssl.allow.san.changes=true");
+        return false;
+    }
+    return allowed.loss_of_trust || (keeps_trust(current, next, X509_PURPOSE_SSL_SERVER, why) &&
+                                     (next->server_verify_mode == SSL_VERIFY_NONE ||
+                                      keeps_trust(current, next, X509_PURPOSE_SSL_CLIENT, why)));
+}
