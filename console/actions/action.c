@@ -18,6 +18,8 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
+#include "console/actions/copy_progress.h"
+#include "console/actions/replication_throttle.h"
 
 const struct action_ops *action_ops_of(const struct action *a)
 {
@@ -117,6 +119,28 @@ static const char *cluster_id_of(const struct model *m)
     return m->cluster_id == NULL ? "" : m->cluster_id;
 }
 
+static bool is_awaited(const struct model *m, enum model_part_id part)
+{
+    return m->parts[part].state == MODEL_UNREAD && m->parts[part].error == NULL;
+}
+
+/* The first snapshot has only metadata. A reassignment planned from it would take every partition
+ * to be empty, and a moving partition to have an extra replica. */
+static void await_first_poll(const struct action *a, struct action_plan *plan,
+                             const struct model *m)
+{
+    bool copies = plan->copies_data && plan->needs_verification;
+    if (((copies || a->spec.id == ACTION_REPLAY) && is_awaited(m, MODEL_REASSIGNMENTS)) ||
+        (copies && is_awaited(m, MODEL_LOG_DIRS))) {
+        plan->pending = true;
+        plan->possible = plan->already_applied = plan->obsolete = false;
+        plan->row_count = plan->change_count = plan->load_count = 0;
+        plan->detail_count = 1; /* Only the cluster's name remains. */
+        snprintf(plan->notice, sizeof plan->notice,
+                 "Waiting for replica sizes and the reassignments in progress.");
+    }
+}
+
 /* Computes the changes that the action would make to cluster state `m` and stores them in `plan`.
  * Returns false, with an error in `text`, if the action does not apply to this cluster. */
 static bool build_plan(const struct action *a, struct action_plan *plan, const struct model *m,
@@ -142,6 +166,9 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
              m->cluster_id == NULL ? "(no cluster id)" : text_sanitize(m->cluster_id, safe),
              text_sanitize(a->bootstrap, where));
 
+    if (entry != NULL) {
+        text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Resume");
+    }
     bool exists = action_ops_of(a)->plan(plan, &a->spec, m, previewed, text);
     if (exists && plan->already_applied && a->spec.group[0] == '\0' && !has_active_controller(m)) {
         plan->already_applied = false;
@@ -150,7 +177,16 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         text_add(plan->notice, "Waiting for an active controller; without one, leader and replica "
                                "metadata may be stale.");
     }
+    await_first_poll(a, plan, m);
     return exists;
+}
+
+static void update_estimate(struct action *a, const struct model *m)
+{
+    if (a->plan.copies_data && a->state != ACTION_CLOSED) {
+        throttle_observe(a, m);
+        copy_progress_update(a, m);
+    }
 }
 
 /* Presents `plan` to the operator for confirmation. The action takes ownership of plan->arena. */
@@ -184,6 +220,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
     action_free(a);
     *a = next;
     open_preview(a, &plan);
+    update_estimate(a, m);
     return ERR_NONE;
 }
 
@@ -198,7 +235,7 @@ void action_offer_resume(struct action *a, struct journal_entry *entry)
     a->state = ACTION_RESUME_PROMPT;
     a->spec.entry = entry;
     text_add(a->plan.title, "Interrupted action: %s", text_sanitize(entry->title, safe));
-    text_add(action_add_detail(&a->plan, "written"), "%s, by %s", entry->id,
+    text_add(action_add_detail(&a->plan, "action"), "%s, by %s", entry->id,
              text_sanitize(entry->user, safe));
     text_add(action_add_detail(&a->plan, "partitions"), "%d", entry->row_count);
 }
@@ -208,6 +245,8 @@ void action_free(struct action *a)
     journal_entry_free(a->spec.entry);
     journal_entry_free(a->spec.selection);
     arena_free(&a->plan.arena);
+    arena_free(&a->throttle.update.arena);
+    model_unref(a->throttle.snapshot);
     memset(a, 0, sizeof *a);
 }
 
@@ -216,8 +255,23 @@ bool action_is_open(const struct action *a)
     return a->state != ACTION_CLOSED && !a->hidden;
 }
 
+bool action_is_running(const struct action *a)
+{
+    return a->state == ACTION_READY || a->state == ACTION_IN_FLIGHT || a->state == ACTION_VERIFYING;
+}
+
+bool action_resumable(const struct action *a)
+{
+    return a->entry_id[0] != '\0' && a->plan.needs_verification && !a->plan.unclean &&
+           (action_is_running(a) || a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN);
+}
+
 bool action_wants_snapshot(const struct action *a, int64_t now_ms)
 {
+    /* Without further polls, the views would go on showing a throttle that has been removed. */
+    if (a->state == ACTION_OUTCOME && now_ms < a->throttle.visible_ms) {
+        return true;
+    }
     if (a->state == ACTION_OUTCOME) {
         return !a->verified && now_ms - a->response_ms < ACTION_WATCH_MS &&
                (a->result == ACTION_DONE || a->result == ACTION_PARTIAL ||
@@ -274,9 +328,11 @@ static void finish_stopped(struct action *a, const char *why)
     char safe[TEXT_MAX];
     struct action_progress t = action_progress(a);
     set_outcome(a, a->touched ? ACTION_PARTIAL : ACTION_REJECTED);
-    text_add(a->headline, "Stopped: %s. %d done, %d failed, %d not attempted.",
-             text_sanitize(why, safe), t.done, t.failed, t.left);
-    text_add(a->advice, "You can resume or undo this action; see `barnabas plans`.");
+    text_add(a->headline, "Stopped: %s. %d done, ", text_sanitize(why, safe), t.done);
+    if (a->copy.moving > 0) {
+        text_add(a->headline, "%d still copying, ", a->copy.moving);
+    }
+    text_add(a->headline, "%d failed, %d not attempted.", t.failed, t.left - a->copy.moving);
 }
 
 /* Ends the action when it is unknown whether the cluster applied the last request. `done` is the
@@ -305,7 +361,9 @@ static void handle_error_code(struct action *a, const struct action_response *re
         text_add(why, ": %s", text_sanitize(response->message, safe));
     }
     a->touched = a->touched || response->code == KAFKA_NONE || response->done > 0;
-    if (response->failed != NULL && !action_error_is_ambiguous(response->code)) {
+    /* An accepted reassignment is not done until its replicas have been copied. */
+    bool copying = response->code == KAFKA_NONE && copy_progress_applies(a);
+    if (response->failed != NULL && !copying && !action_error_is_ambiguous(response->code)) {
         batch_apply_results(a, response->failed);
     }
     if (response->code == KAFKA_NONE && (a->plan.needs_verification || !batch_is_last_request(a))) {
@@ -336,17 +394,39 @@ void action_sent(struct action *a)
 {
     ASSERT(a->state == ACTION_READY);
     a->state = ACTION_IN_FLIGHT;
-    a->sent_count++;
+    a->sent_count += !a->throttle.updating;
 }
 
-void action_abort(struct action *a, const char *why)
+static void finish_aborted(struct action *a, const char *why)
 {
-    ASSERT(a->state == ACTION_READY);
     if (!a->touched) {
         finish_not_sent(a, why, "Nothing was changed.");
     } else {
         batch_abort(a, false);
         finish_stopped(a, why);
+    }
+}
+
+static void end_throttle_update(struct action *a, const char *error, int64_t now_ms)
+{
+    char why[TEXT_MAX] = "";
+    throttle_end_update(a, error, now_ms);
+    if (error != NULL && a->state == ACTION_READY) {
+        text_add(why, "cannot throttle the replicas (%s)", error);
+        finish_aborted(a, why);
+        throttle_reconcile(a, a->throttle.snapshot);
+    }
+}
+
+void action_abort(struct action *a, const char *why)
+{
+    ASSERT(a->state == ACTION_READY);
+    if (a->throttle.updating) {
+        throttle_end_update(a, why, 0);
+    }
+    if (a->state == ACTION_READY) {
+        finish_aborted(a, why);
+        throttle_reconcile(a, NULL);
     }
 }
 
@@ -366,6 +446,14 @@ bool action_on_response(struct action *a, const struct action_response *response
 {
     char advice[TEXT_MAX] = "";
     ASSERT(a->state == ACTION_IN_FLIGHT);
+    if (a->throttle.updating) {
+        end_throttle_update(a,
+                            response->error != ERR_NONE    ? response->why
+                            : response->code != KAFKA_NONE ? kafka_error_name(response->code)
+                                                           : NULL,
+                            now_ms);
+        return close_hidden(a);
+    }
     a->response_ms = now_ms;
     a->unreadable_since_ms = 0;
     if (response->error == ERR_NONE) {
@@ -383,7 +471,20 @@ bool action_on_response(struct action *a, const struct action_response *response
     } else {
         finish_not_sent(a, response->why, "The broker could not be reached. Nothing was changed.");
     }
+    /* If the request started nothing, the snapshot from before it still shows what is moving. */
+    bool rejected = response->error != ERR_NONE
+                        ? response->not_sent
+                        : response->code != KAFKA_NONE && response->done == 0 &&
+                              !action_error_is_ambiguous(response->code);
+    throttle_reconcile(a, rejected ? a->throttle.snapshot : NULL);
     return close_hidden(a);
+}
+
+/* Returns true if the operator confirms a rule instead of a list of rows. A throttle applies to the
+ * partitions that are moving, and those change from one poll to the next. */
+static bool has_volatile_rows(const struct action *a)
+{
+    return a->spec.id == ACTION_THROTTLE;
 }
 
 static void revalidate(struct action *a, const struct model *m, const struct action_plan *now)
@@ -391,6 +492,12 @@ static void revalidate(struct action *a, const struct model *m, const struct act
     struct action_plan rebuilt;
     struct err_text why;
     if (same_plan(&a->plan, now)) {
+        batch_begin(a, m);
+    } else if (has_volatile_rows(a) && now->possible &&
+               strcmp(a->cluster_id, cluster_id_of(m)) == 0 &&
+               build_plan(a, &rebuilt, m, NULL, &why)) {
+        arena_free(&a->plan.arena);
+        a->plan = rebuilt;
         batch_begin(a, m);
     } else if (build_plan(a, &rebuilt, m, NULL, &why)) {
         snprintf(a->cluster_id, sizeof a->cluster_id, "%s", cluster_id_of(m));
@@ -472,7 +579,8 @@ static void refresh_plan(struct action *a, const struct model *m)
     }
     bool exists = build_plan(a, &now, m, &a->plan, &error);
     if (a->state != ACTION_CHECKING) {
-        a->outdated = !exists || (!a->plan.pending && is_outdated(&a->plan, &now));
+        a->outdated =
+            !exists || (!a->plan.pending && !has_volatile_rows(a) && is_outdated(&a->plan, &now));
         /* The cluster data that the plan was waiting for has arrived, so show the full preview. */
         if (exists && a->plan.pending && !now.pending) {
             struct action_plan complete;
@@ -489,7 +597,7 @@ static void refresh_plan(struct action *a, const struct model *m)
         }
     } else if (!exists) {
         finish_not_sent(a, error.text, "The target no longer exists. Nothing was changed.");
-    } else {
+    } else if (!throttle_awaits_rates(a, m, a->confirmed_ms)) {
         revalidate(a, m, &now);
     }
     arena_free(&now.arena);
@@ -497,12 +605,18 @@ static void refresh_plan(struct action *a, const struct model *m)
 
 bool action_on_snapshot(struct action *a, const struct model *m)
 {
-    if (a->state == ACTION_VERIFYING) {
+    bool verifying = a->state == ACTION_VERIFYING;
+    bool checking = a->state == ACTION_CHECKING;
+    if (verifying) {
         verify_batch(a, m);
-        return close_hidden(a);
+    } else {
+        refresh_plan(a, m);
     }
-    refresh_plan(a, m);
-    return true;
+    update_estimate(a, m);
+    if (verifying || (checking && a->state == ACTION_READY)) {
+        throttle_reconcile(a, a->unreadable_since_ms == 0 ? m : NULL);
+    }
+    return close_hidden(a);
 }
 
 bool action_on_poll_error(struct action *a, const char *why, int64_t now_ms)
@@ -511,6 +625,7 @@ bool action_on_poll_error(struct action *a, const char *why, int64_t now_ms)
         finish_unchecked(a, why);
     } else if (a->state == ACTION_VERIFYING) {
         check_progress_timeout(a, why, now_ms);
+        throttle_reconcile(a, NULL);
     }
     return close_hidden(a);
 }

@@ -36,6 +36,8 @@ enum {
     ACTION_BATCH_COPIES = 10,
     /* How long to wait for a change that the controller accepted to appear in cluster metadata. */
     ACTION_VERIFY_TIMEOUT_MS = 30000,
+    /* How long a reassignment pauses between batches for a new health warning to clear. */
+    ACTION_PAUSE_MS = 60000,
     /* How long to keep polling after an action's final response, to show the operator its
      * effect. */
     ACTION_WATCH_MS = 10000,
@@ -47,6 +49,7 @@ enum {
     ACTION_ENTRY_ID_BYTES = 32
 };
 
+struct broker_load;
 struct journal_entry;
 
 enum action_id {
@@ -63,8 +66,6 @@ enum action_id {
     ACTION_CONFIG,
     ACTION_GROUP_DELETE,
     ACTION_UNREGISTER,
-    /* Do not reorder ACTION_DRAIN to ACTION_TOPIC_REPLICAS: rebalance.c uses them as array
-     * indexes. */
     ACTION_DRAIN,
     ACTION_SPREAD,
     ACTION_BALANCE_LEADERS,
@@ -163,6 +164,9 @@ enum err action_spec_rebalance(struct action_spec *spec, const char *const words
 enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text);
 /* Fills in `spec` to move all current and preferred leaderships off `broker`. */
 void action_spec_evacuate(struct action_spec *spec, int32_t broker);
+/* Fills in `spec` to give `broker` an even share of leaders. `restore` does this if the journal has
+ * no evacuation to undo, as when another operator evacuated the broker. */
+void action_spec_restore(struct action_spec *spec, int32_t broker);
 /* Fills in `spec` to resume or undo the earlier action recorded in `entry`. On success, `spec` owns
  * `entry`. Returns ERR_UNSUPPORTED if that action cannot be resumed or undone; the caller then
  * still owns `entry`. */
@@ -222,13 +226,16 @@ struct action_row {
     /* An extra value whose meaning depends on the type of action:
      * - offset reset: the partition's high watermark;
      * - bulk election: the id of the preferred leader;
-     * - rebalance: the partition's size in bytes;
      * - throttle: 1 if the resource is a broker, 0 if it is a topic;
      * - resume or undo: 1 if this change has already been applied. */
     int64_t end;
+    int64_t size_bytes;      /* For a reassignment, the partition's size; may be MODEL_UNKNOWN. */
+    int64_t copied_bytes;    /* The bytes that its new replicas have copied so far. */
     const char *skip_reason; /* Why this change will be skipped, or NULL if it will be applied. */
     const char *from_text;   /* The old value of a config or resource; NULL if it has none. */
     const char *to_text;
+    /* For a topic's throttle, the list of followers; to_text is then the list of leaders. */
+    const char *to_followers;
     /* The value that the config inherits when it has no override, as display text such as
      * "604800000 (default)". May be NULL. */
     const char *from_inherited;
@@ -273,6 +280,8 @@ struct action_plan {
     bool unclean;     /* The election type is UNCLEAN. */
     bool copies_data; /* The plan adds replicas, whose data can take a long time to copy. */
     int batch_rows; /* The number of partitions to change at a time; 0 selects ACTION_BATCH_ROWS. */
+    struct broker_load *loads; /* The data of the preview's chart, or NULL; allocated in `arena`. */
+    int load_count;
     struct arena arena;
 };
 
@@ -282,6 +291,12 @@ bool action_row_needs(const struct action_plan *plan, const struct action_row *r
 /* Returns true if the planned change `row` has any effect: it is neither skipped nor a no-op. */
 bool action_row_changes(const struct action_plan *plan, const struct action_row *row);
 bool action_brokers_equal(struct action_brokers a, struct action_brokers b);
+bool action_brokers_contain(struct action_brokers b, int32_t broker);
+/* Returns true if the planned change `row` creates a replica on `broker`. */
+bool action_row_adds(const struct action_row *row, int32_t broker);
+/* These return the number of replicas that `row` creates, and their total size as far as known. */
+int action_row_copies(const struct action_row *row);
+int64_t action_row_copy_bytes(const struct action_row *row);
 
 /* Counts the consecutive entries of plan->rows, from index `first`, that belong to the same
  * topic. */
@@ -334,6 +349,42 @@ enum action_result {
     ACTION_UNKNOWN   /* The request was sent and may have been applied. */
 };
 
+/* The progress of an action that copies replicas; see copy_progress.h. */
+struct action_copy {
+    int64_t total_bytes;
+    int64_t copied_bytes;
+    int64_t bytes_per_s; /* The measured rate, or MODEL_UNKNOWN. */
+    int64_t eta_ms;      /* The estimated time left. */
+    int moving;          /* The partitions of the current batch that are being reassigned. */
+    /* The rate is measured from the start of the action or the last change of the throttle. */
+    int64_t baseline_ms;
+    int64_t baseline_bytes;
+    int64_t baseline_throttle;
+    int64_t paused_ms; /* When the next batch began to wait for the cluster's health, or 0. */
+    char pause_reason[TEXT_MAX];
+};
+
+/* The throttle of an action that copies replicas; see replication_throttle.h. */
+struct action_throttle {
+    int64_t rate;   /* The lowest result of throttle_rate_of() that is a number, if there is one. */
+    bool enabled;   /* A live broker has a rate. */
+    bool rates_due; /* The rates should be read again. */
+    bool listed;    /* The topics of plan.rows[from, to) may list throttled replicas. */
+    int from;
+    int to;
+    bool change_requested; /* The operator has asked for `requested_rate`. */
+    int64_t requested_rate;
+    int64_t changed_ms; /* When this action last changed the rate, or 0. */
+    int64_t visible_ms; /* When all brokers should report the last update. */
+    bool updating;      /* The current request is `update`, after which `suspended` resumes. */
+    enum action_state suspended;
+    struct action_plan update;
+    int64_t update_rate;          /* The rate that `update` sets, or MODEL_NONE. */
+    bool update_lists;            /* `update` leaves some replicas listed. */
+    const struct model *snapshot; /* A reference to the snapshot that `update` was built from. */
+    char error[TEXT_MAX];         /* Why the last update failed, or empty. */
+};
+
 struct action {
     enum action_state state;
     const char *bootstrap; /* The bootstrap servers; borrowed. */
@@ -344,6 +395,8 @@ struct action {
     struct action_plan plan;
     /* The partitions currently being changed. Set once the state reaches ACTION_READY. */
     struct action_batch batch;
+    struct action_copy copy;
+    struct action_throttle throttle;
     /* The counts of offline and under-min-ISR partitions when the action started. */
     struct model_counts health;
     /* Cluster health when the action started. The action stops if health gets worse. */
@@ -415,6 +468,10 @@ void action_offer_resume(struct action *a, struct journal_entry *entry);
 void action_free(struct action *a);
 /* Returns true while the action's panel is visible and receives all keys. */
 bool action_is_open(const struct action *a);
+/* Returns true from the time that the first request is ready until the outcome is known. */
+bool action_is_running(const struct action *a);
+/* Returns true if the action has started but not completed, and `resume` can continue it. */
+bool action_resumable(const struct action *a);
 /* Returns true if the caller should poll the cluster now, because the action needs fresh metadata
  * to recheck its plan or to verify its result. */
 bool action_wants_snapshot(const struct action *a, int64_t now_ms);
@@ -447,6 +504,8 @@ bool action_has_more(const struct action *a);
  * (a->headline). */
 bool action_on_response(struct action *a, const struct action_response *response, int64_t now_ms);
 
+/* Appends one shell word, quoted if necessary. */
+void action_add_shell_word(char out[TEXT_MAX], const char *word);
 /* Writes the equivalent Apache Kafka command line to `out`. */
 void action_format_kafka_cli(const struct action *a, char out[TEXT_MAX]);
 /* Returns true if the preview of this type of action lists each changed partition or config. */

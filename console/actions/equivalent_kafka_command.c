@@ -6,8 +6,7 @@
 #include "console/actions/action_type_interface.h"
 #include "console/model/time_format.h"
 
-/* Appends one shell word, quoted if necessary. A group id can contain any character. */
-static void add_word(char out[TEXT_MAX], const char *word)
+void action_add_shell_word(char out[TEXT_MAX], const char *word)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:,/=@%+";
@@ -29,10 +28,10 @@ static const char *server(const struct action *a, char out[TEXT_MAX])
 {
     out[0] = '\0';
     text_add(out, "--bootstrap-server ");
-    add_word(out, a->bootstrap);
+    action_add_shell_word(out, a->bootstrap);
     if (a->command_config != NULL) {
         text_add(out, " --command-config ");
-        add_word(out, a->command_config);
+        action_add_shell_word(out, a->command_config);
     }
     return out;
 }
@@ -78,7 +77,7 @@ static void add_reset(char out[TEXT_MAX], const struct action *a)
     const struct action_spec *spec = &a->spec;
     char safe[TEXT_MAX];
     text_add(out, "kafka-consumer-groups.sh %s --group ", server(a, safe));
-    add_word(out, spec->group);
+    action_add_shell_word(out, spec->group);
     text_add(out, "%s",
              spec->reset_target == ACTION_TO_NOTHING ? " --delete-offsets" : " --reset-offsets ");
     switch (spec->reset_target) {
@@ -136,7 +135,7 @@ static void add_topic(char out[TEXT_MAX], const struct action *a)
     memcpy(configs, a->spec.configs, sizeof configs);
     for (char *c = strtok_r(configs, "\n", &rest); c != NULL; c = strtok_r(NULL, "\n", &rest)) {
         text_add(out, " --config ");
-        add_word(out, c);
+        action_add_shell_word(out, c);
     }
 }
 
@@ -155,7 +154,7 @@ static void add_settings(char out[TEXT_MAX], const struct action *a, bool set, c
     }
     if (all[0] != '\0') {
         text_add(out, "%s", option);
-        add_word(out, all);
+        action_add_shell_word(out, all);
     }
 }
 
@@ -178,7 +177,7 @@ static void add_group(char out[TEXT_MAX], const struct action *a)
 {
     char safe[TEXT_MAX];
     text_add(out, "kafka-consumer-groups.sh %s --delete --group ", server(a, safe));
-    add_word(out, a->spec.group);
+    action_add_shell_word(out, a->spec.group);
 }
 
 static void add_unregister(char out[TEXT_MAX], const struct action *a)
@@ -209,8 +208,6 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
     case ACTION_SPREAD:
     case ACTION_BALANCE_BYTES:
     case ACTION_TOPIC_REPLICAS:
-        add_reassignment(out, a);
-        break;
     case ACTION_BALANCE_LEADERS:
     case ACTION_EVACUATE:
     case ACTION_REPLAY:

@@ -216,14 +216,22 @@ static bool is_written(const struct journal *l, const struct action *a)
     return l->plan_fd >= 0 && strcmp(a->entry_id, l->id) == 0;
 }
 
+static const char *request_name(const struct action *a)
+{
+    return a->throttle.updating ? "throttle" : journal_phase_name(a->batch.phase);
+}
+
 static json_t *change_of(const struct action *a, const struct action_row *row)
 {
     bool replicas = a->batch.phase == ACTION_PHASE_REPLICAS;
     json_t *o = json_object();
-    if (a->batch.phase == ACTION_PHASE_RESOURCE) {
+    if (a->batch.phase == ACTION_PHASE_RESOURCE || a->throttle.updating) {
         journal_set(o, "name", json_text_encode(row->topic));
         journal_set(o, "old", json_text_encode(row->from_text));
         journal_set(o, "new", json_text_encode(row->to_text));
+        if (row->to_followers != NULL) {
+            journal_set(o, "new_followers", json_text_encode(row->to_followers));
+        }
         return o;
     }
     journal_set(o, "topic", json_text_encode(row->topic));
@@ -237,6 +245,12 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
 static json_t *changes_of(const struct action *a, const bool *failed)
 {
     json_t *list = json_array();
+    if (a->throttle.updating) {
+        for (int i = 0; i < a->throttle.update.row_count; i++) {
+            json_array_append_new(list, change_of(a, &a->throttle.update.rows[i]));
+        }
+        return list;
+    }
     for (int i = a->batch.from; i < a->batch.to; i++) {
         if (action_row_needs(&a->plan, &a->plan.rows[i], a->batch.phase)) {
             json_t *o = change_of(a, &a->plan.rows[i]);
@@ -262,7 +276,7 @@ static json_t *audit_line(const struct journal *l, const struct action *a, const
     journal_set(o, "what", json_text_encode(a->plan.title));
     journal_set(o, "group",
                 a->spec.group[0] == '\0' ? json_null() : json_text_encode(a->spec.group));
-    journal_set(o, "changes_what", json_text_encode(journal_phase_name(a->batch.phase)));
+    journal_set(o, "changes_what", json_text_encode(request_name(a)));
     journal_set(o, "changes", changes_of(a, failed));
     journal_set(o, "inverse", action_reversible(a) ? json_text_encode(inverse) : json_null());
     return o;
@@ -291,9 +305,9 @@ static void write_syslog(const struct journal *l, const struct action *a, int le
     const char *ssh = getenv("SSH_CONNECTION");
     char safe[TEXT_MAX];
     syslog(level, "%s: %s (%s, rows %d to %d of %d) on cluster %s by %s%s%s: %s", l->id,
-           a->plan.title, journal_phase_name(a->batch.phase), a->batch.from + 1, a->batch.to,
-           a->plan.row_count, text_sanitize(a->cluster_id, safe), user_name(name),
-           ssh == NULL ? "" : " from ", ssh == NULL ? "" : ssh, event);
+           a->plan.title, request_name(a), a->batch.from + 1, a->batch.to, a->plan.row_count,
+           text_sanitize(a->cluster_id, safe), user_name(name), ssh == NULL ? "" : " from ",
+           ssh == NULL ? "" : ssh, event);
 }
 
 enum err journal_write_request(struct journal *l, struct action *a, struct err_text *text)
@@ -367,7 +381,7 @@ void journal_write_response(struct journal *l, const struct action *a,
     }
     write_syslog(l, a, LOG_NOTICE, result);
     json_t *line = new_event_line("answered", l->id);
-    journal_set(line, "changes", json_text_encode(journal_phase_name(a->batch.phase)));
+    journal_set(line, "changes", json_text_encode(request_name(a)));
     journal_set(line, "from", json_integer(a->batch.from));
     journal_set(line, "to", json_integer(a->batch.to));
     journal_set(line, "result", json_text_encode(result));
@@ -577,18 +591,47 @@ static void print_one(const struct journal *l, const struct journal_entry *r, FI
             journal_status_text(status));
 }
 
-void journal_print(struct journal *l, FILE *to)
+static json_t *summary_of(const struct journal *l, const struct journal_entry *r)
 {
+    json_t *o = json_object();
+    const char *status = r->status[0] != '\0'                ? journal_status_text(r->status)
+                         : journal_is_locked(l->root, r->id) ? "running"
+                                                             : "interrupted";
+    journal_set(o, "id", json_text_encode(r->id));
+    journal_set(o, "action", json_text_encode(r->title));
+    journal_set(o, "cluster_id", json_text_encode(r->cluster_id));
+    journal_set(o, "user", json_text_encode(r->user));
+    journal_set(o, "started_ms", journal_number(r->started_ms));
+    journal_set(o, "status", json_text_encode(status));
+    journal_set(o, "reversible", json_boolean(r->reversible));
+    journal_set(
+        o, "undone_by",
+        json_text_encode(r->undone_by[0] == '\0' ? NULL : journal_status_text(r->undone_by)));
+    return o;
+}
+
+void journal_print(struct journal *l, bool as_json, FILE *to)
+{
+    json_t *list = json_array();
     char **ids = NULL;
     struct err_text text;
     int count = journal_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
     for (int i = 0; i < count; i++) {
         struct journal_entry *r = NULL;
         if (i < MAX_SCANNED_ENTRIES && journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
-            print_one(l, r, to);
+            if (as_json) {
+                json_array_append_new(list, summary_of(l, r));
+            } else {
+                print_one(l, r, to);
+            }
             journal_entry_free(r);
         }
         mem_free(ids[i]);
     }
     mem_free(ids);
+    if (as_json) {
+        json_dumpf(list, to, JSON_INDENT(2) | JSON_ENSURE_ASCII);
+        fputc('\n', to);
+    }
+    json_decref(list);
 }

@@ -55,7 +55,7 @@ struct journal_entry *journal_find_evacuation(struct journal *l, const char *clu
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
  * Returns ERR_BUSY if the action is still running. */
 enum err journal_forget(struct journal *l, const char *id, struct err_text *text);
-/* Prints the most recent actions in the journal, one per line. */
-void journal_print(struct journal *l, FILE *to);
+/* Prints the most recent actions in the journal, one per line or as a JSON array. */
+void journal_print(struct journal *l, bool as_json, FILE *to);
 
 #endif

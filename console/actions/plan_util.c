@@ -204,3 +204,37 @@ void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX])
         action_brokers_list(out, r->to_replicas);
     }
 }
+
+bool action_brokers_contain(struct action_brokers b, int32_t broker)
+{
+    for (int i = 0; i < b.count; i++) {
+        if (b.ids[i] == broker) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool action_row_adds(const struct action_row *row, int32_t broker)
+{
+    return row->skip_reason == NULL && action_brokers_contain(row->to_replicas, broker) &&
+           !action_brokers_contain(row->replicas, broker);
+}
+
+int action_row_copies(const struct action_row *row)
+{
+    int count = 0;
+    for (int i = 0; i < row->to_replicas.count; i++) {
+        count += action_row_adds(row, row->to_replicas.ids[i]);
+    }
+    return count;
+}
+
+int64_t action_row_copy_bytes(const struct action_row *row)
+{
+    int64_t bytes = 0;
+    for (int i = action_row_copies(row); i > 0; i--) {
+        bytes = model_sum(bytes, row->size_bytes);
+    }
+    return bytes;
+}

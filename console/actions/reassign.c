@@ -280,6 +280,7 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
     int adds = spec->replica_count > 0 ? describe_changes(plan, spec, p) : 0;
     validate(plan, spec, m, p, adds);
     add_row(plan, spec, p);
+    plan->copies_data = adds > 0;
     return true;
 }
 

@@ -1,59 +1,144 @@
-/* Sets or removes replication throttles (KIP-73).
- *
- * A throttle consists of a rate on every broker and a wildcard throttled-replicas list on every
- * topic. A throttle left over from a reassignment slows the recovery of lagging followers. */
+/* The `throttle` command, and the config changes that it shares with running reassignments. */
+#include "console/actions/replication_throttle.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/buf.h"
+#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_type_interface.h"
+#include "console/model/units.h"
+
+enum { MIN_RATE = 1000, LOW_RATE = 1000 * 1000 };
 
 enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text)
 {
-    static const struct {
-        const char *unit;
-        int64_t bytes;
-    } units[] = {{"", 1}, {"KB", 1 << 10}, {"MB", 1 << 20}, {"GB", 1 << 30}};
-    char *end = NULL;
-    long long n = strtoll(word, &end, 10);
-    *spec = (struct action_spec){
-        .id = ACTION_THROTTLE, .partition = -1, .broker = MODEL_NO_BROKER, .offset = 0};
+    char size[32];
+    size_t length = strlen(word);
+    *spec = (struct action_spec){.id = ACTION_THROTTLE, .partition = -1, .broker = MODEL_NO_BROKER};
     if (strcmp(word, "off") == 0) {
         return ERR_NONE;
     }
-    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
-        if (word[0] > '0' && word[0] <= '9' && strcmp(end, units[i].unit) == 0 && n > 0 &&
-            n <= INT64_MAX / units[i].bytes) {
-            spec->offset = n * units[i].bytes;
-            return ERR_NONE;
+    length -= length > 2 && strcmp(word + length - 2, "/s") == 0 ? 2 : 0;
+    snprintf(size, sizeof size, "%.*s", (int)length, word);
+    if (length >= sizeof size || !text_parse_size(size, &spec->offset) || spec->offset < MIN_RATE) {
+        err_set(text,
+                "throttle %.40s: expected a rate with a unit (1KB or more), such as 20MB, or off",
+                word);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_side side)
+{
+    const struct model_settings *s = model_find_settings(m, NULL, broker);
+    if (s == NULL || s->read_ms == 0) {
+        return MODEL_UNKNOWN;
+    }
+    /* Apache Kafka lists these configs only if they are set. */
+    const struct model_setting *rate =
+        model_find_setting(s, side == THROTTLE_LEADER ? "leader.replication.throttled.rate"
+                                                      : "follower.replication.throttled.rate");
+    if (rate == NULL || !rate->set) {
+        return MODEL_NONE;
+    }
+    return rate->value == NULL ? MODEL_DENIED : strtoll(rate->value, NULL, 10);
+}
+
+void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_t broker,
+                         int64_t rate)
+{
+    struct arena *arena = &plan->arena;
+    int64_t old = throttle_rate_of(m, broker, THROTTLE_LEADER);
+    old = model_known(old) ? old : throttle_rate_of(m, broker, THROTTLE_FOLLOWER);
+    struct action_row *row =
+        action_resource_row(plan, arena_printf(arena, "%d", (int)broker),
+                            model_known(old) ? arena_printf(arena, "%" PRId64, old) : NULL,
+                            rate > 0 ? arena_printf(arena, "%" PRId64, rate) : NULL);
+    row->end = 1;
+}
+
+/* Appends a PARTITION:BROKER entry to a list. */
+static void list_replica(struct bytes *list, int32_t partition, int32_t broker)
+{
+    bytes_printf(list, "%s%d:%d", list->size == 0 ? "" : ",", (int)partition, (int)broker);
+}
+
+/* Any existing replica may become the source of the copy, so all are listed as leaders. Only new
+ * replicas are listed as followers. `row` is the partition's planned change, or NULL. */
+static void list_partition(struct bytes lists[THROTTLE_SIDES], const struct model_partition *p,
+                           const struct action_row *row)
+{
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        bool is_new = r->adding || (row != NULL && action_row_adds(row, r->broker));
+        list_replica(&lists[is_new ? THROTTLE_FOLLOWER : THROTTLE_LEADER], p->partition, r->broker);
+    }
+    for (int i = 0; row != NULL && i < row->to_replicas.count; i++) {
+        if (model_find_replica(p, row->to_replicas.ids[i]) == NULL) {
+            list_replica(&lists[THROTTLE_FOLLOWER], p->partition, row->to_replicas.ids[i]);
         }
     }
-    err_set(text, "expected a throttle rate in bytes per second, such as 20MB, or \"off\"");
-    return ERR_INVALID;
 }
 
-/* Returns the broker's throttle rate, or NULL. Apache Kafka lists this config only if it is set. */
-static const char *rate_of(const struct model_settings *s)
+static const char *take_list(struct arena *arena, struct bytes *list)
 {
-    const struct model_setting *now =
-        s == NULL ? NULL : model_find_setting(s, "leader.replication.throttled.rate");
-    return now == NULL || !now->set ? NULL : now->value;
+    const char *text = list->size == 0
+                           ? NULL
+                           : arena_printf(arena, "%.*s", (int)list->size, (const char *)list->data);
+    bytes_free(list);
+    return text;
 }
 
-static void add_row(struct action_plan *plan, const char *name, bool broker, const char *from,
-                    const char *to)
+bool throttle_add_lists(struct action_plan *plan, const struct model_topic *t,
+                        const struct action_row *starting, int count)
 {
-    if (from == to || (from != NULL && to != NULL && strcmp(from, to) == 0)) {
-        return;
+    struct bytes lists[THROTTLE_SIDES] = {{0}};
+    const struct action_row **planned =
+        mem_array((size_t)t->partition_count + 1, sizeof(struct action_row *));
+    for (int i = 0; i < count; i++) {
+        const struct action_row *row = &starting[i];
+        const struct model_partition *p = model_partition_of(t, row->partition);
+        if (p != NULL && row->state == ACTION_ROW_PENDING && action_row_copies(row) > 0 &&
+            strcmp(row->topic, t->name) == 0) {
+            planned[p - t->partitions] = row;
+        }
     }
-    action_resource_row(plan, name, from, to)->end = broker;
+    for (int i = 0; i < t->partition_count; i++) {
+        if (planned[i] != NULL || model_is_reassigning(&t->partitions[i])) {
+            list_partition(lists, &t->partitions[i], planned[i]);
+        }
+    }
+    mem_free(planned);
+    const char *leaders = take_list(&plan->arena, &lists[THROTTLE_LEADER]);
+    const char *followers = take_list(&plan->arena, &lists[THROTTLE_FOLLOWER]);
+    if (followers != NULL) {
+        action_resource_row(plan, t->name, t->throttled ? "throttled" : NULL, leaders)
+            ->to_followers = followers;
+    }
+    return followers != NULL;
 }
 
-/* Plans setting the throttle rate of every live broker to `to` (NULL removes the throttle). Returns
+void throttle_remove_lists(struct action_plan *plan, const struct model_topic *t)
+{
+    action_resource_row(plan, t->name, "throttled", NULL);
+}
+
+/* Returns true if both of the broker's rates equal `rate`, where 0 stands for none. */
+static bool has_rate(const struct model *m, int32_t broker, int64_t rate)
+{
+    int64_t wanted = rate > 0 ? rate : MODEL_NONE;
+    return throttle_rate_of(m, broker, THROTTLE_LEADER) == wanted &&
+           throttle_rate_of(m, broker, THROTTLE_FOLLOWER) == wanted;
+}
+
+/* Plans setting the throttle rate of every live broker to `rate` (0 removes the throttle). Returns
  * false if some broker's current configs have not been fetched. */
-static bool add_brokers(struct action_plan *plan, const struct model *m, const char *to)
+static bool add_brokers(struct action_plan *plan, const struct model *m, int64_t rate)
 {
     for (int i = 0; i < m->broker_count; i++) {
         char id[16];
@@ -68,7 +153,9 @@ static bool add_brokers(struct action_plan *plan, const struct model *m, const c
             action_await_settings(plan, s, resource);
             return false;
         }
-        add_row(plan, id, true, rate_of(s), to);
+        if (!has_rate(m, m->brokers[i].id, rate)) {
+            throttle_add_broker(plan, m, m->brokers[i].id, rate);
+        }
     }
     return true;
 }
@@ -95,26 +182,29 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
                           const struct model *m, const struct action_plan *previewed,
                           struct err_text *text)
 {
-    char rate[32];
     char size[TEXT_MAX];
     bool off = spec->offset == 0;
     (void)previewed;
     (void)text;
-    snprintf(rate, sizeof rate, "%" PRId64, spec->offset);
     action_resource_begin(plan, m->broker_count + m->topic_count + 1);
     text_add(plan->title, "%s",
              off ? "Remove all replication throttles" : "Set a replication throttle");
     text_add(action_add_detail(plan, "rate"), "%s%s", off ? "none" : text_size(spec->offset, size),
              off ? "" : "/s per broker, for both leader and follower traffic");
     if (!off) {
-        text_add(
-            action_add_detail(plan, "note"),
-            "a throttle also slows follower recovery; run `throttle off` after the reassignment");
+        text_add(action_add_detail(plan, "applies to"),
+                 "partitions that are being reassigned, now or later, until `throttle off`");
     }
-    bool read = add_brokers(plan, m, off ? NULL : rate);
+    if (!off && spec->offset < LOW_RATE) {
+        text_add(action_add_detail(plan, "warning"),
+                 "a partition that is written faster than this will never finish moving");
+    }
+    bool read = add_brokers(plan, m, spec->offset);
     for (int i = 0; read && i < m->topic_count; i++) {
         const struct model_topic *t = &m->topics[i];
-        add_row(plan, t->name, false, t->throttled ? "*" : NULL, off ? NULL : "*");
+        if ((off || !throttle_add_lists(plan, t, NULL, 0)) && t->throttled) {
+            throttle_remove_lists(plan, t);
+        }
     }
     plan->possible = read && plan->change_count > 0;
     plan->already_applied = read && plan->change_count == 0;
@@ -143,11 +233,29 @@ static bool is_fresh(const struct action_spec *spec, const struct model *m, int6
     return true;
 }
 
+static void add_rate(char out[TEXT_MAX], const char *rate)
+{
+    char size[TEXT_MAX];
+    if (rate == NULL) {
+        text_add(out, "not throttled");
+    } else {
+        text_add(out, "%s/s", text_size(strtoll(rate, NULL, 10), size));
+    }
+}
+
 static void format_row(const struct action_row *r, char out[TEXT_MAX])
 {
-    text_add(out, "%s: %s -> %s", r->end != 0 ? "broker" : "topic",
-             r->from_text == NULL ? "not throttled" : r->from_text,
-             r->to_text == NULL ? "not throttled" : r->to_text);
+    if (r->end == 0) {
+        text_add(out, "%s",
+                 r->to_text == NULL ? "throttled -> not throttled"
+                                    : "throttle the partitions that are moving");
+        return;
+    }
+    out[0] = '\0';
+    text_add(out, "broker %s  ", r->topic);
+    add_rate(out, r->from_text);
+    text_add(out, " -> ");
+    add_rate(out, r->to_text);
 }
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
@@ -170,17 +278,20 @@ static const char unknown_advice[] =
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
+    bool applied = true;
     int brokers = 0;
     int topics = 0;
     for (int i = 0; i < m->broker_count; i++) {
-        brokers += rate_of(model_find_settings(m, NULL, m->brokers[i].id)) != NULL;
+        brokers += model_known(throttle_rate_of(m, m->brokers[i].id, THROTTLE_LEADER));
+        applied =
+            applied && (!m->brokers[i].alive || has_rate(m, m->brokers[i].id, a->spec.offset));
     }
     for (int i = 0; i < m->topic_count; i++) {
         topics += m->topics[i].throttled;
     }
     text_add(now, "%d broker%s and %d topic%s are throttled", brokers, action_plural(brokers),
              topics, action_plural(topics));
-    return a->spec.offset == 0 ? brokers + topics == 0 : brokers > 0 && topics == m->topic_count;
+    return applied && (a->spec.offset > 0 || topics == 0);
 }
 
 const struct action_ops action_throttle = {

@@ -337,7 +337,7 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     }
     text_add(action_add_detail(plan, "group"), "%s, state %s, coordinator %d", safe,
              g->state == NULL ? "unknown" : text_sanitize(g->state, word), (int)g->coordinator);
-    char *what = action_add_detail(plan, "what");
+    char *what = action_add_detail(plan, "scope");
     text_add(what, "%s",
              targets_of(spec) != NULL  ? "the partitions listed below"
              : spec->selection != NULL ? "the marked partitions"

@@ -8,6 +8,8 @@
 
 #include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
+#include "console/actions/broker_load.h"
+#include "console/actions/placement.h"
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS };
 
@@ -87,7 +89,7 @@ static bool in_sync(const struct model_partition *p, int64_t broker)
 
 /* Checks whether partition `p` can be moved from replica list `source` to replica list `order` with
  * the given leader. Returns NULL if so, otherwise the reason. An ongoing reassignment prevents the
- * move, unless it is the very reassignment that is being undone. */
+ * move, unless it is the very reassignment that is being resumed or undone. */
 static const char *blocker(const struct model_partition *p, const struct action_spec *spec,
                            const struct action_row *original, struct action_brokers source,
                            struct action_brokers order, int64_t leader)
@@ -102,7 +104,7 @@ static const char *blocker(const struct model_partition *p, const struct action_
     if ((entry->phases & MOVES) != 0 && (order.count == 0 || source.count == 0)) {
         return "cancelling a reassignment cannot be undone";
     }
-    if (model_is_reassigning(p) && !(spec->undo && action_has_target_replicas(p, source))) {
+    if (model_is_reassigning(p) && !action_has_target_replicas(p, original->to_replicas)) {
         return "a reassignment is in progress";
     }
     bool expected = (entry->phases & MOVES) != 0 ? action_has_target_replicas(p, source) ||
@@ -111,7 +113,10 @@ static const char *blocker(const struct model_partition *p, const struct action_
     if (!expected) {
         return skip_modified;
     }
-    if (leader != p->leader && !in_sync(p, leader)) {
+    /* A new replica is in sync by the time that it is elected. */
+    const struct model_replica *target = model_find_replica(p, (int32_t)leader);
+    bool is_new = target == NULL ? action_brokers_contain(order, (int32_t)leader) : target->adding;
+    if (leader != p->leader && !is_new && !in_sync(p, leader)) {
         return "the target leader is not in the ISR";
     }
     return NULL;
@@ -155,14 +160,23 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
         .cancel_first = p != NULL && model_is_reassigning(p),
         .skip_reason = blocker(p, spec, original, source, order, to),
     };
+    row->size_bytes = p == NULL ? MODEL_UNKNOWN : placement_partition_bytes(p);
+    /* A resumed action takes over its own reassignment. Requesting the same target again does not
+     * restart the copy. */
+    bool continues = !spec->undo && row->cancel_first && row->skip_reason == NULL;
+    if (continues) {
+        row->cancel_first = false;
+        row->replicas = source;
+    }
     if (original->skip_reason != NULL) {
         row->skip_reason = skip_unchanged;
     } else if (row->skip_reason == NULL && !action_row_changes(plan, row)) {
         row->skip_reason = "already done";
         row->end = 1;
     }
-    bool copied = row->skip_reason == NULL && adds_replica(p, order);
-    if (copied && leader == MODEL_NONE) {
+    bool copied =
+        row->skip_reason == NULL && (row->cancel_first || continues || adds_replica(p, order));
+    if (copied && !row->cancel_first && leader == MODEL_NONE) {
         row->skip_reason = "the partition is offline";
     }
     plan->change_count += row->skip_reason == NULL;
@@ -210,11 +224,10 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     const struct journal_entry *entry = spec->entry;
     (void)previewed;
     (void)text;
-    text_add(plan->title, "%s: %s", spec->undo ? "Undo" : "Resume",
-             text_sanitize(entry->title, safe));
+    text_add(plan->title, "%s", text_sanitize(entry->title, safe));
     plan->phases = entry->phases;
     plan->needs_verification = true;
-    text_add(action_add_detail(plan, "written"), "%s, by %s%s%s", entry->id,
+    text_add(action_add_detail(plan, "action"), "%s, by %s%s%s", entry->id,
              text_sanitize(entry->user, safe),
              entry->status[0] == '\0' ? ", unfinished" : ", status: ",
              journal_status_text(entry->status));
@@ -226,6 +239,11 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     }
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
     validate(plan, matching);
+    if (plan->copies_data) {
+        broker_load_project(plan, m);
+    } else if (!plan->possible && m->counted[MODEL_REASON_THROTTLED] > 0) {
+        text_add(plan->notice, " Some replicas are still throttled; see `throttle off`.");
+    }
     return true;
 }
 
@@ -249,8 +267,9 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
                     action_has_target_replicas(p, row->to_replicas) &&
                     (p->leader == row->after || row->before == row->after);
     }
-    text_add(now, "%d of %d partition%s with the planned replicas and leader", matching,
-             a->plan.change_count, action_plural(a->plan.change_count));
+    text_add(now, "%s%d of %d partition%s the plan.",
+             matching == a->plan.change_count ? "Verified: " : "", matching, a->plan.change_count,
+             a->plan.change_count == 1 ? " matches" : "s match");
     return matching == a->plan.change_count;
 }
 

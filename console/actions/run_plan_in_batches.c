@@ -5,12 +5,14 @@
  *
  * Failure modes, each of which stops the action: a request fails or gets no response; a change does
  * not take effect in time; cluster health degrades while batches remain; a partition in the next
- * batch has changed since the preview; the operator requests a stop. */
+ * batch has changed since the preview; the operator requests a stop. A plan that copies
+ * data runs for long, so it first pauses for a mere warning to clear. */
 #include <string.h>
 
 #include "common/base/assert.h"
 #include "common/wire/wire.h"
 #include "console/actions/action_type_interface.h"
+#include "console/actions/replication_throttle.h"
 
 bool action_brokers_equal(struct action_brokers a, struct action_brokers b)
 {
@@ -72,7 +74,7 @@ struct action_progress action_progress(const struct action *a)
 
 bool action_has_more(const struct action *a)
 {
-    return a->state == ACTION_READY ||
+    return a->state == ACTION_READY || (action_is_running(a) && a->throttle.listed) ||
            (a->state == ACTION_IN_FLIGHT && !batch_is_last_request(a)) ||
            (a->state == ACTION_VERIFYING && !batch_is_last_request(a));
 }
@@ -203,16 +205,33 @@ static const struct model_partition *partition_of(const struct action_row *row,
     return p != NULL && uuid_equal(&p->topic->id, &row->topic_id) ? p : NULL;
 }
 
-/* Returns true if a partition in the batch is still being reassigned. */
-static bool is_copying(const struct action *a, const struct model *m)
+/* Returns true if the partition has its planned replicas, and the new ones have caught up. */
+static bool is_reassigned(const struct action_row *row, const struct model_partition *p)
 {
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        const struct model_partition *p = partition_of(&a->plan.rows[i], m);
-        if (p != NULL && model_is_reassigning(p)) {
-            return true;
+    bool done = order_is(p, row->to_replicas);
+    for (int i = 0; done && i < p->replica_count; i++) {
+        done = p->replicas[i].in_sync || !action_row_adds(row, p->replicas[i].broker);
+    }
+    return done;
+}
+
+/* Counts the batch's partitions that are still being reassigned, and marks the finished ones. */
+static void track_copies(struct action *a, const struct model *m)
+{
+    a->copy.moving = 0;
+    for (int i = a->batch.from; i < a->batch.to && a->plan.copies_data; i++) {
+        struct action_row *row = &a->plan.rows[i];
+        const struct model_partition *p = partition_of(row, m);
+        if (p == NULL) {
+            row->state = ACTION_ROW_PENDING;
+        } else if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row)) {
+            a->copy.moving += model_is_reassigning(p);
+            if (is_reassigned(row, p) && (row->before == row->after || p->leader == row->after)) {
+                row->state = ACTION_ROW_DONE;
+            }
         }
     }
-    return false;
+    a->copied_ms = a->copy.moving > 0 ? m->taken_ms : a->copied_ms;
 }
 
 /* Returns true if cluster state `m` shows the requested leader or replicas for every partition in
@@ -222,11 +241,12 @@ static bool is_applied(const struct action *a, const struct model *m)
     for (int i = a->batch.from; i < a->batch.to; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
-        if (!action_row_needs(&a->plan, row, a->batch.phase)) {
+        if (!action_row_needs(&a->plan, row, a->batch.phase) ||
+            (a->plan.copies_data && row->state == ACTION_ROW_DONE)) {
             continue;
         }
         if (p == NULL || (a->batch.phase == ACTION_PHASE_LEADERS && p->leader != row->after) ||
-            (a->batch.phase == ACTION_PHASE_REPLICAS && !order_is(p, row->to_replicas))) {
+            (a->batch.phase == ACTION_PHASE_REPLICAS && !is_reassigned(row, p))) {
             return false;
         }
     }
@@ -234,13 +254,15 @@ static bool is_applied(const struct action *a, const struct model *m)
 }
 
 /* When an action stops early, marks each unfinished partition in the current batch as done if
- * cluster state `m` shows its planned leader and replicas, and as failed otherwise. */
+ * cluster state `m` shows its planned leader and replicas, and as failed unless it is still
+ * copying. */
 static void mark_from_snapshot(struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
         struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
-        if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row)) {
+        bool copying = a->plan.copies_data && p != NULL && model_is_reassigning(p);
+        if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row) && !copying) {
             bool led = row->before == row->after || (p != NULL && p->leader == row->after);
             bool applied =
                 p != NULL && led && (row->replicas.count == 0 || order_is(p, row->to_replicas));
@@ -256,10 +278,7 @@ bool batch_removes_needed_replica(const struct action_row *row, const struct mod
     bool keeps_lagging = false;
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *r = &p->replicas[i];
-        bool stays = false;
-        for (int k = 0; k < row->to_replicas.count; k++) {
-            stays = stays || row->to_replicas.ids[k] == r->broker;
-        }
+        bool stays = action_brokers_contain(row->to_replicas, r->broker);
         removes_in_sync = removes_in_sync || (!stays && r->in_sync);
         removes_leader = removes_leader || (!stays && r->broker == p->leader);
         keeps_lagging = keeps_lagging || (stays && !r->in_sync);
@@ -276,14 +295,16 @@ static bool matches_preview(const struct action_row *row, const struct model *m)
         return false;
     }
     int64_t leader = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
-    if ((row->before != row->after && leader != row->before) ||
+    /* Leaders may change during the hours that copying takes. */
+    if ((row->before != row->after && leader != row->before && action_row_copies(row) == 0) ||
         (row->replicas.count > 0 && (row->cancel_first != model_is_reassigning(p) ||
                                      !action_has_target_replicas(p, row->replicas))) ||
         batch_removes_needed_replica(row, p)) {
         return false;
     }
     const struct model_replica *to = model_find_replica(p, (int32_t)row->after);
-    return row->before == row->after || row->to_replicas.count == 0 || (to != NULL && to->in_sync);
+    return row->before == row->after || row->to_replicas.count == 0 ||
+           (to != NULL && to->in_sync) || action_row_adds(row, (int32_t)row->after);
 }
 
 /* Checks whether any partition in the current batch has changed (leader, replicas or ISR) in a way
@@ -305,40 +326,54 @@ static bool has_increased(int64_t now, int64_t before)
     return model_known(now) && model_known(before) && now > before;
 }
 
-/* Counts the batch's partitions that are under min ISR only because a new replica is catching
- * up. */
-static int64_t blocked_by_copies(const struct action *a, const struct model *m)
+/* Returns a copy of `m` without the lagging replicas that this action is adding. Their `adding`
+ * flags do not suffice: the flags come from the controller and the replica lists from a broker,
+ * and either can be ahead of the other. */
+static const struct model *without_own_copies(const struct action *a, const struct model *m)
 {
-    int64_t count = 0;
-    for (int i = a->batch.from; i < a->batch.to && a->plan.copies_data; i++) {
-        const struct model_partition *p = partition_of(&a->plan.rows[i], m);
-        int adding = 0;
-        for (int k = 0; p != NULL && k < p->replica_count; k++) {
-            adding += p->replicas[k].adding && !p->replicas[k].in_sync;
+    struct model *copy = model_copy(m);
+    for (int i = 0; i < a->batch.to; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        struct model_partition *p = model_find_partition(copy, row->topic, row->partition);
+        if (p == NULL ||
+            (row->state == ACTION_ROW_DONE && p->replica_count == row->to_replicas.count) ||
+            p->replica_count != row->replicas.count + action_row_copies(row)) {
+            continue;
         }
-        count += adding > 0 && model_partition_fault(p) == MODEL_UNDER_MIN_ISR &&
-                 model_in_sync_count(p) + adding == p->replica_count;
+        int kept = 0;
+        for (int k = 0; k < p->replica_count; k++) {
+            if (p->replicas[k].in_sync || !action_row_adds(row, p->replicas[k].broker)) {
+                p->replicas[kept++] = p->replicas[k];
+            }
+        }
+        p->replica_count = kept;
     }
-    return count;
+    model_derive(copy);
+    model_freeze(copy);
+    return copy;
 }
 
-static bool health_degraded(const struct action *a, const struct model *m, char why[TEXT_MAX])
+/* Compares the cluster's health with that at the start of the action. Returns MODEL_HEALTH_OK if it
+ * is no worse, and otherwise the severity of the change, which `why` describes. */
+static enum model_health compare_health(const struct action *a, const struct model *m,
+                                        char why[TEXT_MAX])
 {
     struct model_counts now = model_count(m);
-    /* Partitions that are under min ISR only while a new replica catches up do not count as
-     * degraded health. The operator was warned about them before confirming. */
-    int64_t blocked = blocked_by_copies(a, m);
     enum model_health status = model_evaluate_health(m);
+    why[0] = '\0';
     if (has_increased(now.offline, a->health.offline)) {
         text_add(why, "%lld more partition%s went offline",
                  (long long)(now.offline - a->health.offline),
                  action_plural(now.offline - a->health.offline));
-    } else if (has_increased(now.under_min_isr - blocked, a->health.under_min_isr)) {
+        return MODEL_HEALTH_CRITICAL;
+    }
+    if (has_increased(now.under_min_isr, a->health.under_min_isr)) {
         text_add(why, "%lld more partition%s fell under min ISR",
-                 (long long)(now.under_min_isr - blocked - a->health.under_min_isr),
-                 action_plural(now.under_min_isr - blocked - a->health.under_min_isr));
-    } else if (status > a->health_status && a->health_status != MODEL_HEALTH_UNKNOWN &&
-               blocked == 0) {
+                 (long long)(now.under_min_isr - a->health.under_min_isr),
+                 action_plural(now.under_min_isr - a->health.under_min_isr));
+        return MODEL_HEALTH_CRITICAL;
+    }
+    if (status > a->health_status && a->health_status != MODEL_HEALTH_UNKNOWN) {
         struct model_reason reasons[MODEL_MAX_REASONS];
         char text[TEXT_MAX];
         /* model_reasons() lists health problems by severity, so reasons[0] is the worst. */
@@ -346,8 +381,36 @@ static bool health_degraded(const struct action *a, const struct model *m, char 
         text_add(why, "cluster health degraded to %s (was %s)%s%s", model_health_name(status),
                  model_health_name(a->health_status), count == 0 ? "" : ": ",
                  count == 0 ? "" : model_reason_text(&reasons[0], text, sizeof text));
+        return status;
     }
-    return why[0] != '\0';
+    return MODEL_HEALTH_OK;
+}
+
+/* Decides whether the cluster's health allows the action to go on. `between_batches` is true if the
+ * next request would start a new batch. */
+static enum batch_step check_health(struct action *a, const struct model *m, bool between_batches,
+                                    char why[TEXT_MAX])
+{
+    struct action_copy *c = &a->copy;
+    enum model_health change = compare_health(a, m, c->pause_reason);
+    if (change != MODEL_HEALTH_OK && a->plan.copies_data) {
+        const struct model *others = without_own_copies(a, m);
+        change = compare_health(a, others, c->pause_reason);
+        model_unref(others);
+    }
+    bool may_clear = change == MODEL_HEALTH_WARNING && a->plan.copies_data;
+    if (change == MODEL_HEALTH_OK || (may_clear && (!between_batches || a->stop))) {
+        c->paused_ms = 0;
+        return BATCH_STEP_SEND;
+    }
+    c->paused_ms = c->paused_ms == 0 ? m->taken_ms : c->paused_ms;
+    if (may_clear && m->taken_ms - c->paused_ms <= ACTION_PAUSE_MS) {
+        return BATCH_STEP_WAIT;
+    }
+    c->paused_ms = 0;
+    text_add(why, "%s", c->pause_reason);
+    mark_from_snapshot(a, m);
+    return BATCH_STEP_STOP;
 }
 
 /* Some partitions need their ongoing reassignment cancelled before they get a new assignment.
@@ -389,6 +452,7 @@ static enum batch_step stop_at(struct action *a, int index, char why[TEXT_MAX])
 {
     char safe[TEXT_MAX];
     struct action_row *row = &a->plan.rows[index];
+    a->copy.moving -= a->copy.moving > 0;
     row->state = ACTION_ROW_FAILED;
     text_add(why, "partition %s-%d changed after it was previewed", text_sanitize(row->topic, safe),
              (int)row->partition);
@@ -398,6 +462,11 @@ static enum batch_step stop_at(struct action *a, int index, char why[TEXT_MAX])
 enum batch_step batch_advance(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     ASSERT(a->state == ACTION_VERIFYING);
+    track_copies(a, m);
+    /* Another console may have set a throttle while the batch was copying. */
+    if (is_applied(a, m) && throttle_awaits_rates(a, m, a->copied_ms)) {
+        return BATCH_STEP_WAIT;
+    }
     bool cancelled = collect_cancellations(a, m);
     bool applied = is_applied(a, m);
     if (applied && batch_is_last_request(a)) {
@@ -405,9 +474,12 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         (void)next_batch(a);
         return BATCH_STEP_END;
     }
-    if (!batch_is_last_request(a) && health_degraded(a, m, why)) {
-        mark_from_snapshot(a, m);
-        return BATCH_STEP_STOP;
+    int phase = phase_from(a, (int)a->batch.phase + 1);
+    enum batch_step step = batch_is_last_request(a)
+                               ? BATCH_STEP_SEND
+                               : check_health(a, m, applied && phase == ACTION_PHASE_COUNT, why);
+    if (step != BATCH_STEP_SEND) {
+        return step;
     }
     int conflict = find_conflicting_row(a, m);
     if (conflict >= 0) {
@@ -418,9 +490,6 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         return BATCH_STEP_SEND;
     }
     if (!applied) {
-        if (a->plan.copies_data && is_copying(a, m)) {
-            a->copied_ms = m->taken_ms;
-        }
         int64_t since_ms = a->copied_ms > a->response_ms ? a->copied_ms : a->response_ms;
         if (m->taken_ms - since_ms > ACTION_VERIFY_TIMEOUT_MS) {
             text_add(why, "cluster metadata still does not show the change %d s after %s",
@@ -432,7 +501,6 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         }
         return BATCH_STEP_WAIT;
     }
-    int phase = phase_from(a, (int)a->batch.phase + 1);
     if (phase < ACTION_PHASE_COUNT) {
         a->batch.phase = (enum action_phase)phase;
         return BATCH_STEP_SEND;

@@ -12,6 +12,21 @@ static bool is_obsolete(const struct action *a)
     return a->state == ACTION_PREVIEW && a->spec.id == ACTION_REPLAY && a->plan.obsolete;
 }
 
+/* Returns true if the broker has replicas but is neither leader nor preferred leader of any. */
+static bool looks_evacuated(const struct ui *ui)
+{
+    const struct model *m = ui->model;
+    const struct model_broker *b = m == NULL ? NULL : model_find_broker(m, ui->lookup_broker);
+    bool evacuated = b != NULL && b->alive && b->replicas > 0 && b->leaders == 0;
+    for (int i = 0; evacuated && i < m->topic_count; i++) {
+        for (int j = 0; evacuated && j < m->topics[i].partition_count; j++) {
+            const struct model_partition *p = &m->topics[i].partitions[j];
+            evacuated = p->replica_count == 0 || p->replicas[0].broker != b->id;
+        }
+    }
+    return evacuated;
+}
+
 static void look_up_evacuation(struct ui *ui, struct journal *journal, bool restores)
 {
     struct journal_entry *entry =
@@ -22,10 +37,8 @@ static void look_up_evacuation(struct ui *ui, struct journal *journal, bool rest
             action_free(&ui->action);
             ui_evacuate(ui, ui->lookup_broker);
         }
-    } else if (restores) {
-        ui_set_message(ui, STYLE_WARNING,
-                       "nothing to restore: this machine has no record that broker %d is evacuated",
-                       (int)ui->lookup_broker);
+    } else if (restores || looks_evacuated(ui)) {
+        ui_restore(ui, ui->lookup_broker);
     } else {
         ui_evacuate(ui, ui->lookup_broker);
     }

@@ -6,6 +6,8 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/model/json_strings.h"
+#include "console/actions/broker_load.h"
+#include "console/actions/copy_progress.h"
 
 static json_t *number_of(int64_t value)
 {
@@ -505,6 +507,24 @@ static json_t *changes_of(const struct action_plan *plan)
     return list;
 }
 
+static json_t *totals_of(const struct broker_totals *t)
+{
+    return json_pack("{sIsisi}", "bytes", (json_int_t)t->bytes, "replicas", t->replicas, "leaders",
+                     t->leaders);
+}
+
+static json_t *loads_of(const struct action_plan *plan)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < plan->load_count; i++) {
+        const struct broker_load *l = &plan->loads[i];
+        json_array_append_new(list,
+                              json_pack("{sisoso}", "broker", (int)l->broker, "before",
+                                        totals_of(&l->before), "after", totals_of(&l->after)));
+    }
+    return list;
+}
+
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to)
 {
     static const char *const results[] = {"done", "refused", "wrong", "unknown"};
@@ -525,6 +545,8 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
     set(o, "plan", plan);
     set(o, "changes", changes_of(&a->plan));
+    set(o, "brokers", loads_of(&a->plan));
+    set(o, "eta_ms", copy_progress_applies(a) ? json_integer(a->copy.eta_ms) : json_null());
     set(o, "possible", json_boolean(a->plan.possible));
     set(o, "verdict", json_text_encode(a->plan.notice));
     set(o, "kafka", json_text_encode(planned ? kafka : NULL));

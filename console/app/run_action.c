@@ -21,13 +21,16 @@
 #include "console/cluster/poller.h"
 #include "console/app/json_output.h"
 #include "console/app/select_data_to_poll.h"
+#include "console/app/print_action.h"
+#include "console/actions/replication_throttle.h"
 
 struct action_run {
     const struct options *options;
     uv_loop_t loop;
     uv_timer_t timeout; /* Ends the command if a poll of the cluster takes too long. */
     uv_signal_t interrupt;
-    bool interrupted; /* SIGINT was received. */
+    uv_signal_t terminate;
+    bool interrupted; /* SIGINT or SIGTERM was received. */
     bool finished;    /* The result is final, and nothing more is sent. */
     struct poll *poll;
     struct admin_client *client;
@@ -35,7 +38,7 @@ struct action_run {
     struct executor executor;
     struct action action;
     struct action_spec spec;
-    int reported_count; /* The number of completed changes shown in the last progress message. */
+    struct progress_printer progress;
     const struct model *model; /* The cluster state from the latest poll. */
     /* The reason to print on a timeout: the last poll error, or which cluster data is missing. */
     char why[512];
@@ -67,9 +70,10 @@ static enum err parse_spec(const struct options *o, struct action_spec *spec, st
                              clock_ms(), text);
 }
 
-static void build_poll_scope(const struct options *o, const struct action_spec *spec,
-                             struct poll_scope *want)
+static void build_poll_scope(const struct action_run *p, struct poll_scope *want)
 {
+    const struct options *o = p->options;
+    const struct action_spec *spec = &p->spec;
     *want = (struct poll_scope){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS};
     if (o->command == COMMAND_RESET) {
         want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
@@ -88,8 +92,9 @@ static void build_poll_scope(const struct options *o, const struct action_spec *
         poll_scope_add_group(want, spec->group);
         poll_scope_add_entry(spec->entry, want);
     } else if (o->command == COMMAND_REASSIGN || o->command == COMMAND_REBALANCE ||
-               spec->id == ACTION_TOPIC_REPLICAS) {
-        want->parts |= 1u << MODEL_LOG_DIRS;
+               spec->id == ACTION_TOPIC_REPLICAS || spec->id == ACTION_REPLAY) {
+        want->broker_settings = !p->opened || throttle_wants_rates(&p->action);
+        want->parts |= 1u << MODEL_LOG_DIRS | (want->broker_settings ? 1u << MODEL_SETTINGS : 0);
     }
 }
 
@@ -116,36 +121,14 @@ static enum err find_evacuation(struct action_run *p, struct err_text *text)
     int32_t broker = p->spec.broker;
     struct journal_entry *entry = journal_find_evacuation(p->journal, id, broker);
     if (entry == NULL) {
-        err_set(text,
-                "nothing to restore: this machine has no record that broker %d is evacuated; try: "
-                "barnabas balance leaders",
-                (int)broker);
-        return ERR_NOT_FOUND;
+        action_spec_restore(&p->spec, broker);
+        return ERR_NONE;
     }
     enum err e = action_spec_replay(&p->spec, entry, true, text);
     if (e != ERR_NONE) {
         journal_entry_free(entry);
     }
     return e;
-}
-
-static void print_plan(const struct action *a, FILE *to)
-{
-    char text[TEXT_MAX];
-    fprintf(to, "%s\n", a->plan.title);
-    for (int i = 0; i < a->plan.detail_count; i++) {
-        fprintf(to, "%-11s%s\n", a->plan.details[i].label, a->plan.details[i].text);
-    }
-    for (int i = 0; i < a->plan.row_count && action_has_rows(a); i++) {
-        fprintf(to, "  %s\n", action_row_text(a, i, text));
-    }
-    if (a->plan.notice[0] != '\0') {
-        fprintf(to, "%s\n", a->plan.notice);
-    }
-    if (a->plan.possible) {
-        action_format_kafka_cli(a, text);
-        fprintf(to, "%-11s%s\n", "Kafka CLI", text);
-    }
 }
 
 static void finish(struct action_run *p)
@@ -179,7 +162,7 @@ static void on_response(void *ctx, const struct action_response *response)
         uv_timer_start(&p->timeout, on_timeout,
                        ended ? ACTION_WATCH_MS : (uint64_t)p->options->timeout_ms, 0);
         poll_now(p->poll);
-    } else {
+    } else if (p->action.state != ACTION_IN_FLIGHT) {
         finish(p);
     }
 }
@@ -275,19 +258,14 @@ static void open_action(struct action_run *p)
     poll_now(p->poll);
 }
 
-/* Prints progress to stderr after each batch of partitions has been changed. */
-static void print_progress(struct action_run *p)
-{
-    struct action_progress t = action_progress(&p->action);
-    if (p->action.state >= ACTION_READY && t.done != p->reported_count && t.left > 0) {
-        p->reported_count = t.done;
-        fprintf(stderr, "barnabas: %d of %d done\n", t.done, t.done + t.failed + t.left);
-    }
-}
-
 static void advance(struct action_run *p)
 {
-    print_progress(p);
+    print_progress(&p->progress, &p->action, clock_ms());
+    if (p->action.plan.copies_data) {
+        struct poll_scope want;
+        build_poll_scope(p, &want);
+        poll_set_scope(p->poll, &want);
+    }
     if (p->action.state == ACTION_READY) {
         /* Stop the polling timeout; the admin request about to be sent has its own. */
         uv_timer_stop(&p->timeout);
@@ -401,12 +379,10 @@ static const char *final_message(const struct action_run *p)
     }
     if (p->interrupted) {
         return a->sent_count == 0 ? "Interrupted: nothing was sent."
-                                  : "Interrupted: requests already sent still take effect. To "
-                                    "resume or undo the action, see `barnabas plans`.";
+                                  : "Interrupted: requests already sent still take effect.";
     }
     if (a->state == ACTION_VERIFYING) {
-        return "The action started, but its progress could not be read from the cluster. To resume "
-               "or undo it, see `barnabas plans`.";
+        return "The action started, but its progress could not be read from the cluster.";
     }
     return a->state == ACTION_OUTCOME
                ? ""
@@ -421,38 +397,48 @@ static void print_outcome(const struct action_run *p, FILE *to)
         fprintf(to, "%s%s", a->advice, a->advice[0] == '\0' ? "" : "\n");
         fprintf(to, "%s%s%s", a->observed[0] == '\0' ? "" : "Current state: ", a->observed,
                 a->observed[0] == '\0' ? "" : "\n");
-        if (a->entry_id[0] != '\0' && action_reversible(a) &&
-            (a->result == ACTION_DONE || a->result == ACTION_PARTIAL)) {
-            fprintf(to, "To undo: barnabas undo %s\n", a->entry_id);
-        }
     } else {
         fprintf(to, "%s\n", final_message(p));
     }
+    print_next_commands(a, p->options, to);
+}
+
+/* Reports a failure that occurred before there was a plan, and returns `status`. */
+static int report_failure(const struct options *o, int status, const char *message)
+{
+    static const struct action none = {.state = ACTION_CLOSED};
+    char safe[TEXT_MAX];
+    fprintf(stderr, "barnabas: %s\n", text_sanitize(message, safe));
+    if (o->format == FORMAT_JSON) {
+        json_print_action(&none, status, message, stdout);
+    }
+    return status;
 }
 
 static int report(const struct action_run *p)
 {
     char safe[TEXT_MAX];
     int status = status_of(p);
-    if (p->access_denied) {
-        fprintf(stderr, "barnabas: nothing was sent: %s\n", text_sanitize(p->why, safe));
-        return status;
-    }
-    if (!p->opened && p->interrupted) {
-        fprintf(stderr, "barnabas: interrupted: nothing was sent\n");
-        return status;
-    }
     if (!p->opened) {
-        fprintf(stderr, "barnabas: timed out after %g s, nothing was sent: %s\n",
-                (double)p->options->timeout_ms / 1000.0,
-                p->why[0] == '\0' ? "no complete response from the cluster"
-                                  : text_sanitize(p->why, safe));
-        return status;
+        char message[TEXT_MAX] = "";
+        if (p->access_denied) {
+            text_add(message, "nothing was sent: %s", p->why);
+        } else if (p->interrupted) {
+            text_add(message, "interrupted: nothing was sent");
+        } else {
+            text_add(message, "timed out after %g s, nothing was sent: %s",
+                     (double)p->options->timeout_ms / 1000.0,
+                     p->why[0] == '\0' ? "no complete response from the cluster" : p->why);
+        }
+        return report_failure(p->options, status, message);
     }
     if (p->options->format == FORMAT_CSV && status == RUN_ACTION_DONE) {
         offsets_csv_write(&p->action.plan, stdout);
     } else if (p->options->format == FORMAT_JSON) {
         json_print_action(&p->action, status, final_message(p), stdout);
+        if (action_resumable(&p->action)) {
+            print_next_commands(&p->action, p->options, stderr);
+        }
     } else if (p->start_error.text[0] != '\0') {
         if (p->action.state != ACTION_CLOSED) {
             print_plan(&p->action, stdout);
@@ -472,12 +458,11 @@ static int run_journal_command(const struct options *o, struct journal *journal)
 {
     struct err_text text;
     if (o->command == COMMAND_PLANS) {
-        journal_print(journal, stdout);
+        journal_print(journal, o->format == FORMAT_JSON, stdout);
         return fflush(stdout) == 0 ? RUN_ACTION_DONE : RUN_ACTION_UNKNOWN;
     }
     if (journal_forget(journal, o->words[0], &text) != ERR_NONE) {
-        fprintf(stderr, "barnabas: %s\n", text.text);
-        return RUN_ACTION_FAILED;
+        return report_failure(o, RUN_ACTION_FAILED, text.text);
     }
     return RUN_ACTION_DONE;
 }
@@ -491,8 +476,11 @@ static void run_loop(struct action_run *p)
     uv_signal_init(&p->loop, &p->interrupt);
     p->interrupt.data = p;
     uv_signal_start(&p->interrupt, on_interrupt, SIGINT);
+    uv_signal_init(&p->loop, &p->terminate);
+    p->terminate.data = p;
+    uv_signal_start(&p->terminate, on_interrupt, SIGTERM);
     executor_init(&p->executor, p->journal, p->client, &p->action, on_response, p);
-    build_poll_scope(p->options, &p->spec, &want);
+    build_poll_scope(p, &want);
     poll_set_interval(p->poll, POLL_MIN_GAP_MS);
     poll_set_scope(p->poll, &want);
     uv_run(&p->loop, UV_RUN_DEFAULT);
@@ -501,6 +489,7 @@ static void run_loop(struct action_run *p)
     executor_free(&p->executor);
     uv_close((uv_handle_t *)&p->timeout, NULL);
     uv_close((uv_handle_t *)&p->interrupt, NULL);
+    uv_close((uv_handle_t *)&p->terminate, NULL);
     uv_run(&p->loop, UV_RUN_DEFAULT);
 }
 
@@ -510,26 +499,23 @@ static int run(struct action_run *p)
     const struct options *o = p->options;
     struct err_text text;
     if (o->target.read_only && !o->dry_run) {
-        fprintf(stderr, "barnabas: this console is read-only (--read-only, or read.only in "
-                        "console.ini); use --dry-run to preview the action\n");
-        return RUN_ACTION_FAILED;
+        return report_failure(o, RUN_ACTION_FAILED,
+                              "this console is read-only (--read-only, or read.only in "
+                              "console.ini); use --dry-run to preview the action");
     }
     if (parse_spec(o, &p->spec, &text) != ERR_NONE) {
-        fprintf(stderr, "barnabas: %s\n", text.text);
-        return RUN_ACTION_USAGE;
+        return report_failure(o, RUN_ACTION_USAGE, text.text);
     }
     if (takes_entry_id(o->command) && load_entry(p, &text) != ERR_NONE) {
-        fprintf(stderr, "barnabas: %s\n", text.text);
-        return RUN_ACTION_FAILED;
+        return report_failure(o, RUN_ACTION_FAILED, text.text);
     }
     uv_loop_init(&p->loop);
     if (poll_new(&p->loop, o->target.bootstrap, o->target.connection, POLL_STAGE_MS, o->timeout_ms,
                  &events, p, &p->poll, &text) != ERR_NONE) {
-        fprintf(stderr, "barnabas: %s\n", text.text);
         journal_entry_free(p->spec.entry);
         journal_entry_free(p->spec.selection);
         uv_loop_close(&p->loop);
-        return RUN_ACTION_USAGE;
+        return report_failure(o, RUN_ACTION_USAGE, text.text);
     }
     enum err e =
         admin_client_new(&p->loop, o->target.bootstrap, o->target.connection, &p->client, &text);
@@ -539,6 +525,7 @@ static int run(struct action_run *p)
         admin_client_set_read_only(p->client);
     }
     run_loop(p);
+    print_progress_end(&p->progress);
     int status = report(p);
     if (!p->opened) {
         journal_entry_free(p->spec.entry);

@@ -1,6 +1,7 @@
 #include "console/app/select_data_to_poll.h"
 
 #include "console/actions/journal_entry.h"
+#include "console/actions/replication_throttle.h"
 
 enum { MAX_PARTITIONS = 500 }; /* Limit on partitions polled for the topics view. */
 
@@ -51,7 +52,7 @@ static void add_action(const struct action *a, struct poll_scope *scope)
     if (a->state == ACTION_CLOSED) {
         return;
     }
-    if (a->spec.id == ACTION_THROTTLE) {
+    if (a->spec.id == ACTION_THROTTLE || throttle_wants_rates(a)) {
         scope->parts |= 1u << MODEL_SETTINGS;
         scope->broker_settings = true;
     }

@@ -7,6 +7,8 @@
 #include "common/base/assert.h"
 #include "console/actions/journal_entry.h"
 #include "console/ui/ui_internal.h"
+#include "console/actions/copy_progress.h"
+#include "console/actions/replication_throttle.h"
 
 /* Shows a warning and returns true if admin actions are disabled, because the console is read-only
  * or is showing recorded history. */
@@ -32,7 +34,7 @@ static void apply_options(struct ui *ui)
 {
     ui->action.protected_name = ui->protected_name;
     ui->action.command_config = ui->command_config;
-    ui->refresh = ui->refresh || ui->action.plan.pending;
+    ui->refresh = ui->refresh || ui->action.plan.pending || ui->action.plan.copies_data;
 }
 
 /* Opens the confirmation preview for the action `spec`. On failure, shows the error and returns
@@ -42,6 +44,10 @@ static bool open_action(struct ui *ui, const struct action_spec *spec)
     struct err_text why;
     if (is_forbidden(ui)) {
         return false;
+    }
+    if (spec->id == ACTION_THROTTLE && throttle_request_rate(&ui->action, spec->offset)) {
+        ui->action.hidden = false;
+        return true;
     }
     if (action_open(&ui->action, ui->model, ui->bootstrap, spec, &why) != ERR_NONE) {
         ui_set_message(ui, STYLE_WARNING, "%s", why.text);
@@ -219,6 +225,13 @@ void ui_evacuate(struct ui *ui, int32_t broker)
 {
     struct action_spec spec;
     action_spec_evacuate(&spec, broker);
+    open_action(ui, &spec);
+}
+
+void ui_restore(struct ui *ui, int32_t broker)
+{
+    struct action_spec spec;
+    action_spec_restore(&spec, broker);
     open_action(ui, &spec);
 }
 
@@ -451,7 +464,11 @@ void action_dialog_run_command(struct ui *ui, const struct command *c, const cha
         queue_entry_lookup(ui, UI_LOOKUP_UNDO, first);
         break;
     case COMMAND_RESUME:
-        queue_entry_lookup(ui, UI_LOOKUP_RESUME, first);
+        if (first == NULL && action_is_running(&ui->action)) {
+            ui->action.hidden = false;
+        } else {
+            queue_entry_lookup(ui, UI_LOOKUP_RESUME, first);
+        }
         break;
     case COMMAND_FORGET:
         queue_entry_lookup(ui, UI_LOOKUP_FORGET, first);
@@ -558,9 +575,17 @@ void action_dialog_handle_key(struct ui *ui, int key)
         handle_resume_key(ui, key);
         return;
     }
+    if (key == 't' && action_is_running(&ui->action) && copy_progress_applies(&ui->action)) {
+        ui->action.hidden = true;
+        command_open_prompt(ui, "throttle ");
+        return;
+    }
     bool changes_nothing = ui->action.state <= ACTION_CHECKING;
     if (!action_handle_key(&ui->action, key, ui->now_ms) && changes_nothing) {
         ui_set_message(ui, STYLE_NORMAL, "nothing was changed");
+    } else if (ui->action.hidden && copy_progress_applies(&ui->action)) {
+        ui_set_message(ui, STYLE_NORMAL,
+                       "the reassignment continues; :resume shows its progress again");
     }
     ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);
 }

@@ -8,6 +8,7 @@
 #include "console/actions/journal_entry.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
+#include "console/actions/copy_progress.h"
 
 struct lines {
     struct action_line *at;
@@ -35,6 +36,11 @@ static void add_details(struct lines *l, const struct action_plan *plan)
     }
 }
 
+static bool needs_name(const struct action *a)
+{
+    return a->plan.possible && (a->plan.confirm_name[0] != '\0' || a->protected_name != NULL);
+}
+
 static void add_preview(struct lines *l, const struct action *a)
 {
     bool unseen = a->rows_seen < action_row_count(a);
@@ -43,6 +49,9 @@ static void add_preview(struct lines *l, const struct action *a)
                  "The cluster changed, so nothing was sent. Review the updated plan.");
     }
     add_details(l, &a->plan);
+    if (a->plan.possible && copy_progress_applies(a)) {
+        copy_progress_estimate(a, add_line(l, "duration", STYLE_NORMAL));
+    }
     l->rows_at = l->count;
     if (a->plan.notice[0] != '\0') {
         text_add(add_line(l, "", STYLE_WARNING), "%s", a->plan.notice);
@@ -64,10 +73,39 @@ static void add_preview(struct lines *l, const struct action *a)
                  action_row_count(a));
     } else if (unseen) {
         text_add(last, "Press End to see the rest, then y to confirm. Esc cancels.");
+    } else if (needs_name(a)) {
+        text_add(last, "Press y, then type the name to confirm. Esc cancels.");
     } else {
-        text_add(last, "%s%s   Any other key: cancel", action_ops_of(a)->confirm_hint,
-                 a->plan.confirm_name[0] == '\0' ? "" : " (then type the name to confirm)");
+        text_add(last, "%s   Any other key: cancel", action_ops_of(a)->confirm_hint);
     }
+}
+
+static void add_copy_progress(struct lines *l, const struct action *a)
+{
+    char size[TEXT_MAX];
+    const struct action_throttle *throttle = &a->throttle;
+    struct action_progress t = action_progress(a);
+    copy_progress_bytes(a, add_line(l, "copied", STYLE_NORMAL));
+    text_add(add_line(l, "partitions", STYLE_NORMAL), "%d of %d done, %d copying", t.done,
+             t.done + t.failed + t.left, a->copy.moving);
+    char *rate = add_line(l, "throttle", STYLE_NORMAL);
+    if (throttle->rate > 0) {
+        text_add(rate, "%s/s per broker", text_size(throttle->rate, size));
+    } else {
+        text_add(rate, "%s", throttle->rate == MODEL_NONE ? "none" : "unknown");
+    }
+    text_add(rate, "%s", throttle->change_requested ? " (changing)" : "");
+    l->rows_at = l->count;
+    if (throttle->error[0] != '\0') {
+        text_add(add_line(l, "", STYLE_WARNING), "%s", throttle->error);
+    }
+    if (a->copy.paused_ms != 0) {
+        text_add(add_line(l, "", STYLE_WARNING), "Paused: %s.", a->copy.pause_reason);
+    }
+    text_add(add_line(l, "", STYLE_KEY), "t: throttle   %sEsc: continue in background",
+             a->stop                           ? "Stopping after this batch.   "
+             : a->batch.to < a->plan.row_count ? "s: stop after this batch   "
+                                               : "");
 }
 
 static void add_progress(struct lines *l, const struct action *a)
@@ -75,7 +113,10 @@ static void add_progress(struct lines *l, const struct action *a)
     struct action_progress t = action_progress(a);
     bool many = a->batch.from > 0 || !batch_is_last_request(a);
     if (a->plan.needs_verification || many) {
-        text_add(add_line(l, "done", STYLE_NORMAL), "%d of %d", t.done, t.done + t.failed + t.left);
+        enum { METER_CELLS = 24 };
+        char meter[TEXT_MAX];
+        text_add(add_line(l, "done", STYLE_NORMAL), "%d of %d  %s", t.done,
+                 t.done + t.failed + t.left, copy_progress_meter(a, METER_CELLS, meter));
     }
     text_add(add_line(l, "", STYLE_WARNING), "%s",
              a->state == ACTION_VERIFYING
@@ -100,8 +141,7 @@ static void add_journal_commands(struct lines *l, const struct action *a)
     if (a->entry_id[0] == '\0') {
         return;
     }
-    if ((a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN) &&
-        a->plan.needs_verification) {
+    if (action_resumable(a)) {
         text_add(add_line(l, "to resume", STYLE_NORMAL), "barnabas resume %s", a->entry_id);
     }
     if (changed && action_reversible(a)) {
@@ -177,8 +217,12 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
     case ACTION_READY:
     case ACTION_IN_FLIGHT:
     case ACTION_VERIFYING:
-        add_details(&l, &a->plan);
-        add_progress(&l, a);
+        if (copy_progress_applies(a)) {
+            add_copy_progress(&l, a);
+        } else {
+            add_details(&l, &a->plan);
+            add_progress(&l, a);
+        }
         break;
     case ACTION_OUTCOME:
         add_outcome(&l, a);
@@ -241,6 +285,12 @@ static bool preview_key(struct action *a, int key, int64_t now_ms)
     if (rows > 0 && scroll(a, key)) {
         return true;
     }
+    /* The operator may start to type the name too early. If that closed the dialog, the remaining
+     * letters would act as keys in the view behind it. */
+    if (needs_name(a) && (key != 'y' || !a->drawn) && key != KEY_CODE_ESCAPE &&
+        key != KEY_CTRL('c')) {
+        return true;
+    }
     if (key != 'y' || !a->drawn || !a->plan.possible) {
         return close_action(a);
     }
@@ -289,7 +339,7 @@ bool action_handle_key(struct action *a, int key, int64_t now_ms)
     case ACTION_IN_FLIGHT:
     case ACTION_VERIFYING:
         a->stop = a->stop || (key == 's' && !batch_is_last_request(a));
-        a->hidden = key == KEY_CODE_ESCAPE || key == 'q' || key == KEY_CTRL('c');
+        a->hidden = key == KEY_CODE_ESCAPE || key == ':' || key == 'q' || key == KEY_CTRL('c');
         return !a->hidden;
     case ACTION_RESUME_PROMPT: /* Keys at the resume prompt go to action_choose() instead. */
     case ACTION_OUTCOME:

@@ -4,8 +4,11 @@
 
 #include "console/term/screen.h"
 #include "console/ui/ui_internal.h"
+#include "console/actions/broker_load.h"
+#include "console/actions/copy_progress.h"
+#include "console/model/meter.h"
 
-enum { LABEL_CELLS = 11, MIN_VISIBLE_CHANGES = 3 };
+enum { LABEL_CELLS = 11, MIN_VISIBLE_CHANGES = 3, AMPLE_CHANGES = 20 };
 
 /* Drawing state of the action dialog. `s` is NULL when only measuring its height. */
 struct panel {
@@ -15,6 +18,7 @@ struct panel {
     bool brief; /* Omit optional lines and truncate long ones. */
     /* Wrap the description of each planned change instead of truncating it to one line. */
     bool wrap;
+    int bars; /* The most brokers, or partitions being copied, to draw bars for. */
 };
 
 static void panel_text(struct panel *p, const char *label, const char *text, enum style style)
@@ -96,6 +100,60 @@ static void panel_changes(struct panel *p, const struct action *a, int available
     }
 }
 
+static void panel_row(struct panel *p, const char *text, enum style style)
+{
+    if (p->s != NULL) {
+        screen_put(p->s, p->row, 0, style, text);
+    }
+    p->row++;
+}
+
+static void panel_brokers(struct panel *p, const struct action_plan *plan)
+{
+    char text[TEXT_MAX];
+    if (plan->load_count == 0 || p->bars == 0) {
+        return;
+    }
+    p->row += !p->brief;
+    panel_row(p, broker_load_line(plan, BROKER_LOAD_HEADING, p->columns, text), STYLE_HEADING);
+    for (int i = 0; i < plan->load_count; i++) {
+        if (plan->loads[i].rank < p->bars) {
+            panel_row(p, broker_load_line(plan, i, p->columns, text), STYLE_NORMAL);
+        }
+    }
+    if (p->bars < plan->load_count) {
+        snprintf(text, sizeof text, "The %d of %d brokers that change most are shown.", p->bars,
+                 plan->load_count);
+        panel_row(p, text, STYLE_DIM);
+    }
+    p->row += !p->brief;
+}
+
+/* Draws the progress of the whole action, and of each partition in the current batch. */
+static void panel_copies(struct panel *p, const struct action *a)
+{
+    char text[TEXT_MAX];
+    char part[TEXT_MAX];
+    panel_text(p, "progress", copy_progress_meter(a, p->columns - LABEL_CELLS - 6, text),
+               STYLE_NORMAL);
+    int cells = p->columns / 5;
+    int left = p->bars;
+    p->row += !p->brief;
+    for (int i = a->batch.from; i < a->batch.to && left > 0; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        if (action_row_changes(&a->plan, row)) {
+            char fitted[TEXT_MAX];
+            meter_with_percent(model_sum(row->copied_bytes, row->state == ACTION_ROW_DONE),
+                               model_sum(action_row_copy_bytes(row), 1), cells, text);
+            text_add(text, "  %s",
+                     fit_change(action_row_text(a, i, part), p->columns - cells - 7, fitted));
+            panel_row(p, text, row->state == ACTION_ROW_DONE ? STYLE_DIM : STYLE_NORMAL);
+            left--;
+        }
+    }
+    p->row += !p->brief;
+}
+
 static void panel_lines(struct panel *p, const struct action *a, int available)
 {
     struct action_line lines[ACTION_MAX_LINES];
@@ -103,8 +161,11 @@ static void panel_lines(struct panel *p, const struct action *a, int available)
     int rows_at = 0;
     int count = action_lines(a, lines, &rows_at);
     for (int i = 0; i < count; i++) {
-        if (i == rows_at) {
+        if (i == rows_at && a->state == ACTION_PREVIEW) {
+            panel_brokers(p, &a->plan);
             panel_changes(p, a, available);
+        } else if (i == rows_at && action_is_running(a) && copy_progress_applies(a)) {
+            panel_copies(p, a);
         }
         if (p->brief && lines[i].one_line) {
             text_fit(lines[i].text, p->columns - LABEL_CELLS, TEXT_LEFT, fitted);
@@ -119,7 +180,8 @@ static void panel_lines(struct panel *p, const struct action *a, int available)
  * the width and wrapping options in `layout`. */
 static int panel_height(const struct action *a, struct panel layout, int available)
 {
-    struct panel p = {.columns = layout.columns, .brief = layout.brief, .wrap = layout.wrap};
+    struct panel p = {
+        .columns = layout.columns, .brief = layout.brief, .wrap = layout.wrap, .bars = layout.bars};
     panel_lines(&p, a, available);
     return p.row;
 }
@@ -132,9 +194,11 @@ int action_panel_draw(struct ui *ui, struct screen *s, int top)
     /* Each planned change takes at least one line, so list no more than the screen height. */
     int available = count < rows ? count : rows;
     int min_changes = available < MIN_VISIBLE_CHANGES ? available : MIN_VISIBLE_CHANGES;
-    struct panel p = {.s = s, .columns = screen_columns(s), .wrap = count < rows};
+    struct panel p = {.s = s, .columns = screen_columns(s), .wrap = count < rows, .bars = rows};
     int height = panel_height(a, p, available);
-    if (rows - height - 1 < top) {
+    /* A list that has to scroll anyway gives up rows before the other lines are shortened. */
+    int spare = rows - top - 1 - panel_height(a, p, 0);
+    if (rows - height - 1 < top && spare < AMPLE_CHANGES) {
         p.brief = true;
         height = panel_height(a, p, available);
     }
@@ -144,6 +208,10 @@ int action_panel_draw(struct ui *ui, struct screen *s, int top)
     }
     while (rows - height - 1 < top && available > min_changes) {
         height = panel_height(a, p, --available);
+    }
+    while (rows - height - 1 < top && p.bars > 0) {
+        p.bars--;
+        height = panel_height(a, p, available);
     }
     /* The user must not confirm a preview that is not fully visible. */
     if (rows - height - 1 < 1) {

@@ -59,6 +59,9 @@ static void show_action_result(struct ui *ui)
 {
     bool done = ui->action.result == ACTION_DONE;
     ui_set_message(ui, done ? STYLE_GOOD : STYLE_WARNING, "%s", ui->action.headline);
+    if (action_resumable(&ui->action)) {
+        ui_set_message(ui, STYLE_WARNING, "To continue, type :resume. %s", ui->action.headline);
+    }
     ui->message_expiry_ms = ui->now_ms + RESULT_DISPLAY_MS;
     ui->bell = ui->bell || !done;
 }

@@ -139,6 +139,8 @@ void ui_set_poll_error(struct ui *ui, const char *why);
 void ui_deliver_response(struct ui *ui, const struct action_response *response);
 /* Opens the confirmation dialog for moving all leaderships off `broker`. */
 void ui_evacuate(struct ui *ui, int32_t broker);
+/* Opens the confirmation dialog for giving a broker an even share of leaders. */
+void ui_restore(struct ui *ui, int32_t broker);
 /* Opens the confirmation dialog for resuming or undoing the past admin action in `record`. Takes
  * ownership of `record`. */
 void ui_resume_or_undo(struct ui *ui, struct journal_entry *record, bool undo);

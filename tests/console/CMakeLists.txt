@@ -10,6 +10,10 @@ set_tests_properties(console_command_line PROPERTIES TIMEOUT 300
 add_test(NAME console_screens COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_golden_screens.py)
 set_tests_properties(console_screens PROPERTIES TIMEOUT 300 ENVIRONMENT "BARNABAS=$<TARGET_FILE:barnabas>")
 
+add_test(NAME console_drain_and_spread COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_drain_and_spread.py -v)
+set_tests_properties(console_drain_and_spread PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS slow
+  ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
+
 add_test(NAME console_cluster
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_ui_with_real_cluster.py -v)
 add_test(NAME console_evacuate

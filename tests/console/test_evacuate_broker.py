@@ -111,8 +111,8 @@ class Maintenance(unittest.TestCase):
         numbers = [int(n) for n in read if n != b'first']
         self.assertEqual(set(numbers), set(range(written)))
         status, text = self.barnabas('restore', '1')
-        self.assertRegex(text, 'no record that broker 1 is evacuated')
-        self.assertEqual(status, 1)
+        self.assertRegex(text, 'No active evacuation of broker 1 is recorded')
+        self.assertEqual((status, self.assignments()), (0, before))
         lines = self.audit()
         self.assertEqual({line['event'] for line in lines}, {'sending', 'answered'})
         self.assertEqual({line['result'] for line in lines if line['event'] == 'answered'}, {'done'})
@@ -188,13 +188,13 @@ class Maintenance(unittest.TestCase):
             if wanted == 1:
                 self.assertRegex(done.stderr, 'nothing was changed: this action requires --confirm prod')
         self.assertEqual(self.leaders().get(2), None)
-        self.assertEqual(self.barnabas('undo', 'last')[0], 0)
+        self.done('undo', 'last', '--confirm', 'prod')
         self.assertEqual(self.assignments(), before)
 
     def done(self, *args):
         status, text = self.barnabas(*args, '--format', 'json')
         self.assertEqual(status, 0, text)
-        return json.loads(text)
+        return json.JSONDecoder().raw_decode(text)[0]  # Progress lines may follow.
 
     def test_topics_settings_groups_and_leaders(self):
         self.assertEqual(self.done('topic', 'create', 'shop', '2', '3')['now'], '2 partitions')
@@ -209,7 +209,7 @@ class Maintenance(unittest.TestCase):
         # The undo removes the topic's retention.ms override. It needs --confirm because the inherited retention
         # is unknown and may be shorter, which would delete records.
         self.assertEqual(self.done('undo', changed['id'], '--confirm', 'shop')['now'], 'retention.ms = not set')
-        self.assertRegex(self.done('throttle', '20MB')['now'], '^3 brokers and [23] topics')
+        self.assertRegex(self.done('throttle', '20MB')['now'], '^3 brokers and 0 topics')
         self.assertRegex(self.done('throttle', 'off')['now'], '^0 brokers and 0 topics')
         row = self.servers.partitions('shop')[0]
         replicas = [r['broker'] for r in row['replicas']]
@@ -241,7 +241,7 @@ class Maintenance(unittest.TestCase):
         before = {number: [r['broker'] for r in row['replicas']] for number, row in self.servers.partitions('carts').items()}
         leaving = sum(1 in replicas for replicas in before.values())
         self.assertGreater(leaving, 0)
-        self.done('throttle', '100KB')  # At this rate the drain would take a minute; the test raises it later.
+        self.done('throttle', '100KiB')  # At this rate the drain would take a minute; the test raises it later.
         terminal = Terminal('%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.servers.bootstrap))
         self.addCleanup(terminal.close)
         terminal.expect('barnabas overview')
@@ -261,7 +261,7 @@ class Maintenance(unittest.TestCase):
         for change in drained['changes']:  # Each new leader must be one of the new replicas.
             self.assertIn(change['after'], change['replicas_after'] + [None], change)
         terminal.expect('no reassignments in progress')
-        terminal.expect(r'^throttled topics: \d; remove with :throttle off$')
+        terminal.expect_gone('^throttled topics')
         for number, row in self.servers.partitions('carts').items():
             replicas = [r['broker'] for r in row['replicas']]
             self.assertEqual((1 in replicas, len(replicas), all(r['in_sync'] for r in row['replicas'])), (False, 2, True), row)

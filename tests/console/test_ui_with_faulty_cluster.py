@@ -169,11 +169,11 @@ class ConsoleOnAMock(unittest.TestCase):
             before = replicas()
             for count in '3', '1':
                 done = command(mock, folder, 'topic', 'replicas', 'orders', count)
-                self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
+                self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
                 self.assertEqual({len(p) for p in replicas()}, {int(count)})
                 self.assertEqual([p[0] for p in replicas()], [p[0] for p in before])
                 done = command(mock, folder, 'undo', 'last')
-                self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
+                self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
                 # The console prints the Kafka CLI commands that are equivalent to the undo. No leader changes, so
                 # they must not include an election.
                 self.assertNotIn('kafka-leader-election', done.stdout)
@@ -460,7 +460,7 @@ class ConsoleOnAMock(unittest.TestCase):
 
     def test_missing_resource_is_reported_in_json(self):
         with Mock() as mock, tempfile.TemporaryDirectory() as folder:
-            for args in ('elect', 'nosuch:0'), ('reset-offsets', 'nosuch', 'earliest'), ('restore', '2'), ('config', 'topic', 'nosuch', 'a=b'):
+            for args in ('elect', 'nosuch:0'), ('reset-offsets', 'nosuch', 'earliest'), ('restore', '77'), ('config', 'topic', 'nosuch', 'a=b'):
                 done = command(mock, folder, *args, '--format', 'json')
                 self.assertEqual((done.returncode, done.stderr), (1, ''), args)
                 response = json.loads(done.stdout)

@@ -37,6 +37,12 @@ static void on_response(void *ctx, const struct action_response *response)
 static void send(struct executor *executor)
 {
     struct action *a = executor->action;
+    if (a->throttle.updating) {
+        admin_send_resource_change(&executor->request, executor->client,
+                                   &(struct action_spec){.id = ACTION_THROTTLE},
+                                   &a->throttle.update, on_response, executor);
+        return;
+    }
     switch (a->batch.phase) {
     case ACTION_PHASE_REPLICAS:
         admin_send_reassignments(&executor->request, executor->client, &a->plan, a->batch,

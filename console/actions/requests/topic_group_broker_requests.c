@@ -239,9 +239,10 @@ static void add_throttle(struct admin_request *o, struct incremental_alter_confi
     to->configs.count = 2;
     for (int k = 0; k < 2; k++) {
         to->configs.items[k].name = wire_str(names[row->end != 0][k]);
-        to->configs.items[k].config_operation = row->to_text == NULL ? DELETE : SET;
+        const char *value = k == 1 && row->end == 0 ? row->to_followers : row->to_text;
+        to->configs.items[k].config_operation = value == NULL ? DELETE : SET;
         to->configs.items[k].value =
-            row->to_text == NULL ? WIRE_STR_NULL : wire_str(arena_strdup(&o->arena, row->to_text));
+            value == NULL ? WIRE_STR_NULL : wire_str(arena_strdup(&o->arena, value));
     }
 }
 

@@ -3,6 +3,9 @@
 #include <string.h>
 
 #include "console/ui/views/view.h"
+#include "console/model/meter.h"
+
+enum { METER_CELLS = 10 };
 
 static void topic_value(const struct row *row, struct cell *c)
 {
@@ -72,6 +75,12 @@ static struct progress progress_of(const struct model_partition *p)
     return sum;
 }
 
+static void meter_value(const struct row *row, struct cell *c)
+{
+    struct progress p = progress_of(row->item);
+    meter_with_percent(p.copied_bytes, p.total_bytes, METER_CELLS, c->text);
+}
+
 static void copied_value(const struct row *row, struct cell *c)
 {
     cell_size(c, progress_of(row->item).copied_bytes);
@@ -116,9 +125,10 @@ static const struct column columns[] = {
     {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
     {"adding", 6, 16, TEXT_LEFT, 0, adding_value},
     {"removing", 8, 16, TEXT_LEFT, 0, removing_value},
-    {"has", 9, 0, TEXT_RIGHT, 1, copied_value},
-    {"of", 9, 0, TEXT_RIGHT, 1, total_value},
-    {"rate", 9, 0, TEXT_RIGHT, 2, rate_value},
+    {"progress", METER_CELLS + 5, 0, TEXT_LEFT, 1, meter_value},
+    {"copied", 9, 0, TEXT_RIGHT, 4, copied_value},
+    {"size", 9, 0, TEXT_RIGHT, 2, total_value},
+    {"rate", 9, 0, TEXT_RIGHT, 3, rate_value},
     {"ETA", 5, 0, TEXT_RIGHT, 0, eta_value},
     {"records left", 12, 0, TEXT_RIGHT, 5, left_value},
     {"behind", 6, 0, TEXT_RIGHT, 6, behind_value},
@@ -166,7 +176,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     for (int i = 0; i < v->model->topic_count; i++) {
         topics += v->model->topics[i].throttled;
     }
-    line->style = topics > 0 ? STYLE_WARNING : STYLE_NORMAL;
+    line->style = topics > 0 && v->table.row_count == 0 ? STYLE_WARNING : STYLE_NORMAL;
     if (index == 0) {
         bool known = v->model->parts[MODEL_REASSIGNMENTS].state == MODEL_READ;
         text_add(line->text, "%s",
@@ -179,7 +189,8 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     /* Put the warning about throttled topics on its own line, so that it fits a narrow terminal. */
     if (index == 1 && topics > 0) {
         text_add(line->text, "throttled topics: %d%s", topics,
-                 v->table.row_count > 0 ? "" : "; remove with :throttle off");
+                 v->table.row_count > 0 ? "; change the rate with :throttle RATE"
+                                        : "; remove with :throttle off");
         return true;
     }
     return false;

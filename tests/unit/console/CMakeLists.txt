@@ -73,6 +73,12 @@ unit_test(test_console_admin_actions
 unit_test(test_console_rebalance
   SOURCES test_console_rebalance.c action_fixture.c bulk_action_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
+unit_test(test_console_reassignment_run
+  SOURCES test_console_reassignment_run.c action_fixture.c bulk_action_fixture.c
+  USES console_requests console_actions console_ui console_model client wire base)
+unit_test(test_console_placement
+  SOURCES test_console_placement.c
+  USES console_actions console_model base)
 unit_test(test_console_evacuate_leaders
   SOURCES test_console_evacuate_leaders.c action_fixture.c bulk_action_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)

@@ -1,4 +1,5 @@
 #include "tests/unit/console/action_fixture.h"
+#include "console/actions/broker_load.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -42,6 +43,9 @@ bool panel_contains(const struct action *a, const char *what)
     }
     for (int i = 0; i < action_row_count(a); i++) {
         found |= strstr(action_row_text(a, i, row), what) != NULL;
+    }
+    for (int i = 0; i < a->plan.load_count; i++) {
+        found |= strstr(broker_load_line(&a->plan, i, 80, row), what) != NULL;
     }
     return found;
 }

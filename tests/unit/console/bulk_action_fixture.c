@@ -15,6 +15,7 @@ void bulk_init(struct cluster_state *s, int count)
     s->read_ms = BEFORE_MS;
     s->count = count;
     s->recreated = 7;
+    s->min_isr = 2;
     for (int i = 0; i < count; i++) {
         for (int k = 0; k < 3; k++) {
             s->p[i].replicas[k] = (i + k) % 3 + 1;
@@ -40,6 +41,22 @@ static void add_replicas(struct model *m, struct model_partition *p, const struc
     }
 }
 
+static void add_rates(struct model *m, const char *rate)
+{
+    struct model_setting rates[] = {
+        {.name = "follower.replication.throttled.rate", .value = rate, .set = true},
+        {.name = "leader.replication.throttled.rate", .value = rate, .set = true}};
+    m->settings = arena_array(&m->arena, BULK_BROKERS, sizeof *m->settings);
+    m->settings_count = BULK_BROKERS;
+    for (int i = 0; i < BULK_BROKERS; i++) {
+        m->settings[i] =
+            (struct model_settings){.broker = i + 1,
+                                    .read_ms = m->taken_ms,
+                                    .settings = arena_dup(&m->arena, rates, sizeof rates),
+                                    .count = rate == NULL ? 0 : 2};
+    }
+}
+
 const struct model *bulk_snapshot(const struct cluster_state *s)
 {
     struct model *m = model_new();
@@ -57,10 +74,14 @@ const struct model *bulk_snapshot(const struct cluster_state *s)
         b[i].size_bytes = i + 1 == s->size_unknown ? MODEL_UNKNOWN : 12 << 20;
         b[i].usable_bytes = i + 1 == s->full ? 2 << 20 : 1 << 30;
     }
+    if (s->absent != 0) {
+        b[s->absent - 1] = b[--m->broker_count];
+    }
+    add_rates(m, s->rate);
     struct model_topic *t = model_set_topics(m, 1);
     t->name = "orders";
     t->id = uuid_from_number((uint64_t)s->recreated);
-    t->min_insync = 2;
+    t->min_insync = s->min_isr;
     struct model_partition *p = model_set_partitions(m, t, s->count);
     for (int i = 0; i < s->count; i++) {
         p[i].partition = i;
@@ -123,6 +144,11 @@ void bulk_apply_batch(struct cluster_state *s, struct action *a)
             memset(p->replicas, 0, sizeof p->replicas);
             memcpy(p->replicas, row->to_replicas.ids,
                    (size_t)row->to_replicas.count * sizeof *p->replicas);
+            /* The controller replaces a leader that is no longer a replica. */
+            p->leader =
+                p->leader == MODEL_NO_BROKER || action_brokers_contain(row->to_replicas, p->leader)
+                    ? p->leader
+                    : p->replicas[0];
             p->leaving = 0;
         }
     }

@@ -22,6 +22,9 @@ struct cluster_state {
     int32_t unresponsive; /* A broker that is listed as live but does not respond. */
     int32_t size_unknown; /* A broker whose replica sizes are unknown. */
     int32_t full;         /* A broker with free space for only two more replicas. */
+    int32_t absent;       /* A broker that is not part of the cluster. */
+    int min_isr;
+    const char *rate; /* The throttle rate of all brokers, or NULL. */
     bool no_controller;
     int recreated; /* Changing this number simulates recreating the topic. */
     struct bulk_partition p[BULK_MAX_PARTITIONS];

@@ -250,7 +250,7 @@ static void test_missing_or_unread_resources(void **state)
     assert_true(action.plan.possible);
     assert_false(action.drawn);
     action_mark_drawn(&action, true, 1);
-    assert_true(panel_contains(&action, "y: apply (then type the name to confirm)"));
+    assert_true(panel_contains(&action, "Press y, then type the name to confirm."));
 }
 
 static void ready(struct cluster_state s, const char *words, const char *name)
@@ -429,7 +429,8 @@ static void open_throttle(struct cluster_state s, const char *word)
 static void test_throttle_previews(void **state)
 {
     (void)state;
-    static const char *const bad[] = {"", "0", "-1", "x", "20mb", "20 MB", "9999999999999GB", "on"};
+    static const char *const bad[] = {"",  "0", "-1", "x", "20", "20000", "20B", "9999999999999GB",
+                                      "on"};
     struct action_spec spec;
     struct err_text why;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
@@ -450,16 +451,16 @@ static void test_throttle_previews(void **state)
     deliver_snapshot(defaults);
     assert_true(
         panel_contains(&action, "Nothing to do: the throttles are already set as requested."));
-    open_throttle(defaults, "2KB");
-    assert_true(panel_contains(&action, "1  broker: not throttled -> 2048"));
-    assert_true(panel_contains(&action, "orders  topic: not throttled -> *"));
+    open_throttle(defaults, "2KiB/s");
+    assert_true(panel_contains(&action, "broker 1  not throttled -> 2.0 KiB/s"));
+    assert_false(panel_contains(&action, "orders")); /* None of its partitions is moving. */
     s = defaults;
     s.rate = "2048";
     s.throttled = true;
     /* With throttles set, `throttle off` must remove them from both brokers and topics. */
     open_throttle(s, "off");
-    assert_true(panel_contains(&action, "2  broker: 2048 -> not throttled"));
-    assert_true(panel_contains(&action, "orders  topic: * -> not throttled"));
+    assert_true(panel_contains(&action, "broker 2  2.0 KiB/s -> not throttled"));
+    assert_true(panel_contains(&action, "orders  throttled -> not throttled"));
     /* Two brokers and topic orders change; __consumer_offsets has no throttle to remove. */
     assert_int_equal(action.plan.row_count, 3);
 }
@@ -592,7 +593,11 @@ static void test_config_undo(void **state)
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     assert_string_equal(spec.configs, "retention.ms=5\ncleanup.policy");
     assert_string_equal(spec.topic, "orders");
-    journal_entry_free(r);
+    const struct model *m = model_of(defaults);
+    assert_int_equal(action_open(&action, m, "", &spec, &why), ERR_NONE);
+    assert_string_equal(action.plan.title, "Undo: Alter configs of topic orders");
+    action_free(&action);
+    model_unref(m);
 }
 
 int main(void)

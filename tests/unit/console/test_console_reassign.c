@@ -79,6 +79,7 @@ static struct model *draft_of(const struct cluster_state *s)
 static const struct model *model_of(struct cluster_state s)
 {
     struct model *m = draft_of(&s);
+    m->parts[MODEL_SETTINGS] = m->parts[MODEL_CLUSTER];
     model_freeze(m);
     return m;
 }

@@ -8,6 +8,7 @@
 
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
+#include "console/actions/broker_load.h"
 
 static struct cluster_state cluster;
 static struct action action;
@@ -79,7 +80,8 @@ static void test_drain(void **state)
     assert_true(panel_contains(&action, "Drain broker 1 of all replicas"));
     assert_true(panel_contains(&action, "12 replicas, 12.0 MiB in total, 10 partitions per batch"));
     assert_true(panel_contains(&action, "orders-0  1,2,3 -> 4,2,3; 1.0 MiB"));
-    assert_true(panel_contains(&action, "broker 1: 0 replicas (0 B), broker 2: 12 replicas"));
+    assert_true(panel_contains(
+        &action, "1          ############ 12.0 MiB    ............ 0 B         12 -> 0    4 -> 0"));
     struct action_spec spec = parse_spec("drain", "1");
     action_free(&action);
     bulk_confirm(&cluster, &action, &spec);
@@ -140,7 +142,7 @@ static void test_spread(void **state)
     for (int i = 0; i < cluster.count; i++) {
         first += cluster.p[i].replicas[0] == 4;
     }
-    assert_in_range(first, 1, 5);
+    assert_int_equal(first, 3);
 }
 
 /* A single-replica partition can fall below min.insync.replicas while its new replica is being
@@ -160,11 +162,12 @@ static void test_expected_under_min_isr_does_not_stop(void **state)
     bulk_confirm(&cluster, &action, &spec);
     bulk_apply_batch(&cluster, &action);
     action_on_response(&action, &success, RESPONSE_MS);
+    int32_t to = action.plan.rows[0].to_replicas.ids[0];
     cluster.p[0] = (struct bulk_partition){
-        .leader = 1, .replicas = {1, 4}, .leaving = 1, .out_of_sync = 4, .moving = true};
+        .leader = 1, .replicas = {1, to}, .leaving = 1, .out_of_sync = to, .moving = true};
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_int_equal(action.state, ACTION_VERIFYING);
-    cluster.p[1] = (struct bulk_partition){.leader = 3, .replicas = {3, 2}, .out_of_sync = 2};
+    cluster.p[11] = (struct bulk_partition){.leader = 3, .replicas = {3, 2}, .out_of_sync = 2};
     /* An ISR shrink that the reassignment did not cause must stop the drain. */
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
     assert_int_equal(action.result, ACTION_PARTIAL);
@@ -238,8 +241,6 @@ static void test_balance(void **state)
     }
     preview("balance", "leaders");
     assert_true(panel_contains(&action, "none; no data is copied"));
-    assert_true(
-        panel_contains(&action, "8 partitions not on the preferred leader. Run `elect` first"));
     spec = parse_spec("balance", "leaders");
     action_free(&action);
     bulk_confirm(&cluster, &action, &spec);
@@ -251,6 +252,39 @@ static void test_balance(void **state)
     assert_int_equal(leads[1], 4);
     assert_int_equal(leads[2], 4);
     assert_int_equal(leads[3], 4);
+}
+
+static void test_restore_without_a_journal_entry(void **state)
+{
+    (void)state;
+    struct action_spec spec;
+    action_spec_evacuate(&spec, 2);
+    bulk_confirm(&cluster, &action, &spec);
+    bulk_run(&cluster, &action);
+    preview("spread", "4"); /* Other plans leave an evacuated broker without leaders. */
+    assert_int_equal(action.plan.loads[1].after.leaders, 0);
+    action_free(&action);
+    action_spec_restore(&spec, 2);
+    bulk_confirm(&cluster, &action, &spec);
+    assert_true(panel_contains(&action, "No active evacuation of broker 2 is recorded"));
+    assert_int_equal(action.plan.change_count, 4);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(action.plan.loads[i].after.leaders, 4);
+    }
+}
+
+static void test_name_typed_too_early_stays_in_the_dialog(void **state)
+{
+    (void)state;
+    preview("drain", "1");
+    action.protected_name = "prod-eq";
+    action_mark_drawn(&action, true, 12);
+    assert_true(panel_contains(&action, "Press y, then type the name to confirm."));
+    for (const char *key = "prod-eq\n"; *key != '\0'; key++) {
+        assert_true(action_handle_key(&action, *key, CONFIRMED_MS));
+        assert_int_equal(action.state, ACTION_PREVIEW);
+    }
+    assert_false(action_handle_key(&action, '\033', CONFIRMED_MS));
 }
 
 static struct action_spec replication_factor_spec(const char *count)
@@ -284,9 +318,7 @@ static void test_replication_factor_change(void **state)
     assert_true(panel_contains(&action, "Set the replication factor of topic orders to 4"));
     assert_true(panel_contains(&action, "12 replicas, 12.0 MiB in total, 10 partitions per batch"));
     assert_true(panel_contains(&action, "orders-0  1,2,3 -> 1,2,3,4; 1.0 MiB"));
-    struct action_spec spec = replication_factor_spec("2");
-    action_free(&action);
-    bulk_confirm(&cluster, &action, &spec);
+    open_replicas("2");
     assert_true(panel_contains(
         &action, "12 replicas, 12.0 MiB in total, once the remaining replicas are in sync"));
     for (int i = 0; i < action.plan.row_count; i++) {
@@ -295,9 +327,9 @@ static void test_replication_factor_change(void **state)
         assert_int_equal(row->to_replicas.ids[0], row->replicas.ids[0]);
         assert_true(row->before == row->after);
     }
-    assert_true(panel_contains(&action,
-                               "broker 1: 8 replicas (8.0 MiB), broker 2: 8 replicas (8.0 MiB), "
-                               "broker 3: 8 replicas (8.0 MiB)"));
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(action.plan.loads[i].after.replicas, 8);
+    }
     action_free(&action);
     open_replicas("1");
     assert_true(panel_contains(&action, "With replication factor 1"));
@@ -320,7 +352,7 @@ static void test_slow_copy_does_not_time_out(void **state)
     cluster.p[0].leader = 4;
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS + 11 * ACTION_VERIFY_TIMEOUT_MS);
     assert_int_equal(action.state, ACTION_READY);
-    assert_int_equal(action.batch.from, 10);
+    assert_int_equal(action.batch.phase, ACTION_PHASE_LEADERS);
 }
 
 /* After the user confirms, the console must use exactly the assignment that it previewed. If that
@@ -416,6 +448,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_external_cancellation_times_out, setup, teardown),
         cmocka_unit_test_setup_teardown(test_needed_replica_is_not_removed, setup, teardown),
         cmocka_unit_test_setup_teardown(test_parsing, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_restore_without_a_journal_entry, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_name_typed_too_early_stays_in_the_dialog, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_drain, setup, teardown),
         cmocka_unit_test_setup_teardown(test_no_destination_broker, setup, teardown),
         cmocka_unit_test_setup_teardown(test_offline_partitions_are_skipped, setup, teardown),

@@ -1,0 +1,124 @@
+#include "console/app/print_action.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "console/actions/broker_load.h"
+#include "console/actions/copy_progress.h"
+
+enum { DEFAULT_COLUMNS = 80, MAX_COLUMNS = 120, STATUS_CELLS = 66, LINE_EVERY_MS = 10000 };
+
+static int columns_of(FILE *file)
+{
+    struct winsize size;
+    if (ioctl(fileno(file), TIOCGWINSZ, &size) != 0 || size.ws_col == 0) {
+        return DEFAULT_COLUMNS;
+    }
+    return size.ws_col < MAX_COLUMNS ? size.ws_col : MAX_COLUMNS;
+}
+
+/* Prints a labelled line, wrapped between words on a terminal. */
+static void print_detail(const char *label, const char *text, FILE *to)
+{
+    enum { LABEL_CELLS = 11 };
+    int cells = isatty(fileno(to)) ? columns_of(to) - LABEL_CELLS - 1 : TEXT_MAX;
+    for (size_t size = 0; (size = text_line(text, cells > 0 ? cells : 1)) > 0; text += size) {
+        fprintf(to, "%-*s%.*s\n", LABEL_CELLS, label, (int)size, text);
+        label = "";
+    }
+}
+
+void print_plan(const struct action *a, FILE *to)
+{
+    char text[TEXT_MAX];
+    fprintf(to, "%s\n", a->plan.title);
+    for (int i = 0; i < a->plan.detail_count; i++) {
+        print_detail(a->plan.details[i].label, a->plan.details[i].text, to);
+    }
+    for (int i = 0; i < a->plan.row_count && action_has_rows(a); i++) {
+        fprintf(to, "  %s\n", action_row_text(a, i, text));
+    }
+    for (int i = BROKER_LOAD_HEADING; a->plan.loads != NULL && i < a->plan.load_count; i++) {
+        fprintf(to, "%s\n", broker_load_line(&a->plan, i, columns_of(to), text));
+    }
+    if (a->plan.possible && copy_progress_applies(a)) {
+        print_detail("duration", copy_progress_estimate(a, text), to);
+    }
+    if (a->plan.notice[0] != '\0') {
+        fprintf(to, "%s\n", a->plan.notice);
+    }
+    if (a->plan.possible) {
+        action_format_kafka_cli(a, text);
+        fprintf(to, "%-11s%s\n", "Kafka CLI", text);
+    }
+}
+
+void print_progress(struct progress_printer *p, const struct action *a, int64_t now_ms)
+{
+    char status[TEXT_MAX] = "";
+    char text[TEXT_MAX];
+    const char *term = getenv("TERM");
+    struct action_progress t = action_progress(a);
+    bool copies = copy_progress_applies(a) && a->copy.total_bytes > 0;
+    if (!action_is_running(a) || (!copies && (t.done == 0 || t.left == 0))) {
+        return;
+    }
+    if (a->copy.paused_ms != 0 && a->copy.paused_ms != p->paused_ms) {
+        p->paused_ms = a->copy.paused_ms;
+        print_progress_end(p);
+        fprintf(stderr, "barnabas: paused: %s\n", text_sanitize(a->copy.pause_reason, text));
+    }
+    text_add(status, "%d of %d done", t.done, t.done + t.failed + t.left);
+    if (copies) {
+        text_add(status, ", %s", copy_progress_bytes(a, text));
+    }
+    if (isatty(STDERR_FILENO) && term != NULL && strcmp(term, "dumb") != 0) {
+        int columns = columns_of(stderr) - 1;
+        copy_progress_meter(a, columns > STATUS_CELLS ? columns - STATUS_CELLS : 0, text);
+        text_add(text, "  %s", status);
+        fprintf(stderr, "\r%s", text_fit(text, columns, TEXT_LEFT, status));
+        p->line_open = true;
+    } else if (t.done != p->done || (copies && now_ms - p->printed_ms >= LINE_EVERY_MS)) {
+        fprintf(stderr, "barnabas: %s\n", status);
+        p->done = t.done;
+        p->printed_ms = now_ms;
+    }
+}
+
+void print_progress_end(struct progress_printer *p)
+{
+    if (p->line_open) {
+        fputs("\r\033[K", stderr);
+        p->line_open = false;
+    }
+}
+
+static void add_option(char out[TEXT_MAX], const char *option, const char *value)
+{
+    if (value != NULL) {
+        text_add(out, " %s ", option);
+        action_add_shell_word(out, value);
+    }
+}
+
+void print_next_commands(const struct action *a, const struct options *o, FILE *to)
+{
+    char cluster[TEXT_MAX] = "";
+    if (o->target.context != NULL) {
+        add_option(cluster, "-c", o->target.context);
+    } else {
+        add_option(cluster, "-b", o->target.bootstrap);
+    }
+    add_option(cluster, "--command-config", o->target.command_config);
+    if (action_is_running(a) && a->throttle.listed) {
+        fprintf(to, "The moving replicas stay throttled until you resume or run `throttle off`.\n");
+    }
+    if (action_resumable(a)) {
+        fprintf(to, "To resume: barnabas resume %s%s\n", a->entry_id, cluster);
+    }
+    if (a->entry_id[0] != '\0' && a->touched && action_reversible(a)) {
+        fprintf(to, "To undo: barnabas undo %s%s\n", a->entry_id, cluster);
+    }
+}

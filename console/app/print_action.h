@@ -1,0 +1,27 @@
+/* Prints an action's preview and progress on the command line. */
+#ifndef CONSOLE_APP_PRINT_ACTION_H
+#define CONSOLE_APP_PRINT_ACTION_H
+
+#include <stdio.h>
+
+#include "console/actions/action.h"
+#include "console/app/options.h"
+
+/* What has been printed so far. Zero-initialize it. */
+struct progress_printer {
+    int done;
+    int64_t printed_ms;
+    int64_t paused_ms;
+    bool line_open; /* The terminal's cursor is on a progress bar. */
+};
+
+void print_plan(const struct action *a, FILE *to);
+/* Reports progress on stderr. A terminal gets one bar that is redrawn. Other output gets a plain
+ * line when partitions finish, and every ten seconds. */
+void print_progress(struct progress_printer *p, const struct action *a, int64_t now_ms);
+/* Erases the bar. Call this before printing anything else. */
+void print_progress_end(struct progress_printer *p);
+/* Prints the commands that resume or undo the action, as far as they apply. */
+void print_next_commands(const struct action *a, const struct options *o, FILE *to);
+
+#endif
