@@ -177,7 +177,8 @@ static void build_report(const struct scanner *s, struct scan_report *r)
         r->partitions_read += has_reached_end(p) && !has_problem;
         r->first_offset = p->first;
         r->offsets_read += p->next - p->first;
-        r->offsets_total += (p->next > p->end ? p->next : p->end) - p->first;
+        int64_t end = s->query->follow && p->has_range ? p->high_watermark : p->end;
+        r->offsets_total += (p->next > end ? p->next : end) - p->first;
     }
     if (s->counts.undecoded > 0) {
         text_add(r->decode_problem, "%" PRId64 " not decoded: %s", s->counts.undecoded,

@@ -52,7 +52,7 @@ static const struct key_binding table[] = {
      {'d'},
      8},
     {INPUT_TAIL, "tail", "follow the records of all partitions of the topic", {'t'}, 7},
-    {INPUT_PRODUCE, "produce", "produce a record to the topic", {'p'}, 9},
+    {INPUT_PRODUCE, "produce", "produce a record to the topic", {'p'}, 13},
     {INPUT_REPUBLISH, "republish", "produce a copy of the selected record", {'R'}, 9},
     {INPUT_SEEK, "seek", "choose where to start reading messages", {'a'}, 9},
     {INPUT_FORMAT, "format", "show messages as text, JSON or hex", {'f'}, 10},

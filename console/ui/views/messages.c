@@ -127,7 +127,18 @@ static void add_progress(const struct record_list *list, struct cell *line)
 {
     const struct scan_report *r = &list->report;
     bool full = list->paused && record_list_is_full(list);
-    if (r->finished || (r->caught_up && !full && !list->cancelled)) {
+    int64_t unread = r->offsets_total - r->offsets_read;
+    if (r->finished) {
+        return;
+    }
+    if (r->caught_up && list->query.follow && !list->cancelled) {
+        if (full) {
+            text_add(line->text, "New records are not being read. End: continue");
+        } else if (unread > RECORD_LIST_MAX_RECORDS) {
+            text_add(line->text,
+                     "The list is at least %" PRId64 " offsets behind. r: skip to the end", unread);
+            line->style = STYLE_WARNING;
+        }
         return;
     }
     meter_with_percent(r->offsets_read, r->offsets_total > 0 ? r->offsets_total : 1, METER_CELLS,

@@ -68,6 +68,9 @@ static void test_messages(void **state)
     keys("4g\n");
     read_messages();
     check("messages");
+    ui_view(&ui)->records->report.offsets_total = 5003;
+    assert_true(shows("at least 5000 offsets behind"));
+    ui_view(&ui)->records->report.offsets_total = 3;
     keys("g\n");
     check("message");
     /* Switch to JSON format (ff) and go back (-). The list of messages must keep that format. */
