@@ -1,1 +1,1 @@
-module(api USES group_coordinator coordinator_runtime replica quorum log security metadata config env wire base)
+module(api USES group_coordinator coordinator_runtime replica controller quorum log security metadata config env acl wire base)

@@ -28,11 +28,14 @@ static bool level_of(struct wire_str name, enum logger_level *level)
 
 /* Validates a log level change, and applies it unless the request sets validate_only. Stores the
  * Kafka error code in *error, and returns an error message or NULL on success. */
-static const char *alter_logger(struct request *request, const request_resource *resource,
-                                int16_t *error)
+static const char *alter_logger(struct request *request, request_resource *resource, int16_t *error)
 {
     const struct incremental_alter_configs_request *body = request->body;
     enum logger_level level = LOGGER_INFO;
+    *error = access_alter_config(request, resource);
+    if (*error != KAFKA_NONE) {
+        return "not authorized to change the log level";
+    }
     *error = KAFKA_INVALID_REQUEST;
     if (!api_is_this_node(request, resource->resource_name)) {
         return "the resource name must be the id of the node that receives the request";
@@ -52,9 +55,9 @@ static const char *alter_logger(struct request *request, const request_resource 
     }
     *error = KAFKA_NONE;
     if (resource->configs.count > 0 && !body->validate_only) {
+        logger_warn(env_logger(request->api->env), "log level changed to %s by %s",
+                    logger_level_name(level), api_requester(request));
         env_set_log_level(request->api->env, level);
-        logger_warn(env_logger(request->api->env), "log level changed to %s by an admin request",
-                    logger_level_name(level));
     }
     return NULL;
 }
@@ -65,11 +68,18 @@ static void fill_logger_results(struct request *request, void *message)
 {
     const struct incremental_alter_configs_request *body = request->body;
     struct incremental_alter_configs_response *response = message;
-    for (int32_t i = 0; i < body->resources.count && i < response->responses.count; i++) {
-        const request_resource *resource = &body->resources.items[i];
-        if (resource->resource_type == API_BROKER_LOGGER) {
-            resource_result *out = &response->responses.items[i];
-            out->resource_type = resource->resource_type;
+    int32_t next = 0;
+    for (int32_t i = 0; i < body->resources.count; i++) {
+        request_resource *resource = &body->resources.items[i];
+        if (resource->resource_type != API_BROKER_LOGGER) {
+            continue;
+        }
+        while (next < response->responses.count &&
+               response->responses.items[next].resource_type != API_BROKER_LOGGER) {
+            next++;
+        }
+        if (next < response->responses.count) {
+            resource_result *out = &response->responses.items[next++];
             out->resource_name = resource->resource_name;
             out->error_message = wire_str(alter_logger(request, resource, &out->error_code));
         }
@@ -89,7 +99,10 @@ void api_incremental_alter_configs(struct request *request)
         return;
     }
     struct incremental_alter_configs_response *response = api_response(request);
-    API_ARRAY(request, response->responses, body->resources.count);
+    API_ARRAY(request, response->responses, loggers);
+    for (int32_t i = 0; i < loggers; i++) {
+        response->responses.items[i].resource_type = API_BROKER_LOGGER;
+    }
     fill_logger_results(request, response);
     request_respond(request, response);
 }

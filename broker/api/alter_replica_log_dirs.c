@@ -56,9 +56,15 @@ void api_alter_replica_log_dirs(struct request *request)
 {
     const struct alter_replica_log_dirs_request *body = request->body;
     struct alter_replica_log_dirs_response *response = api_response(request);
+    int16_t denied = api_authorize(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
     int32_t count = 0;
     for (int32_t i = 0; i < body->dirs.count; i++) {
         count += body->dirs.items[i].topics.count;
+    }
+    if (denied == KAFKA_NONE) {
+        logger_info(env_logger(request->api->env),
+                    "%s requested AlterReplicaLogDirs for %d topic(s)", api_requester(request),
+                    count);
     }
     API_ARRAY(request, response->results, count);
     struct alter_replica_log_dirs_response_result *result = response->results.items;
@@ -73,7 +79,8 @@ void api_alter_replica_log_dirs(struct request *request)
                 int32_t partition = requested->partitions.items[k];
                 result->partitions.items[k].partition_index = partition;
                 result->partitions.items[k].error_code =
-                    assign_dir(request, dir, requested->name, partition);
+                    denied != KAFKA_NONE ? denied
+                                         : assign_dir(request, dir, requested->name, partition);
             }
         }
     }

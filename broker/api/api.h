@@ -11,12 +11,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "broker/api/access.h"
 #include "broker/api/fetch_session.h"
 #include "broker/env/env.h"
 #include "broker/coordinator/group/group.h"
 #include "broker/metadata/image.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replica.h"
+#include "broker/security/authorizer.h"
 #include "broker/security/principal.h"
 #include "broker/config/broker_config.h"
 #include "common/base/arena.h"
@@ -72,7 +74,9 @@ struct api_context {
     bool rack_aware; /* replica.selector.class is RackAwareReplicaSelector */
     /* The committed metadata. Pointers into it are valid only during one event-loop callback. */
     const struct image *image;
-    struct quorum *quorum; /* NULL until the log directories are formatted. */
+    struct authorizer *authorizer; /* NULL unless authorizer.class.name is set. */
+    bool acls_loaded;              /* The node has caught up with the metadata log at least once. */
+    struct quorum *quorum;         /* NULL until the log directories are formatted. */
     struct replica_manager *replicas;
     struct groups *groups;
     struct log_dir **dirs;
@@ -84,8 +88,9 @@ struct api_context {
     void (*controller_cancel)(void *ctx, struct api_call *call);
     const struct image_feature_range *features; /* The feature ranges that this build supports. */
     int32_t feature_count;
-    /* Starts creating a topic with the broker's defaults, unless that is already in progress. */
-    void (*auto_create)(void *ctx, const char *topic);
+    /* Starts creating a topic with the broker's defaults, unless that is already in progress. The
+     * caller authorizes the creation, and names the client for the log. */
+    void (*auto_create)(void *ctx, const char *topic, const char *requester);
     /* Returns the next producer id, or -1 if this broker has used up its block of producer ids. In
      * that case wait_producer_ids() requests a new block from the controller and schedules the
      * `ready` callback when it arrives. */
@@ -136,10 +141,11 @@ struct request {
     /* The header of the Envelope in which a broker forwarded this request, or NULL. */
     const struct wire_request_header *envelope;
     struct request_context context;
-    void *body;         /* The API's decoded request struct. */
-    struct buf *frame;  /* The raw request; strings and bytes in `body` point into it. */
-    struct arena arena; /* Holds the body, the response and the handler's state. */
-    void *state;        /* Private to the handler. */
+    struct access_state *access; /* Private to access.c. */
+    void *body;                  /* The API's decoded request struct. */
+    struct buf *frame;           /* The raw request; strings and bytes in `body` point into it. */
+    struct arena arena;          /* Holds the body, the response and the handler's state. */
+    void *state;                 /* Private to the handler. */
     /* Called if the client disconnects before the response is ready. A handler that responds
      * asynchronously must set this. */
     void (*cancel)(struct request *request);
@@ -196,6 +202,7 @@ struct api_row {
     int16_t key;
     int listeners; /* The api_listener kinds that serve this API, as a mask, or API_FORWARDED. */
     void (*handle)(struct request *request);
+    struct access_check access[ACCESS_CHECKS_MAX];
 };
 
 /* Returns the supported APIs in key order. ApiVersions advertises this table. */

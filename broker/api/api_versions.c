@@ -104,6 +104,20 @@ static bool software_label_is_valid(struct wire_str label)
     return label.size > 0;
 }
 
+/* From version 5, a client may name the cluster and the broker that it expects at this address. */
+static int16_t check_target(const struct request *request)
+{
+    const struct api_versions_request *body = request->body;
+    bool names_cluster = body->cluster_id.size >= 0;
+    if (names_cluster != (body->node_id != -1)) {
+        return KAFKA_INVALID_REQUEST;
+    }
+    bool is_misrouted = names_cluster && request->context.listener == API_BROKER &&
+                        (!wire_str_is(body->cluster_id, request->api->cluster_id) ||
+                         body->node_id != request->api->broker_id);
+    return is_misrouted ? KAFKA_REBOOTSTRAP_REQUIRED : KAFKA_NONE;
+}
+
 void api_api_versions(struct request *request)
 {
     const struct api_versions_request *body = request->body;
@@ -120,6 +134,9 @@ void api_api_versions(struct request *request)
                  software_label_is_valid(body->client_software_version))) {
         response->error_code = KAFKA_INVALID_REQUEST;
     } else {
+        response->error_code = check_target(request);
+    }
+    if (response->error_code == KAFKA_NONE) {
         fill_ranges(request, response);
         fill_features(request, response);
     }

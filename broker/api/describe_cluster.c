@@ -1,7 +1,6 @@
 /* DescribeCluster (KIP-700, KIP-919, KIP-1073) lists the brokers on a broker listener, and the
  * controllers on a controller listener. */
 #include "broker/api/handlers.h"
-#include "common/wire/acl_operations.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, CONTROLLERS_MAX = 64 };
 
@@ -86,8 +85,8 @@ void api_describe_cluster(struct request *request)
         return;
     }
     response->cluster_id = wire_str(request->api->cluster_id);
-    response->cluster_authorized_operations =
-        kafka_operations(body->include_cluster_authorized_operations, KAFKA_CLUSTER_OPERATIONS);
+    response->cluster_authorized_operations = api_authorized_operations(
+        request, body->include_cluster_authorized_operations, ACL_CLUSTER, ACL_CLUSTER_NAME);
     if (request->api->cluster_id[0] == '\0') {
         describe_unformatted(&fill);
     } else if (listener_type == ENDPOINT_BROKERS) {

@@ -6,7 +6,6 @@
 
 #include "broker/api/handlers.h"
 #include "common/base/assert.h"
-#include "common/wire/acl_operations.h"
 
 typedef struct describe_topic_partitions_response_topic response_topic;
 typedef struct describe_topic_partitions_response_partition response_partition;
@@ -59,8 +58,16 @@ static response_topic *add_topic_entry(struct pages *pages, struct wire_str name
     wire_struct_defaults(&wire_struct_describe_topic_partitions_response_topic, out);
     out->name = name;
     /* This API always reports the authorized operations. */
-    out->topic_authorized_operations = KAFKA_TOPIC_OPERATIONS;
+    out->topic_authorized_operations =
+        api_authorized_operations(pages->request, true, ACL_TOPIC, name);
     return out;
+}
+
+static void add_rejected(struct pages *pages, struct wire_str name, int16_t error)
+{
+    response_topic *out = add_topic_entry(pages, name);
+    out->error_code = error;
+    out->topic_authorized_operations = INT32_MIN;
 }
 
 static void add_unknown(struct pages *pages, struct wire_str name)
@@ -80,6 +87,9 @@ static bool add_topic(void *ctx, const struct image_topic *topic)
     struct wire_str name = wire_str(topic->name);
     bool resumed = pages->cursor.size >= 0 && wire_str_is(pages->cursor, topic->name);
     int32_t first = resumed ? pages->first : 0;
+    if (!api_is_allowed(pages->request, ACL_DESCRIBE, ACL_TOPIC, name)) {
+        return true; /* Not even the cursor may name this topic. */
+    }
     if (pages->left == 0) {
         set_next_cursor(pages, name, 0);
         return false;
@@ -139,11 +149,16 @@ static void describe_named(struct pages *pages)
     qsort(names, (size_t)count, sizeof *names, by_name);
     API_ARRAY(request, pages->response->topics, count);
     pages->response->topics.count = 0;
+    int16_t *denied = arena_array(&request->arena, (size_t)count, sizeof *denied);
     bool has_space = true;
-    for (int32_t i = 0; i < count && has_space; i++) {
+    for (int32_t i = 0; i < count; i++) {
         bool duplicate = i > 0 && compare(names[i - 1], names[i]) == 0;
         bool before = pages->cursor.size >= 0 && compare(names[i], pages->cursor) < 0;
         if (duplicate || before) {
+            continue;
+        }
+        denied[i] = api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, names[i]);
+        if (denied[i] != KAFKA_NONE || !has_space) {
             continue;
         }
         const struct image_topic *topic = api_topic(request->api->image, names[i], NULL);
@@ -154,6 +169,11 @@ static void describe_named(struct pages *pages)
         } else {
             set_next_cursor(pages, names[i], 0);
             has_space = false;
+        }
+    }
+    for (int32_t i = 0; i < count; i++) {
+        if (denied[i] != KAFKA_NONE) {
+            add_rejected(pages, names[i], denied[i]);
         }
     }
 }
@@ -175,9 +195,7 @@ static void reject_all(struct pages *pages, int16_t error)
     API_ARRAY(pages->request, pages->response->topics, body->topics.count);
     pages->response->topics.count = 0;
     for (int32_t i = 0; i < body->topics.count; i++) {
-        response_topic *out = add_topic_entry(pages, body->topics.items[i].name);
-        out->error_code = error;
-        out->topic_authorized_operations = INT32_MIN;
+        add_rejected(pages, body->topics.items[i].name, error);
     }
 }
 

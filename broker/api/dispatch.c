@@ -2,7 +2,7 @@
  *
  *   authenticate  server/client_connection.c, between the header and the body
  *   decode        request_decode_header() and request_decode_body()
- *   authorize     request_dispatch()
+ *   authorize     request_dispatch(), with the checks of access.h
  *   quota         request_dispatch() before the handler, and request_respond() after it
  *   handler       the API's row in api_table.c
  *   metrics       complete_request() in request.c, which every finished request passes through
@@ -60,7 +60,61 @@ int16_t request_decode_body(struct request *request, struct wire_in *in, struct 
     return KAFKA_NONE;
 }
 
+/* Returns true if the request must not be served because the ACLs may be incomplete. Only super
+ * users are served then, so that the quorum can form. Broker listeners read no requests until
+ * later. */
+static bool precedes_acls(struct request *request)
+{
+    struct api_context *api = request->api;
+    const struct request_context *context = &request->context;
+    if (api->authorizer == NULL || api->acls_loaded) {
+        return false;
+    }
+    api->acls_loaded = api->quorum != NULL && quorum_caught_up(api->quorum);
+    return !api->acls_loaded && request->row->access[0].kind != ACCESS_PUBLIC &&
+           !(broker_settings_starts_early(api->settings, context->listener_name) &&
+             authorizer_is_super_user(api->authorizer, context->principal->text));
+}
+
+static void reject_early_request(struct request *request)
+{
+    if (request->envelope != NULL) {
+        api_reject_envelope(request, KAFKA_NOT_CONTROLLER);
+        return;
+    }
+    struct err_text why;
+    err_set(&why,
+            "%.200s cannot be served until the ACLs are loaded; if it is a controller, it must be "
+            "in super.users, and listener %s must be in early.start.listeners (the default)",
+            request->context.principal->text, request->context.listener_name);
+    request_close_connection(request, why.text);
+}
+
+/* As in Kafka, the active controller authorizes what a broker merely forwards, because its ACLs are
+ * current. If that controller is on this node, server/controller_client.c runs the checks. */
+static bool is_authorized_by_controller(const struct request *request)
+{
+    void (*handle)(struct request *) = request->row->handle;
+    return request->context.listener == API_BROKER &&
+           (handle == api_controller_call || handle == api_voter_call ||
+            handle == api_incremental_alter_configs);
+}
+
+static void authorize_and_handle(struct request *request)
+{
+    if (precedes_acls(request)) {
+        reject_early_request(request);
+        return;
+    }
+    void *denial = is_authorized_by_controller(request) ? NULL : request_authorize(request);
+    if (denial != NULL) {
+        request_respond(request, denial);
+        return;
+    }
+    request->row->handle(request);
+}
+
 void request_dispatch(struct request *request)
 {
-    throttling_execute(request, request->row->handle);
+    throttling_execute(request, authorize_and_handle);
 }

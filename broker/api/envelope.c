@@ -12,6 +12,7 @@
 
 void api_reject_envelope(struct request *request, int16_t error)
 {
+    request_reset_authorization(request);
     request->header = *request->envelope;
     request->encode_version = request->header.api_version;
     request->row = api_row_of(WIRE_ENVELOPE);
@@ -49,6 +50,7 @@ static int16_t open_envelope(struct request *request, struct err_text *why)
 void api_envelope(struct request *request)
 {
     struct err_text why;
+    request_reset_authorization(request);
     request->envelope = arena_dup(&request->arena, &request->header, sizeof request->header);
     int16_t error = open_envelope(request, &why);
     if (error != KAFKA_NONE) {

@@ -288,6 +288,22 @@ static const struct image_topic *topic_of(const struct fetch_part *part)
     return api_topic(image, fetch_part_topic_name(part), NULL);
 }
 
+/* Authorizes every check of a partition, so that a fetch session or a delayed request cannot
+ * outlast a revoked permission. `topic` is NULL if it does not exist. */
+static bool is_authorized(const struct fetch_part *part, const struct image_topic *topic)
+{
+    const struct request *request = fetch_part_request(part);
+    if (fetch_replica_id(request) >= 0) {
+        return api_authorize(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME) ==
+               KAFKA_NONE;
+    }
+    if (topic == NULL && part->set->by_id) {
+        return true; /* The partition fails with UNKNOWN_TOPIC_ID. */
+    }
+    struct wire_str name = topic != NULL ? wire_str(topic->name) : fetch_part_topic_name(part);
+    return api_authorize(request, ACL_READ, ACL_TOPIC, name) == KAFKA_NONE;
+}
+
 /* Checks a partition and fills in its result. Returns its log if there may be records to read,
  * otherwise NULL. */
 static struct log *check_partition(struct fetch *fetch, struct fetch_part *part)
@@ -310,6 +326,10 @@ static struct log *check_partition(struct fetch *fetch, struct fetch_part *part)
     struct replica *replica =
         api_replica(request, topic, part->set->by_id, part->requested.partition, &error);
     replica_watch_cancel(&part->watch);
+    if (!is_authorized(part, topic)) {
+        fetch_error(part, KAFKA_TOPIC_AUTHORIZATION_FAILED);
+        return NULL;
+    }
     if (replica == NULL) {
         bool urgent = fetch->urgent;
         fetch_error(part, error);

@@ -64,6 +64,8 @@ void fetch_set_free(struct fetch_set *set);
 int32_t fetch_set_count(const struct fetch_set *set);
 /* Adds or updates each partition that the request lists, and queues it to be checked. */
 void fetch_set_update(struct fetch_set *set, const struct fetch_request *body);
+/* Queues all partitions to be checked, including idle ones. */
+void fetch_set_recheck_all(struct fetch_set *set);
 /* Removes the partitions in the request's forgotten topics list. */
 void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
                       struct replica_manager *replicas);

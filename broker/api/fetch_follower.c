@@ -1,9 +1,9 @@
 /* Follower fetches. The fetch offset confirms that the follower has stored all earlier records,
  * which can advance the high watermark.
  *
- * A forged replica id could therefore cause data loss (CVE-2018-1288). Listeners do not
- * authenticate, so the only checks are that the id belongs to a registered broker, that the broker
- * epoch is current (KIP-903) and, in the replica module, that the broker hosts the partition. */
+ * A forged replica id could therefore cause data loss (CVE-2018-1288). The client needs
+ * ClusterAction (fetch.c), the id must belong to a registered broker, the broker epoch must be
+ * current (KIP-903) and, in the replica module, the broker must host the partition. */
 #include "broker/api/fetch.h"
 
 /* Checks the follower's id and broker epoch. Returns 0 or a retriable error, because either

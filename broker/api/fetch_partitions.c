@@ -132,6 +132,15 @@ void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
     bytes_free(&buffer);
 }
 
+void fetch_set_recheck_all(struct fetch_set *set)
+{
+    for (struct fetch_part *part = set->parts; part != NULL; part = part->hh.next) {
+        if (list_empty(&part->due)) {
+            list_push(&set->due, &part->due);
+        }
+    }
+}
+
 static void forget(struct fetch_part *part, struct replica_manager *replicas)
 {
     struct uuid id = part->set->by_id ? fetch_part_topic_id(part) : part->topic_id;

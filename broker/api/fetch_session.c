@@ -11,8 +11,10 @@
  * holds too many partitions, the request is served without a session. Follower sessions are large,
  * so they always expire after 30 idle seconds.
  *
- * Sessions are independent of connections. A delayed request fails if its session is evicted, and
- * gets an empty response if the client closes the session. */
+ * Sessions are independent of connections, but belong to one principal. A delayed request fails if
+ * its session is evicted, and gets an empty response if the client closes the session. */
+#include <string.h>
+
 #include "broker/api/fetch.h"
 #include "broker/api/fetch_session.h"
 #include "common/base/assert.h"
@@ -26,6 +28,8 @@ struct fetch_session {
     int32_t id;
     int32_t epoch;   /* The epoch expected in the next request. */
     bool privileged; /* The session belongs to a follower. */
+    struct principal *owner;
+    uint64_t acl_version; /* The ACLs against which the idle partitions were authorized. */
     int64_t created_ms;
     int64_t used_ms;
     int32_t size; /* The number of partitions that this session contributes to the cache's size. */
@@ -69,6 +73,7 @@ static void session_end(struct fetch_sessions *cache, struct fetch_session *sess
     HASH_DEL(cache->by_id, session);
     list_remove(&session->used);
     fetch_set_free(&session->set);
+    principal_unref(session->owner);
     mem_free(session);
 }
 
@@ -111,6 +116,23 @@ static struct fetch_session *find(struct fetch_sessions *cache, int32_t id)
     struct fetch_session *session = NULL;
     HASH_FIND_INT(cache->by_id, &id, session);
     return session;
+}
+
+static bool may_replicate(const struct request *request)
+{
+    return api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
+/* Returns the session that the request names, unless it is another client's. Using that session
+ * would reveal its topics and could keep a dead follower in the ISR. */
+static struct fetch_session *find_own(struct fetch_sessions *cache, const struct request *request)
+{
+    const struct fetch_request *body = request->body;
+    struct fetch_session *session = find(cache, body->session_id);
+    bool is_own = session != NULL &&
+                  strcmp(session->owner->text, request->context.principal->text) == 0 &&
+                  (!session->privileged || may_replicate(request));
+    return is_own ? session : NULL;
 }
 
 static void touch(struct fetch_sessions *cache, struct fetch_session *session)
@@ -207,13 +229,17 @@ static struct fetch_set *create_session(struct fetch_sessions *cache, const stru
     const struct fetch_request *body = request->body;
     int32_t replica_id = fetch_replica_id(request);
     struct fetch_session candidate = {.size = count_partitions(body)};
-    candidate.privileged = replica_id >= 0 && image_broker(request->api->image, replica_id) != NULL;
+    candidate.privileged = replica_id >= 0 &&
+                           image_broker(request->api->image, replica_id) != NULL &&
+                           may_replicate(request);
     if (cache->size + candidate.size > PARTITIONS_MAX || !reserve_slot(cache, &candidate)) {
         return NULL;
     }
     struct fetch_session *session = mem_zalloc(sizeof *session);
     session->id = new_id(cache);
     session->epoch = 1;
+    session->owner = principal_ref(request->context.principal);
+    session->acl_version = authorizer_version(request->api->authorizer);
     session->privileged = candidate.privileged;
     session->created_ms = env_now_ms(cache->env);
     fetch_set_init(&session->set, request->header.api_version >= 13);
@@ -230,7 +256,7 @@ static int16_t continue_session(struct fetch_sessions *cache, const struct reque
                                 struct fetch_set **set)
 {
     const struct fetch_request *body = request->body;
-    struct fetch_session *session = find(cache, body->session_id);
+    struct fetch_session *session = find_own(cache, request);
     if (session == NULL) {
         return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     }
@@ -253,6 +279,11 @@ static int16_t continue_session(struct fetch_sessions *cache, const struct reque
         session_end(cache, session);
         return KAFKA_NONE;
     }
+    uint64_t acl_version = authorizer_version(request->api->authorizer);
+    if (session->acl_version != acl_version && !session->privileged) {
+        session->acl_version = acl_version;
+        fetch_set_recheck_all(&session->set);
+    }
     touch(cache, session);
     session->epoch = session->epoch == INT32_MAX ? 1 : session->epoch + 1;
     *set = &session->set;
@@ -271,7 +302,7 @@ int16_t fetch_session_resolve(struct request *request, struct fetch_set **set)
     if (body->session_epoch != EPOCH_FULL && body->session_epoch != EPOCH_NONE) {
         return continue_session(cache, request, set);
     }
-    struct fetch_session *old = body->session_id != 0 ? find(cache, body->session_id) : NULL;
+    struct fetch_session *old = find_own(cache, request);
     if (old != NULL) {
         if (old->set.fetch != NULL) {
             fetch_abort(old->set.fetch, KAFKA_NONE); /* Closing a session is not an error. */

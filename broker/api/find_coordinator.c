@@ -24,6 +24,13 @@ static int16_t unsupported_error(int16_t version)
 static struct coordinator_result find(struct request *request, struct wire_str key, int8_t key_type)
 {
     struct coordinator_result found = {KAFKA_COORDINATOR_NOT_AVAILABLE, NULL, -1, "", -1};
+    int16_t denied = api_authorize(
+        request, ACL_DESCRIBE, key_type == KEY_TRANSACTION ? ACL_TRANSACTIONAL_ID : ACL_GROUP, key);
+    if (denied != KAFKA_NONE) {
+        found.error = denied;
+        found.message = "not authorized: Describe is required on the group or transactional id";
+        return found;
+    }
     if (key_type != KEY_GROUP) {
         found.error = unsupported_error(request->header.api_version);
         found.message =
@@ -35,7 +42,7 @@ static struct coordinator_result find(struct request *request, struct wire_str k
     const struct image_topic *topic =
         image_topic_by_name(request->api->image, "__consumer_offsets");
     if (topic == NULL) {
-        request->api->auto_create(request->api->ctx, "__consumer_offsets");
+        request->api->auto_create(request->api->ctx, "__consumer_offsets", api_requester(request));
         found.message = "__consumer_offsets is being created";
         return found;
     }

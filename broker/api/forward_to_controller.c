@@ -60,8 +60,7 @@ void api_controller_call_then(struct request *request,
     ((struct forwarded_request *)request->state)->then = then;
     call->client = request;
     call->admit_mutation = throttling_admit_mutation;
-    call->principal = arena_printf(&request->arena, "%s at %s", request->context.principal->text,
-                                   request->context.peer.host);
+    call->principal = api_requester(request);
     /* Do not forward a request that arrived on a controller listener to another controller. The
      * sender itself retries at the active controller, so a forwarded copy could apply the change
      * twice. */

@@ -3,6 +3,7 @@
 #define BROKER_API_HANDLERS_H
 
 #include "broker/api/api.h"
+#include "common/wire/reflection.h"
 
 /* Gives an array field `n` zeroed items from the request's arena. */
 #define API_ARRAY(request, field, n)                                                               \
@@ -87,6 +88,19 @@ bool api_is_this_node(const struct request *request, struct wire_str name);
 /* The maximum number of bytes of client input that an error message quotes, so that the message
  * fits in a Kafka protocol string. */
 enum { API_SHOWN_MAX = 1024 };
+
+/* Returns the name of the resource in an element of a message, looking up a topic id if necessary.
+ * Returns a null string if the id is unknown. */
+struct wire_str api_element_name(const struct request *request, struct wire_value element);
+/* The `decide` and `edit` functions of struct access_check; see access_rules.c. */
+int16_t access_describe_config(struct request *request, void *element);
+int16_t access_replace_config(struct request *request, void *element);
+int16_t access_alter_config(struct request *request, void *element);
+int16_t access_delete_topic_name(struct request *request, void *element);
+int16_t access_delete_topic(struct request *request, void *element);
+void access_hide_topic_configs(struct request *request, void *message);
+void access_hide_offsets(struct request *request, void *message);
+void access_group_operations(struct request *request, void *message);
 
 void api_api_versions(struct request *request);
 void api_metadata(struct request *request);

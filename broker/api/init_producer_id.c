@@ -38,9 +38,13 @@ void api_init_producer_id(struct request *request)
 {
     const struct init_producer_id_request *body = request->body;
     bool inconsistent = (body->producer_id == -1) != (body->producer_epoch == -1);
-    if (body->transactional_id.size >= 0 || inconsistent) {
+    int16_t denied =
+        body->transactional_id.size >= 0
+            ? api_authorize(request, ACL_WRITE, ACL_TRANSACTIONAL_ID, body->transactional_id)
+            : api_authorize_idempotence(request);
+    if (denied != KAFKA_NONE || body->transactional_id.size >= 0 || inconsistent) {
         struct init_producer_id_response *response = api_response(request);
-        response->error_code = KAFKA_INVALID_REQUEST;
+        response->error_code = denied != KAFKA_NONE ? denied : KAFKA_INVALID_REQUEST;
         response->producer_id = -1;
         response->producer_epoch = -1;
         request_respond(request, response);

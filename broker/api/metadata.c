@@ -7,7 +7,6 @@
 
 #include "broker/api/handlers.h"
 #include "broker/api/throttling.h"
-#include "common/wire/acl_operations.h"
 
 struct fill {
     struct request *request;
@@ -59,10 +58,11 @@ static void fill_partition(struct request *request, struct metadata_response_par
     }
 }
 
-static int32_t topic_operations(const struct request *request)
+static int32_t topic_operations(const struct request *request, struct wire_str name)
 {
     const struct metadata_request *body = request->body;
-    return kafka_operations(body->include_topic_authorized_operations, KAFKA_TOPIC_OPERATIONS);
+    return api_authorized_operations(request, body->include_topic_authorized_operations, ACL_TOPIC,
+                                     name);
 }
 
 static void fill_topic(struct request *request, struct metadata_response_topic *out,
@@ -71,7 +71,7 @@ static void fill_topic(struct request *request, struct metadata_response_topic *
     out->name = wire_str(topic->name);
     out->topic_id = topic->id;
     out->is_internal = api_topic_internal(topic->name);
-    out->topic_authorized_operations = topic_operations(request);
+    out->topic_authorized_operations = topic_operations(request, out->name);
     API_ARRAY(request, out->partitions, topic->partition_count);
     for (int32_t i = 0; i < topic->partition_count; i++) {
         fill_partition(request, &out->partitions.items[i], &topic->id, topic->partitions[i]);
@@ -81,6 +81,9 @@ static void fill_topic(struct request *request, struct metadata_response_topic *
 static bool add_topic(void *ctx, const struct image_topic *topic)
 {
     struct fill *fill = ctx;
+    if (!api_is_allowed(fill->request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic->name))) {
+        return true;
+    }
     fill_topic(fill->request, &fill->response->topics.items[fill->response->topics.count++], topic);
     return true;
 }
@@ -90,7 +93,7 @@ static void fill_unknown(struct request *request, struct metadata_response_topic
                          const struct metadata_request_topic *requested, bool may_create)
 {
     out->name = requested->name;
-    out->topic_authorized_operations = topic_operations(request);
+    out->topic_authorized_operations = topic_operations(request, out->name);
     if (!api_topic_name_valid(requested->name)) {
         out->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
         return;
@@ -100,7 +103,7 @@ static void fill_unknown(struct request *request, struct metadata_response_topic
     out->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     int32_t partitions = settings_int(request->api->settings->values, "num.partitions");
     if (may_create && throttling_admit_mutation(request, partitions)) {
-        request->api->auto_create(request->api->ctx, name);
+        request->api->auto_create(request->api->ctx, name, api_requester(request));
     }
 }
 
@@ -144,6 +147,17 @@ static void reject_request(struct request *request, struct metadata_response *re
     request_respond(request, response);
 }
 
+/* Authorizes the description of a topic, and its creation if `creates` is set. */
+static int16_t authorize_topic(struct request *request, struct wire_str name, bool creates)
+{
+    int16_t error = api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
+    if (error == KAFKA_NONE && creates &&
+        !api_is_allowed(request, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        return api_authorize(request, ACL_CREATE, ACL_TOPIC, name);
+    }
+    return error;
+}
+
 /* Describes each requested topic once, however often the request names it. */
 static void fill_requested_topics(struct request *request, struct metadata_response *response)
 {
@@ -159,6 +173,11 @@ static void fill_requested_topics(struct request *request, struct metadata_respo
         bool by_id = is_by_id(requested);
         const struct image_topic *topic = api_topic(
             request->api->image, by_id ? WIRE_STR_NULL : requested->name, &requested->topic_id);
+        struct wire_str name = topic != NULL ? wire_str(topic->name) : requested->name;
+        int16_t error = topic == NULL && by_id
+                            ? KAFKA_UNKNOWN_TOPIC_ID
+                            : authorize_topic(request, name, topic == NULL && may_create);
+        topic = error == KAFKA_NONE ? topic : NULL;
         const struct uuid *id = topic != NULL ? &topic->id : &requested->topic_id;
         bool is_repeated = topic != NULL || by_id
                                ? api_seen_key(request, &ids, id, sizeof *id)
@@ -170,8 +189,8 @@ static void fill_requested_topics(struct request *request, struct metadata_respo
         struct metadata_response_topic *out = &response->topics.items[response->topics.count++];
         if (topic != NULL) {
             fill_topic(request, out, topic);
-        } else if (by_id) {
-            fill_error(out, WIRE_STR_NULL, id, KAFKA_UNKNOWN_TOPIC_ID);
+        } else if (error != KAFKA_NONE) {
+            fill_error(out, by_id ? WIRE_STR_NULL : name, id, error);
         } else {
             fill_unknown(request, out, requested, may_create);
         }
@@ -194,8 +213,8 @@ void api_metadata(struct request *request)
     response->brokers.count = 0;
     image_each_broker(image, add_broker, &fill);
     response->cluster_id = wire_str(request->api->cluster_id);
-    response->cluster_authorized_operations =
-        kafka_operations(body->include_cluster_authorized_operations, KAFKA_CLUSTER_OPERATIONS);
+    response->cluster_authorized_operations = api_authorized_operations(
+        request, body->include_cluster_authorized_operations, ACL_CLUSTER, ACL_CLUSTER_NAME);
     response->controller_id = -1;
     if (response->brokers.count > 0) {
         uint64_t pick = env_random(request->api->env) % (uint64_t)response->brokers.count;

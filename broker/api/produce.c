@@ -426,13 +426,10 @@ static void process_parts(struct produce *produce, size_t budget)
 
 /* Runs the checks on one partition's data that do not need its log, in the same order as Kafka.
  * Returns a Kafka error code. */
-static int16_t check_part(struct produce_part *part, const struct image_topic *topic, bool by_id)
+static int16_t check_part(struct produce_part *part, const struct image_topic *topic)
 {
     const struct request *request = part->produce->request;
     const struct produce_request *body = request->body;
-    if (topic == NULL && by_id) {
-        return KAFKA_UNKNOWN_TOPIC_ID;
-    }
     if (topic == NULL || part->in->index < 0 || part->in->index >= topic->partition_count) {
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
@@ -449,6 +446,24 @@ static int16_t check_part(struct produce_part *part, const struct image_topic *t
         return KAFKA_INVALID_TOPIC_EXCEPTION;
     }
     return KAFKA_NONE;
+}
+
+/* Returns 0 or the error for all partitions of a topic. `topic` is NULL if it does not exist. */
+static int16_t authorize_topic(const struct request *request, const struct image_topic *topic,
+                               struct wire_str name, bool by_id)
+{
+    const struct produce_request *body = request->body;
+    int16_t error =
+        body->transactional_id.size < 0
+            ? KAFKA_NONE
+            : api_authorize(request, ACL_WRITE, ACL_TRANSACTIONAL_ID, body->transactional_id);
+    if (error != KAFKA_NONE) {
+        return error;
+    }
+    if (topic == NULL && by_id) {
+        return KAFKA_UNKNOWN_TOPIC_ID;
+    }
+    return api_authorize(request, ACL_WRITE, ACL_TOPIC, by_id ? wire_str(topic->name) : name);
 }
 
 /* Allocates a response entry and a struct produce_part for each partition in the request. */
@@ -470,6 +485,7 @@ static void create_parts(struct produce *produce)
         const struct image_topic *topic =
             by_id ? image_topic_by_id(request->api->image, &in->topic_id)
                   : api_topic(request->api->image, in->name, NULL);
+        int16_t denied = authorize_topic(request, topic, in->name, by_id);
         uint64_t topic_key = sequence_guard_hash_topic(in->name, &in->topic_id);
         out->name = in->name;
         out->topic_id = in->topic_id;
@@ -487,7 +503,7 @@ static void create_parts(struct produce *produce)
             part->out->index = part->in->index;
             part->out->current_leader.leader_id = -1;
             part->out->current_leader.leader_epoch = -1;
-            part->append.error = check_part(part, topic, by_id);
+            part->append.error = denied != KAFKA_NONE ? denied : check_part(part, topic);
         }
     }
 }

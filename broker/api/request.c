@@ -93,6 +93,7 @@ static void complete_request(struct request *request)
 void request_respond(struct request *request, const void *response)
 {
     struct wire_out out = {0};
+    response = request_authorize_response(request, response);
     response = throttling_finish(request, response);
     wire_put_i32(&out, 0);
     if (request->envelope != NULL) {

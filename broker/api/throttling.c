@@ -9,9 +9,13 @@ enum { CPU_US_PER_TOKEN = 10000, CPU_THROTTLE_MAX_MS = 1000 };
 static bool is_cluster_traffic(const struct request *request)
 {
     int16_t key = request->header.api_key;
-    return request->context.listener == API_CONTROLLER || key == WIRE_WRITE_TXN_MARKERS ||
-           (key == WIRE_ADD_PARTITIONS_TO_TXN && request->header.api_version >= 4) ||
-           (key == WIRE_FETCH && fetch_replica_id(request) >= 0);
+    bool is_internal = request->context.listener == API_CONTROLLER ||
+                       key == WIRE_WRITE_TXN_MARKERS ||
+                       (key == WIRE_ADD_PARTITIONS_TO_TXN && request->header.api_version >= 4) ||
+                       (key == WIRE_FETCH && fetch_replica_id(request) >= 0);
+    return request->envelope != NULL ||
+           (is_internal &&
+            api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME));
 }
 
 /* Returns true for the requests that precede authentication. Throttling them would let anyone delay
@@ -127,7 +131,9 @@ const void *throttling_finish(struct request *request, const void *response)
     }
     const struct wire_message *message = wire_api_of(request->header.api_key)->response;
     void *copy = arena_dup(&request->arena, response, wire_message_size(message));
-    int32_t *throttle_ms = wire_throttle_time_field(message, request->encode_version, copy);
+    int32_t *throttle_ms =
+        wire_value_field(wire_value_of(message, request->encode_version, copy), "throttle_time_ms")
+            .at;
     if (throttle_ms != NULL) {
         /* The response to a forwarded request already holds the controller's throttle time. */
         throttle(request, QUOTA_MUTATIONS, *throttle_ms);

@@ -10,16 +10,6 @@ void api_sasl_handshake(struct request *request)
     request_respond(request, response);
 }
 
-/* Kafka returns SECURITY_DISABLED without an authorizer, and MirrorMaker then skips its ACL
- * sync. */
-void api_describe_acls(struct request *request)
-{
-    struct describe_acls_response *response = api_response(request);
-    response->error_code = KAFKA_SECURITY_DISABLED;
-    response->error_message = wire_str("this version of Barnabas does not support ACLs");
-    request_respond(request, response);
-}
-
 /* Rejects group.protocol=consumer (KIP-848), as Kafka does when group.version is 0. */
 void api_consumer_group_heartbeat(struct request *request)
 {

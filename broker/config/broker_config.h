@@ -69,6 +69,12 @@ struct broker_settings {
 
 /* Returns true if `name` is a controller listener. Valid after broker_settings_check. */
 bool broker_settings_is_controller_listener(const struct broker_settings *bs, const char *name);
+bool broker_settings_has_authorizer(const struct broker_settings *bs);
+/* Returns the principals in super.users, allocated from `arena`. */
+struct setting_list broker_settings_super_users(const struct broker_settings *bs,
+                                                struct arena *arena);
+/* Returns true if the listener serves super users before the ACLs are loaded. */
+bool broker_settings_starts_early(const struct broker_settings *bs, const char *listener);
 
 struct channel_config channel_config_of(const struct broker_settings *bs, const char *listener,
                                         enum security_protocol protocol);

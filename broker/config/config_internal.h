@@ -17,6 +17,10 @@ struct topic_synonym {
  * settings are not checked here. */
 enum err broker_settings_check_values(const struct broker_settings *bs, struct err_text *text);
 
+/* Returns the name of an invalid authorizer setting, with a message in `text`, or else NULL. */
+const char *broker_settings_check_authorizer(const struct broker_settings *bs,
+                                             struct err_text *text);
+
 /* Returns the config value `text` in normalized form, allocated from `arena`. Returns `text`
  * unchanged if it cannot be parsed. */
 const char *setting_canonical(const struct setting_def *def, const char *text, struct arena *arena);

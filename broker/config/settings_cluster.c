@@ -84,9 +84,9 @@ const struct setting_def table_cluster[] = {
            "how fast clients create and delete partitions."),
     NUMBER("controller.socket.timeout.ms", INT, "30000", 0, 0, "ms", IGNORED, 0,
            "The socket timeout for connections from the controller to brokers."),
-    TEXT("early.start.listeners", LIST, NULL, IGNORED, 0,
-         "The listeners that accept connections before the authorizer has finished loading its "
-         "ACLs."),
+    TEXT("early.start.listeners", LIST, NULL, IMPLEMENTED, 0,
+         "The controller listeners that serve super users before the ACLs are loaded; by default, "
+         "all of them. Broker listeners always wait."),
     NUMBER("follower.replication.throttled.rate", LONG, "9223372036854775807", 0, INT64_MAX,
            "bytes/s", IMPLEMENTED, CLUSTER | UNLISTED,
            "The maximum rate at which this broker fetches data for the replicas that are listed in "

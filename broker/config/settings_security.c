@@ -4,10 +4,11 @@
 #include "broker/config/settings_table_macros.h"
 
 const struct setting_def table_security[] = {
-    TEXT("allow.everyone.if.no.acl.found", BOOL, "false", IGNORED, UNLISTED,
+    TEXT("allow.everyone.if.no.acl.found", BOOL, "false", IMPLEMENTED, UNLISTED,
          "Controls whether the authorizer grants access to resources without ACLs."),
-    TEXT("authorizer.class.name", STRING, "", UNSUPPORTED(NO_AUTHORIZER), 0,
-         "The Java class of the authorizer, which decides whether a client may perform a request."),
+    TEXT("authorizer.class.name", STRING, "", IMPLEMENTED, 0,
+         "Set this to org.apache.kafka.metadata.authorizer.StandardAuthorizer on every node to "
+         "enforce ACLs. If it is empty, every client has full access."),
     NUMBER("connection.failed.authentication.delay.ms", INT, "100", 0, INT32_MAX, "ms", IGNORED, 0,
            "The delay before a connection that failed to authenticate is closed."),
     NUMBER("connections.max.reauth.ms", LONG, "0", 0, 0, "ms", UNSUPPORTED(NO_AUTHENTICATION),
@@ -246,7 +247,8 @@ const struct setting_def table_security[] = {
     TEXT("ssl.truststore.type", STRING, "JKS", IGNORED, PER_BROKER | LISTENER,
          "The file format of the TLS trust store. Barnabas recognizes PEM and PKCS12 files by "
          "their contents, and cannot read JKS."),
-    TEXT("super.users", STRING, NULL, UNSUPPORTED(NO_AUTHORIZER), UNLISTED,
-         "The principals that may perform every operation, regardless of ACLs."),
+    TEXT("super.users", STRING, NULL, IMPLEMENTED, UNLISTED,
+         "The principals that may perform every operation, regardless of ACLs, separated by "
+         "semicolons. Include the principals of the nodes."),
     END_OF_TABLE,
 };

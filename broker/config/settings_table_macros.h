@@ -25,7 +25,6 @@ enum {
 };
 
 #define NO_AUTHENTICATION    "clients are not authenticated"
-#define NO_AUTHORIZER        "there is no authorizer, so every client has full access"
 #define NO_CONNECTION_QUOTAS "the only configurable connection limit is max.connections.per.ip"
 #define NO_PLUGINS           "Java plug-ins cannot be loaded"
 #define NO_TIERED_STORAGE    "there is no tiered storage, so only local segments are served"

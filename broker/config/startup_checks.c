@@ -522,6 +522,10 @@ enum err broker_settings_check(struct broker_settings *bs, struct err_text *text
         error = check_dirs(bs, text);
     }
     if (error == ERR_NONE) {
+        const char *invalid = broker_settings_check_authorizer(bs, text);
+        error = invalid != NULL ? at(bs, invalid, text) : ERR_NONE;
+    }
+    if (error == ERR_NONE) {
         error = check_numbers(bs, text);
     }
     if (error == ERR_NONE) {

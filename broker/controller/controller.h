@@ -102,6 +102,7 @@ struct controller_config {
     /* the maximum number of partitions that one request may create; 0 selects Kafka's limit of
      * 10000 */
     int32_t max_partitions_per_request;
+    bool has_authorizer;      /* authorizer.class.name is set */
     bool delete_topic_enable; /* delete.topic.enable */
     /* leader.imbalance.check.interval.seconds in milliseconds; 0 disables automatic leader
      * rebalancing. */

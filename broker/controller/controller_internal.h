@@ -23,6 +23,8 @@ enum {
     METADATA_VERSION_3_7_IV2 = 17, /* adds log directory ids (KIP-858) */
     METADATA_VERSION_4_0_IV1 = 23, /* adds eligible leader replicas (KIP-966) */
     METADATA_VERSION_4_3_IV0 = 30, /* adds cordoned log directories */
+    METADATA_VERSION_4_4_IV1 = 32, /* adds CIDR ranges as ACL hosts */
+    METADATA_VERSION_4_4_IV2 = 33, /* adds the unregistration of controllers */
     PARTITION_VERSION_DIRECTORIES = 1,
     PARTITION_VERSION_ELR = 2 /* first PartitionRecord version with ELR fields */
 };
@@ -347,6 +349,9 @@ HANDLERS(incremental_alter_configs);
 HANDLERS(alter_configs);
 HANDLERS(controller_registration);
 HANDLERS(unregister_broker);
+HANDLERS(unregister_controller);
+HANDLERS(create_acls);
+HANDLERS(delete_acls);
 HANDLERS(update_features);
 HANDLERS(alter_partition_reassignments);
 HANDLERS(list_partition_reassignments);

@@ -259,11 +259,13 @@ void create_partitions_handle(struct controller *controller, struct api_call *ca
             record_list_truncate(records, before);
         }
         logger_info(controller_logger(controller),
-                    "controller: request to grow topic %.*s to %" PRId32 " partitions: %s",
+                    "controller: request to grow topic %.*s to %" PRId32
+                    " partitions: %s (requested by %s)",
                     (int)requested->name.size, requested->name.data, requested->count,
                     error != 0               ? growth.text.text
                     : request->validate_only ? "validated only"
-                                             : "accepted");
+                                             : "accepted",
+                    call->principal != NULL ? call->principal : "a client");
         add_result(call->response, requested->name, error,
                    arena_strdup(call->arena, growth.text.text));
     }

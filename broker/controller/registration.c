@@ -351,3 +351,38 @@ void controller_registration_handle(struct controller *controller, struct api_ca
     logger_info(controller_logger(controller), "controller: registered controller %" PRId32,
                 request->controller_id);
 }
+
+void unregister_controller_reject(struct api_call *call, int16_t error, const char *message)
+{
+    struct unregister_controller_response *response = call->response;
+    response->error_code = error;
+    response->error_message = wire_str(message);
+}
+
+/* Removes the registration of a retired controller, whose feature ranges would block upgrades. The
+ * voter set does not change, and a controller that is still running registers again. */
+void unregister_controller_handle(struct controller *controller, struct api_call *call,
+                                  struct record_list *records)
+{
+    const struct unregister_controller_request *request = call->request;
+    struct unregister_controller_record record = {.controller_id = request->controller_id};
+    if (record.controller_id == controller->config.node_id) {
+        unregister_controller_reject(call, KAFKA_INVALID_REQUEST,
+                                     "the active controller cannot be unregistered; stop it first");
+    } else if (image_feature_level(controller->image, "metadata.version") <
+               METADATA_VERSION_4_4_IV2) {
+        unregister_controller_reject(call, KAFKA_UNSUPPORTED_VERSION,
+                                     "unregistering a controller requires metadata.version 33 "
+                                     "(4.4-IV2); upgrade that feature first");
+    } else if (image_controller(controller->image, record.controller_id) == NULL) {
+        unregister_controller_reject(call, KAFKA_CONTROLLER_ID_NOT_REGISTERED,
+                                     arena_printf(call->arena,
+                                                  "controller %" PRId32 " is not registered",
+                                                  record.controller_id));
+    } else {
+        record_list_add(records, RECORD_UNREGISTER_CONTROLLER, 0, &record);
+        logger_info(controller_logger(controller),
+                    "controller: controller %" PRId32 " was unregistered (requested by %s)",
+                    record.controller_id, call->principal != NULL ? call->principal : "a client");
+    }
+}

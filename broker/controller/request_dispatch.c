@@ -13,6 +13,8 @@
 static const struct controller_api apis[] = {
     {WIRE_CREATE_TOPICS, false, create_topics_handle, create_topics_reject},
     {WIRE_DELETE_TOPICS, false, delete_topics_handle, delete_topics_reject},
+    {WIRE_CREATE_ACLS, false, create_acls_handle, create_acls_reject},
+    {WIRE_DELETE_ACLS, false, delete_acls_handle, delete_acls_reject},
     {WIRE_ALTER_CONFIGS, false, alter_configs_handle, alter_configs_reject},
     {WIRE_CREATE_PARTITIONS, false, create_partitions_handle, create_partitions_reject},
     {WIRE_ALTER_CLIENT_QUOTAS, false, alter_client_quotas_handle, alter_client_quotas_reject},
@@ -33,6 +35,7 @@ static const struct controller_api apis[] = {
      controller_registration_reject},
     {WIRE_ASSIGN_REPLICAS_TO_DIRS, true, assign_replicas_to_dirs_handle,
      assign_replicas_to_dirs_reject},
+    {WIRE_UNREGISTER_CONTROLLER, false, unregister_controller_handle, unregister_controller_reject},
 };
 
 static const struct controller_api *api_of(int16_t api_key)

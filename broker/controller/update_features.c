@@ -115,7 +115,8 @@ static void check_voters(struct update *update)
 static bool records_changed(int16_t below, int16_t up_to)
 {
     static const int16_t levels[] = {METADATA_VERSION_3_7_IV2, METADATA_VERSION_4_0_IV1,
-                                     METADATA_VERSION_4_3_IV0};
+                                     METADATA_VERSION_4_3_IV0, METADATA_VERSION_4_4_IV1,
+                                     METADATA_VERSION_4_4_IV2};
     for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++) {
         if (below < levels[i] && levels[i] <= up_to) {
             return true;

@@ -1,1 +1,1 @@
-module(metadata USES wire base)
+module(metadata USES acl wire base)

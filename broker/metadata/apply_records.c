@@ -43,6 +43,7 @@ static apply_fn *const appliers[RECORD_KEYS] = {
     [RECORD_NO_OP] = apply_nothing,
     [RECORD_ZK_MIGRATION_STATE] = apply_nothing,
     [RECORD_REGISTER_CONTROLLER] = apply_register_controller,
+    [RECORD_UNREGISTER_CONTROLLER] = apply_unregister_controller,
     [RECORD_CLEAR_ELR] = apply_clear_elr,
 };
 

@@ -212,3 +212,15 @@ enum err apply_register_controller(struct apply_ctx *ctx, const void *msg)
     delta_controller(ctx->delta, node->pub.id);
     return ERR_NONE;
 }
+
+enum err apply_unregister_controller(struct apply_ctx *ctx, const void *msg)
+{
+    const struct unregister_controller_record *record = msg;
+    int32_t id = record->controller_id;
+    if (!pmap_remove(&ctx->image->controllers, KEY_ID(id))) {
+        err_set(ctx->text, "controller %d is not registered", id);
+        return ERR_NOT_FOUND;
+    }
+    delta_controller(ctx->delta, id);
+    return ERR_NONE;
+}

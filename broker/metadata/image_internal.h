@@ -163,6 +163,7 @@ enum err apply_unregister_broker(struct apply_ctx *ctx, const void *msg);
 enum err apply_fence_broker(struct apply_ctx *ctx, const void *msg);
 enum err apply_unfence_broker(struct apply_ctx *ctx, const void *msg);
 enum err apply_broker_registration_change(struct apply_ctx *ctx, const void *msg);
+enum err apply_unregister_controller(struct apply_ctx *ctx, const void *msg);
 enum err apply_register_controller(struct apply_ctx *ctx, const void *msg);
 enum err apply_config(struct apply_ctx *ctx, const void *msg);
 enum err apply_feature_level(struct apply_ctx *ctx, const void *msg);

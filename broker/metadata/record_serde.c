@@ -36,6 +36,7 @@ static const struct record_type types[RECORD_KEYS] = {
     ROW(RECORD_ABORT_TRANSACTION, "AbortTransactionRecord", abort_transaction_record),
     ROW(RECORD_REGISTER_CONTROLLER, "RegisterControllerRecord", register_controller_record),
     ROW(RECORD_CLEAR_ELR, "ClearElrRecord", clear_elr_record),
+    ROW(RECORD_UNREGISTER_CONTROLLER, "UnregisterControllerRecord", unregister_controller_record),
 };
 
 /* Returns the name of a Kafka 4.4.0 metadata record type that Barnabas does not implement, for
@@ -45,7 +46,6 @@ static const char *unsupported_type_name(uint64_t key)
     static const char *const names[] = {
         [10] = "DelegationTokenRecord",
         [26] = "RemoveDelegationTokenRecord",
-        [29] = "UnregisterControllerRecord",
     };
     return key < sizeof names / sizeof names[0] && names[key] != NULL ? names[key] : "unknown";
 }

@@ -162,14 +162,14 @@ enum err apply_acl(struct apply_ctx *ctx, const void *msg)
 {
     const struct access_control_entry_record *record = msg;
     struct entry_node *node = node_new(ctx, IMAGE_ACL);
-    node->pub.acl = (struct image_acl){.id = record->id,
-                                       .resource_type = record->resource_type,
-                                       .pattern_type = record->pattern_type,
-                                       .operation = record->operation,
-                                       .permission_type = record->permission_type,
-                                       .resource_name = copy_text(node, record->resource_name),
-                                       .principal = copy_text(node, record->principal),
-                                       .host = copy_text(node, record->host)};
+    node->pub.acl = (struct acl){.id = record->id,
+                                 .resource_type = record->resource_type,
+                                 .pattern_type = record->pattern_type,
+                                 .operation = record->operation,
+                                 .permission_type = record->permission_type,
+                                 .resource_name = copy_text(node, record->resource_name),
+                                 .principal = copy_text(node, record->principal),
+                                 .host = copy_text(node, record->host)};
     entry_put(ctx, node);
     return ERR_NONE;
 }
@@ -232,7 +232,7 @@ enum err apply_client_quota(struct apply_ctx *ctx, const void *msg)
     return ERR_NONE;
 }
 
-const struct image_acl *image_acl(const struct image *image, const struct uuid *id)
+const struct acl *image_acl(const struct image *image, const struct uuid *id)
 {
     const struct image_entry *entry =
         entry_find(image, &(struct image_entry){.kind = IMAGE_ACL, .acl.id = *id});

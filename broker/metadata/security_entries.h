@@ -8,19 +8,8 @@
 #define BROKER_METADATA_SECURITY_ENTRIES_H
 
 #include "broker/metadata/image.h"
+#include "common/acl/acl.h"
 #include "common/wire/wire.h"
-
-/* An AccessControlEntryRecord (KIP-801). The numeric fields hold Kafka's codes, unvalidated. */
-struct image_acl {
-    struct uuid id;
-    int8_t resource_type;
-    int8_t pattern_type;
-    int8_t operation;
-    int8_t permission_type;
-    const char *resource_name;
-    const char *principal; /* such as "User:alice" */
-    const char *host;
-};
 
 /* A UserScramCredentialRecord (KIP-554). The lengths of the keys are not validated. */
 struct image_scram {
@@ -78,7 +67,7 @@ struct image_entry {
     enum image_entry_kind kind;
     union {
         struct image_quota quota;
-        struct image_acl acl;
+        struct acl acl;
         struct image_scram scram;
     };
     struct wire_bytes record; /* the framed record that creates this entry */
@@ -91,7 +80,7 @@ struct image_entry_change {
     const struct image_entry *after;  /* NULL if the entry was removed */
 };
 
-const struct image_acl *image_acl(const struct image *image, const struct uuid *id);
+const struct acl *image_acl(const struct image *image, const struct uuid *id);
 const struct image_scram *image_scram(const struct image *image, const char *user,
                                       int8_t mechanism);
 /* Looks up exactly this entity, without falling back to defaults. */

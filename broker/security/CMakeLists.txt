@@ -1,3 +1,3 @@
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 
-module(security USES metadata config env wire base LINKS PkgConfig::PCRE2)
+module(security USES metadata config env acl wire base LINKS PkgConfig::PCRE2)

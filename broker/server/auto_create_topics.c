@@ -18,7 +18,10 @@ static void on_created(struct api_call *call)
     struct auto_topic *topic = CONTAINER_OF(call, struct auto_topic, call);
     const struct create_topics_response *response = call->response;
     int16_t error = response->topics.count == 1 ? response->topics.items[0].error_code : KAFKA_NONE;
-    if (error != KAFKA_NONE && error != KAFKA_TOPIC_ALREADY_EXISTS) {
+    if (error == KAFKA_NONE) {
+        logger_info(env_logger(topic->broker->env), "auto-created topic %s for %s", topic->name,
+                    topic->requester);
+    } else if (error != KAFKA_TOPIC_ALREADY_EXISTS) {
         struct wire_str message = response->topics.items[0].error_message;
         logger_line(env_logger(topic->broker->env),
                     node_warning_level(topic->broker, &topic->broker->auto_create_warning, error),
@@ -75,7 +78,7 @@ static int32_t creation_default(const struct broker *broker, const char *name)
     return settings_is_set(values, name) ? settings_int(values, name) : -1;
 }
 
-void node_auto_create(void *ctx, const char *name)
+void node_auto_create(void *ctx, const char *name, const char *requester)
 {
     struct broker *broker = ctx;
     struct auto_topic *topic = NULL;
@@ -85,6 +88,7 @@ void node_auto_create(void *ctx, const char *name)
     }
     topic = mem_zalloc(sizeof *topic);
     topic->name = mem_strdup(name);
+    topic->requester = arena_strdup(&topic->arena, requester);
     topic->broker = broker;
     HASH_ADD_KEYPTR(hh, broker->auto_topics, topic->name, (unsigned)strlen(topic->name), topic);
     struct create_topics_request *request = arena_alloc(&topic->arena, sizeof *request);

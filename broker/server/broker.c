@@ -118,6 +118,7 @@ void broker_free(struct broker *broker)
         listener_tls_free(&broker->listeners[i]);
     }
     api_free_orphans(&broker->api);
+    authorizer_free(broker->api.authorizer);
     env_post_cancel(broker->env, &broker->step);
     image_free(broker->image);
     image_free(broker->loading);

@@ -226,7 +226,7 @@ static bool decode_request(struct conn *conn, struct request *request, struct er
 static void track_heartbeat(struct conn *conn, const struct request *request)
 {
     if (request->header.api_key == WIRE_BROKER_HEARTBEAT &&
-        conn->listener->kind == API_CONTROLLER) {
+        api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
         const struct broker_heartbeat_request *heartbeat = request->body;
         conn->heartbeat_broker_id = heartbeat->broker_id;
         conn->heartbeat_epoch = heartbeat->broker_epoch;

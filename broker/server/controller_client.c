@@ -113,11 +113,31 @@ static void submit_to_quorum(struct pending_call *pending)
     quorum_submit(broker->quorum, &pending->call);
 }
 
+/* Authorizes a request that a client sent to the broker on the active controller's own node, as the
+ * dispatcher would after an Envelope. Returns false if the whole request is denied. */
+static bool authorize_client(struct pending_call *pending)
+{
+    struct api_call *outer = pending->outer;
+    if (outer->client == NULL || outer->local_only) {
+        return true;
+    }
+    void *denial = request_authorize(outer->client);
+    pending->call.request = outer->client->body;
+    if (denial != NULL) {
+        outer->response = denial;
+    }
+    return denial == NULL;
+}
+
 static void submit_locally(struct pending_call *pending)
 {
     struct api_call *outer = pending->outer;
     struct broker *broker = pending->broker;
     pending->remote = NULL;
+    if (!authorize_client(pending)) {
+        env_post(broker->env, &pending->completion);
+        return;
+    }
     if (outer->api_key == WIRE_DESCRIBE_QUORUM) {
         quorum_describe(broker->quorum, outer->version, outer->response, outer->arena);
         env_post(broker->env, &pending->completion);
@@ -305,6 +325,9 @@ static void dispatch_call(struct pending_call *pending)
     if (controller_active(broker->controller) || pending->outer->local_only) {
         submit_locally(pending);
         return;
+    }
+    if (pending->outer->client != NULL) {
+        request_reset_authorization(pending->outer->client);
     }
     if (now_ms >= pending->deadline_ms) {
         bool ours = pending->outer->client == NULL;

@@ -35,6 +35,7 @@ void node_publish_all(struct broker *broker)
 {
     ASSERT(!broker->publishing);
     broker->publishing = true;
+    broker->api.acls_loaded = true; /* The image includes this process's registration. */
     struct image_delta everything = {0};
     image_delta_all(&everything, broker->image);
     publish(broker, &everything);
@@ -52,6 +53,10 @@ static void on_opened(void *ctx, enum err error, const struct err_text *text)
 
 void node_image_changed(struct broker *broker, const struct image_delta *delta)
 {
+    if (broker->api.authorizer != NULL) {
+        authorizer_apply(broker->api.authorizer, delta);
+        broker->api.acls_loaded |= quorum_caught_up(broker->quorum);
+    }
     /* Check the feature levels only once the node has caught up with the metadata log, because a
      * later record may disable an unsupported feature. */
     if (quorum_caught_up(broker->quorum) &&

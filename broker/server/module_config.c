@@ -189,6 +189,7 @@ struct controller_config node_controller_config(struct broker *broker)
     config.default_replication_factor = settings_int(values, "default.replication.factor");
     config.min_insync_replicas = settings_int(values, "min.insync.replicas");
     config.session_timeout_ms = settings_int(values, "broker.session.timeout.ms");
+    config.has_authorizer = broker_settings_has_authorizer(broker->settings);
     config.delete_topic_enable = settings_bool(values, "delete.topic.enable");
     int64_t balance_s = settings_long(values, "leader.imbalance.check.interval.seconds");
     bool balances = settings_bool(values, "auto.leader.rebalance.enable");

@@ -183,6 +183,7 @@ struct controller_connection {
 /* An automatic topic creation that is in progress. */
 struct auto_topic {
     char *name;
+    const char *requester;
     struct broker *broker;
     struct arena arena;
     struct api_call call;
@@ -380,7 +381,7 @@ void node_wait_producer_ids(void *ctx, struct env_post *ready);
 void node_producer_ids_free(struct broker *broker);
 
 /* Creates a topic with default settings, unless its creation is already in progress. */
-void node_auto_create(void *ctx, const char *topic);
+void node_auto_create(void *ctx, const char *topic, const char *requester);
 void node_auto_topics_free(struct broker *broker);
 
 /* Writes a marker file to each log directory, stating that all acknowledged records are fsynced.

@@ -343,6 +343,7 @@ static void init_api(struct broker *broker)
         .auto_create_topics = settings_bool(values, "auto.create.topics.enable"),
         .fetch_max_bytes = settings_int(values, "fetch.max.bytes"),
         .image = broker->image,
+        .authorizer = authorizer_new(broker->settings),
         .dirs = broker->dirs,
         .dir_count = broker->dir_count,
         .controller_submit = node_controller_submit,

@@ -1,5 +1,5 @@
-/* Bit masks for the authorized-operations fields of responses (KIP-430). There is no authorizer, so
- * responses list every operation that applies to the resource type. */
+/* Bit masks for the authorized-operations fields of responses (KIP-430). Each resource type has a
+ * mask of the operations that apply to it. */
 #ifndef COMMON_WIRE_ACL_OPERATIONS_H
 #define COMMON_WIRE_ACL_OPERATIONS_H
 

@@ -1,4 +1,4 @@
-/* kafka_error: the protocol's error codes, as Apache Kafka 4.3.1 numbers them. */
+/* kafka_error: the protocol's error codes, as Apache Kafka 4.4.0 numbers them. */
 #ifndef COMMON_WIRE_KAFKA_ERROR_H
 #define COMMON_WIRE_KAFKA_ERROR_H
 
@@ -141,7 +141,10 @@
     X(STREAMS_INVALID_TOPOLOGY, 130, false)                                                        \
     X(STREAMS_INVALID_TOPOLOGY_EPOCH, 131, false)                                                  \
     X(STREAMS_TOPOLOGY_FENCED, 132, false)                                                         \
-    X(SHARE_SESSION_LIMIT_REACHED, 133, true)
+    X(SHARE_SESSION_LIMIT_REACHED, 133, true)                                                      \
+    X(GROUP_DELETION_FAILED, 134, false)                                                           \
+    X(STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED, 135, false)                                      \
+    X(CONTROLLER_ID_NOT_REGISTERED, 136, false)
 
 enum kafka_error {
 #define X(name, code, retriable) KAFKA_##name = (code),

@@ -44,17 +44,6 @@ bool wire_message_flexible(const struct wire_message *m, int16_t version)
     return version >= m->flexible_min && version <= m->flexible_max;
 }
 
-int32_t *wire_throttle_time_field(const struct wire_message *m, int16_t version, void *response)
-{
-    for (int i = 0; i < m->body.count; i++) {
-        const struct wire_field *field = &m->body.fields[i];
-        if (strcmp(field->name, "throttle_time_ms") == 0 && wire_field_exists(field, version)) {
-            return (void *)((char *)response + field->offset);
-        }
-    }
-    return NULL;
-}
-
 size_t wire_message_size(const struct wire_message *m)
 {
     return m->body.size_bytes;

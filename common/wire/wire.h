@@ -115,8 +115,6 @@ int16_t wire_message_min(const struct wire_message *m);
 int16_t wire_message_max(const struct wire_message *m);
 bool wire_message_flexible(const struct wire_message *m, int16_t version);
 size_t wire_message_size(const struct wire_message *m); /* size of the C struct */
-/* Returns the throttle_time_ms field of `response`, or NULL if this version does not have one. */
-int32_t *wire_throttle_time_field(const struct wire_message *m, int16_t version, void *response);
 
 /* Sets every field to its schema default (0, empty string or empty array where none is given). */
 void wire_defaults(const struct wire_message *m, void *msg);

@@ -309,7 +309,7 @@ void test_configs_take_effect(void **state)
     /* Give the controller a different num.partitions, as a dedicated controller could have. An
      * auto-created topic must still use the broker's value. */
     b->broker->controller->config.num_partitions = 1;
-    node_auto_create(b->broker, "auto");
+    node_auto_create(b->broker, "auto", "a test");
     one_broker_run(b, 1000);
     assert_int_equal(image_topic_by_name(b->broker->image, "auto")->partition_count, 3);
 

@@ -20,7 +20,7 @@
 static const struct wire_bytes group_on = RECORD("\1\14\0\16group.version\0\1\0");
 static const struct wire_bytes group_off = RECORD("\1\14\0\16group.version\0\0\0");
 static const struct wire_bytes level_25 = RECORD("\1\14\0\21metadata.version\0\31\0");
-static const struct wire_bytes level_33 = RECORD("\1\14\0\21metadata.version\0\41\0");
+static const struct wire_bytes level_34 = RECORD("\1\14\0\21metadata.version\0\42\0");
 static const struct wire_bytes delegation_token = RECORD("\1\12\0");
 static const struct wire_bytes topic_v9 = RECORD("\1\2\11");
 static const struct wire_bytes no_op = RECORD("\1\24\0\0");
@@ -32,7 +32,7 @@ static const struct {
     const char *message;
 } cases[] = {
     {&group_on, "group.version=1 (supported: 0)"},
-    {&level_33, "metadata.version=33 (supported: 17 to 30)"},
+    {&level_34, "metadata.version=34 (supported: 17 to 33)"},
     {&delegation_token, "record type 10 (DelegationTokenRecord)"},
     {&topic_v9, "TopicRecord version 9"},
 };
@@ -163,7 +163,7 @@ static void only_the_final_state_counts(void **state)
     append_batch(b, SEGMENT, NOT_CONTROL, no_op, 10000);
     append_to_log(b, group_off);
     append_to_log(b, begin_transaction);
-    append_to_log(b, level_33);
+    append_to_log(b, level_34);
     append_to_log(b, abort_transaction);
     brokers_start(t, 1);
     assert_true(b->ready);

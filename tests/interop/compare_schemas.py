@@ -25,9 +25,6 @@ import schema  # noqa: E402
 # Used to strip // comments from Kafka's JSON. It also matches strings, which may contain slashes.
 STRING_OR_COMMENT = re.compile(r'"(?:[^"\\]|\\.)*"|//[^\n]*')
 
-# The API versions that Kafka 4.4.0 added and we do not serve yet (broker/docs/compatibility.md).
-NOT_BUILT = {'ApiVersions': 5, 'DeleteGroups': 3}
-
 
 def read_json(text):
     return json.loads(STRING_OR_COMMENT.sub(
@@ -55,19 +52,6 @@ def versions(text):
     if text is None or text == 'none':
         return schema.NONE
     return schema.versions(text.replace('+', '-'))
-
-
-def fields_before(fields, version):
-    return [dict(field, fields=fields_before(field.get('fields', []), version))
-            for field in fields if versions(field['versions'])[0] < version]
-
-
-def without_unbuilt_version(message):
-    """Returns Kafka's schema without its latest version, if NOT_BUILT lists that version."""
-    first, last = versions(message['validVersions'])
-    if NOT_BUILT.get(re.sub('(Request|Response)$', '', message['name'])) != last:
-        return message
-    return dict(message, validVersions='%d-%d' % (first, last - 1), fields=fields_before(message['fields'], last))
 
 
 def field_name(field):
@@ -164,7 +148,7 @@ def main():
             for m in schema.parse(path)]
     for message in ours:
         if message.kafka in theirs:
-            compare.message(message, without_unbuilt_version(theirs[message.kafka]))
+            compare.message(message, theirs[message.kafka])
         else:
             compare.differences.append('%s: Kafka has no %s in the given files' % (
                 message.name, message.kafka))

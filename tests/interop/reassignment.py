@@ -98,9 +98,9 @@ def main():
 
     # Update features and unregister a broker.
     features = ['FeatureCommand', *at]
-    tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--metadata', '4.3-IV0')
-    tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--feature', 'metadata.version=30')
-    tools('select supported features with --feature', *features, 'upgrade', '--release-version', '4.3-IV0', code=1)
+    tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--metadata', '4.4-IV2')
+    tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--feature', 'metadata.version=33')
+    tools('select supported features with --feature', *features, 'upgrade', '--release-version', '4.4-IV2', code=1)
     tools('might lose', *features, 'downgrade', '--metadata', '4.2', code=1)
     tools('does not support the feature', *features, 'upgrade', '--feature', 'group.version=1', code=1)
     tools('is not registered', 'ClusterTool', 'unregister', *at, '--id', '9', code=1)

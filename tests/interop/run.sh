@@ -145,7 +145,8 @@ java_client() {
 # A short run of the differential test (differential/README.md).
 differential() {
     "$CACHE/python/bin/pip" install -q -r $HERE/differential/requirements.txt &&
-        timeout 300 "$CACHE/python/bin/python" -B -m tests.interop.differential --requests 2500
+        timeout 300 "$CACHE/python/bin/python" -B -m tests.interop.differential --requests 2500 &&
+        timeout 300 "$CACHE/python/bin/python" -B -m tests.interop.differential.authorization --quick
 }
 
 # Runs the tests that start their own clusters.
@@ -194,7 +195,7 @@ test_tools() {
         tool 'LeaderId: +1' $tools.MetadataQuorumCommand describe --status &&
         tool 'Leader' $tools.MetadataQuorumCommand describe --replication &&
         tool 'Produce\(0\): 0 to 13 \[usable: 13\]' $tools.BrokerApiVersionsCommand &&
-        tool 'metadata.version.*FinalizedVersionLevel: 4.3-IV0' $tools.FeatureCommand describe &&
+        tool 'metadata.version.*FinalizedVersionLevel: 4.4-IV2' $tools.FeatureCommand describe &&
         tool "\"partition\":\"$topic-3\"" $tools.LogDirsCommand --describe &&
         tool 'group-kcat +interop-kcat +0 +5000 +5000 +0' $tools.consumer.group.ConsumerGroupCommand --describe --group group-kcat &&
         tool "interop-kcat +0 +0" $tools.consumer.group.ConsumerGroupCommand --reset-offsets --group group-kcat --topic interop-kcat --to-earliest --execute &&

@@ -208,7 +208,7 @@ def check_other_tool_options(servers, tools):
         tools('No partition reassignments found', 'reassign.ReassignPartitionsCommand', *where, '--list')
     tools(r'(?s)(\d +127.0.0.1 .*unfenced +broker.*){3}', 'ClusterTool', 'list-endpoints', *at, '--include-fenced-brokers')
     tools(r'(?s)(\d +127.0.0.1 .*controller.*){3}', 'ClusterTool', 'list-endpoints', *controllers)
-    tools('metadata.version=30', 'FeatureCommand', *at, 'version-mapping', '--release-version', '4.3-IV0')
+    tools('metadata.version=33', 'FeatureCommand', *at, 'version-mapping', '--release-version', '4.4-IV2')
     tools('requires:', 'FeatureCommand', *at, 'feature-dependencies', '--feature', 'eligible.leader.replicas.version=1')
     features = ['FeatureCommand', *at]
     tools('can be downgraded to 0', *features, 'downgrade', '--feature', 'eligible.leader.replicas.version=0', '--dry-run')
@@ -478,7 +478,7 @@ def test_barnabas_joins_kafka():
     lowered = ['group.version', 'transaction.version', 'share.version', 'streams.version']
     apache = Apache(1, cluster_id, tools, 'process.roles=broker,controller', 'listeners=LISTENER,CONTROLLER://' + controller,
                     'controller.quorum.voters=1@' + controller, 'offsets.topic.replication.factor=2', 'broker.session.timeout.ms=4000',
-                    features=['metadata.version=30'] + [name + '=0' for name in lowered])
+                    features=['metadata.version=33'] + [name + '=0' for name in lowered])
     apache.start()
     ours = Broker('node.id=2', 'process.roles=broker', 'controller.listener.names=CONTROLLER', 'cluster.id=' + cluster_id,
                   'controller.quorum.voters=1@' + controller, 'group.initial.rebalance.delay.ms=200', 'offsets.topic.num.partitions=4').start()

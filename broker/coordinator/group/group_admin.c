@@ -189,6 +189,7 @@ void group_delete(struct groups *service, struct coordinator_call *call)
         int32_t n = response->results.count++;
         int16_t *error = &response->results.items[n].error_code;
         response->results.items[n].group_id = id;
+        response->results.items[n].error_message = WIRE_STR_NULL;
         struct group_shard *shard = groups_find_shard(service, id, error);
         struct group *group = group_find(shard, id);
         if (shard == NULL) {

@@ -1,7 +1,9 @@
-request api_versions_request versions 0-4 flexible 3- key 18
+request api_versions_request versions 0-5 flexible 3- key 18
   client_software_name string 3- ignorable
   client_software_version string 3- ignorable
-response api_versions_response versions 0-4 flexible 3- key 18
+  cluster_id string 5- null 5- default null ignorable
+  node_id int32 5- default -1 ignorable
+response api_versions_response versions 0-5 flexible 3- key 18
   error_code int16 0-
   api_keys []api_key 0-
     api_key int16 0-

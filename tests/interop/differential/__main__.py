@@ -18,16 +18,20 @@ from .scenario import FAMILIES, SWEEP_SEED, Scenario
 PROGRESS_INTERVAL_S = 10
 
 
-def parse_arguments():
-    parser = argparse.ArgumentParser(prog='python3 -m tests.interop.differential', description=__doc__)
+def add_common_arguments(parser):
     parser.add_argument('--barnabasd', default=os.environ.get('BARNABASD', 'build/asan/broker/barnabasd'), help='default: %(default)s')
     parser.add_argument('--jars', default=os.environ.get('JARS', os.path.expanduser('~/.cache/barnabas-interop/java/jars')),
                         help="the directory of Kafka's jars; default: %(default)s")
+    parser.add_argument('--verbose', action='store_true', help='print every request and response')
+
+
+def parse_arguments():
+    parser = argparse.ArgumentParser(prog='python3 -m tests.interop.differential', description=__doc__)
+    add_common_arguments(parser)
     parser.add_argument('--requests', type=int, default=20000, help='compare at least this many; default: %(default)s')
     parser.add_argument('--seed', type=int, default=1, help='the first seed; default: %(default)s')
     parser.add_argument('--family', action='append', choices=FAMILIES, help='run only this family (repeatable)')
     parser.add_argument('--scenario', action='append', metavar='FAMILY:SEED', help='run only this scenario (repeatable)')
-    parser.add_argument('--verbose', action='store_true', help='print every request and response')
     parser.add_argument('--coverage', action='store_true', help='print the outcomes per API and the intended differences seen')
     arguments = parser.parse_args()
     if arguments.seed <= SWEEP_SEED:
@@ -39,11 +43,11 @@ def parse_arguments():
     return arguments
 
 
-def advertised_versions(node):
+def advertised_versions(apis, response):
     """Returns {API name: versions}. Produce 0 to 2 are left out: both brokers advertise them, but they have no schema (KIP-896)."""
-    by_key = {api.key: api for api in node.apis.values()}
+    by_key = {api.key: api for api in apis.values()}
     return {by_key[row['ApiKey']].name: range(max(row['MinVersion'], by_key[row['ApiKey']].versions[0]), row['MaxVersion'] + 1)
-            for row in node.call('ApiVersions', 0)['ApiKeys']}
+            for row in response['ApiKeys']}
 
 
 def scenario_names(arguments, report):
@@ -58,7 +62,7 @@ def run_scenarios(arguments, nodes, report):
     """Runs the scenarios and adds response differences to `report`. Returns the other failures, such as a broker
     crash.
     """
-    advertised = advertised_versions(nodes[1])
+    advertised = advertised_versions(nodes[1].apis, nodes[1].call('ApiVersions', 0))
     started = reported = time.monotonic()
     completed = []
     for name in arguments.scenario or scenario_names(arguments, report):

@@ -38,7 +38,7 @@ KAFKA_SETTINGS = [
     'controller.quorum.append.linger.ms=0', 'group.coordinator.append.linger.ms=0', 'log.initial.task.delay.ms=%d' % NEVER_MS,
     'log.cleaner.dedupe.buffer.size=4194304']
 # Kafka is formatted with the same feature levels as a new Barnabas cluster.
-KAFKA_FEATURES = ['metadata.version=30', 'group.version=0', 'transaction.version=0', 'share.version=0', 'streams.version=0']
+KAFKA_FEATURES = ['metadata.version=33', 'group.version=0', 'transaction.version=0', 'share.version=0', 'streams.version=0']
 
 
 class NodeError(Exception):
@@ -46,9 +46,9 @@ class NodeError(Exception):
 
 
 class Connection:
-    def __init__(self, node):
+    def __init__(self, node, port=None):
         self.apis = node.apis
-        self.socket = socket.create_connection(('127.0.0.1', node.process.port), TIMEOUT_S)
+        self.socket = socket.create_connection(('127.0.0.1', port or node.process.port), TIMEOUT_S)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.correlation_id = 0
         self.api = self.version = None
@@ -169,14 +169,15 @@ class Node:
         self.call('Heartbeat', 0, GroupId=BARRIER)
 
 
-def start_nodes(apis, jars, barnabasd):
+def start_nodes(apis, jars, barnabasd, configure=lambda process: None):
     """Starts both brokers and returns the Nodes (Kafka, Barnabas). They are killed, and their data removed, when
-    the test exits.
+    the test exits. configure() may add settings to each process.
     """
     apache_kafka_fixture.JARS, cluster_fixture.BARNABASD = jars, barnabasd
 
     def process_of(one_node_cluster):
         os.rmdir(one_node_cluster.root)
+        configure(one_node_cluster.brokers[0])
         return one_node_cluster.brokers[0]
 
     barnabas = Node('Barnabas', apis, process_of(cluster_fixture.Cluster(1, *SETTINGS, 'cluster.id=' + CLUSTER_ID)))

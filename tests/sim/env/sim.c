@@ -438,6 +438,11 @@ const char *sim_node_name(const struct sim_node *node)
     return node->name;
 }
 
+const char *sim_node_host(const struct sim_node *node)
+{
+    return node->host;
+}
+
 bool sim_node_up(const struct sim_node *node)
 {
     return node->up;

@@ -23,8 +23,6 @@ static void unsupported_values_are_rejected(void **state)
 {
     (void)state;
     static const char *const CASES[][2] = {
-        {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
-        {"super.users", "User:admin"},
         {"ssl.provider", "Example"},
         {"sasl.enabled.mechanisms", "PLAIN"},
         {"delegation.token.secret.key", "hush"},
@@ -62,6 +60,25 @@ static void each_listener_is_checked(void **state)
                                 "listener.name.b.ssl.provider=\n",
                                 NULL),
                      ERR_UNSUPPORTED);
+}
+
+static void authorizer_settings_are_checked(void **state)
+{
+    (void)state;
+#define STANDARD "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
+    static const char *const CASES[][2] = {
+        {"authorizer.class.name=example.Authorizer\n", "StandardAuthorizer"},
+        {"super.users=User:admin\n", "without an authorizer"},
+        {STANDARD "super.users=User:a;admin\n", "\"admin\""},
+        {STANDARD "super.users=User:a,User:b\n", "semicolons"},
+        {STANDARD "early.start.listeners=OTHER\n", "not in listeners"},
+    };
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        struct err_text text = {""};
+        assert_int_not_equal(check_file(CASES[i][0], &text), ERR_NONE);
+        assert_non_null(strstr(text.text, CASES[i][1]));
+    }
+    assert_int_equal(check_file(STANDARD "super.users=User:CN=a,O=b; User:c;\n", NULL), ERR_NONE);
 }
 
 static void defaults_are_accepted_in_any_spelling(void **state)
@@ -102,6 +119,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(unsupported_values_are_rejected),
         cmocka_unit_test(each_listener_is_checked),
+        cmocka_unit_test(authorizer_settings_are_checked),
         cmocka_unit_test(defaults_are_accepted_in_any_spelling),
         cmocka_unit_test(quick_start_values_are_accepted),
     };

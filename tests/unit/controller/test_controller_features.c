@@ -1,5 +1,6 @@
 /* Tests UpdateFeatures and UnregisterBroker. */
 #include "broker/controller/controller_internal.h"
+#include "common/acl/acl.h"
 #include "tests/unit/controller/fixture.h"
 #include "tests/unit/metadata/record_builders.h"
 
@@ -50,7 +51,7 @@ static void upgrades_and_lossless_downgrades_succeed(void **state)
     (void)state;
     struct fixture fixture;
     fixture_start_at(&fixture, 20);
-    fixture_add_broker(&fixture, 1, NULL); /* The broker supports metadata.version 17 to 30. */
+    fixture_add_broker(&fixture, 1, NULL); /* The broker supports metadata.version 17 to 33. */
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 29, .type = UP, .validate_only = true), 0);
     assert_int_equal(level(&fixture, "metadata.version"), 20);
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 29, .type = UP), 0);
@@ -79,13 +80,64 @@ static void upgrades_and_lossless_downgrades_succeed(void **state)
     fixture_stop(&fixture);
 }
 
+static int16_t create_cidr_acl(struct fixture *fixture)
+{
+    struct create_acls_request_creation acl = {
+        ACL_TOPIC, wire_str("t"), ACL_LITERAL, wire_str("User:a"), wire_str("10.0.0.0/8"),
+        ACL_READ,  ACL_ALLOW};
+    struct fixture_call call;
+    fixture_exchange(fixture, &call, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}});
+    int16_t error = ((struct create_acls_response *)&call.response)->results.items[0].error_code;
+    fixture_call_free(&call);
+    return error;
+}
+
+static int16_t unregister_controller(struct fixture *fixture, int32_t id)
+{
+    struct fixture_call call;
+    fixture_exchange(fixture, &call, WIRE_UNREGISTER_CONTROLLER, 0,
+                     &(struct unregister_controller_request){id});
+    int16_t error = ((struct unregister_controller_response *)&call.response)->error_code;
+    fixture_call_free(&call);
+    return error;
+}
+
+/* Source: Kafka 4.4.0's MetadataVersion, AclControlManager and ClusterControlManager. */
+static void levels_32_and_33_enable_their_features(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    struct fixture_call call;
+    fixture_start_at(&fixture, 30);
+    fixture.controller->config.has_authorizer = true;
+    assert_int_equal(UPDATE_FEATURE(&fixture, .to = 31, .type = UP), 0);
+    assert_int_equal(create_cidr_acl(&fixture), KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(UPDATE_FEATURE(&fixture, .to = 30, .type = DOWN), 0);
+    assert_int_equal(UPDATE_FEATURE(&fixture, .to = 32, .type = UP), 0);
+    assert_int_equal(UPDATE_FEATURE(&fixture, .to = 31, .type = DOWN),
+                     KAFKA_INVALID_UPDATE_VERSION);
+    assert_int_equal(create_cidr_acl(&fixture), 0);
+    assert_int_equal(unregister_controller(&fixture, 77), KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(UPDATE_FEATURE(&fixture, .to = 33, .type = UP), 0);
+    assert_int_equal(UPDATE_FEATURE(&fixture, .to = 32, .type = UNSAFE),
+                     KAFKA_INVALID_UPDATE_VERSION);
+    fixture_exchange(&fixture, &call, WIRE_CONTROLLER_REGISTRATION, 0,
+                     &(struct controller_registration_request){.controller_id = 77});
+    fixture_call_free(&call);
+    assert_int_equal(unregister_controller(&fixture, 77), 0);
+    assert_int_equal(unregister_controller(&fixture, 77), KAFKA_CONTROLLER_ID_NOT_REGISTERED);
+    assert_int_equal(unregister_controller(&fixture, fixture.controller->config.node_id),
+                     KAFKA_INVALID_REQUEST);
+    fixture_stop(&fixture);
+}
+
 static void unsupported_levels_are_rejected(void **state)
 {
     (void)state;
     struct fixture fixture;
     fixture_start_at(&fixture, 20);
     struct record_list records = {0};
-    assert_int_equal(UPDATE_FEATURE(&fixture, .to = 31, .type = UP), KAFKA_INVALID_UPDATE_VERSION);
+    assert_int_equal(UPDATE_FEATURE(&fixture, .to = 34, .type = UP), KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 16, .type = DOWN),
                      KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 0, .type = DOWN), KAFKA_INVALID_UPDATE_VERSION);
@@ -132,7 +184,7 @@ static void open_transaction_is_aborted_on_activation(void **state)
         controller_activate(fixture.controller, ++fixture.epoch);
         fixture_commit(&fixture);
         assert_false(image_in_transaction(controller_committed_image(fixture.controller)));
-        assert_int_equal(level(&fixture, "metadata.version"), bootstrapped ? 25 : 30);
+        assert_int_equal(level(&fixture, "metadata.version"), bootstrapped ? 25 : 33);
         fixture_add_broker(&fixture, 1, NULL);
         assert_int_equal(fixture_create_topic(&fixture, "a", 1, 1), 0);
         fixture_stop(&fixture);
@@ -231,6 +283,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(upgrades_and_lossless_downgrades_succeed),
+        cmocka_unit_test(levels_32_and_33_enable_their_features),
         cmocka_unit_test(unsupported_levels_are_rejected),
         cmocka_unit_test(open_transaction_is_aborted_on_activation),
         cmocka_unit_test(unregistered_voter_blocks_upgrade),

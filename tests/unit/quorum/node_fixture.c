@@ -156,7 +156,7 @@ static void submit_registration(struct node_fixture *fixture)
     registration.features[0] =
         (__typeof__(registration.features[0])){.name = wire_str("metadata.version"),
                                                .min_supported_version = 17,
-                                               .max_supported_version = 30};
+                                               .max_supported_version = 33};
     registration.features[1] = (__typeof__(registration.features[0])){
         .name = wire_str("eligible.leader.replicas.version"), .max_supported_version = 1};
     request->features.items = registration.features;

@@ -44,7 +44,7 @@ static void check(const struct wire_message *m, int16_t version, const void *msg
 static void test_api_versions(void **state)
 {
     (void)state;
-    struct api_versions_request request = {wire_str("b"), wire_str("1")};
+    struct api_versions_request request = {wire_str("b"), wire_str("1"), WIRE_STR_NULL, -1};
     check(&wire_api_versions_request, 3, &request, "0262 0231 00");
 
     struct api_versions_response_api_key key = {18, 0, 4};

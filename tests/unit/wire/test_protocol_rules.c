@@ -123,7 +123,7 @@ static void test_unencodable_messages(void **state)
     hex_assert(out.bytes.data, out.bytes.size, "2a 00 01 01 00");
     out.bytes.size = 1;
 
-    struct api_versions_request ignorable = {wire_str("a"), wire_str("b")};
+    struct api_versions_request ignorable = {wire_str("a"), wire_str("b"), WIRE_STR_NULL, -1};
     assert_int_equal(wire_encode(&wire_api_versions_request, 0, &ignorable, &out), ERR_NONE);
     hex_assert(out.bytes.data, out.bytes.size, "2a");
 
@@ -370,13 +370,13 @@ static void test_errors(void **state)
     (void)state;
     assert_string_equal(kafka_error_name(KAFKA_NONE), "NONE");
     assert_string_equal(kafka_error_name(-1), "UNKNOWN_SERVER_ERROR");
-    assert_string_equal(kafka_error_name(133), "SHARE_SESSION_LIMIT_REACHED");
-    assert_string_equal(kafka_error_name(134), "UNKNOWN_ERROR_CODE");
+    assert_string_equal(kafka_error_name(136), "CONTROLLER_ID_NOT_REGISTERED");
+    assert_string_equal(kafka_error_name(137), "UNKNOWN_ERROR_CODE");
     assert_true(kafka_error_retriable(KAFKA_NOT_LEADER_OR_FOLLOWER));
     assert_true(kafka_error_retriable(KAFKA_SHARE_SESSION_LIMIT_REACHED));
     assert_false(kafka_error_retriable(KAFKA_UNKNOWN_SERVER_ERROR));
     assert_false(kafka_error_retriable(KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER));
-    assert_false(kafka_error_retriable(134));
+    assert_false(kafka_error_retriable(137));
     assert_false(kafka_error_retriable(INT16_MIN));
 }
 

@@ -1,6 +1,7 @@
 """Generates requests for the cluster, quorum and log directory admin APIs. None of them changes the one-node
 cluster.
 """
+from ..authorization_cases import acl, acl_filter
 from ..normalize_ids import LOG_DIR, UNKNOWN_UUID
 from ..broker_fixtures import CLUSTER_ID, NODE_ID, TIMEOUT_MS
 from ..protocol_codec import ZERO_UUID
@@ -10,7 +11,8 @@ from .random_values import INT32_MAX, topic_partitions
 
 @generator('ApiVersions', admin=1)
 def api_versions(s):
-    s.send(ClientSoftwareName=s.usually('my-client', '', 'my client', '-a', 'a\0b'), ClientSoftwareVersion=s.usually('1.0', '', '1+2', '1.', '1'))
+    s.send(ClientSoftwareName=s.usually('my-client', '', 'my client', '-a', 'a\0b'), ClientSoftwareVersion=s.usually('1.0', '', '1+2', '1.', '1'),
+           ClusterId=s.pick(None, CLUSTER_ID, CLUSTER_ID, 'other'), NodeId=s.pick(-1, NODE_ID, NODE_ID, 7, -2))
 
 
 @generator('SaslHandshake', admin=0.3)
@@ -22,6 +24,16 @@ def sasl_handshake(s):
 def describe_acls(s):
     s.send(ResourceTypeFilter=s.pick(1, 2), ResourceNameFilter=s.pick(None, 'a'), PatternTypeFilter=s.pick(1, 3), PrincipalFilter=None,
            HostFilter=None, Operation=1, PermissionType=1)
+
+
+@generator('CreateAcls', admin=0.3)
+def create_acls(s):
+    s.send(Creations=s.some(lambda: acl(s.pick('Read Topic', 'Deny All Cluster'))))
+
+
+@generator('DeleteAcls', admin=0.3)
+def delete_acls(s):
+    s.send(Filters=s.some(acl_filter))
 
 
 @generator('DescribeCluster', admin=1)
@@ -49,10 +61,10 @@ def alter_replica_log_dirs(s):
 
 @generator('UpdateFeatures', admin=2)
 def update_features(s):
-    unchanged = [('metadata.version', 30), ('eligible.leader.replicas.version', 1), ('kraft.version', 0), ('group.version', 0)]
+    unchanged = [('metadata.version', 33), ('eligible.leader.replicas.version', 1), ('kraft.version', 0), ('group.version', 0)]
     mistaken = [('metadata.version', 0), ('metadata.version', 7), ('metadata.version', 1000), ('eligible.leader.replicas.version', 2),
                 ('eligible.leader.replicas.version', -1), ('kraft.version', 2), ('unknown', 1), ('', 1)]
-    changing = [('eligible.leader.replicas.version', 0), ('metadata.version', 29), ('unknown', 0)]
+    changing = [('eligible.leader.replicas.version', 0), ('metadata.version', 32), ('unknown', 0)]
     validate_only = s.version >= 1 and s.chance(0.6)
     updates = s.some(lambda: s.choice(s.pick(unchanged, mistaken, changing if validate_only else unchanged)), key=lambda update: update[0])
     s.send(ValidateOnly=validate_only, FeatureUpdates=[
@@ -63,6 +75,11 @@ def update_features(s):
 @generator('UnregisterBroker', admin=0.3)
 def unregister_broker(s):
     s.send(BrokerId=s.pick(0, 7, -1, INT32_MAX))
+
+
+@generator('UnregisterController', admin=0.3)
+def unregister_controller(s):
+    s.send(ControllerId=s.pick(NODE_ID, 7, -1))
 
 
 def pick_voter(s):

@@ -1,0 +1,329 @@
+/* Runs the authorization checks that api_table.c declares.
+ *
+ * A resource is authorized by its name, whether or not it exists, so that an error does not reveal
+ * its existence. As in Kafka, an unknown topic id gets UNKNOWN_TOPIC_ID: ids cannot be guessed. */
+#include "broker/api/handlers.h"
+#include "broker/controller/controller.h"
+#include "common/base/assert.h"
+#include "common/wire/acl_operations.h"
+#include "common/wire/reflection.h"
+
+enum { AUDITED_MAX = 100 };
+
+/* The outcome of request_authorize(), which is applied to the response. */
+struct access_state {
+    void *original_body;
+    const struct access_check *check; /* The ACCESS_EACH check that denied elements, or NULL. */
+    struct wire_value elements;       /* The array that it checked, including those elements. */
+    int16_t *errors;                  /* The error code of each element. */
+    int32_t denied_count;
+};
+
+static struct acl_action action_of(const struct request *request, enum acl_operation operation,
+                                   enum acl_resource_type type, struct wire_str name)
+{
+    return (struct acl_action){request->context.principal->text, request->context.peer.host,
+                               operation, type, name.size > 0 ? name : wire_str("")};
+}
+
+bool api_is_allowed(const struct request *request, enum acl_operation operation,
+                    enum acl_resource_type type, struct wire_str name)
+{
+    if (request->api->authorizer == NULL) {
+        return true;
+    }
+    struct acl_action action = action_of(request, operation, type, name);
+    return authorizer_allows(request->api->authorizer, &action);
+}
+
+int16_t api_authorize(const struct request *request, enum acl_operation operation,
+                      enum acl_resource_type type, struct wire_str name)
+{
+    if (api_is_allowed(request, operation, type, name)) {
+        return KAFKA_NONE;
+    }
+    struct env *env = request->api->env;
+    struct acl_action action = action_of(request, operation, type, name);
+    authorizer_log_denial(request->api->authorizer, &action,
+                          wire_api_of(request->header.api_key)->name, env_logger(env),
+                          env_now_ms(env));
+    switch (type) {
+    case ACL_TOPIC:
+        return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    case ACL_GROUP:
+        return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    case ACL_TRANSACTIONAL_ID:
+        return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    default:
+        return KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    }
+}
+
+int16_t api_authorize_idempotence(const struct request *request)
+{
+    struct acl_action write = action_of(request, ACL_WRITE, ACL_TOPIC, WIRE_STR_NULL);
+    if (request->api->authorizer == NULL ||
+        authorizer_allows_any(request->api->authorizer, &write)) {
+        return KAFKA_NONE;
+    }
+    return api_authorize(request, ACL_IDEMPOTENT_WRITE, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
+int32_t api_authorized_operations(const struct request *request, bool requested,
+                                  enum acl_resource_type type, struct wire_str name)
+{
+    int32_t applicable = type == ACL_TOPIC   ? KAFKA_TOPIC_OPERATIONS
+                         : type == ACL_GROUP ? KAFKA_GROUP_OPERATIONS
+                                             : KAFKA_CLUSTER_OPERATIONS;
+    int32_t allowed = 0;
+    for (enum acl_operation operation = ACL_READ; requested && operation < ACL_OPERATIONS;
+         operation++) {
+        if ((applicable & 1 << operation) && api_is_allowed(request, operation, type, name)) {
+            allowed |= 1 << operation;
+        }
+    }
+    return kafka_operations(requested, allowed & KAFKA_DESCRIBE ? allowed : 0);
+}
+
+const char *api_requester(struct request *request)
+{
+    return arena_printf(&request->arena, "%s at %s", request->context.principal->text,
+                        request->context.peer.host);
+}
+
+static struct wire_value body_of(const struct request *request)
+{
+    return wire_value_of(wire_api_of(request->header.api_key)->request, request->header.api_version,
+                         request->body);
+}
+
+static struct wire_value response_of(const struct request *request, void *response)
+{
+    return wire_value_of(wire_api_of(request->header.api_key)->response,
+                         request->header.api_version, response);
+}
+
+static bool is_waived(const struct request *request, const struct access_check *check)
+{
+    return request->api->authorizer == NULL ||
+           (check->controller_only && request->context.listener != API_CONTROLLER) ||
+           (check->or_cluster != 0 &&
+            api_is_allowed(request, check->or_cluster, ACL_CLUSTER, ACL_CLUSTER_NAME));
+}
+
+static int32_t resource_count(const struct request *request, const struct access_check *check)
+{
+    if (check->field == NULL) {
+        return 1;
+    }
+    struct wire_value field = wire_value_field(body_of(request), check->field);
+    ASSERT(field.field != NULL);
+    return field.is_array ? wire_value_count(field) : field.at != NULL;
+}
+
+static struct wire_str resource_name(const struct request *request,
+                                     const struct access_check *check, int32_t index)
+{
+    if (check->field == NULL) {
+        return ACL_CLUSTER_NAME;
+    }
+    struct wire_value field = wire_value_field(body_of(request), check->field);
+    return wire_value_name(field.is_array ? wire_value_item(field, index) : field);
+}
+
+static const char *denial_message(struct request *request, const struct access_check *check)
+{
+    return arena_printf(&request->arena, "not authorized: %s is required on the %s",
+                        acl_operation_name((int)check->operation),
+                        check->resource_type == ACL_CLUSTER ? "cluster" : "resource");
+}
+
+/* Returns the response if the request is denied, otherwise NULL. */
+static void *check_whole(struct request *request, const struct access_check *check)
+{
+    int16_t error = KAFKA_NONE;
+    for (int32_t i = 0; error == KAFKA_NONE && i < resource_count(request, check); i++) {
+        error = api_authorize(request, check->operation, check->resource_type,
+                              resource_name(request, check, i));
+    }
+    if (error == KAFKA_NONE) {
+        return NULL;
+    }
+    struct api_call call = {.api_key = request->header.api_key,
+                            .version = request->header.api_version,
+                            .request = request->body,
+                            .response = api_response(request),
+                            .arena = &request->arena};
+    const char *message = denial_message(request, check);
+    if (controller_handles(call.api_key)) {
+        controller_reject(&call, error, message);
+    } else {
+        wire_value_reject(response_of(request, call.response), body_of(request), error, message,
+                          call.arena);
+    }
+    return call.response;
+}
+
+struct wire_str api_element_name(const struct request *request, struct wire_value element)
+{
+    struct wire_str name = wire_value_name(element);
+    if (name.size >= 0) {
+        return name;
+    }
+    const struct image_topic *topic =
+        api_topic(request->api->image, name, wire_value_field(element, "topic_id").at);
+    return topic != NULL ? wire_str(topic->name) : WIRE_STR_NULL;
+}
+
+static int16_t check_element(struct request *request, const struct access_check *check,
+                             struct wire_value element)
+{
+    if (check->decide != NULL) {
+        return check->decide(request, element.at);
+    }
+    struct wire_str name = api_element_name(request, element);
+    if (name.size < 0) {
+        return KAFKA_UNKNOWN_TOPIC_ID;
+    }
+    return api_authorize(request, check->operation, check->resource_type, name);
+}
+
+/* Replaces the body with a copy in which the array `field` may be modified, and returns that array.
+ */
+static struct wire_value copy_array(struct request *request, const char *field)
+{
+    size_t size = wire_message_size(wire_api_of(request->header.api_key)->request);
+    request->body = arena_dup(&request->arena, request->body, size);
+    struct wire_value array = wire_value_field(body_of(request), field);
+    wire_value_extend(array, 0, &request->arena);
+    return array;
+}
+
+static void check_each(struct request *request, const struct access_check *check)
+{
+    struct access_state *state = request->access;
+    int32_t count = resource_count(request, check);
+    if (count == 0) {
+        return;
+    }
+    ASSERT(state->errors == NULL); /* Each API version has at most one such check. */
+    state->errors = arena_array(&request->arena, (size_t)count, sizeof *state->errors);
+    state->elements = check->decide != NULL ? copy_array(request, check->field)
+                                            : wire_value_field(body_of(request), check->field);
+    for (int32_t i = 0; i < count; i++) {
+        state->errors[i] = check_element(request, check, wire_value_item(state->elements, i));
+        state->denied_count += state->errors[i] != KAFKA_NONE;
+    }
+    if (state->denied_count > 0) {
+        state->check = check;
+        wire_value_remove_failed(copy_array(request, check->field), state->errors);
+    }
+}
+
+static void log_change(struct request *request, const struct access_check *check)
+{
+    int32_t count = resource_count(request, check);
+    const char *requester = api_requester(request);
+    for (int32_t i = 0; i < count && i < AUDITED_MAX; i++) {
+        struct wire_str name = resource_name(request, check, i);
+        logger_info(env_logger(request->api->env), "%s requested %s on %s:%.*s (resource %d of %d)",
+                    requester, wire_api_of(request->header.api_key)->name,
+                    acl_resource_type_name((int)check->resource_type), (int)name.size, name.data,
+                    i + 1, count);
+    }
+}
+
+void *request_authorize(struct request *request)
+{
+    const struct access_check *checks = request->row->access;
+    ASSERT(checks[0].kind != ACCESS_UNDECLARED);
+    request_reset_authorization(request);
+    if (request->api->authorizer != NULL) {
+        request->access = arena_alloc(&request->arena, sizeof *request->access);
+        request->access->original_body = request->body;
+    }
+    for (const struct access_check *check = checks; check < checks + ACCESS_CHECKS_MAX; check++) {
+        if (check->kind == ACCESS_EACH && !is_waived(request, check)) {
+            check_each(request, check);
+        } else if (check->kind == ACCESS_WHOLE && !is_waived(request, check)) {
+            void *denial = check_whole(request, check);
+            if (denial != NULL) {
+                request_reset_authorization(request);
+                return denial;
+            }
+        }
+        if (check->audit) {
+            log_change(request, check);
+        }
+    }
+    return NULL;
+}
+
+void request_reset_authorization(struct request *request)
+{
+    if (request->access != NULL) {
+        request->body = request->access->original_body;
+        request->access = NULL;
+    }
+}
+
+static void filter_listing(struct request *request, const struct access_check *check,
+                           void *response)
+{
+    struct wire_value results = wire_value_field(response_of(request, response), check->results);
+    int32_t count = wire_value_count(results);
+    int16_t *hidden = arena_array(&request->arena, (size_t)count, sizeof *hidden);
+    for (int32_t i = 0; i < count; i++) {
+        hidden[i] = !api_is_allowed(request, check->operation, check->resource_type,
+                                    wire_value_name(wire_value_item(results, i)));
+    }
+    wire_value_remove_failed(results, hidden);
+}
+
+/* Merges the errors into the handler's results from the back, so that request order is kept. */
+static void insert_denied(struct request *request, struct wire_value response)
+{
+    const struct access_state *state = request->access;
+    const int16_t *top_level_error = wire_value_field(response, "error_code").at;
+    if (top_level_error != NULL && *top_level_error != KAFKA_NONE) {
+        return;
+    }
+    const char *message = denial_message(request, state->check);
+    struct wire_value results = wire_value_field(response, state->check->results);
+    int32_t from = wire_value_count(results);
+    wire_value_extend(results, state->denied_count, &request->arena);
+    int32_t to = wire_value_count(results);
+    for (int32_t i = wire_value_count(state->elements) - 1; i >= 0; i--) {
+        int16_t error = state->errors[i];
+        bool is_unknown =
+            error == KAFKA_UNKNOWN_TOPIC_ID || error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        if (error != KAFKA_NONE) {
+            wire_value_reject(wire_value_item(results, --to), wire_value_item(state->elements, i),
+                              error, is_unknown ? "the topic does not exist" : message,
+                              &request->arena);
+        } else if (from > 0) {
+            wire_value_move_item(results, --from, --to);
+        }
+    }
+}
+
+const void *request_authorize_response(struct request *request, const void *response)
+{
+    if (request->access == NULL) {
+        return response;
+    }
+    const struct access_check *checks = request->row->access;
+    size_t size = wire_message_size(wire_api_of(request->header.api_key)->response);
+    void *copy = arena_dup(&request->arena, response, size);
+    for (const struct access_check *check = checks; check < checks + ACCESS_CHECKS_MAX; check++) {
+        if (check->kind == ACCESS_RESPONSE) {
+            check->edit(request, copy);
+        } else if (check->kind == ACCESS_LISTING && !is_waived(request, check)) {
+            filter_listing(request, check, copy);
+        }
+    }
+    if (request->access->check != NULL) {
+        insert_denied(request, response_of(request, copy));
+    }
+    return copy;
+}

@@ -1,0 +1,69 @@
+/* Authorization of requests. Each row of api_table.c lists its checks, which run in order before
+ * the handler. A check names fields of the API's schema (common/wire/schema), and is skipped in
+ * versions that lack its field. Without an authorizer, everything is allowed. */
+#ifndef BROKER_API_ACCESS_H
+#define BROKER_API_ACCESS_H
+
+#include "common/acl/acl.h"
+
+struct request;
+
+enum access_kind {
+    ACCESS_UNDECLARED,
+    ACCESS_PUBLIC,  /* Every authenticated client may send the request. */
+    ACCESS_HANDLER, /* The handler calls api_authorize() itself. */
+    /* The whole request is rejected unless the operation is allowed on the cluster or, for other
+     * resource types, on every name in `field`, which is a string or an array of strings. */
+    ACCESS_WHOLE,
+    /* Each element of the array `field` names a resource, by a string or a topic id. The handler
+     * sees only the allowed elements. Errors for the others are added to `results`. */
+    ACCESS_EACH,
+    /* The response array `results` omits the resources on which the operation is not allowed. */
+    ACCESS_LISTING,
+    ACCESS_RESPONSE /* `edit` removes from the response what the client may not see. */
+};
+
+enum { ACCESS_CHECKS_MAX = 3 };
+
+struct access_check {
+    enum access_kind kind;
+    enum acl_operation operation;
+    enum acl_resource_type resource_type;
+    const char *field;
+    const char *results;
+    void (*edit)(struct request *request, void *response);
+    /* The remaining fields are optional. */
+    enum acl_operation or_cluster; /* This operation on the cluster also passes the check. */
+    bool controller_only;          /* The check applies only on controller listeners. */
+    bool audit; /* Logs allowed resources, for changes that the controller does not log. */
+    /* Replaces the decision for one element of ACCESS_EACH. Returns 0 or its error code. */
+    int16_t (*decide)(struct request *request, void *element);
+};
+
+/* Runs the checks of the request's API. Returns the response if the whole request is denied.
+ * Otherwise returns NULL, and may replace request->body with a copy that lacks denied elements. */
+void *request_authorize(struct request *request);
+/* Undoes request_authorize(), when another node is going to execute and authorize the request. */
+void request_reset_authorization(struct request *request);
+/* Returns the handler's response as the client may see it, with the errors for denied elements.
+ * Modifies the arrays of `response`. Only request_respond() calls this. */
+const void *request_authorize_response(struct request *request, const void *response);
+
+/* Returns true if the request's client may perform the operation. Logs nothing, as suits listings
+ * and alternatives. The cluster's name is ACL_CLUSTER_NAME. */
+bool api_is_allowed(const struct request *request, enum acl_operation operation,
+                    enum acl_resource_type type, struct wire_str name);
+/* Returns 0 if the operation is allowed. Otherwise logs the denial and returns the resource type's
+ * error code, such as TOPIC_AUTHORIZATION_FAILED. */
+int16_t api_authorize(const struct request *request, enum acl_operation operation,
+                      enum acl_resource_type type, struct wire_str name);
+/* Authorizes an idempotent producer, which needs IdempotentWrite on the cluster or Write on any
+ * topic (KIP-679). The result is that of api_authorize(). */
+int16_t api_authorize_idempotence(const struct request *request);
+/* Returns the authorized-operations field (KIP-430) for a topic, a group or the cluster. */
+int32_t api_authorized_operations(const struct request *request, bool requested,
+                                  enum acl_resource_type type, struct wire_str name);
+/* Returns "PRINCIPAL at ADDRESS" in the request's arena, for log messages. */
+const char *api_requester(struct request *request);
+
+#endif

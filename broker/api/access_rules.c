@@ -1,0 +1,136 @@
+/* The authorization rules in api_table.c that need code. Source: Kafka 4.4.0's KafkaApis and
+ * ControllerApis. */
+#include "broker/api/handlers.h"
+
+enum { CONFIG_RESOURCE_GROUP = 32 };
+
+static int16_t authorize_config(struct request *request, enum acl_operation operation, int8_t type,
+                                struct wire_str name)
+{
+    if (type == IMAGE_RESOURCE_TOPIC || type == CONFIG_RESOURCE_GROUP) {
+        return api_authorize(request, operation,
+                             type == IMAGE_RESOURCE_TOPIC ? ACL_TOPIC : ACL_GROUP, name);
+    }
+    return api_authorize(request, operation, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
+int16_t access_describe_config(struct request *request, void *element)
+{
+    const struct describe_configs_request_resource *resource = element;
+    return authorize_config(request, ACL_DESCRIBE_CONFIGS, resource->resource_type,
+                            resource->resource_name);
+}
+
+int16_t access_replace_config(struct request *request, void *element)
+{
+    const struct alter_configs_request_resource *resource = element;
+    return authorize_config(request, ACL_ALTER_CONFIGS, resource->resource_type,
+                            resource->resource_name);
+}
+
+int16_t access_alter_config(struct request *request, void *element)
+{
+    const struct incremental_alter_configs_request_resource *resource = element;
+    bool is_controller_logger = resource->resource_type == API_BROKER_LOGGER &&
+                                request->context.listener == API_CONTROLLER &&
+                                request->envelope == NULL;
+    return authorize_config(request, is_controller_logger ? ACL_CLUSTER_ACTION : ACL_ALTER_CONFIGS,
+                            resource->resource_type, resource->resource_name);
+}
+
+/* A client that may describe a topic learns that it does not exist, even without Delete. */
+int16_t access_delete_topic_name(struct request *request, void *element)
+{
+    struct wire_str name = *(struct wire_str *)element;
+    int16_t error = api_authorize(request, ACL_DELETE, ACL_TOPIC, name);
+    if (error == KAFKA_NONE) {
+        return api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
+    }
+    bool is_known_absent = api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, name) &&
+                           api_topic(request->api->image, name, NULL) == NULL;
+    return is_known_absent ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : error;
+}
+
+int16_t access_delete_topic(struct request *request, void *element)
+{
+    struct delete_topics_request_topic *requested = element;
+    if (requested->name.size >= 0) {
+        /* The controller rejects an element that has both a name and an id. */
+        return access_delete_topic_name(request, &requested->name);
+    }
+    const struct image_topic *topic = image_topic_by_id(request->api->image, &requested->topic_id);
+    if (topic == NULL) {
+        return KAFKA_UNKNOWN_TOPIC_ID;
+    }
+    struct wire_str name = wire_str(arena_strdup(&request->arena, topic->name));
+    int16_t error = api_authorize(request, ACL_DELETE, ACL_TOPIC, name);
+    if (error != KAFKA_NONE && api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, name)) {
+        requested->name = name; /* The error result repeats this name. */
+    }
+    return error;
+}
+
+/* Only a client with DescribeConfigs receives the configuration of a new topic (KIP-525). */
+void access_hide_topic_configs(struct request *request, void *message)
+{
+    struct create_topics_response *response = message;
+    for (int32_t i = 0; i < response->topics.count; i++) {
+        struct create_topics_response_topic *topic = &response->topics.items[i];
+        if (topic->error_code == KAFKA_NONE &&
+            !api_is_allowed(request, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, topic->name)) {
+            topic->topic_config_error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+            topic->num_partitions = -1;
+            topic->replication_factor = -1;
+            topic->configs.count = 0;
+        }
+    }
+}
+
+void access_group_operations(struct request *request, void *message)
+{
+    struct describe_groups_response *response = message;
+    for (int32_t i = 0; i < response->groups.count; i++) {
+        struct describe_groups_response_group *group = &response->groups.items[i];
+        group->authorized_operations = api_authorized_operations(
+            request, group->authorized_operations != INT32_MIN, ACL_GROUP, group->group_id);
+    }
+}
+
+/* Hides one group's offsets for the topics that the client may not describe. Such a topic gets an
+ * error if the request names it, and is omitted from a listing of all topics. */
+static void hide_group_offsets(struct request *request, struct wire_value group,
+                               struct wire_value result)
+{
+    struct wire_value requested = wire_value_field(group, "topics");
+    struct wire_value topics = wire_value_field(result, "topics");
+    int32_t count = wire_value_count(topics);
+    int16_t *hidden = arena_array(&request->arena, (size_t)count, sizeof *hidden);
+    for (int32_t i = 0; i < count; i++) {
+        struct wire_value topic = wire_value_item(topics, i);
+        struct wire_str name = api_element_name(request, topic);
+        if (wire_value_count(requested) == 0) {
+            hidden[i] = name.size < 0 || !api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, name);
+            continue;
+        }
+        int16_t error = name.size < 0 ? KAFKA_UNKNOWN_TOPIC_ID
+                                      : api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
+        if (error != KAFKA_NONE) {
+            wire_value_reject(topic, wire_value_item(requested, i), error, NULL, &request->arena);
+        }
+    }
+    wire_value_remove_failed(topics, hidden);
+}
+
+/* The coordinator returns groups and topics in request order. */
+void access_hide_offsets(struct request *request, void *message)
+{
+    int16_t version = request->header.api_version;
+    struct wire_value body = wire_value_of(&wire_offset_fetch_request, version, request->body);
+    struct wire_value response = wire_value_of(&wire_offset_fetch_response, version, message);
+    struct wire_value groups = wire_value_field(body, "groups");
+    struct wire_value results = wire_value_field(response, "groups");
+    hide_group_offsets(request, body, response); /* Versions before 8 have a single group. */
+    for (int32_t i = 0; i < wire_value_count(results); i++) {
+        hide_group_offsets(request, wire_value_item(groups, i), wire_value_item(results, i));
+    }
+}

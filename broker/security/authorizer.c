@@ -1,0 +1,161 @@
+#include "broker/security/authorizer.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "broker/metadata/security_entries.h"
+#include "common/base/mem.h"
+
+/* In each window, the log gets one warning per distinct denial. The limit per principal keeps one
+ * client from hiding the denials of the others. */
+enum { WINDOW_MS = 30000, WARNINGS_MAX = 128, WARNINGS_PER_PRINCIPAL_MAX = 32, SHOWN_MAX = 255 };
+
+struct denial_log {
+    int64_t window_end_ms;
+    struct acl_action warned[WARNINGS_MAX];
+    int count;
+    struct arena arena; /* Holds the strings of `warned`. */
+    uint64_t omitted;   /* The number of denials since the last warning. */
+};
+
+struct authorizer {
+    struct acl_index *acls;
+    uint64_t version;
+    struct setting_list super_users;
+    bool allows_if_no_acl_found;
+    struct arena arena;
+    struct denial_log denials;
+};
+
+struct authorizer *authorizer_new(const struct broker_settings *settings)
+{
+    if (!broker_settings_has_authorizer(settings)) {
+        return NULL;
+    }
+    struct authorizer *authorizer = mem_zalloc(sizeof *authorizer);
+    authorizer->acls = acl_index_new();
+    authorizer->super_users = broker_settings_super_users(settings, &authorizer->arena);
+    authorizer->allows_if_no_acl_found =
+        settings_bool(settings->values, "allow.everyone.if.no.acl.found");
+    return authorizer;
+}
+
+void authorizer_free(struct authorizer *authorizer)
+{
+    if (authorizer != NULL) {
+        acl_index_free(authorizer->acls);
+        arena_free(&authorizer->arena);
+        arena_free(&authorizer->denials.arena);
+        mem_free(authorizer);
+    }
+}
+
+void authorizer_apply(struct authorizer *authorizer, const struct image_delta *delta)
+{
+    for (size_t i = 0; i < delta->entry_count; i++) {
+        const struct image_entry_change *change = &delta->entries[i];
+        if (change->kind != IMAGE_ACL) {
+            continue;
+        }
+        authorizer->version++;
+        if (change->before != NULL) {
+            acl_index_remove(authorizer->acls, &change->before->acl);
+        }
+        if (change->after != NULL) {
+            acl_index_add(authorizer->acls, &change->after->acl);
+        }
+    }
+}
+
+const struct acl_index *authorizer_acls(const struct authorizer *authorizer)
+{
+    return authorizer->acls;
+}
+
+uint64_t authorizer_version(const struct authorizer *authorizer)
+{
+    return authorizer != NULL ? authorizer->version : 0;
+}
+
+bool authorizer_is_super_user(const struct authorizer *authorizer, const char *principal)
+{
+    for (size_t i = 0; i < authorizer->super_users.count; i++) {
+        if (strcmp(authorizer->super_users.items[i], principal) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool authorizer_allows(const struct authorizer *authorizer, const struct acl_action *action)
+{
+    if (authorizer_is_super_user(authorizer, action->principal)) {
+        return true;
+    }
+    enum acl_outcome outcome = acl_index_decide(authorizer->acls, action).outcome;
+    return outcome == ACL_ALLOWED ||
+           (outcome == ACL_NO_ACL_FOUND && authorizer->allows_if_no_acl_found);
+}
+
+bool authorizer_allows_any(const struct authorizer *authorizer, const struct acl_action *action)
+{
+    /* The empty name stands for the resources that only a wildcard ACL covers. */
+    struct acl_action unnamed = *action;
+    unnamed.resource_name = wire_str("");
+    return authorizer_allows(authorizer, &unnamed) ||
+           acl_index_allows_any(authorizer->acls, action);
+}
+
+/* Returns true, and remembers the denial, if it is new in this window and within the limits. */
+static bool admit_warning(struct denial_log *log, struct acl_action action, int64_t now_ms)
+{
+    if (now_ms >= log->window_end_ms) {
+        arena_free(&log->arena);
+        *log = (struct denial_log){.window_end_ms = now_ms + WINDOW_MS, .omitted = log->omitted};
+    }
+    if (log->count == WARNINGS_MAX) {
+        return false;
+    }
+    int of_principal = 0;
+    for (const struct acl_action *old = log->warned; old < log->warned + log->count; old++) {
+        if (strcmp(old->principal, action.principal) != 0) {
+            continue;
+        }
+        if (++of_principal == WARNINGS_PER_PRINCIPAL_MAX ||
+            (old->operation == action.operation && old->resource_type == action.resource_type &&
+             wire_str_equal(old->resource_name, action.resource_name) &&
+             strcmp(old->host, action.host) == 0)) {
+            return false;
+        }
+    }
+    action.principal = arena_strdup(&log->arena, action.principal);
+    action.host = arena_strdup(&log->arena, action.host);
+    action.resource_name.data = wire_str_dup(&log->arena, action.resource_name);
+    log->warned[log->count++] = action;
+    return true;
+}
+
+void authorizer_log_denial(struct authorizer *authorizer, const struct acl_action *action,
+                           const char *api_name, const struct logger *logger, int64_t now_ms)
+{
+    struct denial_log *log = &authorizer->denials;
+    enum logger_level level = admit_warning(log, *action, now_ms) ? LOGGER_WARN : LOGGER_DEBUG;
+    uint64_t omitted = level == LOGGER_WARN ? log->omitted : 0;
+    log->omitted = level == LOGGER_WARN ? 0 : log->omitted + 1;
+    if (logger == NULL || level > logger->level) {
+        return;
+    }
+    struct arena arena = {0};
+    const struct acl *acl = acl_index_decide(authorizer->acls, action).acl;
+    logger_line(
+        logger, level, "denied %s on %s:%.*s to %.*s at %s (%s request): %s%s",
+        acl_operation_name((int)action->operation),
+        acl_resource_type_name((int)action->resource_type), SHOWN_MAX,
+        wire_str_dup(&arena, action->resource_name), SHOWN_MAX, action->principal, action->host,
+        api_name,
+        acl != NULL ? arena_printf(&arena, "the ACL \"%s\" applies", acl_format(acl, &arena))
+                    : "no ACL allows it",
+        omitted > 0 ? arena_printf(&arena, "; %" PRIu64 " earlier denials were not logged", omitted)
+                    : "");
+    arena_free(&arena);
+}

@@ -1,0 +1,33 @@
+/* Decides whether a client may perform an action, from the committed ACLs and the settings
+ * super.users and allow.everyone.if.no.acl.found. Source: Kafka's StandardAuthorizer (KIP-801). */
+#ifndef BROKER_SECURITY_AUTHORIZER_H
+#define BROKER_SECURITY_AUTHORIZER_H
+
+#include "broker/config/broker_config.h"
+#include "broker/metadata/image.h"
+#include "common/acl/acl_index.h"
+#include "common/base/logger.h"
+
+struct authorizer;
+
+/* Returns an authorizer without ACLs, or NULL if authorizer.class.name is not set. */
+struct authorizer *authorizer_new(const struct broker_settings *settings);
+/* Does nothing if `authorizer` is NULL. */
+void authorizer_free(struct authorizer *authorizer);
+/* Applies the ACL changes in a delta. The authorizer must see every delta since the empty image. */
+void authorizer_apply(struct authorizer *authorizer, const struct image_delta *delta);
+const struct acl_index *authorizer_acls(const struct authorizer *authorizer);
+/* Returns a number that changes whenever the ACLs do, or 0 if `authorizer` is NULL. */
+uint64_t authorizer_version(const struct authorizer *authorizer);
+
+bool authorizer_is_super_user(const struct authorizer *authorizer, const char *principal);
+bool authorizer_allows(const struct authorizer *authorizer, const struct acl_action *action);
+/* Returns true if the operation is allowed on at least one resource of the action's type. */
+bool authorizer_allows_any(const struct authorizer *authorizer, const struct acl_action *action);
+
+/* Logs a denied action with its cause. Repeated and very frequent denials are logged at DEBUG
+ * level, and counted in the next warning. `now_ms` is monotonic time. */
+void authorizer_log_denial(struct authorizer *authorizer, const struct acl_action *action,
+                           const char *api_name, const struct logger *logger, int64_t now_ms);
+
+#endif

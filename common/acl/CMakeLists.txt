@@ -1,0 +1,1 @@
+module(acl USES wire base)

@@ -1,0 +1,324 @@
+/* The index has two levels of sorted arrays: resource names, and for each name its ACLs by
+ * principal. Unlike a hash table, a sorted array also finds the prefixes of a name. */
+#include "common/acl/acl_index.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+
+struct slot {
+    struct wire_str key; /* Points into the value. */
+    void *value;
+};
+
+/* An array in key order, which may repeat a key. */
+struct sorted {
+    struct slot *slots;
+    size_t count;
+    size_t capacity;
+};
+
+struct entry {
+    struct acl acl;
+    struct acl_network network;
+    bool covers_all_hosts;
+    char strings[];
+};
+
+struct pattern {
+    struct sorted entries;
+    char name[];
+};
+
+/* The kinds of resource pattern, from the most to the least specific. */
+enum kind { EXACT, PREFIX, WILDCARD, KINDS };
+
+struct acl_index {
+    struct sorted patterns[ACL_RESOURCE_TYPES][KINDS];
+};
+
+static int compare(struct wire_str a, struct wire_str b)
+{
+    size_t size = (size_t)(a.size < b.size ? a.size : b.size);
+    int order = size == 0 ? 0 : memcmp(a.data, b.data, size);
+    return order != 0 ? order : a.size - b.size;
+}
+
+/* Returns the number of slots whose key is at most `key`. */
+static size_t upper_bound(const struct sorted *array, struct wire_str key)
+{
+    size_t low = 0;
+    size_t high = array->count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (compare(array->slots[middle].key, key) <= 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/* Returns the value of the slot before position `end` if that slot has this key, otherwise NULL. */
+static void *value_before(const struct sorted *array, size_t end, struct wire_str key)
+{
+    return end > 0 && compare(array->slots[end - 1].key, key) == 0 ? array->slots[end - 1].value
+                                                                   : NULL;
+}
+
+static void *find(const struct sorted *array, struct wire_str key)
+{
+    return value_before(array, upper_bound(array, key), key);
+}
+
+static void insert(struct sorted *array, struct wire_str key, void *value)
+{
+    size_t at = upper_bound(array, key);
+    array->slots = mem_grow(array->slots, array->count, &array->capacity, sizeof *array->slots);
+    memmove(&array->slots[at + 1], &array->slots[at], (array->count++ - at) * sizeof *array->slots);
+    array->slots[at] = (struct slot){key, value};
+}
+
+static void erase(struct sorted *array, size_t at)
+{
+    mem_free(array->slots[at].value);
+    memmove(&array->slots[at], &array->slots[at + 1], (--array->count - at) * sizeof *array->slots);
+}
+
+static void sorted_free(struct sorted *array)
+{
+    for (size_t i = 0; i < array->count; i++) {
+        mem_free(array->slots[i].value);
+    }
+    mem_free(array->slots);
+}
+
+struct acl_index *acl_index_new(void)
+{
+    return mem_zalloc(sizeof(struct acl_index));
+}
+
+void acl_index_free(struct acl_index *index)
+{
+    for (int i = 0; i < ACL_RESOURCE_TYPES * KINDS; i++) {
+        struct sorted *patterns = &index->patterns[i / KINDS][i % KINDS];
+        for (size_t k = 0; k < patterns->count; k++) {
+            sorted_free(&((struct pattern *)patterns->slots[k].value)->entries);
+        }
+        sorted_free(patterns);
+    }
+    mem_free(index);
+}
+
+static struct sorted *patterns_of(struct acl_index *index, const struct acl *acl)
+{
+    bool is_known = acl->resource_type > 0 && acl->resource_type < ACL_RESOURCE_TYPES;
+    enum kind literal = strcmp(acl->resource_name, "*") == 0 ? WILDCARD : EXACT;
+    return &index->patterns[is_known ? acl->resource_type : 0]
+                           [acl->pattern_type == ACL_LITERAL ? literal : PREFIX];
+}
+
+void acl_index_add(struct acl_index *index, const struct acl *acl)
+{
+    struct sorted *patterns = patterns_of(index, acl);
+    struct wire_str name = wire_str(acl->resource_name);
+    struct pattern *pattern = find(patterns, name);
+    if (pattern == NULL) {
+        pattern = mem_zalloc(sizeof *pattern + (size_t)name.size + 1);
+        memcpy(pattern->name, name.data, (size_t)name.size);
+        insert(patterns, wire_str(pattern->name), pattern);
+    }
+    size_t principal_size = strlen(acl->principal) + 1;
+    size_t host_size = strlen(acl->host) + 1;
+    struct entry *entry = mem_zalloc(sizeof *entry + principal_size + host_size);
+    entry->acl = *acl;
+    entry->acl.resource_name = pattern->name;
+    entry->acl.principal = memcpy(entry->strings, acl->principal, principal_size);
+    entry->acl.host = memcpy(entry->strings + principal_size, acl->host, host_size);
+    entry->network = acl_network_parse(acl->host);
+    /* Kafka may have stored a range in a notation that is rejected here. It must still deny. */
+    bool is_unreadable = entry->network.size == 0 && strchr(acl->host, '/') != NULL;
+    entry->covers_all_hosts =
+        strcmp(acl->host, "*") == 0 || (is_unreadable && acl->permission_type != ACL_ALLOW);
+    insert(&pattern->entries, wire_str(entry->acl.principal), entry);
+}
+
+void acl_index_remove(struct acl_index *index, const struct acl *acl)
+{
+    struct sorted *patterns = patterns_of(index, acl);
+    struct wire_str name = wire_str(acl->resource_name);
+    struct wire_str principal = wire_str(acl->principal);
+    struct pattern *pattern = find(patterns, name);
+    if (pattern == NULL) {
+        return;
+    }
+    const struct entry *entry;
+    size_t end = upper_bound(&pattern->entries, principal);
+    while ((entry = value_before(&pattern->entries, end, principal)) != NULL) {
+        end--;
+        if (uuid_equal(&entry->acl.id, &acl->id)) {
+            erase(&pattern->entries, end);
+            break;
+        }
+    }
+    if (pattern->entries.count == 0) {
+        sorted_free(&pattern->entries);
+        erase(patterns, upper_bound(patterns, name) - 1);
+    }
+}
+
+static void visit_entries(const struct pattern *pattern, const struct acl *filter,
+                          void (*visit)(void *ctx, const struct acl *acl), void *ctx)
+{
+    const struct sorted *entries = &pattern->entries;
+    size_t start = 0;
+    size_t end = entries->count;
+    if (filter->principal != NULL) {
+        struct wire_str principal = wire_str(filter->principal);
+        start = end = upper_bound(entries, principal);
+        while (value_before(entries, start, principal) != NULL) {
+            start--;
+        }
+    }
+    for (size_t i = start; i < end; i++) {
+        const struct entry *entry = entries->slots[i].value;
+        if (acl_filter_matches(filter, &entry->acl)) {
+            visit(ctx, &entry->acl);
+        }
+    }
+}
+
+void acl_index_each(const struct acl_index *index, const struct acl *filter,
+                    void (*visit)(void *ctx, const struct acl *acl), void *ctx)
+{
+    bool names_one = filter->resource_name != NULL && filter->pattern_type != ACL_MATCH;
+    for (int i = 0; i < ACL_RESOURCE_TYPES * KINDS; i++) {
+        const struct sorted *patterns = &index->patterns[i / KINDS][i % KINDS];
+        size_t end =
+            names_one ? upper_bound(patterns, wire_str(filter->resource_name)) : patterns->count;
+        for (size_t k = names_one && end > 0 ? end - 1 : 0; k < end; k++) {
+            visit_entries(patterns->slots[k].value, filter, visit, ctx);
+        }
+    }
+}
+
+static void count_match(void *ctx, const struct acl *acl)
+{
+    (void)acl;
+    ++*(size_t *)ctx;
+}
+
+size_t acl_index_count(const struct acl_index *index, const struct acl *filter)
+{
+    size_t count = 0;
+    acl_index_each(index, filter, count_match, &count);
+    return count;
+}
+
+struct search {
+    const struct acl_action *action;
+    struct acl_network address; /* Parsed when an ACL first needs it. */
+    struct acl_decision decision;
+};
+
+static bool covers_host(struct search *search, const struct entry *entry)
+{
+    if (!entry->covers_all_hosts && search->address.size == 0) {
+        search->address = acl_network_parse(search->action->host);
+    }
+    return entry->covers_all_hosts || acl_network_contains(&entry->network, &search->address);
+}
+
+/* The outcomes are declared in order of precedence, and the first ACL with an outcome is kept. */
+static void raise_outcome(struct search *search, enum acl_outcome outcome, const struct acl *acl)
+{
+    if (outcome > search->decision.outcome) {
+        search->decision = (struct acl_decision){outcome, acl};
+    }
+}
+
+static void apply_principal(struct search *search, const struct sorted *entries,
+                            struct wire_str principal)
+{
+    const struct entry *entry;
+    for (size_t end = upper_bound(entries, principal);
+         (entry = value_before(entries, end, principal)) != NULL; end--) {
+        const struct acl *acl = &entry->acl;
+        if (acl_covers_operation(acl, search->action->operation) && covers_host(search, entry)) {
+            raise_outcome(search, acl->permission_type == ACL_ALLOW ? ACL_ALLOWED : ACL_DENIED,
+                          acl);
+        }
+    }
+}
+
+static void apply_pattern(struct search *search, const struct pattern *pattern)
+{
+    if (pattern != NULL) {
+        raise_outcome(search, ACL_NOT_GRANTED, NULL);
+        apply_principal(search, &pattern->entries, wire_str(search->action->principal));
+        apply_principal(search, &pattern->entries, wire_str("User:*"));
+    }
+}
+
+/* Applies the prefixes of `name`, longest first. Each is also a prefix of the greatest key that is
+ * at most `name`, so the search can shorten the name to what it shares with that key. */
+static void apply_prefixes(struct search *search, const struct sorted *prefixes,
+                           struct wire_str name)
+{
+    size_t end;
+    while (name.size > 0 && (end = upper_bound(prefixes, name)) > 0) {
+        const struct slot *slot = &prefixes->slots[end - 1];
+        int32_t shared = 0;
+        while (shared < name.size && shared < slot->key.size &&
+               name.data[shared] == slot->key.data[shared]) {
+            shared++;
+        }
+        name.size = shared;
+        if (shared == slot->key.size) {
+            apply_pattern(search, slot->value);
+            name.size--;
+        }
+    }
+}
+
+/* Applies the patterns of kind `first` and of all less specific kinds. */
+static void apply_kinds(struct search *search, const struct sorted *patterns, int first,
+                        struct wire_str name)
+{
+    if (first <= EXACT) {
+        apply_pattern(search, find(&patterns[EXACT], name));
+    }
+    if (first <= PREFIX) {
+        apply_prefixes(search, &patterns[PREFIX], name);
+    }
+    apply_pattern(search, find(&patterns[WILDCARD], wire_str("*")));
+}
+
+struct acl_decision acl_index_decide(const struct acl_index *index, const struct acl_action *action)
+{
+    struct search search = {.action = action};
+    apply_kinds(&search, index->patterns[action->resource_type], EXACT, action->resource_name);
+    return search.decision;
+}
+
+bool acl_index_allows_any(const struct acl_index *index, const struct acl_action *action)
+{
+    const struct sorted *patterns = index->patterns[action->resource_type];
+    for (int kind = WILDCARD; kind >= EXACT; kind--) {
+        for (size_t i = 0; i < patterns[kind].count; i++) {
+            const struct slot *slot = &patterns[kind].slots[i];
+            struct search search = {.action = action};
+            apply_pattern(&search, slot->value);
+            if (search.decision.outcome != ACL_ALLOWED) {
+                continue;
+            }
+            /* Only a Deny ACL that covers the whole pattern leaves no resource allowed. */
+            apply_kinds(&search, patterns, kind, slot->key);
+            if (search.decision.outcome == ACL_ALLOWED) {
+                return true;
+            }
+        }
+    }
+    return false;
+}

@@ -1,0 +1,169 @@
+#include "common/wire/reflection.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/wire/codec_table.h"
+
+struct wire_value wire_value_of(const struct wire_message *message, int16_t version, void *at)
+{
+    return (struct wire_value){.at = at, .version = version, .type = &message->body};
+}
+
+static int field_count(struct wire_value parent)
+{
+    return parent.type != NULL ? parent.type->count : 0;
+}
+
+static struct wire_value field_at(struct wire_value parent, int index)
+{
+    const struct wire_field *field = &parent.type->fields[index];
+    bool exists = wire_field_exists(field, parent.version);
+    return (struct wire_value){.at = exists ? (char *)parent.at + field->offset : NULL,
+                               .is_array = (field->flags & WIRE_ARRAY) != 0,
+                               .version = parent.version,
+                               .type = field->type,
+                               .field = field};
+}
+
+struct wire_value wire_value_field(struct wire_value parent, const char *name)
+{
+    for (int i = 0; i < field_count(parent); i++) {
+        if (strcmp(parent.type->fields[i].name, name) == 0) {
+            return field_at(parent, i);
+        }
+    }
+    return (struct wire_value){0};
+}
+
+struct wire_str wire_value_name(struct wire_value value)
+{
+    struct wire_value name = value;
+    for (int i = 0; i < field_count(value); i++) {
+        name = field_at(value, i);
+        if (name.field->kind == WIRE_KIND_STR) {
+            break;
+        }
+    }
+    ASSERT(name.field != NULL && name.field->kind == WIRE_KIND_STR && !name.is_array);
+    return name.at != NULL ? *(struct wire_str *)name.at : WIRE_STR_NULL;
+}
+
+int32_t wire_value_count(struct wire_value array)
+{
+    const struct wire_array *elements = array.at;
+    ASSERT(elements == NULL || array.is_array);
+    return elements != NULL && elements->count > 0 ? elements->count : 0;
+}
+
+struct wire_value wire_value_item(struct wire_value array, int32_t index)
+{
+    const struct wire_array *elements = array.at;
+    ASSERT(index >= 0 && index < wire_value_count(array));
+    array.at = (char *)elements->items + (size_t)index * wire_element_size(array.field);
+    array.is_array = false;
+    return array;
+}
+
+void wire_value_extend(struct wire_value array, int32_t extra, struct arena *arena)
+{
+    struct wire_array *elements = array.at;
+    ASSERT(elements != NULL);
+    int32_t count = wire_value_count(array);
+    size_t size = wire_element_size(array.field);
+    void *items = arena_array(arena, (size_t)count + (size_t)extra, size);
+    if (count > 0) {
+        memcpy(items, elements->items, (size_t)count * size);
+    }
+    *elements = (struct wire_array){items, count + extra};
+}
+
+void wire_value_move_item(struct wire_value array, int32_t from, int32_t to)
+{
+    memmove(wire_value_item(array, to).at, wire_value_item(array, from).at,
+            wire_element_size(array.field));
+}
+
+void wire_value_remove_failed(struct wire_value array, const int16_t *errors)
+{
+    int32_t count = wire_value_count(array);
+    int32_t kept = 0;
+    for (int32_t i = 0; i < count; i++) {
+        if (errors[i] == 0) {
+            wire_value_move_item(array, i, kept++);
+        }
+    }
+    if (count > 0) {
+        ((struct wire_array *)array.at)->count = kept;
+    }
+}
+
+static bool is_one_of(const char *name, const char *const *names)
+{
+    while (*names != NULL && strcmp(*names, name) != 0) {
+        names++;
+    }
+    return *names != NULL;
+}
+
+static struct wire_value first_array(struct wire_value parent)
+{
+    for (int i = 0; i < field_count(parent); i++) {
+        struct wire_value value = field_at(parent, i);
+        if (value.at != NULL && value.is_array) {
+            return value;
+        }
+    }
+    return (struct wire_value){0};
+}
+
+static void fill_rejected_field(struct wire_value to, struct wire_value requested)
+{
+    static const char *const identifiers[] = {
+        "partition_index",  "partition",   "name",          "topic",         "topic_id", "group_id",
+        "transactional_id", "producer_id", "resource_type", "resource_name", NULL};
+    /* These fields are -1 after an error, although their schemas have no such default. */
+    static const char *const offsets[] = {"committed_offset", "low_watermark", NULL};
+    const char *name = to.field->name;
+    if (requested.field != NULL && is_one_of(name, identifiers)) {
+        struct wire_value from =
+            requested.type != NULL ? wire_value_field(requested, name) : requested;
+        if (from.at != NULL && from.field->kind == to.field->kind) {
+            memcpy(to.at, from.at, wire_element_size(to.field));
+        }
+    } else if (is_one_of(name, offsets)) {
+        *(int64_t *)to.at = -1;
+    } else if (strcmp(name, "protocol_name") == 0 && wire_field_is_nullable(to.field, to.version)) {
+        *(struct wire_str *)to.at = WIRE_STR_NULL;
+    }
+}
+
+void wire_value_reject(struct wire_value result, struct wire_value requested, int16_t error,
+                       const char *message, struct arena *arena)
+{
+    bool has_error_code = false;
+    wire_struct_defaults(result.type, result.at);
+    for (int i = 0; i < field_count(result); i++) {
+        struct wire_value to = field_at(result, i);
+        if (to.at == NULL || to.is_array) {
+            continue;
+        }
+        if (strcmp(to.field->name, "error_code") == 0) {
+            *(int16_t *)to.at = error;
+            has_error_code = true;
+        } else if (strcmp(to.field->name, "error_message") == 0) {
+            *(struct wire_str *)to.at = wire_str(message);
+        } else {
+            fill_rejected_field(to, requested);
+        }
+    }
+    if (!has_error_code) {
+        struct wire_value results = first_array(result);
+        struct wire_value items = first_array(requested);
+        wire_value_extend(results, wire_value_count(items), arena);
+        for (int32_t i = 0; i < wire_value_count(items); i++) {
+            wire_value_reject(wire_value_item(results, i), wire_value_item(items, i), error,
+                              message, arena);
+        }
+    }
+}

@@ -1,0 +1,42 @@
+/* Accesses decoded messages by their schemas' field names, for code that treats all APIs alike. */
+#ifndef COMMON_WIRE_REFLECTION_H
+#define COMMON_WIRE_REFLECTION_H
+
+#include "common/wire/wire.h"
+
+struct wire_field;
+
+/* A reference to a message, a field or an array element, as one API version has it. */
+struct wire_value {
+    void *at; /* NULL if the field does not exist in this version. */
+    bool is_array;
+    int16_t version;
+    const struct wire_struct *type; /* The type of a struct or of struct elements, or NULL. */
+    const struct wire_field *field; /* NULL for a whole message. */
+};
+
+struct wire_value wire_value_of(const struct wire_message *message, int16_t version, void *at);
+/* Returns a struct's field. The result has a NULL `at` if there is no such field. */
+struct wire_value wire_value_field(struct wire_value parent, const char *name);
+/* Returns a string, or the first string field of a struct, which by Kafka's convention is its name.
+ * Returns a null string if this version lacks that field. */
+struct wire_str wire_value_name(struct wire_value value);
+
+/* Returns the length of an array, which is 0 if it is null or absent. */
+int32_t wire_value_count(struct wire_value array);
+struct wire_value wire_value_item(struct wire_value array, int32_t index);
+/* Moves an array's elements to `arena`, and appends `extra` zeroed ones. */
+void wire_value_extend(struct wire_value array, int32_t extra, struct arena *arena);
+/* Overwrites element `to` of an array with element `from`. */
+void wire_value_move_item(struct wire_value array, int32_t from, int32_t to);
+/* Removes each element i for which errors[i] is not 0, in place. */
+void wire_value_remove_failed(struct wire_value array, const int16_t *errors);
+
+/* Overwrites the struct `result` with a rejection of `requested`, which is the corresponding
+ * request or request element. The result repeats the names, ids and partition indexes, and has the
+ * error in the outermost structs that have an error code. It points into `requested`, `message` and
+ * `arena`. Source: the getErrorResponse methods of Kafka 4.4.0. */
+void wire_value_reject(struct wire_value result, struct wire_value requested, int16_t error,
+                       const char *message, struct arena *arena);
+
+#endif

@@ -1,0 +1,320 @@
+/* Tests what the comparison with a single Kafka node (tests/interop/differential) cannot:
+ * forwarding, restarts, fetch sessions and the log. The nodes and the administrator are
+ * User:ANONYMOUS. */
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
+#include "common/wire/reflection.h"
+#include "tests/broker/three_broker_fixture.h"
+
+#define AUTHORIZER  "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+#define SUPER_USERS "super.users= User:CN=a,O=b ; User:ANONYMOUS"
+
+static struct arena arena;
+
+/* Connects as a user, by setting the principal as authentication would. */
+static struct raw_conn *connect_as(struct one_broker *b, uint16_t port, const char *user)
+{
+    struct raw_conn *c = raw_conn_new_at(b, port);
+    raw_conn_call(c, WIRE_API_VERSIONS, 0, request_new(WIRE_API_VERSIONS, &arena), &arena);
+    struct conn *newest = NULL;
+    LIST_FOREACH(node, &b->broker->conns) {
+        struct conn *conn = CONTAINER_OF(node, struct conn, node);
+        newest = strcmp(conn->peer.host, sim_node_host(b->client)) == 0 ? conn : newest;
+    }
+    ASSERT(newest != NULL);
+    principal_unref(newest->principal);
+    newest->principal = principal_new_user(user);
+    return c;
+}
+
+/* Creates an ACL for User:alice at the client's address, on the topics that start with "t". */
+static int16_t try_create_acl(struct raw_conn *c, int8_t permission, int8_t operation)
+{
+    const char *host = arena_printf(&arena, "%s/32", sim_node_host(c->server->client));
+    struct create_acls_request_creation acl = {
+        ACL_TOPIC,      wire_str("t"), ACL_PREFIXED, wire_str("User:alice"),
+        wire_str(host), operation,     permission};
+    struct create_acls_response *out =
+        raw_conn_call(c, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}}, &arena);
+    return out->results.items[0].error_code;
+}
+
+static void create_acl(struct one_broker *b, int8_t permission, int8_t operation)
+{
+    struct raw_conn *admin = raw_conn_new(b);
+    assert_int_equal(try_create_acl(admin, permission, operation), KAFKA_NONE);
+    raw_conn_free(admin);
+}
+
+static void expect_field(const struct wire_message *message, const char *name)
+{
+    struct wire_value value =
+        wire_value_of(message, 0, arena_alloc(&arena, wire_message_size(message)));
+    if (name != NULL && wire_value_field(value, name).field == NULL) {
+        fail_msg("%s has no field %s", wire_message_name(message), name);
+    }
+}
+
+static void test_every_api_declares_its_rule(void **state)
+{
+    (void)state;
+    int count = 0;
+    const struct api_row *rows = api_table(&count);
+    for (const struct api_row *row = rows; row < rows + count; row++) {
+        const struct wire_api *api = wire_api_of(row->key);
+        enum access_kind kind = row->access[0].kind;
+        if (kind == ACCESS_UNDECLARED || kind == ACCESS_RESPONSE) {
+            fail_msg("%s has no authorization rule in api_table.c", api->name);
+        }
+        assert_int_equal(kind == ACCESS_PUBLIC, row->key == WIRE_API_VERSIONS ||
+                                                    row->key == WIRE_SASL_HANDSHAKE ||
+                                                    row->key == WIRE_SASL_AUTHENTICATE);
+        for (int i = 0; i < ACCESS_CHECKS_MAX; i++) {
+            expect_field(api->request, row->access[i].field);
+            expect_field(api->response, row->access[i].results);
+        }
+    }
+}
+
+/* A client without ACLs gets a response to every version of every API, and changes nothing. */
+static void test_no_rights(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(
+        1, (const char *[]){AUTHORIZER, SUPER_USERS, "metadata.max.idle.interval.ms=0",
+                            "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
+                            "controller.listener.names=CONTROLLER",
+                            "controller.quorum.voters=1@10.0.0.1:9093", NULL});
+    int64_t offset = image_offset(b->broker->image);
+    int count = 0;
+    const struct api_row *rows = api_table(&count);
+    for (int listener = API_BROKER; listener <= API_CONTROLLER; listener++) {
+        struct raw_conn *c = connect_as(b, listener == API_BROKER ? 9092 : 9093, "mallory");
+        for (const struct api_row *row = rows; row < rows + count; row++) {
+            const struct wire_api *api = wire_api_of(row->key);
+            for (int16_t version = wire_message_min(api->request);
+                 (row->listeners & listener) && version <= wire_api_advertised_max(api);
+                 version++) {
+                void *request = request_new(row->key, &arena);
+                request_fill(b, row->key, version, request, &arena);
+                raw_conn_call(c, row->key, version, request, &arena);
+            }
+        }
+        raw_conn_free(c);
+    }
+    assert_int_equal(image_offset(b->broker->image), offset);
+    const struct image_topic *offsets = image_topic_by_name(b->broker->image, "__consumer_offsets");
+    assert_int_equal(log_end(replica_log(replicas_find(b->broker->replicas, &offsets->id, 0))), 0);
+    assert_int_equal(log_end(replica_log(replicas_find(b->broker->replicas, &b->topic_id, 0))), 0);
+    one_broker_free(b);
+}
+
+static int16_t partition_error(const struct fetch_response *response)
+{
+    assert_int_equal(response->responses.count, 1);
+    return response->responses.items[0].partitions.items[0].error_code;
+}
+
+static int16_t fetch_as(struct one_broker *b, const char *user)
+{
+    struct raw_conn *c = connect_as(b, 9092, user);
+    int16_t error = partition_error(
+        raw_conn_call(c, WIRE_FETCH, 12, new_fetch_request(&arena, 0, 0, 0), &arena));
+    raw_conn_free(c);
+    return error;
+}
+
+static void test_allow_everyone_if_no_acl_found(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(
+        2, (const char *[]){AUTHORIZER, SUPER_USERS, "allow.everyone.if.no.acl.found=true", NULL});
+    assert_int_equal(fetch_as(b, "bob"), KAFKA_NONE);
+    create_acl(b, ACL_ALLOW, ACL_WRITE);
+    assert_int_equal(fetch_as(b, "bob"), KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    assert_int_equal(fetch_as(b, "CN=a,O=b"), KAFKA_NONE);
+    one_broker_free(b);
+}
+
+static void test_fetch_sessions_and_delayed_fetches(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(3, (const char *[]){AUTHORIZER, SUPER_USERS, NULL});
+    create_acl(b, ACL_ALLOW, ACL_ALL);
+    struct raw_conn *alice = connect_as(b, 9092, "alice");
+    struct raw_conn *waiting = connect_as(b, 9092, "alice");
+    struct raw_conn *bob = connect_as(b, 9092, "bob");
+    struct fetch_request *fetch = new_fetch_request(&arena, 0, 0, 0);
+    fetch->session_epoch = 0;
+    struct fetch_response *out = raw_conn_call(alice, WIRE_FETCH, 12, fetch, &arena);
+    assert_int_equal(partition_error(out), KAFKA_NONE);
+    fetch->session_id = out->session_id;
+    fetch->topics.count = 0;
+    /* Another user can neither close the session nor continue it. */
+    fetch->session_epoch = -1;
+    raw_conn_call(bob, WIRE_FETCH, 12, fetch, &arena);
+    fetch->session_epoch = 1;
+    out = raw_conn_call(bob, WIRE_FETCH, 12, fetch, &arena);
+    assert_int_equal(out->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+
+    int32_t id = raw_conn_send(waiting, WIRE_FETCH, 12, new_fetch_request(&arena, 0, 30000, 1));
+    one_broker_run(b, 100);
+    create_acl(b, ACL_DENY, ACL_READ);
+    assert_int_equal(partition_error(raw_conn_call(alice, WIRE_FETCH, 12, fetch, &arena)),
+                     KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    raw_conn_call(alice, WIRE_PRODUCE, 9, new_produce_request(&arena, 1, 10), &arena);
+    assert_int_equal(partition_error(raw_conn_receive(waiting, WIRE_FETCH, 12, id, &arena)),
+                     KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    raw_conn_send(bob, WIRE_PRODUCE, 9, new_produce_request(&arena, 0, 10));
+    one_broker_run(b, 100);
+    assert_true(bob->closed); /* A producer with acks=0 has no other way to learn of the error. */
+    raw_conn_free(alice);
+    raw_conn_free(waiting);
+    raw_conn_free(bob);
+    one_broker_free(b);
+}
+
+/* Enables the authorizer by a rolling restart, with snapshots after every few records. */
+static struct three_brokers *start_cluster(uint64_t seed)
+{
+    static const char *const settings[] = {AUTHORIZER, SUPER_USERS,
+                                           "metadata.log.max.record.bytes.between.snapshots=200"};
+    struct three_brokers *t = three_brokers_new(seed, THREE_BROKERS);
+    for (int32_t id = 1; id <= 3; id++) {
+        brokers_stop(t, id);
+        for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
+            assert_int_equal(broker_settings_set(brokers_get(t, id)->settings, settings[i], NULL),
+                             ERR_NONE);
+        }
+        brokers_start(t, id);
+    }
+    brokers_run(t, 5000);
+    return t;
+}
+
+static void expect_logger_denied(struct raw_conn *c, int32_t node_id, const char *topic)
+{
+    struct incremental_alter_configs_request_config level = {wire_str("root"), 0,
+                                                             wire_str("ERROR")};
+    struct incremental_alter_configs_request_resource resources[] = {
+        {8, wire_str(arena_printf(&arena, "%d", node_id)), {&level, 1}},
+        {IMAGE_RESOURCE_TOPIC, wire_str(topic), {NULL, 0}}};
+    struct incremental_alter_configs_response *out = raw_conn_call(
+        c, WIRE_INCREMENTAL_ALTER_CONFIGS, 1,
+        &(struct incremental_alter_configs_request){.resources = {resources, 2}}, &arena);
+    assert_int_equal(out->responses.count, 2);
+    assert_int_equal(out->responses.items[1].error_code, KAFKA_NONE);
+    assert_int_equal(out->responses.items[0].error_code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+}
+
+/* Every node gives the same responses, whether or not it is the active controller. */
+static void test_forwarding(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start_cluster(4);
+    create_acl(brokers_get(t, 1), ACL_ALLOW, ACL_ALL);
+    for (int32_t id = 1; id <= 3; id++) {
+        struct raw_conn *c = connect_as(brokers_get(t, id), 9092, "alice");
+        const char *name = arena_printf(&arena, "t%d", id);
+        struct create_topics_request_topic topics[] = {
+            {.name = wire_str("other"), .num_partitions = 1, .replication_factor = 1},
+            {.name = wire_str(name), .num_partitions = 1, .replication_factor = 1}};
+        struct create_topics_response *out = raw_conn_call(
+            c, WIRE_CREATE_TOPICS, 7,
+            &(struct create_topics_request){.topics = {topics, 2}, .timeout_ms = 10000}, &arena);
+        assert_int_equal(out->topics.count, 2);
+        assert_true(wire_str_is(out->topics.items[1].name, name));
+        assert_int_equal(out->topics.items[1].error_code, KAFKA_NONE);
+        assert_int_equal(out->topics.items[0].error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
+        assert_int_equal(try_create_acl(c, ACL_ALLOW, ACL_READ),
+                         KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+        expect_logger_denied(c, id, name);
+        raw_conn_free(c);
+    }
+    assert_null(brokers_partition(t, brokers_active_controller(t), "other"));
+    three_brokers_free(t);
+}
+
+/* A node that has missed a revocation serves nobody from its outdated ACLs. */
+static void test_restart_with_outdated_acls(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start_cluster(5);
+    struct one_broker *b = brokers_get(t, 1);
+    brokers_create_topic(t, "t");
+    create_acl(b, ACL_ALLOW, ACL_ALL);
+    brokers_run(t, 5000);
+    assert_int_equal(fetch_as(b, "alice"), KAFKA_NONE);
+    brokers_stop(t, 1);
+    brokers_run(t, 5000);
+    create_acl(brokers_get(t, 2), ACL_DENY, ACL_READ);
+    brokers_kill(t, 2);
+    brokers_kill(t, 3);
+    brokers_start_async(t, 1);
+    brokers_run(t, 5000);
+    for (uint16_t port = 9092; port <= 9093; port++) {
+        struct raw_conn *c = port == 9092 ? raw_conn_new(b) : connect_as(b, port, "alice");
+        raw_conn_send(c, WIRE_DESCRIBE_CONFIGS, 4, request_new(WIRE_DESCRIBE_CONFIGS, &arena));
+        brokers_run(t, 1000);
+        assert_int_equal(c->received, c->consumed);
+        raw_conn_free(c);
+    }
+    brokers_start_async(t, 2);
+    brokers_start(t, 3);
+    brokers_await_isr(t, 1, "t", 3);
+    assert_int_equal(fetch_as(b, "alice"), KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    struct raw_conn *c = connect_as(b, 9092, "alice");
+    expect_logger_denied(c, 1, "t"); /* The older ACL still allows the change to the topic. */
+    raw_conn_free(c);
+    three_brokers_free(t);
+}
+
+static void keep_line(void *ctx, enum logger_level level, const char *line)
+{
+    (void)level;
+    *(const char **)ctx = arena_strdup(&arena, line);
+}
+
+static const char *log_denial(struct one_broker *b, const char *principal, int topic,
+                              int64_t now_ms)
+{
+    const char *line = NULL;
+    struct acl_action action = {principal, "10.0.0.2", ACL_READ, ACL_TOPIC,
+                                wire_str(arena_printf(&arena, "t%d", topic))};
+    authorizer_log_denial(b->broker->api.authorizer, &action, "Fetch",
+                          &(struct logger){LOGGER_INFO, keep_line, &line}, now_ms);
+    return line;
+}
+
+static void test_denial_log(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(6, (const char *[]){AUTHORIZER, SUPER_USERS, NULL});
+    create_acl(b, ACL_DENY, ACL_ALL);
+    assert_string_equal(log_denial(b, "User:alice", 0, 0),
+                        "denied Read on Topic:t0 to User:alice at 10.0.0.2 (Fetch request): the "
+                        "ACL \"Deny User:alice from 10.0.0.2/32 to All Topic:PREFIXED:t\" applies");
+    for (int i = 0; i < 200; i++) {
+        assert_int_equal(log_denial(b, "User:alice", i, 1) != NULL, i > 0 && i < 32);
+    }
+    assert_non_null(
+        strstr(log_denial(b, "User:bob", 0, 2), "no ACL allows it; 168 earlier denials"));
+    assert_non_null(log_denial(b, "User:alice", 0, 30000));
+    one_broker_free(b);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_every_api_declares_its_rule),
+        cmocka_unit_test(test_no_rights),
+        cmocka_unit_test(test_allow_everyone_if_no_acl_found),
+        cmocka_unit_test(test_fetch_sessions_and_delayed_fetches),
+        cmocka_unit_test(test_forwarding),
+        cmocka_unit_test(test_restart_with_outdated_acls),
+        cmocka_unit_test(test_denial_log),
+    };
+    int failures = cmocka_run_group_tests(tests, NULL, NULL);
+    arena_free(&arena);
+    return failures;
+}

@@ -1,0 +1,1 @@
+unit_test(test_acl SOURCES test_acl.c USES acl)
