@@ -255,7 +255,7 @@ import json, sys
 rows = [p for p in json.load(sys.stdin) if p["topic"] == "letters"]
 ok = len(rows) == 6 and all(p["leader"] for p in rows)
 ok = ok and all(len([r for r in p["replicas"] if r["in_sync"]]) == 3 for p in rows)
-sys.exit(0 if ok else 1)' && console --once groups --format json 2>/dev/null | python3 -c '
+sys.exit(0 if ok else 1)' && console --sample 0 --once groups --format json 2>/dev/null | python3 -c '
 import json, sys
 groups = [g for g in json.load(sys.stdin) if g["group"] == "readers"]
 ok = groups and groups[0]["state"] == "Stable" and len(groups[0]["members"]) == 2
@@ -295,9 +295,9 @@ demo() {
         return
     fi
     await_steady
-    print_line; console --once overview || exit 1
+    print_line; console --sample 0 --once overview || exit 1
     print_line; console --once partitions || exit 1
-    print_line; console --once groups || exit 1
+    print_line; console --sample 0 --once groups || exit 1
 }
 
 case ${1:-} in

@@ -283,7 +283,9 @@ static void validate(struct action_plan *plan, const struct model_group *g, cons
      * for them if the reset fails anyway, so clear the flag until the checks below have passed. */
     bool waits = plan->pending;
     plan->pending = false;
-    if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
+    if (model_group_is_share(g)) {
+        text_add(notice, "Cannot reset: this is a share group. Use kafka-share-groups.sh.");
+    } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
         plan->pending = true;
         text_add(notice, "Waiting for the group's members and offsets.");
     } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {

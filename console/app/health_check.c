@@ -1,106 +1,132 @@
 #include "console/app/health_check.h"
 
-#include "console/app/print_view_once.h"
-#include "console/model/text_format.h"
 #include "console/app/json_output.h"
+#include "console/app/print_view_once.h"
+#include "console/model/causes.h"
+#include "console/model/freshness.h"
 
-enum { RECHECK_TIMEOUT_MS = 1500, RECHECK_INTERVAL_MS = 250 };
+/* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
+ * is still there after this long. */
+enum { RECHECK_MS = 1500 };
 
-/* Returns the cluster's health for --check. If some data could not be fetched, it might hide a
- * problem, so the result is "unknown" unless a critical problem was already found. */
-static enum model_health evaluate_health(const struct model *m)
+static enum model_health check_broker(const struct model *m, int32_t id, char summary[TEXT_MAX])
 {
-    struct model_reason reasons[MODEL_MAX_REASONS];
-    enum model_health health = model_evaluate_health(m);
-    int count = model_reasons(m, reasons);
-    bool unread = count > 0 && reasons[count - 1].severity == MODEL_HEALTH_UNKNOWN;
-    return unread && health != MODEL_HEALTH_CRITICAL ? MODEL_HEALTH_UNKNOWN : health;
-}
-
-/* Returns the --check exit status that corresponds to the cluster's health. */
-static int status_of(const struct model *m)
-{
-    switch (evaluate_health(m)) {
-    case MODEL_HEALTH_OK:
-        return CHECK_OK;
-    case MODEL_HEALTH_WARNING:
-        return CHECK_WARNING;
-    case MODEL_HEALTH_CRITICAL:
-        return CHECK_CRITICAL;
-    case MODEL_HEALTH_UNKNOWN:
-        break;
+    const struct model_broker *b = model_find_broker(m, id);
+    if (b == NULL) {
+        text_add(summary, "broker %d: not found", (int)id);
+        return MODEL_HEALTH_UNKNOWN;
     }
-    return CHECK_UNKNOWN;
+    struct model_restart r = model_restart_of(m, b);
+    if (r.safety == MODEL_RESTART_UNSAFE) {
+        text_add(summary, "broker %d is not safe to restart: %s", (int)id, r.why);
+        return MODEL_HEALTH_CRITICAL;
+    }
+    bool safe = r.safety == MODEL_RESTART_SAFE;
+    text_add(summary, "broker %d %s safe to restart: %s", (int)id, safe ? "is" : "may not be",
+             r.why);
+    return safe ? MODEL_HEALTH_OK : MODEL_HEALTH_UNKNOWN;
 }
 
-static void print_check(const struct model *m, enum output_format format, FILE *to)
+static enum model_health check_group(const struct model *m, const char *name,
+                                     char summary[TEXT_MAX])
 {
-    struct model_reason reasons[MODEL_MAX_REASONS];
+    const struct model_group *g = model_find_group(m, name);
+    struct model_cause cause;
+    if (g == NULL || model_current_progress(m, g) == MODEL_PROGRESS_UNKNOWN) {
+        struct model_freshness f = model_freshness_of(m, 1u << MODEL_GROUPS);
+        text_add(summary, "group %s: %s", name,
+                 g == NULL          ? (f.complete ? "not found" : f.why)
+                 : g->error != NULL ? g->error
+                                    : "too few commits or samples to determine its status");
+        return MODEL_HEALTH_UNKNOWN;
+    }
+    if (model_group_cause(g, &cause)) {
+        text_add(model_cause_text(&cause, summary), "; %s", cause.remedy);
+        return MODEL_HEALTH_WARNING;
+    }
+    text_add(summary, "group %s is keeping up", name);
+    return MODEL_HEALTH_OK;
+}
+
+/* Returns the result for the broker, group or cluster that the options select. */
+static enum model_health check(const struct options *o, const struct model *m,
+                               char summary[TEXT_MAX])
+{
+    summary[0] = '\0';
+    if (o->check_broker != MODEL_NO_BROKER) {
+        return check_broker(m, o->check_broker, summary);
+    }
+    if (o->check_group != NULL) {
+        return check_group(m, o->check_group, summary);
+    }
+    text_add(summary, "cluster %s", m->cluster_id == NULL ? glyph(GLYPH_MISSING) : m->cluster_id);
+    return model_evaluate_health(m);
+}
+
+static int64_t poll_duration_ms(const struct options *o, const struct model *m)
+{
+    char summary[TEXT_MAX];
+    enum model_health health = check(o, m, summary);
+    if (o->wait_healthy) {
+        return health == MODEL_HEALTH_OK ? 0 : o->timeout_ms;
+    }
+    /* Sampling the groups must not delay the report of an outage. */
+    int64_t sample_ms = health == MODEL_HEALTH_CRITICAL && m->quorum.unanswered_ms == 0
+                            ? 0
+                            : once_sampling_ms(o, m, o->check_group);
+    return health != MODEL_HEALTH_OK && sample_ms < RECHECK_MS ? RECHECK_MS : sample_ms;
+}
+
+static void print_causes(const struct model *m)
+{
+    struct model_cause causes[MODEL_MAX_CAUSES];
     char text[TEXT_MAX];
     char safe[TEXT_MAX];
-    int count = model_reasons(m, reasons);
-    if (format == FORMAT_JSON) {
-        json_print_check(m, evaluate_health(m), to);
-        return;
-    }
-    fprintf(to, "%-8s  cluster %s\n", model_health_name(evaluate_health(m)),
-            m->cluster_id == NULL ? glyph(GLYPH_MISSING) : text_sanitize(m->cluster_id, safe));
+    int count = model_causes(m, causes);
     for (int i = 0; i < count; i++) {
-        const struct model_reason *r = &reasons[i];
-        fprintf(to, "%-8s  %s", model_severity_name(r->severity),
-                text_sanitize(model_reason_text(r, text, sizeof text), safe));
-        fprintf(to, "%s%s", r->cause[0] == '\0' ? "" : "; ", r->cause);
-        fprintf(to, "%s%s\n", r->advice[0] == '\0' ? "" : ": ", r->advice);
+        const struct model_cause *c = &causes[i];
+        printf("%-8s  %s%s%s\n", model_severity_name(c->severity),
+               text_sanitize(model_cause_text(c, text), safe), c->remedy[0] == '\0' ? "" : "; ",
+               c->remedy);
     }
-}
-
-static bool is_healthy(const struct model *m)
-{
-    return status_of(m) == CHECK_OK;
-}
-
-static int fetch_snapshot(const struct options *o, bool (*is_sufficient)(const struct model *m),
-                          const struct model **m, char why[ONCE_ERROR_BYTES])
-{
-    struct poll_scope scope = {.everything = true, .parts = MODEL_HEALTH_PARTS};
-    return poll_snapshot_once(o, &scope, is_sufficient, m, why);
-}
-
-/* Polls again briefly to avoid a false alarm. A healthy cluster can look degraded or unknown during
- * a leader election or just after a reassignment. */
-static void recheck(const struct options *o, const struct model **m)
-{
-    struct options brief = *o;
-    const struct model *later = NULL;
-    char why[ONCE_ERROR_BYTES];
-    brief.timeout_ms = RECHECK_TIMEOUT_MS;
-    brief.interval_ms = RECHECK_INTERVAL_MS;
-    bool received = fetch_snapshot(&brief, is_healthy, &later, why) == 0 && later != NULL;
-    if (received && (is_healthy(later) ||
-                     (status_of(*m) == CHECK_UNKNOWN && status_of(later) != CHECK_UNKNOWN))) {
-        const struct model *first = *m;
-        *m = later;
-        later = first;
-    }
-    model_unref(later);
 }
 
 int health_check_run(const struct options *o)
 {
+    static const int statuses[] = {[MODEL_HEALTH_OK] = CHECK_OK,
+                                   [MODEL_HEALTH_WARNING] = CHECK_WARNING,
+                                   [MODEL_HEALTH_CRITICAL] = CHECK_CRITICAL,
+                                   [MODEL_HEALTH_UNKNOWN] = CHECK_UNKNOWN};
     const struct model *m = NULL;
     char why[ONCE_ERROR_BYTES];
-    if (fetch_snapshot(o, o->wait_healthy ? is_healthy : NULL, &m, why) != 0) {
-        return CHECK_UNKNOWN;
+    char summary[TEXT_MAX];
+    char safe[TEXT_MAX];
+    bool of_broker = o->check_broker != MODEL_NO_BROKER;
+    struct poll_scope scope = {.everything = o->check_group == NULL,
+                               .parts = MODEL_HEALTH_PARTS,
+                               .restart_safety = of_broker};
+    if (o->check_group != NULL) {
+        poll_scope_add_group(&scope, o->check_group);
     }
-    if (m != NULL && !o->wait_healthy && !is_healthy(m)) {
-        recheck(o, &m);
+    if (o->check_group != NULL || (!of_broker && !o->wait_healthy && o->sample_ms > 0)) {
+        scope.parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
+    }
+    if (poll_snapshot_once(o, &scope, poll_duration_ms, &m, why) != 0) {
+        return CHECK_UNKNOWN;
     }
     if (m == NULL) {
         fprintf(stderr, "barnabas: %s\n", why);
         return CHECK_UNKNOWN;
     }
-    int status = status_of(m);
-    print_check(m, o->format, stdout);
+    enum model_health health = check(o, m, summary);
+    if (o->format == FORMAT_JSON) {
+        json_print_check(m, health, summary, stdout);
+    } else {
+        printf("%-8s  %s\n", model_health_name(health), text_sanitize(summary, safe));
+        if (o->check_group == NULL) {
+            print_causes(m);
+        }
+    }
     model_unref(m);
-    return fflush(stdout) == 0 ? status : CHECK_UNKNOWN;
+    return fflush(stdout) == 0 ? statuses[health] : CHECK_UNKNOWN;
 }

@@ -8,6 +8,9 @@
 #include "console/model/json_strings.h"
 #include "console/actions/broker_load.h"
 #include "console/actions/copy_progress.h"
+#include "console/model/causes.h"
+#include "console/model/freshness.h"
+#include "console/model/throughput.h"
 
 static json_t *number_of(int64_t value)
 {
@@ -48,6 +51,23 @@ static json_t *reasons_of(const struct model *m)
     return list;
 }
 
+static json_t *causes_of(const struct model *m)
+{
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    json_t *list = json_array();
+    int count = model_causes(m, causes);
+    for (int i = 0; i < count; i++) {
+        json_t *o = json_object();
+        set(o, "severity", json_text_encode(model_severity_name(causes[i].severity)));
+        set(o, "what", json_text_encode(causes[i].what));
+        set(o, "symptoms", json_text_encode(causes[i].symptoms));
+        set(o, "remedy", json_text_encode(causes[i].remedy));
+        set(o, "group", json_text_encode(causes[i].group));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
 static json_t *overview(const struct model *m, const struct view_target *target)
 {
     (void)target;
@@ -55,6 +75,7 @@ static json_t *overview(const struct model *m, const struct view_target *target)
     json_t *o = json_object();
     set(o, "cluster_id", json_text_encode(m->cluster_id));
     set(o, "verdict", json_text_encode(model_health_name(model_evaluate_health(m))));
+    set(o, "causes", causes_of(m));
     set(o, "reasons", reasons_of(m));
     set(o, "quorum_leader", broker_of(m->quorum.leader));
     set(o, "brokers", number_of(n.brokers));
@@ -67,6 +88,8 @@ static json_t *overview(const struct model *m, const struct view_target *target)
     set(o, "non_preferred_leader_partitions", number_of(n.not_preferred));
     set(o, "groups", number_of(n.groups));
     set(o, "rate_milli", number_of(m->rate_milli));
+    set(o, "bytes_per_second", number_of(model_broker_throughput(m, MODEL_NO_BROKER).bytes_per_s));
+    set(o, "complete", json_boolean(model_freshness_of(m, view_overview.parts).complete));
     set(o, "taken_ms", time_of(m->taken_ms));
     return o;
 }
@@ -86,11 +109,19 @@ static json_t *brokers(const struct model *m, const struct view_target *target)
         set(o, "leaders", number_of(b->leaders));
         set(o, "replicas", number_of(b->replicas));
         set(o, "out_of_sync", number_of(b->out_of_sync));
+        struct model_restart restart = model_restart_of(m, b);
+        set(o, "idle", json_boolean(b->idle));
+        set(o, "safe_to_restart",
+            restart.safety == MODEL_RESTART_UNKNOWN
+                ? json_null()
+                : json_boolean(restart.safety == MODEL_RESTART_SAFE));
+        set(o, "restart_reason", json_text_encode(restart.why));
         set(o, "stop_offline", json_integer(b->stop_offline));
         set(o, "stop_under_min_isr",
             b->stop_known ? json_integer(b->stop_under_min_isr) : json_null());
         set(o, "stop_no_quorum",
-            m->parts[MODEL_QUORUM].read_ms == 0 ? json_null() : json_boolean(b->stop_no_quorum));
+            m->parts[MODEL_QUORUM].state != MODEL_READ ? json_null()
+                                                       : json_boolean(b->stop_no_quorum));
         set(o, "size_bytes", number_of(b->size_bytes));
         set(o, "disk_total_bytes", number_of(b->total_bytes));
         set(o, "disk_usable_bytes", number_of(b->usable_bytes));
@@ -228,6 +259,12 @@ static json_t *members_of(const struct model_group *g)
     return list;
 }
 
+/* JSON values are stable, so this one differs from its label on screen. */
+static json_t *progress_of(enum model_progress progress)
+{
+    return json_text_encode(progress == MODEL_STOPPED ? "stopped" : model_progress_name(progress));
+}
+
 static json_t *offsets_of(const struct model_group *g)
 {
     if (g->offsets_state != MODEL_READ) {
@@ -241,13 +278,19 @@ static json_t *offsets_of(const struct model_group *g)
         set(o, "partition", json_integer(f->partition));
         set(o, "committed", number_of(f->committed));
         set(o, "end_offset", number_of(f->end_offset));
-        set(o, "lag", number_of(f->lag));
+        bool by_offsets =
+            model_known(f->lag) && !model_group_is_share(g) && f->end_offset > f->committed;
+        set(o, "lag", number_of(by_offsets ? f->end_offset - f->committed : f->lag));
+        set(o, "consumable_lag", number_of(f->lag));
         set(o, "lag_ms", number_of(f->lag_ms));
         set(o, "rate_milli", number_of(f->rate_milli));
-        set(o, "progress", json_text_encode(model_progress_name(f->progress)));
+        set(o, "progress", progress_of(f->progress));
         set(o, "below_log_start", json_boolean(model_below_log_start(f)));
         set(o, "at_marker", json_boolean(model_at_marker(f)));
         set(o, "at_open_transaction", json_boolean(model_at_open_transaction(f)));
+        set(o, "transactional_id",
+            json_text_encode(model_at_open_transaction(f) ? model_backlog_of(f)->transactional_id
+                                                          : NULL));
         json_array_append_new(list, o);
     }
     return list;
@@ -272,6 +315,7 @@ static json_t *groups(const struct model *m, const struct view_target *target)
         set(o, "members_behind",
             model_group_is_consumer(g) ? json_integer(g->members_behind) : json_null());
         set(o, "coordinator", broker_of(g->coordinator));
+        set(o, "progress", progress_of(model_current_progress(m, g)));
         set(o, "members", members_of(g));
         set(o, "offsets", offsets_of(g));
         json_array_append_new(list, o);
@@ -443,11 +487,14 @@ void json_print_contexts(const struct view_contexts *c, FILE *to)
     print(list, to);
 }
 
-void json_print_check(const struct model *m, enum model_health verdict, FILE *to)
+void json_print_check(const struct model *m, enum model_health health, const char *summary,
+                      FILE *to)
 {
     json_t *o = json_object();
     set(o, "cluster_id", json_text_encode(m->cluster_id));
-    set(o, "verdict", json_text_encode(model_health_name(verdict)));
+    set(o, "verdict", json_text_encode(model_health_name(health)));
+    set(o, "summary", json_text_encode(summary));
+    set(o, "causes", causes_of(m));
     set(o, "reasons", reasons_of(m));
     set(o, "taken_ms", time_of(m->taken_ms));
     print(o, to);

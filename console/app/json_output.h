@@ -18,7 +18,8 @@ struct json_t *json_document(const struct model *m, const struct view_target *ta
 void json_print(const struct model *m, const struct view_target *target, FILE *to);
 void json_print_contexts(const struct view_contexts *c, FILE *to);
 /* Prints the result of --check. */
-void json_print_check(const struct model *m, enum model_health verdict, FILE *to);
+void json_print_check(const struct model *m, enum model_health health, const char *summary,
+                      FILE *to);
 
 /* Prints an admin command's planned changes and result as JSON. `status` is the exit status (0 to
  * 3). `ending` is the message to print if the action did not run to an outcome, as in a dry run. */

@@ -11,6 +11,7 @@
 #include "console/cluster/poller.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
+#include "console/model/causes.h"
 
 enum { FIRST_REFRESH_MS = 300, REFRESH_INTERVAL_MS = 1000, MESSAGE_BYTES = 300 };
 
@@ -43,12 +44,13 @@ struct context_monitor {
 static void on_snapshot(void *ctx, const struct model *m)
 {
     struct monitored_cluster *w = ctx;
-    struct model_reason reasons[MODEL_MAX_REASONS];
-    int count = model_reasons(m, reasons);
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    int count = model_causes(m, causes);
     w->newest =
         (struct health_summary){.verdict = model_evaluate_health(m), .taken_ms = m->taken_ms};
     if (count > 0) {
-        model_reason_text(&reasons[0], w->newest.top_problem, sizeof w->newest.top_problem);
+        snprintf(w->newest.top_problem, sizeof w->newest.top_problem, "%.*s",
+                 (int)sizeof w->newest.top_problem - 1, causes[0].what);
     }
 }
 

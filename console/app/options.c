@@ -71,6 +71,21 @@ static const char *parse_timeout(struct options *o, const char *value)
                                                            : "a number of seconds from 0.1 to 3600";
 }
 
+static const char *parse_sample(struct options *o, const char *value)
+{
+    return value[0] != '\0' && parse_seconds(value, 0, 3600, &o->sample_ms)
+               ? NULL
+               : "a number of seconds from 0 to 3600";
+}
+
+static const char *parse_check_broker(struct options *o, const char *value)
+{
+    char *end = NULL;
+    long long id = strtoll(value, &end, 10);
+    o->check_broker = (int32_t)id;
+    return end != value && *end == '\0' && id >= 0 && id <= INT32_MAX ? NULL : "a broker id";
+}
+
 static const char *parse_interval(struct options *o, const char *value)
 {
     return parse_seconds(value, UI_MIN_INTERVAL_MS / 1000.0, UI_MAX_INTERVAL_MS / 1000.0,
@@ -147,6 +162,18 @@ static const struct option_row rows[] = {
     {"wait-healthy", 0, NULL,
      "like --check, but first wait until the cluster is healthy or --timeout expires",
      .parse = parse_wait_healthy},
+    {"broker", 0, "BROKER",
+     "with --check or --wait-healthy: test whether this broker is safe to restart (exit status 0 "
+     "yes, 2 no, 3 unknown)",
+     .parse = parse_check_broker},
+    {"group", 0, "GROUP",
+     "with --check or --wait-healthy: test whether this group is keeping up (exit status 0 yes, 1 "
+     "no, 3 unknown)",
+     FIELD(check_group)},
+    {"sample", 0, "SECONDS",
+     "how long --once and --check may observe lagging groups to determine their status (default: "
+     "15; 0 does not wait)",
+     .parse = parse_sample},
     {"dry-run", 0, NULL,
      "preview a change without making it; the broker validates new topics, partitions and settings",
      FIELD(dry_run)},
@@ -402,6 +429,12 @@ static enum err check_options_apply(const struct options *o, const struct comman
             return ERR_INVALID;
         }
     }
+    int subjects = (o->check_broker != MODEL_NO_BROKER) + (o->check_group != NULL);
+    if (subjects > (o->check ? 1 : 0)) {
+        err_set(text,
+                "--broker and --group require --check or --wait-healthy, and exclude each other");
+        return ERR_INVALID;
+    }
     if (o->dry_run && (o->command == COMMAND_NONE || o->command == COMMAND_FORGET)) {
         err_set(text, "--dry-run requires a command that changes the cluster; see --help");
         return ERR_INVALID;
@@ -411,7 +444,10 @@ static enum err check_options_apply(const struct options *o, const struct comman
 
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text)
 {
-    *out = (struct options){.timeout_ms = 5000, .interval_ms = 2000};
+    *out = (struct options){.timeout_ms = 5000,
+                            .interval_ms = 2000,
+                            .sample_ms = 15000,
+                            .check_broker = MODEL_NO_BROKER};
     const char *words[COMMANDS_MAX_WORDS] = {NULL};
     bool seen[OPTION_COUNT] = {false};
     bool options_ended = false;

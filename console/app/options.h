@@ -51,6 +51,9 @@ struct options {
     const char *confirm[OPTIONS_MAX_CONFIRM]; /* Values of --confirm; unused entries are NULL. */
     bool once;
     bool check;
+    int32_t check_broker;    /* --broker, or MODEL_NO_BROKER. */
+    const char *check_group; /* --group, or NULL. */
+    int64_t sample_ms;       /* --sample: the longest time to observe groups. */
     /* --replay: the path of recorded cluster history, or "last" for the newest. NULL if not
      * given. */
     const char *replay;

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <uv.h>
 
 #include "common/base/assert.h"
@@ -11,9 +12,13 @@
 #include "console/app/recording_playback.h"
 #include "console/model/text_format.h"
 #include "console/app/json_output.h"
+#include "console/model/freshness.h"
 
 struct once {
-    bool (*is_sufficient)(const struct model *m);
+    const struct options *options;
+    once_duration *duration_ms;
+    uint64_t began_ms;
+    bool announced; /* The user has been told about the wait. */
     uv_loop_t loop;
     uv_timer_t timer;
     struct poll *poll;
@@ -47,17 +52,45 @@ static void print_view(const struct model *m, const struct view_target *target, 
 static void print_errors(const struct model *m, unsigned parts, FILE *out)
 {
     char safe[TEXT_MAX];
+    const char *why = model_freshness_of(m, parts).why;
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         if ((parts >> i & 1) != 0 && m->parts[i].error != NULL) {
             fprintf(out, "barnabas: %s\n", text_sanitize(m->parts[i].error, safe));
+            why = why == m->parts[i].error ? NULL : why;
         }
     }
+    if (why != NULL) {
+        fprintf(out, "barnabas: the output is incomplete: %s\n", why);
+    }
+}
+
+/* Returns true for the command `topic describe TOPIC`. */
+static bool describes_topic(const struct options *o)
+{
+    return o->name != NULL && o->view == VIEW_PARTITIONS && o->word_count > 0;
+}
+
+static void print_overrides(const struct model_settings *s, FILE *to)
+{
+    char safe[TEXT_MAX];
+    int count = 0;
+    fprintf(to, "config overrides:");
+    for (int i = 0; s != NULL && i < s->count; i++) {
+        if (s->settings[i].set) {
+            const char *value = s->settings[i].value;
+            fprintf(to, "\n  %s=", text_sanitize(s->settings[i].name, safe));
+            fputs(value == NULL ? "(hidden)" : text_sanitize(value, safe), to);
+            count++;
+        }
+    }
+    fprintf(to, "%s\n\n", s == NULL || s->read_ms == 0 ? " unknown" : count == 0 ? " none" : "");
 }
 
 /* Prints one view of cluster state `m` as a table, JSON or CSV. */
 static void print_model(const struct model *m, const struct view_target *target,
-                        enum output_format format, FILE *to)
+                        const struct options *o, FILE *to)
 {
+    enum output_format format = o->format;
     char safe[TEXT_MAX];
     if (format == FORMAT_JSON) {
         json_print(m, target, to);
@@ -71,8 +104,12 @@ static void print_model(const struct model *m, const struct view_target *target,
         fprintf(to, "cluster  %s\n",
                 m->cluster_id == NULL ? glyph(GLYPH_MISSING) : text_sanitize(m->cluster_id, safe));
     }
+    if (describes_topic(o)) {
+        print_overrides(model_find_settings(m, target->topic, MODEL_NO_BROKER), to);
+    }
     print_view(m, target, to);
-    for (int i = 0; target->id == VIEW_GROUPS && i < m->group_count; i++) {
+    /* `--once groups` also describes every group, but the command `group list` does not. */
+    for (int i = 0; o->name == NULL && target->id == VIEW_GROUPS && i < m->group_count; i++) {
         struct view_target group = {
             .id = VIEW_GROUP, .group = m->groups[i].group, .broker = MODEL_NO_BROKER};
         fprintf(to, "\ngroup %s\n", text_sanitize(m->groups[i].group, safe));
@@ -87,24 +124,80 @@ static void on_snapshot(void *ctx, const struct model *m)
     o->model = model_ref(m);
 }
 
+static void on_timeout(uv_timer_t *timer)
+{
+    struct once *o = timer->data;
+    uv_stop(&o->loop);
+}
+
+/* Returns true if more samples would give the group a status or, with `rates`, a consume rate. */
+static bool needs_samples(const struct model *m, const struct model_group *g, bool rates)
+{
+    for (int i = 0; !model_is_stale(m, g->offsets_read_ms) && i < g->offset_count; i++) {
+        const struct model_offset *o = &g->offsets[i];
+        if (model_known(o->lag) && (o->progress == MODEL_PROGRESS_UNKNOWN ||
+                                    (rates && o->member >= 0 && !model_known(o->rate_milli)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group)
+{
+    if (m->quorum.unanswered_ms != 0) {
+        return m->quorum.lost ? 0 : o->timeout_ms;
+    }
+    for (int i = 0; i < m->group_count; i++) {
+        const struct model_group *g = &m->groups[i];
+        if ((group == NULL || strcmp(group, g->group) == 0) &&
+            needs_samples(m, g, group != NULL && o->once)) {
+            return o->sample_ms;
+        }
+    }
+    return 0;
+}
+
+static int64_t view_duration_ms(const struct options *o, const struct model *m)
+{
+    return once_sampling_ms(o, m, o->view == VIEW_GROUP ? o->words[0] : NULL);
+}
+
+static void continue_or_stop(struct once *o)
+{
+    enum { ANNOUNCE_AFTER_MS = 1000 };
+    int64_t elapsed_ms = (int64_t)(uv_now(&o->loop) - o->began_ms);
+    int64_t left_ms =
+        o->duration_ms == NULL ? 0 : o->duration_ms(o->options, o->model) - elapsed_ms;
+    if (left_ms <= 0) {
+        uv_stop(&o->loop);
+        return;
+    }
+    if (!o->announced && elapsed_ms >= ANNOUNCE_AFTER_MS && left_ms >= ANNOUNCE_AFTER_MS &&
+        isatty(STDERR_FILENO)) {
+        o->announced = true;
+        fprintf(
+            stderr,
+            "barnabas: observing the cluster for up to %lld s more (see --sample and --timeout)\n",
+            (long long)(left_ms / 1000));
+    }
+    uv_timer_start(&o->timer, on_timeout, (uint64_t)(left_ms + POLL_REQUEST_MS), 0);
+    if (o->options->check_broker != MODEL_NO_BROKER) {
+        poll_now(o->poll);
+    }
+}
+
 static void on_poll_ended(void *ctx, const char *why)
 {
     struct once *o = ctx;
     snprintf(o->why, sizeof o->why, "%s", why);
-    if (why[0] == '\0' && o->model != NULL &&
-        (o->is_sufficient == NULL || o->is_sufficient(o->model))) {
-        uv_stop(&o->loop);
+    if (why[0] == '\0' && o->model != NULL) {
+        continue_or_stop(o);
     }
     if (why[0] != '\0' && poll_auth_failed(o->poll)) {
         o->rejected = true;
         uv_stop(&o->loop);
     }
-}
-
-static void on_timeout(uv_timer_t *timer)
-{
-    struct once *o = timer->data;
-    uv_stop(&o->loop);
 }
 
 static void format_poll_error(const struct once *o, const struct options *options,
@@ -122,14 +215,14 @@ static void format_poll_error(const struct once *o, const struct options *option
 }
 
 int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
-                       bool (*is_sufficient)(const struct model *m), const struct model **m,
+                       once_duration *duration_ms, const struct model **m,
                        char why[ONCE_ERROR_BYTES])
 {
     static const struct poll_events events = {on_snapshot, on_poll_ended};
-    struct once o = {.is_sufficient = is_sufficient};
+    struct once o = {.options = options, .duration_ms = duration_ms};
     struct err_text text;
     uv_loop_init(&o.loop);
-    /* Polling the cluster takes four consecutive stages of requests, so allow each stage a quarter
+    /* Polling the cluster takes up to four slow stages of requests, so allow each stage a quarter
      * of the timeout. One slow broker then cannot prevent the other brokers' data from being
      * printed. */
     int64_t stage_ms = options->timeout_ms / 4;
@@ -141,6 +234,7 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
         uv_loop_close(&o.loop);
         return 2;
     }
+    o.began_ms = uv_now(&o.loop);
     uv_timer_init(&o.loop, &o.timer);
     o.timer.data = &o;
     uv_timer_start(&o.timer, on_timeout, (uint64_t)options->timeout_ms, 0);
@@ -233,7 +327,7 @@ static int print_snapshot(const struct options *o, const struct model *m,
         fprintf(stderr, "barnabas: %s\n", text_sanitize(text.text, safe));
         return 3;
     }
-    print_model(m, target, o->format, stdout);
+    print_model(m, target, o, stdout);
     return fflush(stdout) == 0 ? 0 : 1;
 }
 
@@ -296,21 +390,26 @@ int print_snapshot_run(const struct options *options)
     char why[ONCE_ERROR_BYTES];
     struct view_target target;
     struct err_text text;
-    unsigned parts = view_ops_of(options->view)->parts;
+    unsigned parts =
+        view_ops_of(options->view)->parts | (describes_topic(options) ? 1u << MODEL_SETTINGS : 0);
     if (!parse_target(options, &target, &text)) {
         fprintf(stderr, "barnabas: %s\n", text.text);
         return 2;
     }
-    struct poll_scope scope = {.everything = true, .parts = parts};
+    struct poll_scope scope = {.everything = target.id != VIEW_GROUP, .parts = parts};
+    if (target.id == VIEW_GROUP && options->replay == NULL) {
+        poll_scope_add_group(&scope, target.group);
+    }
     scope.topic_settings = target.id == VIEW_TOPICS;
     scope.broker_settings = target.id == VIEW_REASSIGNMENTS;
-    if (target.id == VIEW_CONFIGS && options->word_count > 0) {
+    if ((target.id == VIEW_CONFIGS && options->word_count > 0) || describes_topic(options)) {
         poll_scope_add_settings(&scope, target.topic, target.broker);
     } else if (target.id == VIEW_CONFIGS) {
         scope.broker_settings = true;
     }
-    int load_status = options->replay != NULL ? load_last_snapshot(options, &m)
-                                              : poll_snapshot_once(options, &scope, NULL, &m, why);
+    int load_status = options->replay != NULL
+                          ? load_last_snapshot(options, &m)
+                          : poll_snapshot_once(options, &scope, view_duration_ms, &m, why);
     if (load_status != 0) {
         return load_status;
     }

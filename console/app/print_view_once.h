@@ -11,15 +11,22 @@ enum { ONCE_ERROR_BYTES = 700 };
  * arguments, or 3 if the cluster did not respond in time or the named object does not exist. */
 int print_snapshot_run(const struct options *o);
 
-/* Polls the cluster until `is_sufficient` returns true for the result, or until o->timeout_ms
- * expires. If `is_sufficient` is NULL, polls once. `scope` selects the data to fetch; this function
- * takes ownership of it.
+/* Returns how long polling should last in total, given the latest result. 0 ends it at once. */
+typedef int64_t once_duration(const struct options *o, const struct model *m);
+
+/* Returns the time needed to reach the live screen's conclusions about the quorum and about
+ * `group` (NULL for all groups), or 0 if `m` already has them. */
+int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group);
+
+/* Polls the cluster for as long as `duration_ms` requires, or once if it is NULL. Gives up if no
+ * poll succeeds within o->timeout_ms. `scope` selects the data to fetch; this function takes
+ * ownership of it.
  *
  * Normally returns 0 and stores the latest cluster state in *m, which the caller must release. If
  * nothing could be fetched, *m is NULL and `why` holds the error. If the bootstrap addresses are
  * invalid, prints an error and returns 2. */
 int poll_snapshot_once(const struct options *o, struct poll_scope *scope,
-                       bool (*is_sufficient)(const struct model *m), const struct model **m,
+                       once_duration *duration_ms, const struct model **m,
                        char why[ONCE_ERROR_BYTES]);
 
 #endif

@@ -75,6 +75,7 @@ struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
     /* Always poll the data needed to evaluate cluster health, which every screen displays. */
     struct poll_scope scope = {.parts = v->ops->parts | MODEL_HEALTH_PARTS};
     bool scoped = v->scope.topic != NULL || v->scope.broker != MODEL_NO_BROKER;
+    scope.restart_safety = v->id == VIEW_BROKERS;
     add_rows(ui, rows, &scope);
     if (v->scope.group != NULL) {
         poll_scope_add_group(&scope, v->scope.group);

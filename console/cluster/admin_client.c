@@ -1,6 +1,7 @@
 #include "console/cluster/admin_client.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <uv.h>
 
 #include "common/base/assert.h"
@@ -21,9 +22,6 @@ struct admin_client {
     struct cluster *cluster;
     /* Separate connections for requests that brokers forward to the controller, or NULL. */
     struct cluster *forwarded;
-    /* True once the client has dropped a broker connection, usually because a request timed out.
-     * From then on, requests that need the controller use separate connections. */
-    bool had_timeout;
     char *bootstrap;
     struct connection_options *connection;
     uint32_t max_response_bytes;
@@ -121,8 +119,7 @@ static void send_frame(void *ctx, void *handle, struct buf *frame)
 /* Closes a connection from the client side, usually because a request timed out. */
 static void close_link(void *ctx, void *handle)
 {
-    struct admin_client *a = ctx;
-    a->had_timeout = true;
+    (void)ctx;
     net_close(handle, false);
 }
 
@@ -223,6 +220,10 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_GROUPS,
         WIRE_CONSUMER_GROUP_DESCRIBE,
         WIRE_OFFSET_FETCH,
+        WIRE_SHARE_GROUP_DESCRIBE,
+        WIRE_DESCRIBE_SHARE_GROUP_OFFSETS,
+        WIRE_DESCRIBE_PRODUCERS,
+        WIRE_LIST_TRANSACTIONS,
         WIRE_DESCRIBE_CONFIGS,
         WIRE_DESCRIBE_LOG_DIRS,
         WIRE_DESCRIBE_CLUSTER,
@@ -267,9 +268,9 @@ static void reject(struct admin_client *a, const struct client_request *request)
 /* Returns true for requests that a broker forwards to the active controller. If the controller is
  * down, such a request hangs and blocks all later responses on its connection. That would make a
  * healthy broker look unresponsive. */
-static bool is_forwarded(struct cluster_target target, int16_t api_key)
+static bool is_forwarded(const struct admin_client *a, int16_t api_key)
 {
-    return target.kind == CLUSTER_ANY &&
+    return !cluster_uses_controller_endpoints(a->cluster) &&
            (api_key == WIRE_LIST_PARTITION_REASSIGNMENTS || api_key == WIRE_DESCRIBE_QUORUM);
 }
 
@@ -277,8 +278,24 @@ static struct cluster *cluster_for(struct admin_client *a, struct cluster_target
                                    int16_t api_key)
 {
     struct err_text text;
-    if (!a->had_timeout || !is_forwarded(target, api_key)) {
+    if (!is_forwarded(a, api_key)) {
         return a->cluster;
+    }
+    /* Bootstrap from the target, which is known to respond, unlike some of the user's addresses. */
+    size_t count = 0;
+    const struct cluster_node *brokers = cluster_brokers(a->cluster, &count);
+    for (size_t i = 0; i < count && a->forwarded == NULL; i++) {
+        if (brokers[i].id == target.broker_id) {
+            struct arena scratch = {0};
+            bool ipv6 = strchr(brokers[i].host, ':') != NULL;
+            const char *addresses =
+                arena_printf(&scratch, ipv6 ? "[%s]:%d,%s" : "%s:%d,%s", brokers[i].host,
+                             (int)brokers[i].port, a->bootstrap);
+            if (new_cluster(a, addresses, &a->forwarded, &text) != ERR_NONE) {
+                a->forwarded = NULL;
+            }
+            arena_free(&scratch);
+        }
     }
     if (a->forwarded == NULL) {
         enum err e = new_cluster(a, a->bootstrap, &a->forwarded, &text);

@@ -22,7 +22,7 @@ void admin_client_free(struct admin_client *a);
 /* Sends a Kafka request to `target`. Its `done` callback runs exactly once, asynchronously. Group
  * coordinators are looked up for every request, because they may have moved.
  *
- * Once any request has timed out, queries that need the controller use separate connections, so
+ * Queries that need the controller use separate connections, so
  * that they cannot block other requests. */
 void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request);

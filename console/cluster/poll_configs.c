@@ -1,4 +1,4 @@
-/* Polls configs and log directories. They change slowly, so they are requested less often than
+/* Polls configs and log directories. In a large cluster they are requested less often than
  * metadata and offsets. */
 #include <stdio.h>
 
@@ -44,6 +44,18 @@ static bool is_due(struct poll *p, uint64_t *read_ms, uint64_t every_ms)
     return true;
 }
 
+/* Returns the interval for a category whose cost grows with the cluster, up to `limit_ms`. */
+static uint64_t scaled_interval_ms(const struct poll *p, enum model_part_id part, uint64_t limit_ms)
+{
+    if (p->is_refresh && p->scope.restart_safety) {
+        return 0;
+    }
+    uint64_t interval_ms = limit_ms * (uint64_t)poll_partition_count(p) / POLL_LARGE_PARTITIONS;
+    /* After a failure, retry soon so that the error does not outlive its cause. */
+    limit_ms = p->draft->parts[part].state == MODEL_FAILED ? POLL_CLUSTER_MS : limit_ms;
+    return interval_ms < limit_ms ? interval_ms : limit_ms;
+}
+
 void poll_request_configs(struct poll *p)
 {
     int topics = p->draft->topic_count;
@@ -59,7 +71,7 @@ void poll_request_configs(struct poll *p)
     /* A replication throttle consists of broker configs and topic configs. While broker configs are
      * being polled, poll the topic configs equally often to keep the two consistent. */
     uint64_t every_ms = p->scope.broker_settings ? POLL_SETTINGS_EVERY_MS : POLL_CONFIGS_EVERY_MS;
-    if (!is_due(p, &p->configs_read_ms, now ? POLL_MIN_GAP_MS : every_ms)) {
+    if (!is_due(p, &p->configs_read_ms, now ? 0 : scaled_interval_ms(p, MODEL_CONFIGS, every_ms))) {
         return;
     }
     for (int i = 0; i < topics; i += TOPICS_PER_REQUEST) {
@@ -98,6 +110,21 @@ static void send_broker_settings(struct poll *p, int32_t broker)
     struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
     struct describe_configs_request *r = new_settings(c, 1);
     add_resource(c, r, RESOURCE_BROKER, id);
+    poll_call_send(c, 1);
+}
+
+static void on_static_voters(struct call *c, const void *response)
+{
+    apply_static_voters(c->poll->draft, response);
+}
+
+void poll_request_static_voters(struct poll *p, int32_t broker)
+{
+    struct call *c =
+        poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_static_voters);
+    add_resource(c, new_settings(c, 1), RESOURCE_BROKER,
+                 arena_printf(&c->arena, "%d", (int)broker));
+    c->optional = true;
     poll_call_send(c, 1);
 }
 
@@ -154,7 +181,8 @@ static void on_log_dirs(struct call *c, const void *response)
 
 void poll_request_log_dirs(struct poll *p)
 {
-    bool due = is_due(p, &p->log_dirs_read_ms, POLL_LOG_DIRS_EVERY_MS);
+    bool due = is_due(p, &p->log_dirs_read_ms,
+                      scaled_interval_ms(p, MODEL_LOG_DIRS, POLL_LOG_DIRS_EVERY_MS));
     for (int i = 0; i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];
         int32_t id = b->id;

@@ -1,13 +1,12 @@
-/* Polls optional partition details: eligible leader replicas, the sizes of replicas being
- * reassigned, and the records at a group's committed offsets. Failures of these requests are
+/* Polls optional partition details: eligible leader replicas and the sizes of replicas being
+ * reassigned. Failures of these requests are
  * ignored. */
 #include <string.h>
 
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 
-enum { MAX_TOPICS = 200, MAX_PARTITIONS = 1000, MAX_RECORDS = 100, MAX_FETCH_VERSION = 12 };
-enum { RECORD_BYTES = 64 << 10, RESPONSE_BYTES = 4 << 20 };
+enum { MAX_TOPICS = 200, MAX_PARTITIONS = 1000 };
 
 static void on_eligible(struct call *c, const void *response)
 {
@@ -102,85 +101,5 @@ void poll_request_reassignment_sizes(struct poll *p)
         add_reassigning(p->draft, &c->arena, r);
         c->optional = true;
         poll_call_send(c, 1);
-    }
-}
-
-static void on_records(struct call *c, const void *response)
-{
-    apply_committed_records(c->poll->draft, c->request, response);
-}
-
-/* Returns true if the console should fetch the record at a group's committed offset. Its timestamp
- * gives the lag in time. Its type shows whether the remaining lag is only a transaction marker. */
-static bool needs_record(const struct model_offset *o, const struct model_partition *p)
-{
-    if (!model_known(o->committed) || !model_known(p->high_watermark) ||
-        model_backlog_of(o)->record_ms != MODEL_UNKNOWN || o->committed >= p->high_watermark) {
-        return false;
-    }
-    return !model_known(o->lag_ms) || o->committed + 1 == p->high_watermark;
-}
-
-static struct fetch_request *new_fetch(struct call *c, int count)
-{
-    struct fetch_request *r = c->request;
-    r->max_bytes = RESPONSE_BYTES;
-    r->topics.items = arena_array(&c->arena, (size_t)count, sizeof *r->topics.items);
-    c->max_version = MAX_FETCH_VERSION;
-    c->optional = true;
-    return r;
-}
-
-/* Adds a partition to the Fetch request. Partitions of one topic must be added consecutively. */
-static void add_offset(struct call *c, struct fetch_request *r, const struct model_offset *o)
-{
-    struct fetch_request_topic *t =
-        r->topics.count == 0 ? NULL : &r->topics.items[r->topics.count - 1];
-    if (t == NULL || !wire_str_is(t->topic, o->topic)) {
-        t = &r->topics.items[r->topics.count++];
-        t->topic = wire_str(arena_strdup(&c->arena, o->topic));
-        t->partitions.items = arena_array(&c->arena, MAX_RECORDS, sizeof *t->partitions.items);
-    }
-    struct fetch_request_partition *to = &t->partitions.items[t->partitions.count++];
-    wire_struct_defaults(&wire_struct_fetch_request_partition, to);
-    to->partition = o->partition;
-    to->fetch_offset = o->committed;
-    to->partition_max_bytes = RECORD_BYTES;
-}
-
-static void fetch_group_records(struct poll *p, const struct model_group *g, int32_t broker)
-{
-    struct call *c = NULL;
-    struct fetch_request *r = NULL;
-    int count = 0;
-    for (int i = 0; i < g->offset_count && count < MAX_RECORDS; i++) {
-        const struct model_offset *o = &g->offsets[i];
-        const struct model_partition *part = model_find_partition(p->draft, o->topic, o->partition);
-        if (part == NULL || part->leader != broker || !needs_record(o, part)) {
-            continue;
-        }
-        if (c == NULL) {
-            c = poll_call_new(p, broker, WIRE_FETCH, MODEL_MEMBERS, on_records);
-            r = new_fetch(c, MAX_RECORDS);
-        }
-        add_offset(c, r, o);
-        count++;
-    }
-    if (c != NULL) {
-        poll_call_send(c, 4);
-    }
-}
-
-/* Fetches the records at a group's committed offsets, whose timestamps give the lag in time. To
- * limit broker load, this is done only while a single group is displayed. */
-void poll_request_records(struct poll *p)
-{
-    const struct model_group *g =
-        p->scope.group_count == 1 ? model_find_group(p->draft, p->scope.groups[0].name) : NULL;
-    for (int i = 0; g != NULL && i < p->draft->broker_count; i++) {
-        int32_t id = p->draft->brokers[i].id;
-        if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, id)) {
-            fetch_group_records(p, g, id);
-        }
     }
 }

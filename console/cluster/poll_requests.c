@@ -193,11 +193,9 @@ static bool partition_in_scope(const struct poll *p, const struct model_partitio
 static void request_background_offsets(struct poll *p)
 {
     struct list_offsets_builder b = {0};
-    size_t total = 0;
+    struct list_offsets_builder unsized = {0};
+    size_t total = (size_t)poll_partition_count(p);
     size_t at = 0;
-    for (int i = 0; i < p->draft->topic_count; i++) {
-        total += (size_t)p->draft->topics[i].partition_count;
-    }
     size_t from = p->partition_cursor < total ? p->partition_cursor : 0;
     size_t to = from + POLL_ROTATION_PARTITIONS;
     for (int i = 0; i < p->draft->topic_count; i++) {
@@ -205,10 +203,17 @@ static void request_background_offsets(struct poll *p)
         for (int j = 0; j < t->partition_count; j++, at++) {
             if (at >= from && at < to && !partition_in_scope(p, &t->partitions[j])) {
                 add_replicas(&b, &t->partitions[j], true);
+                /* The first estimate of a partition's record size needs its log start offset. */
+                if (t->partitions[j].rate_milli > 0 &&
+                    t->partitions[j].log_start_offset == MODEL_UNKNOWN) {
+                    add_replicas(&unsized, &t->partitions[j], true);
+                }
             }
         }
     }
     p->partition_cursor = to < total ? to : 0;
+    request_offsets(p, &unsized, OFFSET_LOG_START);
+    list_offsets_builder_free(&unsized);
     request_offsets(p, &b, OFFSET_HIGH_WATERMARK);
     list_offsets_builder_free(&b);
 }
@@ -222,44 +227,6 @@ static void request_leaders(struct poll *p)
     request_offsets(p, &b, OFFSET_STABLE);
     request_offsets(p, &b, OFFSET_LOG_START);
     list_offsets_builder_free(&b);
-}
-
-static void on_quorum(struct call *c, const void *response)
-{
-    apply_quorum(c->poll->draft, response, clock_ms());
-}
-
-static void request_quorum(struct poll *p)
-{
-    /* Any broker forwards DescribeQuorum to the quorum leader. Controllers do not, so when
-     * connected to controllers, send it directly to the leader. */
-    int32_t leader;
-    int32_t target =
-        admin_client_uses_controllers(p->client, &leader) && leader >= 0 ? leader : ANY_BROKER;
-    struct call *c = poll_call_new(p, target, WIRE_DESCRIBE_QUORUM, MODEL_QUORUM, on_quorum);
-    struct describe_quorum_request *r = c->request;
-    r->topics.items = arena_array(&c->arena, 1, sizeof *r->topics.items);
-    r->topics.count = 1;
-    r->topics.items[0].topic_name = wire_str("__cluster_metadata");
-    r->topics.items[0].partitions.items =
-        arena_array(&c->arena, 1, sizeof *r->topics.items[0].partitions.items);
-    r->topics.items[0].partitions.count = 1;
-    poll_call_send(c, 0);
-}
-
-static void on_reassignments(struct call *c, const void *response)
-{
-    apply_reassignments(c->poll->draft, response, clock_ms());
-}
-
-static void request_reassignments(struct poll *p)
-{
-    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_LIST_PARTITION_REASSIGNMENTS,
-                                   MODEL_REASSIGNMENTS, on_reassignments);
-    struct list_partition_reassignments_request *r = c->request;
-    r->topics.count = -1; /* A null array requests all topics. */
-    c->optional = true;
-    poll_call_send(c, 0);
 }
 
 static void on_listing(struct call *c, const void *response)
@@ -398,12 +365,47 @@ static void send_committed(struct poll *p, int32_t broker, const struct names *n
     poll_call_send(c, 8);
 }
 
+static void on_share_members(struct call *c, const void *response)
+{
+    apply_share_groups(c->poll->draft, response, clock_ms());
+    apply_part_status(c->poll->draft, MODEL_MEMBERS, "ShareGroupDescribe", KAFKA_NONE, clock_ms());
+}
+
+static void on_share_offsets(struct call *c, const void *response)
+{
+    apply_share_offsets(c->poll->draft, response, clock_ms());
+}
+
+static void send_share_groups(struct poll *p, int32_t broker, const struct names *names)
+{
+    struct call *c =
+        poll_call_new(p, broker, WIRE_SHARE_GROUP_DESCRIBE, MODEL_MEMBERS, on_share_members);
+    struct share_group_describe_request *members = c->request;
+    members->group_ids.items = copy_names(c, names);
+    members->group_ids.count = names->count;
+    poll_call_send(c, 1);
+
+    c = poll_call_new(p, broker, WIRE_DESCRIBE_SHARE_GROUP_OFFSETS, MODEL_MEMBERS,
+                      on_share_offsets);
+    struct describe_share_group_offsets_request *offsets = c->request;
+    const struct wire_str *ids = copy_names(c, names);
+    offsets->groups.items =
+        arena_array(&c->arena, (size_t)names->count, sizeof *offsets->groups.items);
+    offsets->groups.count = names->count;
+    for (int i = 0; i < names->count; i++) {
+        offsets->groups.items[i].group_id = ids[i];
+        offsets->groups.items[i].topics.count = -1; /* A null array requests all partitions. */
+    }
+    poll_call_send(c, 0);
+}
+
 static void rotate_groups(struct poll *p)
 {
     size_t count = (size_t)p->draft->group_count;
     p->group_cursor = p->group_cursor_end < count ? p->group_cursor_end : 0;
+    size_t share = (count + POLL_ROTATION_ROUNDS - 1) / POLL_ROTATION_ROUNDS;
     p->group_cursor_end =
-        p->group_cursor + (count + POLL_ROTATION_ROUNDS - 1) / POLL_ROTATION_ROUNDS;
+        p->group_cursor + (share > POLL_ROTATION_MIN_GROUPS ? share : POLL_ROTATION_MIN_GROUPS);
 }
 
 /* Returns true if this poll should refresh the consumer group. Groups on screen are refreshed in
@@ -431,24 +433,29 @@ static void send_names(struct poll *p, int32_t broker, struct names *all,
     all->count = 0;
 }
 
-/* Requests members and committed offsets from one coordinator. KIP-848 groups need
- * ConsumerGroupDescribe instead of DescribeGroups. */
+/* Requests members and committed offsets from one coordinator. Classic, KIP-848 and share groups
+ * each have their own API. */
 static void request_from_coordinator(struct poll *p, int32_t broker)
 {
     struct names all = {.count = 0};
     struct names classic = {.count = 0};
     struct names consumers = {.count = 0};
+    struct names shares = {.count = 0};
     for (int i = 0; i < p->draft->group_count; i++) {
         const struct model_group *g = &p->draft->groups[i];
-        if (g->coordinator == broker && group_is_due(p, g)) {
+        bool due = g->coordinator == broker && group_is_due(p, g);
+        if (due && model_group_is_share(g)) {
+            shares.items[shares.count++] = g->group;
+        } else if (due) {
             struct names *batch = model_group_is_consumer(g) ? &consumers : &classic;
             batch->items[batch->count++] = g->group;
             all.items[all.count++] = g->group;
         }
-        if (all.count == GROUPS_PER_REQUEST || i + 1 == p->draft->group_count) {
+        if (all.count + shares.count == GROUPS_PER_REQUEST || i + 1 == p->draft->group_count) {
             send_names(p, broker, &classic, send_members);
             send_names(p, broker, &consumers, send_consumers);
             send_names(p, broker, &all, send_committed);
+            send_names(p, broker, &shares, send_share_groups);
         }
     }
 }
@@ -493,8 +500,10 @@ static void request_group_ends(struct poll *p)
     }
     request_offsets(p, &b, OFFSET_LOG_START);
     request_offsets_for_time(p, &b);
-    request_offsets(p, &b, OFFSET_STABLE);
+    /* In this order, only an open transaction leaves the last stable offset the lower of the two.
+     */
     request_offsets(p, &b, OFFSET_HIGH_WATERMARK);
+    request_offsets(p, &b, OFFSET_STABLE);
     list_offsets_builder_free(&b);
     for (size_t i = 0; i < count; i++) {
         mem_free(names[i].name);
@@ -508,12 +517,8 @@ static void begin_followers(struct poll *p)
     if (poll_part_in_scope(p, MODEL_CLUSTER) &&
         !admin_client_uses_controllers(p->client, &active)) {
         request_fenced(p);
-        if (p->metadata_sent_ms == p->round_began_ms) {
-            /* Refresh reassignments along with the metadata, so that replicas being added are
-             * not reported as out of sync. */
-            request_reassignments(p);
-        }
     }
+    poll_request_from_controller(p);
     if (poll_part_in_scope(p, MODEL_OFFSETS)) {
         request_followers(p);
         poll_request_eligible(p);
@@ -527,9 +532,6 @@ static void begin_followers(struct poll *p)
     if (poll_part_in_scope(p, MODEL_LOG_DIRS)) {
         poll_request_log_dirs(p);
         poll_request_reassignment_sizes(p);
-    }
-    if (poll_part_in_scope(p, MODEL_QUORUM)) {
-        request_quorum(p);
     }
     if (poll_part_in_scope(p, MODEL_GROUPS)) {
         request_listings(p);
@@ -551,6 +553,7 @@ static void begin_leaders(struct poll *p)
         request_background_offsets(p);
     }
     if (poll_part_in_scope(p, MODEL_MEMBERS)) {
+        p->groups_sent_ms = clock_ms();
         rotate_groups(p);
         request_groups(p);
     }
@@ -571,7 +574,11 @@ void poll_stage_begin(struct poll *p, enum stage stage)
     case STAGE_GROUP_ENDS:
         if (poll_part_in_scope(p, MODEL_MEMBERS)) {
             request_group_ends(p);
-            poll_request_records(p);
+        }
+        break;
+    case STAGE_BACKLOGS:
+        if (poll_part_in_scope(p, MODEL_MEMBERS)) {
+            poll_request_backlogs(p);
         }
         break;
     case STAGE_IDLE:

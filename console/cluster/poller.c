@@ -229,8 +229,24 @@ static void schedule(struct poll *p)
     uv_timer_start(&p->round_timer, on_round_timer, due > now ? due - now : 0, 0);
 }
 
+/* A broker that still owes a response makes that category of data incomplete, even though the
+ * other brokers have responded. */
+static void report_overdue_calls(struct poll *p)
+{
+    char text[CALL_ERROR_BYTES];
+    LIST_FOREACH(node, &p->calls) {
+        const struct call *c = CONTAINER_OF(node, struct call, link);
+        bool overdue = c->round < p->round || (!c->awaited && p->stage == STAGE_COUNT);
+        if (overdue && c->broker != ANY_BROKER && !c->optional && p->part_errors[c->part] == NULL) {
+            format_call_error(c, "no response yet", text);
+            p->part_errors[c->part] = mem_strdup(text);
+        }
+    }
+}
+
 static void publish(struct poll *p)
 {
+    report_overdue_calls(p);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         if (p->part_errors[i] != NULL) {
             p->draft->parts[i].error = arena_strdup(&p->draft->arena, p->part_errors[i]);
@@ -240,6 +256,10 @@ static void publish(struct poll *p)
         }
     }
     struct model *done = p->draft;
+    done->loading = done->first_ms == 0 && p->stage != STAGE_COUNT;
+    if (p->stage == STAGE_COUNT) {
+        poll_detect_quorum_loss(p);
+    }
     model_derive(done);
     if (p->stage == STAGE_COUNT) {
         trends_update(p->trends, done);
@@ -262,6 +282,7 @@ static void handle_unreachable(struct poll *p)
 {
     bool took_long = uv_now(p->loop) - p->round_began_ms >= POLL_REQUEST_MS;
     p->failed_rounds++;
+    p->draft->quorum.unanswered_ms = 0; /* Without a broker, nothing is known about the quorum. */
     if (p->draft->taken_ms != 0 && (p->failed_rounds > 1 || took_long)) {
         p->draft->unreachable_ms = clock_ms();
         p->draft->unreachable_error = arena_strdup(&p->draft->arena, p->round_error);
@@ -364,14 +385,19 @@ static bool same_settings(const struct poll_scope *a, const struct poll_scope *b
     return true;
 }
 
+int64_t poll_partition_count(const struct poll *p)
+{
+    int64_t count = 0;
+    for (int i = 0; i < p->draft->topic_count; i++) {
+        count += p->draft->topics[i].partition_count;
+    }
+    return count;
+}
+
 /* Returns true if metadata must be refreshed. The interval grows with the number of partitions. */
 static bool cluster_is_due(const struct poll *p)
 {
-    int64_t wait_ms = 0;
-    for (int i = 0; i < p->draft->topic_count; i++) {
-        wait_ms += p->draft->topics[i].partition_count;
-    }
-    wait_ms /= POLL_PARTITIONS_PER_MS;
+    int64_t wait_ms = poll_partition_count(p) / POLL_PARTITIONS_PER_MS;
     wait_ms = wait_ms > POLL_CLUSTER_MS ? POLL_CLUSTER_MS : wait_ms;
     return p->is_refresh || p->failed_rounds > 0 || !cluster_was_read(p) ||
            p->round_began_ms - p->metadata_sent_ms >= (uint64_t)wait_ms;
@@ -394,6 +420,11 @@ static void start_round(struct poll *p)
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         mem_free(p->part_errors[i]);
         p->part_errors[i] = NULL;
+        /* An error lasts only while requests keep failing. The data stays marked as failed. */
+        if (p->draft->parts[i].state == MODEL_FAILED && (MODEL_HEALTH_PARTS >> i & 1) == 0 &&
+            (i != MODEL_SETTINGS || !poll_part_in_scope(p, MODEL_SETTINGS))) {
+            p->draft->parts[i].error = NULL;
+        }
     }
     p->denied_parts = 0;
     p->round_error[0] = '\0';
@@ -433,7 +464,7 @@ struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum
     c->round = p->round;
     c->stage = p->stage;
     c->sent_ms = clock_ms();
-    c->broker = broker;
+    c->broker = c->destination = broker;
     c->api = wire_api_of(api_key);
     c->max_version = INT16_MAX;
     c->request = arena_alloc(&c->arena, wire_message_size(c->api->request));
@@ -483,6 +514,12 @@ static void on_response(void *ctx, const struct client_result *result)
     bool has_metadata = result->error == ERR_NONE && c->stage == STAGE_CLUSTER;
     int32_t active;
     apply_reachability(p->draft, c->broker, result->error, clock_ms());
+    /* A request that never reached a broker, or a malformed response, is no sign of a lost quorum.
+     */
+    if (c->part == MODEL_QUORUM && c->sent_ms == p->draft->quorum.unanswered_ms &&
+        (result->not_sent || result->error == ERR_UNSUPPORTED || result->error == ERR_CORRUPT)) {
+        p->draft->quorum.unanswered_ms = 0;
+    }
     if (result->error == ERR_NONE) {
         clear_late(p, c->broker);
         c->handler(c, result->response);
@@ -517,7 +554,8 @@ void poll_call_send(struct call *c, int16_t min_version)
     c->poll->outstanding += c->awaited;
     count_request(c->poll, c->broker);
     admin_client_send(c->poll->client,
-                      c->broker == ANY_BROKER ? cluster_any() : cluster_broker(c->broker), &r);
+                      c->destination == ANY_BROKER ? cluster_any() : cluster_broker(c->destination),
+                      &r);
 }
 
 enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
@@ -539,6 +577,7 @@ enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
     p->stage_ms = stage_ms;
     p->request_ms = request_ms;
     p->interval_ms = 2000;
+    p->forwarder = ANY_BROKER;
     p->draft = model_new();
     p->trends = trends_new();
     list_init(&p->calls);

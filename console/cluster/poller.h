@@ -1,11 +1,12 @@
 /* Polls the cluster periodically and publishes each result as a cluster snapshot (struct model).
  * Event-loop thread only.
  *
- * One poll (a "round" in the code) fetches data in four stages:
+ * One poll (a "round" in the code) fetches data in five stages:
  *   1. Cluster metadata.
  *   2. Follower log end offsets, configs, log directories, the quorum and the group list.
  *   3. Leader offsets, group members and committed offsets.
  *   4. The high watermarks needed for consumer lag.
+ *   5. The records and transactions that lagging groups are waiting at.
  * Followers are sampled before leaders, so concurrent writes can overstate lag but never hide it.
  * Log end offsets are read with Kafka's DEBUGGING_REPLICA_ID (-2), which any replica serves.
  *
@@ -43,13 +44,20 @@ enum {
     /* Large clusters are polled less often: the minimum time between Metadata requests is the
      * partition count divided by this value, in ms. */
     POLL_PARTITIONS_PER_MS = 8,
+    /* The quorum is reported as lost after this long without a leader. A failover with the default
+     * fetch and election timeouts takes up to about three seconds. */
+    POLL_QUORUM_LOST_MS = 4000,
+    /* Configs and log directories are read in every poll of a small cluster. Their intervals grow
+     * with its size, and reach the two limits below at this number of partitions. */
+    POLL_LARGE_PARTITIONS = 20000,
     POLL_CONFIGS_EVERY_MS = 60000,
+    POLL_LOG_DIRS_EVERY_MS = 30000,
     POLL_SETTINGS_EVERY_MS = 10000,
     /* The number of off-screen partitions whose offsets each poll fetches. */
     POLL_ROTATION_PARTITIONS = 2000,
-    /* Each off-screen consumer group is refreshed once in this many polls. */
+    /* Each off-screen consumer group is refreshed at least once in this many polls. */
     POLL_ROTATION_ROUNDS = 25,
-    POLL_LOG_DIRS_EVERY_MS = 30000
+    POLL_ROTATION_MIN_GROUPS = 50
 };
 
 /* Identifies something to poll: a partition (topic name and index), a group (group id; `number` is
@@ -76,6 +84,8 @@ struct poll_scope {
     int setting_count;
     bool broker_settings; /* Poll the configs of every broker. */
     bool topic_settings;  /* Poll the configs of every topic. */
+    /* The result decides whether a broker may restart, so poll_now() rereads all of its inputs. */
+    bool restart_safety;
 };
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);
 void poll_scope_add_group(struct poll_scope *w, const char *group);

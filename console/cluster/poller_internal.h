@@ -18,6 +18,7 @@ enum stage {
     STAGE_FOLLOWERS,
     STAGE_LEADERS,
     STAGE_GROUP_ENDS,
+    STAGE_BACKLOGS,
     STAGE_COUNT
 };
 
@@ -72,6 +73,8 @@ struct poll {
     int32_t *listed; /* Brokers that responded to ListGroups in this poll. */
     size_t listed_count;
     size_t listed_capacity;
+    int64_t groups_sent_ms; /* When this poll requested committed offsets, as Unix time. */
+    int32_t forwarder;      /* The node that receives requests for the controller, or ANY_BROKER. */
     uint64_t metadata_sent_ms;
     uint64_t configs_read_ms;
     uint64_t log_dirs_read_ms;
@@ -93,8 +96,9 @@ struct call {
     struct poll *poll;
     uint64_t round;
     enum stage stage;
-    int64_t sent_ms; /* When the request was sent, as Unix time. */
-    int32_t broker;  /* The destination broker id, or ANY_BROKER. */
+    int64_t sent_ms;     /* When the request was sent, as Unix time. */
+    int32_t broker;      /* The broker that is responsible for the response, or ANY_BROKER. */
+    int32_t destination; /* The same as `broker`, unless a broker only forwards the request. */
     /* True if the poll waits for the response; false if the broker is known to be slow. */
     bool awaited;
     enum offset_kind kind;     /* Which offset a ListOffsets request reads. */
@@ -117,11 +121,17 @@ void poll_stage_begin(struct poll *p, enum stage stage);
 void poll_request_configs(struct poll *p);
 void poll_request_settings(struct poll *p);
 void poll_request_log_dirs(struct poll *p);
-/* Optional requests (poll_partition_details.c) for eligible leader replicas, the sizes of replicas
- * being reassigned, and the records at a group's committed offsets. */
+/* Optional requests (poll_partition_details.c) for eligible leader replicas and the sizes of
+ * replicas being reassigned. */
 void poll_request_eligible(struct poll *p);
 void poll_request_reassignment_sizes(struct poll *p);
-void poll_request_records(struct poll *p);
+/* Reads controller.quorum.voters, for a console that starts when the quorum is already lost. */
+void poll_request_static_voters(struct poll *p, int32_t broker);
+/* See poll_backlog.c and poll_controller.c. */
+void poll_request_backlogs(struct poll *p);
+void poll_request_from_controller(struct poll *p);
+void poll_detect_quorum_loss(struct poll *p);
+int64_t poll_partition_count(const struct poll *p);
 
 /* Creates a request whose body has default values. The caller fills in c->request and must then
  * call poll_call_send(). The poller frees the request when it completes. */

@@ -38,21 +38,20 @@ static bool is_silent(const struct model *m, int32_t broker)
     return b != NULL && b->unresponsive_since_ms != 0;
 }
 
-/* Flags each voter whose shutdown would cost the quorum its majority. Quorum data can be stale, so
- * voters that do not respond to the console also count as down. */
+/* Flags each voter whose shutdown would leave the quorum without a dependable majority. */
 static void flag_critical_voters(struct model *m)
 {
-    struct model_voters n = model_count_voters(m);
+    int all = model_count_voters(m).all;
+    int dependable = 0;
     for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
-        n.active -= v->voter && model_voter_is_active(m, v) && is_silent(m, v->node);
+        dependable += model_voter_is_dependable(m, &m->quorum.nodes[i]);
     }
     for (int i = 0; i < m->quorum.node_count; i++) {
         const struct model_voter *v = &m->quorum.nodes[i];
         struct model_broker *b = v->voter ? model_find_broker(m, v->node) : NULL;
         if (b != NULL) {
             b->stop_no_quorum = model_voter_is_active(m, v) && b->unresponsive_since_ms == 0 &&
-                                (n.active - 1) * 2 <= n.all;
+                                (dependable - model_voter_is_dependable(m, v)) * 2 <= all;
         }
     }
 }
@@ -110,6 +109,14 @@ static void derive_group(const struct model *m, struct model_group *g)
             o->lag = lag_behind(o->end_offset, model_position(o));
         }
     }
+}
+
+void model_update_lag(const struct model *draft, struct model_group *g)
+{
+    for (int i = 0; i < g->offset_count; i++) {
+        g->offsets[i].end_offset = MODEL_UNKNOWN;
+    }
+    derive_group(draft, g);
 }
 
 static void flag_idle_brokers(struct model *m)

@@ -14,6 +14,7 @@
 enum {
     /* A voter that has not fetched for this long is considered unresponsive. */
     VOTER_TIMEOUT_MS = 10000,
+    FETCH_TIMEOUT_MS = 2000, /* The default of controller.quorum.fetch.timeout.ms. */
     FULL_PERCENT = 90
 };
 
@@ -174,6 +175,15 @@ bool model_voter_is_active(const struct model *m, const struct model_voter *v)
     }
     return model_known(v->last_fetch_ms) ? quorum_now_ms(m) - v->last_fetch_ms <= VOTER_TIMEOUT_MS
                                          : model_known(v->end_offset);
+}
+
+bool model_voter_is_dependable(const struct model *m, const struct model_voter *v)
+{
+    const struct model_broker *b = model_find_broker(m, v->node);
+    bool suspect = b != NULL && (b->fenced || b->unresponsive_since_ms != 0);
+    bool late =
+        model_known(v->last_fetch_ms) && quorum_now_ms(m) - v->last_fetch_ms > FETCH_TIMEOUT_MS;
+    return v->voter && model_voter_is_active(m, v) && !suspect && !late;
 }
 
 struct model_voters model_count_voters(const struct model *m)
@@ -395,6 +405,14 @@ enum model_health model_evaluate_health(const struct model *m)
      * be down, report the health as unknown unless it is already critical. */
     enum model_state quorum = m->parts[MODEL_QUORUM].state;
     bool metadata_current = quorum != MODEL_FAILED && !(quorum == MODEL_UNREAD && unresponsive);
+    bool complete = !m->loading;
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        complete =
+            complete && ((MODEL_HEALTH_PARTS >> i & 1) == 0 || m->parts[i].state < MODEL_FAILED);
+    }
+    if (worst == MODEL_HEALTH_OK && !complete) {
+        return MODEL_HEALTH_UNKNOWN;
+    }
     return worst != MODEL_HEALTH_CRITICAL && !metadata_current ? MODEL_HEALTH_UNKNOWN : worst;
 }
 

@@ -404,6 +404,7 @@ struct model {
     struct model_event *events;
     int event_count;
     int64_t first_ms; /* When the console first polled this cluster, or 0. */
+    bool loading;     /* The first poll is still in progress. */
     /* When each health condition was first seen, or 0 if it does not hold. */
     int64_t since_ms[MODEL_REASON_COUNT];
     /* The number of objects affected by each health condition. Set by model_freeze(). */
@@ -416,6 +417,9 @@ struct model *model_new(void);
 struct model *model_copy(const struct model *from);
 /* Recomputes derived values such as lag and per-broker totals. */
 void model_derive(struct model *draft);
+/* Computes a group's lag from the partitions' latest offsets, which must have been read just after
+ * the group's committed offsets. */
+void model_update_lag(const struct model *draft, struct model_group *g);
 /* Makes the cluster snapshot immutable so that it can be shared. Calls model_derive() first if
  * necessary. */
 void model_freeze(struct model *draft);
@@ -554,7 +558,7 @@ enum {
         1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM | 1u << MODEL_LOG_DIRS
 };
 /* Returns the severity of the worst health condition: OK if there is none, and UNKNOWN if the
- * cluster has never been read. */
+ * data that could reveal one is missing. */
 enum model_health model_evaluate_health(const struct model *m);
 
 /* One health condition, with the text shown to the operator. */
@@ -589,6 +593,9 @@ bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
                            const struct model_voter *v);
 /* Returns true if the voter is the quorum leader or has recently fetched from it. */
 bool model_voter_is_active(const struct model *m, const struct model_voter *v);
+/* A stricter test for deciding whether another voter may stop: a node that has just died still
+ * counts as active for some seconds. Returns false for an observer. */
+bool model_voter_is_dependable(const struct model *m, const struct model_voter *v);
 struct model_voters {
     int all;
     int active;

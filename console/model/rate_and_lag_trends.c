@@ -221,7 +221,7 @@ static void update_record_size(const struct trends *h, const struct model *m,
     }
     int64_t bytes = leader->size_bytes;
     int64_t offsets = 0;
-    if (model_known(p->log_start_offset) && (history == NULL || p->record_bytes == 0)) {
+    if (model_known(p->log_start_offset) && p->record_bytes == 0) {
         offsets = p->high_watermark - p->log_start_offset;
     }
     if (history != NULL && h->last != NULL && b->dirs_read_ms > h->last->taken_ms) {

@@ -38,5 +38,9 @@ add_test(NAME console_records COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_S
 set_tests_properties(console_records PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 
+add_test(NAME console_incidents COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_incidents.py)
+set_tests_properties(console_incidents PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 COST 200 LABELS slow
+  ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>;BROKEN_DISK_LIBRARY=$<TARGET_FILE:disk_failure_injector>")
+
 # ctest starts the tests with the highest cost first.
 set_tests_properties(console_cluster console_resource_use console_evacuate PROPERTIES COST 100)

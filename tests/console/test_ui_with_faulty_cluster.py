@@ -54,12 +54,12 @@ class Mock:
 
 
 def once(mock, view, *more):
-    done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--once', view, '--timeout', '2', *more], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--once', view, '--timeout', '2', '--sample', '0', *more], capture_output=True, text=True, timeout=60)
     return done.returncode, done.stdout, done.stderr
 
 
 def command(mock, folder, *args):
-    return subprocess.run([BARNABAS, '-b', mock.bootstrap, *args], capture_output=True, text=True, timeout=60,
+    return subprocess.run([BARNABAS, '-b', mock.bootstrap, '--sample', '0', *args], capture_output=True, text=True, timeout=60,
                           env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
 
 
@@ -204,12 +204,12 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertEqual(done.returncode, status, done.stdout + done.stderr)
                 # --check reports "leaders not preferred" only if the preferred replica is back in the ISR and can
                 # be elected.
-                self.assertEqual('\nnotice    leaders not preferred: ' in done.stdout, status == 0, done.stdout)
+                self.assertEqual('\nnotice    leaders not preferred (' in done.stdout, status == 0, done.stdout)
 
     def test_check_reports_failed_log_dir(self):
         with Mock(faults=[{'api': 'DescribeLogDirs', 'broker': 2, 'error': 56}]) as mock, tempfile.TemporaryDirectory() as folder:
             done = command(mock, folder, '--check')
-            self.assertIn('log dirs failed: 1', done.stdout + done.stderr)
+            self.assertIn('broker 2 has a failed log directory', done.stdout + done.stderr)
             self.assertEqual(done.returncode, 1, done.stdout)
             self.assertEqual(json.loads(once(mock, 'overview', '--format', 'json')[1])['verdict'], 'warning')
 
@@ -217,7 +217,7 @@ class ConsoleOnAMock(unittest.TestCase):
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
         for broker in 1, 3:
             for fault, message in (({'mute': True}, 'DescribeLogDirs, broker %d: ' % broker),
-                                ({'error': 31}, 'DescribeLogDirs: CLUSTER_AUTHORIZATION_FAILED; this user lacks a required ACL')):
+                                ({'error': 31}, 'DescribeLogDirs: CLUSTER_AUTHORIZATION_FAILED: this user lacks a required ACL')):
                 with Mock(topics=topics, groups=[], faults=[{'api': 'DescribeLogDirs', 'broker': broker, **fault}]) as mock, \
                         tempfile.TemporaryDirectory() as folder:
                     done = command(mock, folder, '--check')
@@ -225,8 +225,8 @@ class ConsoleOnAMock(unittest.TestCase):
 
     def test_context_health_matches_overview(self):
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
-        for faults, reason in (([], ''), ([{'api': 'DescribeLogDirs', 'broker': 2, 'error': 56}], 'log dirs failed: 1'),
-                            ([{'broker': 2, 'mute': True}], 'broker 2 unresponsive')):
+        for faults, reason in (([], ''), ([{'api': 'DescribeLogDirs', 'broker': 2, 'error': 56}], 'broker 2 has a failed log directory'),
+                            ([{'broker': 2, 'mute': True}], 'broker 2 is not responding')):
             with Mock(topics=topics, groups=[], faults=faults) as mock, tempfile.TemporaryDirectory() as folder:
                 os.mkdir(os.path.join(folder, 'barnabas'))
                 with open(os.path.join(folder, 'barnabas', 'console.ini'), 'w') as file:
@@ -243,7 +243,7 @@ class ConsoleOnAMock(unittest.TestCase):
             listed = json.loads(once(mock, 'brokers', '--format', 'json')[1])
             self.assertEqual([(b['broker'], b['state']) for b in listed], [(1, 'up'), (2, 'up'), (9, 'fenced')])
             done = command(mock, folder, '--check')
-            self.assertEqual((done.returncode, 'broker 9 fenced' in done.stdout), (1, True), done.stdout)
+            self.assertEqual((done.returncode, 'broker 9 is down' in done.stdout), (1, True), done.stdout)
             done = command(mock, folder, 'unregister', '9', '--dry-run')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
 
@@ -271,13 +271,13 @@ class ConsoleOnAMock(unittest.TestCase):
         """
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
         out_of_sync = [{'broker': 3, 'out_of_sync': True}]
-        for fault, lagging, verdict in ({'error': 7}, [], 'unknown'), ({'error': 7}, out_of_sync, 'unknown'), ({'absent': True}, [], 'ok'):
+        for fault, lagging, verdict in ({'error': 42}, [], 'unknown'), ({'error': 42}, out_of_sync, 'unknown'), ({'absent': True}, [], 'ok'):
             with Mock(topics=topics, groups=[], lagging=lagging, faults=[{'api': 'DescribeQuorum', **fault}]) as mock, \
                     tempfile.TemporaryDirectory() as folder:
                 done = command(mock, folder, '--check', '--timeout', '2')
-                self.assertEqual((done.returncode, done.stdout[:7]), (3, 'unknown'), done.stdout + done.stderr)
+                self.assertEqual((done.returncode, done.stdout.split()[0]), (0 if verdict == 'ok' else 3, verdict), done.stdout + done.stderr)
                 done = command(mock, folder, '--check', '--timeout', '2', '--format', 'json')
-                self.assertEqual(json.loads(done.stdout)['verdict'], 'unknown')
+                self.assertEqual(json.loads(done.stdout)['verdict'], verdict)
                 done = command(mock, folder, '--once', 'overview', '--timeout', '2', '--format', 'json')
                 self.assertEqual(json.loads(done.stdout)['verdict'], verdict, fault)
 

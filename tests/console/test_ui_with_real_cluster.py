@@ -384,7 +384,7 @@ class ThreeBrokers(unittest.TestCase):
         follower = next(r['broker'] for r in self.row()['replicas'] if r['broker'] != self.row()['leader'])
         self.servers.broker(follower).stop()
         status, message = self.check('--check')
-        self.assertRegex(message, '^warning .*\nwarning +broker %d (fenced|missing); .*: start (the missing )?brokers' % follower)
+        self.assertRegex(message, '^warning .*\nwarning +broker %d is down: .*; start the broker' % follower)
         self.assertEqual(status, 1)
         document = json.loads(self.check('--check', '--format', 'json')[1])
         self.assertEqual(document['verdict'], 'warning')
@@ -393,7 +393,7 @@ class ThreeBrokers(unittest.TestCase):
                                   stdout=subprocess.PIPE, text=True)
         other = next(b for b in self.servers.brokers if b.process.poll() is None)
         other.kill9()  # With two of three nodes down, both min ISR and the quorum are lost.
-        self.servers.until('health is critical or unknown', lambda: self.check('--check')[0] in (2, 3), seconds=40)
+        self.servers.until('health is critical', lambda: self.check('--check')[0] == 2, seconds=40)
         self.assertIsNone(waited.poll())
         other.start(wait=False)
         self.servers.broker(follower).start(wait=False)

@@ -127,7 +127,7 @@ HAVE_JAVA=
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log schemas differential cluster-tools reassignment replication-throttle kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security data-dir-swap; do skip $name 'Java is needed'; done
+        for name in java-client kafka-dump-log schemas differential cluster-tools reassignment replication-throttle kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
         return
     fi
     java_jars || { FAILED=$((FAILED + 1)); return; }
@@ -166,6 +166,7 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
     [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py
     [ -z "$HAVE_JAVA" ] || try console-transactional-records env APACHE_KAFKA_JARS="$JARS" "$CACHE/python/bin/python" -B tests/console/test_transactional_records.py
+    [ -z "$HAVE_JAVA" ] || [ ! -x "$CACHE/python/bin/python" ] || try console-incidents env APACHE_KAFKA_JARS="$JARS" "$CACHE/python/bin/python" -B tests/console/test_kafka_incidents.py
     # CI skips this slow test, which starts Apache Kafka twice.
     [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
 }

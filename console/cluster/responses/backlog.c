@@ -96,25 +96,33 @@ static void apply_record(struct model *draft, const char *topic,
     }
 }
 
+static const struct fetch_request_partition *
+find_requested(const struct fetch_request *request, struct wire_str topic, int32_t partition)
+{
+    for (int32_t i = 0; i < request->topics.count; i++) {
+        const struct fetch_request_topic *t = &request->topics.items[i];
+        for (int32_t j = 0; j < t->partitions.count; j++) {
+            if (t->partitions.items[j].partition == partition && wire_str_equal(t->topic, topic)) {
+                return &t->partitions.items[j];
+            }
+        }
+    }
+    return NULL;
+}
+
 void apply_committed_records(struct model *draft, const struct fetch_request *request,
                              const struct fetch_response *r)
 {
-    for (int32_t i = 0; i < r->responses.count && i < request->topics.count; i++) {
-        struct arena scratch = {0};
-        const char *topic = wire_str_dup(&scratch, request->topics.items[i].topic);
-        bool same = wire_str_equal(request->topics.items[i].topic, r->responses.items[i].topic);
-        for (int32_t j = 0; same && j < request->topics.items[i].partitions.count; j++) {
-            const struct fetch_request_partition *wanted =
-                &request->topics.items[i].partitions.items[j];
-            for (int32_t k = 0; k < r->responses.items[i].partitions.count; k++) {
-                const struct fetch_response_partition *from =
-                    &r->responses.items[i].partitions.items[k];
-                if (from->partition_index == wanted->partition) {
-                    apply_record(draft, topic, wanted, from);
-                }
+    for (int32_t i = 0; i < r->responses.count; i++) {
+        const struct fetch_response_response *t = &r->responses.items[i];
+        for (int32_t j = 0; j < t->partitions.count; j++) {
+            const struct fetch_response_partition *from = &t->partitions.items[j];
+            const struct fetch_request_partition *requested =
+                find_requested(request, t->topic, from->partition_index);
+            if (requested != NULL) {
+                apply_record(draft, wire_str_dup(&draft->arena, t->topic), requested, from);
             }
         }
-        arena_free(&scratch);
     }
 }
 

@@ -558,5 +558,10 @@ void apply_quorum(struct model *draft, const struct describe_quorum_response *r,
     if (error == KAFKA_NONE) {
         read_quorum(draft, &r->topics.items[0].partitions.items[0]);
     }
+    if (error != KAFKA_REQUEST_TIMED_OUT && error != KAFKA_NOT_LEADER_OR_FOLLOWER &&
+        error != KAFKA_NOT_CONTROLLER) {
+        draft->quorum.unanswered_ms = 0;
+        draft->quorum.lost = false;
+    }
     apply_part_status(draft, MODEL_QUORUM, "DescribeQuorum", error, now_ms);
 }

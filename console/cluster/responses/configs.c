@@ -50,6 +50,38 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
     apply_part_status(draft, MODEL_CONFIGS, "DescribeConfigs", error, now_ms);
 }
 
+/* Parses "ID@HOST:PORT,...". */
+static void read_static_voters(struct model *draft, char *list)
+{
+    struct model_quorum *q = &draft->quorum;
+    char *rest = NULL;
+    q->nodes = arena_array(&draft->arena, strlen(list) / 2 + 1, sizeof *q->nodes);
+    for (char *voter = strtok_r(list, ", ", &rest); voter != NULL;
+         voter = strtok_r(NULL, ", ", &rest)) {
+        voter[strcspn(voter, "@")] = '\0';
+        int64_t id = parse_number(wire_str(voter));
+        if (model_known(id) && id <= INT32_MAX) {
+            q->nodes[q->node_count++] = (struct model_voter){.node = (int32_t)id,
+                                                             .voter = true,
+                                                             .end_offset = MODEL_UNKNOWN,
+                                                             .last_fetch_ms = MODEL_UNKNOWN,
+                                                             .last_caught_ms = MODEL_UNKNOWN};
+        }
+    }
+    model_sort(draft);
+}
+
+void apply_static_voters(struct model *draft, const struct describe_configs_response *r)
+{
+    for (int32_t i = 0; r->results.count > 0 && i < r->results.items[0].configs.count; i++) {
+        const struct describe_configs_response_config *c = &r->results.items[0].configs.items[i];
+        if (draft->quorum.node_count == 0 && c->value.size > 0 &&
+            wire_str_is(c->name, "controller.quorum.voters")) {
+            read_static_voters(draft, wire_str_dup(&draft->arena, c->value));
+        }
+    }
+}
+
 /* The wire values of Kafka's ConfigResource.Type and ConfigEntry.ConfigSource. */
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
 enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_CLUSTER = 3, SOURCE_FILE = 4 };

@@ -22,6 +22,7 @@ void group_listing_add(struct group_listing *l, int32_t broker,
             g->state = text_or_null(&l->arena, from->group_state);
             g->type = text_or_null(&l->arena, from->group_type);
             g->coordinator = broker;
+            g->carried_over = false;
         }
     }
 }
@@ -37,7 +38,8 @@ static int by_name(const void *a, const void *b)
 {
     const struct listed_group *x = a;
     const struct listed_group *y = b;
-    return strcmp(x->group, y->group);
+    int names = strcmp(x->group, y->group);
+    return names != 0 ? names : x->carried_over - y->carried_over;
 }
 
 static const char *dup_or_null(struct arena *a, const char *s)
@@ -57,6 +59,7 @@ void apply_group_listing(struct model *draft, struct group_listing *l,
             g->state = dup_or_null(&l->arena, previous->state);
             g->type = dup_or_null(&l->arena, previous->type);
             g->coordinator = previous->coordinator;
+            g->carried_over = true;
         }
     }
     if (l->group_count > 1) {

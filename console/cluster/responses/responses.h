@@ -46,6 +46,8 @@ void apply_offsets_for_time(struct model *draft, int64_t at_ms,
 /* Applies the topic configs that affect health: min.insync.replicas and replication throttles. */
 void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
                           int64_t now_ms);
+/* Takes the voters from a broker's controller.quorum.voters, unless they are already known. */
+void apply_static_voters(struct model *draft, const struct describe_configs_response *r);
 /* Applies a full DescribeConfigs listing of topics or brokers. */
 void apply_all_configs(struct model *draft, const struct describe_configs_response *r,
                        int64_t now_ms);
@@ -77,6 +79,8 @@ struct group_listing {
         const char *state;
         const char *type;
         int32_t coordinator;
+        bool carried_over; /* From an earlier poll; a current entry for the group takes precedence.
+                            */
     } * groups;
     size_t group_count;
     size_t group_capacity;

@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "console/ui/views/view.h"
+#include "console/model/freshness.h"
 
 static void id_value(const struct row *row, struct cell *c)
 {
@@ -22,9 +23,11 @@ static void state_value(const struct row *row, struct cell *c)
     const struct model_broker *b = row->item;
     const struct model *m = row->owner;
     /* If no broker responds, a last known state of "up" cannot be trusted. */
-    bool silent = b->alive && m->unreachable_ms != 0;
-    cell_text(c, silent ? "silent" : model_broker_state(b));
-    c->style = b->alive && !silent && b->unresponsive_since_ms == 0 ? STYLE_GOOD : STYLE_CRITICAL;
+    const char *state = b->alive && m->unreachable_ms != 0 ? "no answer" : model_broker_state(b);
+    cell_text(c, !b->idle ? state : b->replicas > 0 ? "evacuated" : "empty");
+    c->style = b->idle                           ? STYLE_WARNING
+               : model_broker_responds(m, b->id) ? STYLE_GOOD
+                                                 : STYLE_CRITICAL;
 }
 
 static void rack_value(const struct row *row, struct cell *c)
@@ -99,12 +102,14 @@ static void size_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
     cell_size(c, b->size_bytes);
+    view_add_age(c, b->dirs_read_ms, row->owner);
 }
 
 static void free_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
     cell_size(c, b->usable_bytes);
+    view_add_age(c, b->dirs_read_ms, row->owner);
 }
 
 /* Shows whether the broker can restart without making partitions or the quorum unavailable. */
@@ -122,22 +127,16 @@ static void restart_value(const struct row *row, struct cell *c)
         c->style = STYLE_DIM;
     } else if (m->unreachable_ms != 0) {
         cell_text(c, NULL);
-    } else if (b->unresponsive_since_ms != 0) {
+    } else if (b->alive && b->unresponsive_since_ms != 0) {
         text_add(c->text, "no reply for %s",
                  text_age(model_now_ms(m) - b->unresponsive_since_ms, age));
-    } else if (b->stop_no_quorum) {
-        cell_text(c, "no: quorum loss");
-        c->style = STYLE_CRITICAL;
-    } else if (b->stop_offline > 0) {
-        text_add(c->text, "no: %lld would go offline", (long long)b->stop_offline);
-        c->style = STYLE_CRITICAL;
-    } else if (b->stop_under_min_isr > 0) {
-        text_add(c->text, "no: %lld at min ISR", (long long)b->stop_under_min_isr);
-    } else if (!b->stop_known || m->parts[MODEL_QUORUM].read_ms == 0) {
-        cell_text(c, NULL);
     } else {
-        cell_text(c, "yes");
-        c->style = STYLE_NORMAL;
+        struct model_restart restart = model_restart_of(m, b);
+        cell_text(c, restart.brief);
+        c->style = restart.safety == MODEL_RESTART_UNSAFE ? STYLE_CRITICAL
+                   : restart.safety == MODEL_RESTART_SAFE && !model_is_stale(m, restart.read_ms)
+                       ? STYLE_NORMAL
+                       : STYLE_WARNING;
     }
 }
 
@@ -169,7 +168,7 @@ static void load(struct view *v)
 static bool has_problem(const struct row *row)
 {
     const struct model_broker *b = row->item;
-    return !b->alive || b->unresponsive_since_ms != 0 || b->out_of_sync > 0;
+    return !b->alive || b->unresponsive_since_ms != 0 || b->out_of_sync > 0 || b->idle;
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)

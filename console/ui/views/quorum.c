@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "console/ui/views/view.h"
+#include "console/model/freshness.h"
 
 static void node_value(const struct row *row, struct cell *c)
 {
@@ -15,6 +16,10 @@ static void role_value(const struct row *row, struct cell *c)
     bool leader = n->node == m->quorum.leader;
     cell_text(c, leader ? "leader" : n->voter ? "voter" : "observer");
     c->style = leader ? STYLE_GOOD : STYLE_NORMAL;
+    if (model_find_broker(m, n->node) != NULL && !model_broker_responds(m, n->node)) {
+        text_add(c->text, ", unreachable");
+        c->style = STYLE_CRITICAL;
+    }
 }
 
 static void end_value(const struct row *row, struct cell *c)
@@ -84,12 +89,22 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     if (index > 0) {
         return false;
     }
+    int64_t read_ms = v->model->parts[MODEL_QUORUM].read_ms;
     bool none = q->leader == MODEL_NO_BROKER;
     snprintf(line->text, sizeof line->text, "leader %s",
              text_number(none ? MODEL_UNKNOWN : q->leader, number));
+    if (model_quorum_is_lost(v->model)) {
+        snprintf(line->text, sizeof line->text, "no controller: quorum lost");
+    }
     text_add(line->text, ", epoch %s", text_number(q->leader_epoch, number));
     text_add(line->text, ", high watermark %s", text_number(q->high_watermark, number));
-    line->style = none ? STYLE_WARNING : STYLE_NORMAL;
+    bool stale = model_is_stale(v->model, read_ms);
+    if (stale) {
+        text_add(line->text, " (read %s ago)", text_age(model_age_ms(v->model, read_ms), number));
+    }
+    line->style = model_quorum_is_lost(v->model) ? STYLE_CRITICAL
+                  : none || stale                ? STYLE_WARNING
+                                                 : STYLE_NORMAL;
     return true;
 }
 
@@ -97,7 +112,7 @@ const struct view_ops view_quorum = {
     .name = "quorum",
     .columns = columns,
     .column_count = sizeof columns / sizeof *columns,
-    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM,
+    .parts = 1u << MODEL_QUORUM,
     .rows_from = MODEL_QUORUM,
     .load = load,
     .has_problem = has_problem,

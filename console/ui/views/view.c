@@ -76,8 +76,10 @@ const char *view_required_acls(enum model_part_id part)
         [MODEL_SETTINGS] = "DescribeConfigs (DESCRIBE_CONFIGS on topics or the cluster)",
         [MODEL_OFFSETS] = "ListOffsets (DESCRIBE on topics)",
         [MODEL_GROUPS] = "ListGroups (DESCRIBE on groups or the cluster)",
-        [MODEL_MEMBERS] =
-            ("DescribeGroups, ConsumerGroupDescribe, OffsetFetch (DESCRIBE on groups and topics)"),
+        [MODEL_MEMBERS] = ("DescribeGroups, ConsumerGroupDescribe, ShareGroupDescribe, "
+                           "OffsetFetch, DescribeShareGroupOffsets (DESCRIBE on groups and "
+                           "topics); to explain lag, Fetch, DescribeProducers (READ on topics), "
+                           "ListTransactions (DESCRIBE on transactional ids)"),
         [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
         [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",
         [MODEL_REASSIGNMENTS] = "ListPartitionReassignments (DESCRIBE on the cluster)",

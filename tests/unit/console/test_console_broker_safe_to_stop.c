@@ -94,10 +94,12 @@ static void test_whether_a_broker_may_be_restarted(void **state)
     ui_show(&ui, m);
     model_unref(m);
     keys("2");
-    /* The brokers screen must show a broker as unsafe to stop if one of its partitions is at min
-     * ISR. */
-    assert_true(shows("no: 1 at min"));
+    /* The fenced node may be dead although it fetched recently, so the other voters must stay up.
+     */
+    assert_true(shows("no: quorum"));
     assert_true(shows("  yes"));
+    ui_show(&ui, model);
+    assert_true(shows("no: 1 at min"));
 }
 
 static void test_unresponsive_broker_is_not_up(void **state)

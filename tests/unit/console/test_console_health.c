@@ -7,6 +7,9 @@
 #include <cmocka.h>
 
 #include "tests/unit/console/cluster_snapshot_fixture.h"
+#include "console/model/causes.h"
+#include "console/model/freshness.h"
+#include "console/model/throughput.h"
 
 static void test_model_order_and_search(void **state)
 {
@@ -242,8 +245,8 @@ static void test_health_reasons(void **state)
     draft->parts[MODEL_CONFIGS].error = "DescribeConfigs: no";
     assert_int_equal(model_reasons(draft, r), 1);
     assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "DescribeConfigs: no"));
-    /* A DescribeConfigs failure alone does not degrade the cluster's health. */
-    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK);
+    /* Without min.insync.replicas, a critical problem could go unnoticed. */
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_UNKNOWN);
     draft->parts[MODEL_CONFIGS].state = MODEL_READ;
     draft->parts[MODEL_QUORUM] = (struct model_part){MODEL_UNREAD, 0, NULL};
     assert_int_equal(model_reasons(draft, r), 1);
@@ -315,6 +318,67 @@ static void test_an_unread_cluster_is_not_a_healthy_one(void **state)
     model_unref(m);
 }
 
+static struct model *fixture_draft(void)
+{
+    const struct model *m = fixture_model();
+    struct model *draft = model_copy(m);
+    model_unref(m);
+    return draft;
+}
+
+static void test_symptoms_are_grouped_under_causes(void **state)
+{
+    (void)state;
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    char text[TEXT_MAX];
+    struct model *m = fixture_draft();
+    m->brokers[0].dir_count = m->brokers[1].dir_count = 0;
+    model_freeze(m);
+    assert_int_equal(model_causes(m, causes), 3);
+    assert_string_equal(model_cause_text(&causes[0], text),
+                        "broker 3 is down: 1 partition offline");
+    assert_int_equal(causes[0].severity, MODEL_HEALTH_CRITICAL);
+    assert_string_equal(
+        model_cause_text(&causes[1], text),
+        "broker 1 has lagging replicas: 1 partition under-replicated (1 at min ISR)");
+    assert_int_equal(causes[1].severity, MODEL_HEALTH_WARNING);
+    model_unref(m);
+}
+
+static void test_restart_safety_has_the_age_of_its_oldest_input(void **state)
+{
+    (void)state;
+    struct model *m = fixture_draft();
+    assert_string_equal(model_restart_of(m, &m->brokers[0]).brief, "yes");
+    m->parts[MODEL_CONFIGS].read_ms -= 38000;
+    assert_string_equal(model_restart_of(m, &m->brokers[0]).brief, "yes (38s ago)");
+    m->parts[MODEL_CONFIGS].state = MODEL_FAILED;
+    assert_int_equal(model_restart_of(m, &m->brokers[0]).safety, MODEL_RESTART_UNKNOWN);
+    m->quorum.lost = true;
+    assert_int_equal(model_restart_of(m, &m->brokers[0]).safety, MODEL_RESTART_UNSAFE);
+    assert_false(model_freshness_of(m, 1u << MODEL_CLUSTER).complete);
+    model_unref(m);
+}
+
+static void test_throughput_omits_unreachable_leaders(void **state)
+{
+    (void)state;
+    struct model *m = fixture_draft();
+    struct model_topic *t = model_find_topic(m, "orders");
+    for (int i = 0; i < 3; i++) {
+        t->partitions[i].rate_milli = 30000;
+        t->partitions[i].record_bytes = 100;
+    }
+    assert_int_equal(model_topic_throughput(t).bytes_per_s, 9000);
+    assert_true(model_topic_throughput(t).complete);
+    m->brokers[2].unresponsive_since_ms = FIXTURE_NOW_MS;
+    model_derive(m);
+    assert_int_equal(model_topic_throughput(t).rate_milli, 30000);
+    assert_false(model_topic_throughput(t).complete);
+    assert_int_equal(model_broker_throughput(m, 3).bytes_per_s, MODEL_UNKNOWN);
+    model_unref(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -327,6 +391,9 @@ int main(void)
         cmocka_unit_test(test_model_never_shows_a_negative_lag),
         cmocka_unit_test(test_model_faults),
         cmocka_unit_test(test_health_reasons),
+        cmocka_unit_test(test_symptoms_are_grouped_under_causes),
+        cmocka_unit_test(test_restart_safety_has_the_age_of_its_oldest_input),
+        cmocka_unit_test(test_throughput_omits_unreachable_leaders),
         cmocka_unit_test(test_reasons_name_the_brokers),
         cmocka_unit_test(test_min_isr_is_bounded_by_replicas),
         cmocka_unit_test(test_an_unread_cluster_is_not_a_healthy_one),

@@ -298,7 +298,7 @@ static void test_large_cluster_metadata_interval(void **state)
         uv_run(&r.loop, UV_RUN_DEFAULT);
     }
     assert_int_equal(count_of(WIRE_METADATA, -1, 0), 1);
-    assert_int_equal(count_of(WIRE_LIST_PARTITION_REASSIGNMENTS, -1, 0), 1);
+    assert_int_equal(count_of(WIRE_LIST_PARTITION_REASSIGNMENTS, LEADER, 0), 1);
     assert_int_equal(r.model->parts[MODEL_CLUSTER].state, MODEL_READ);
     assert_string_equal(r.why, "");
     poll_now(r.poll);
@@ -348,14 +348,24 @@ static void test_timeout_invalidates_quorum_state(void **state)
             break; /* Time out only the first DescribeQuorum request. */
         }
     }
+    r.poll->draft->quorum.unanswered_ms = 0; /* Keeps the next result independent of timing. */
     r.rounds_wanted = 4;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_int_equal(r.model->parts[MODEL_QUORUM].state, MODEL_FAILED);
     assert_string_equal(r.model->parts[MODEL_QUORUM].error, "DescribeQuorum: no answer");
     assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_UNKNOWN);
+    /* Once the silence has outlasted an election, the quorum is lost and its old leader is dropped.
+     */
+    r.poll->draft->quorum.unanswered_ms -= POLL_QUORUM_LOST_MS;
+    r.rounds_wanted++;
+    poll_now(r.poll);
+    uv_run(&r.loop, UV_RUN_DEFAULT);
+    assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_CRITICAL);
+    assert_int_equal(r.model->quorum.leader, MODEL_NO_BROKER);
+    assert_true(count_of(WIRE_DESCRIBE_QUORUM, FOLLOWER, 0) > 0); /* Another broker was tried. */
     fake->quorum_hangs = false;
-    r.rounds_wanted = 5;
+    r.rounds_wanted++;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_WARNING);

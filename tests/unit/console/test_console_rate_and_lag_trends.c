@@ -96,9 +96,10 @@ struct fixture {
     /* If nonzero, a reassignment is adding the follower, which has copied this many bytes so
      * far. */
     int64_t arrived;
-    int64_t stable;    /* The last stable offset, or 0 if unknown. */
-    int64_t record_ms; /* Timestamp of the record at the committed offset, or 0. */
-    bool marker;       /* True if the record at the committed offset is a transaction marker. */
+    int64_t size_bytes; /* The size of the leader's log. */
+    int64_t stable;     /* The last stable offset, or 0 if unknown. */
+    int64_t record_ms;  /* Timestamp of the record at the committed offset, or 0. */
+    bool marker;        /* True if the record at the committed offset is a transaction marker. */
 };
 
 static void add_group(struct model *m, const struct fixture *s)
@@ -150,6 +151,8 @@ static struct model *draft_of(const struct fixture *s)
         r[i].end_offset = leads ? s->end : s->follower_unread ? MODEL_UNKNOWN : s->follower;
         r[i].sampled_ms = leads ? s->now_ms : s->now_ms - s->follower_early;
     }
+    r[0].size_bytes = s->size_bytes;
+    b[0].dirs_read_ms = s->now_ms;
     if (s->arrived > 0) {
         r[1].adding = true;
         r[1].size_bytes = s->arrived;
@@ -388,6 +391,38 @@ static void test_group_status(void **state)
     }
 }
 
+/* Kafka's consumers commit every five seconds by default (auto.commit.interval.ms). */
+static void test_periodic_commits_are_healthy(void **state)
+{
+    (void)state;
+    for (int64_t phase_ms = 0; phase_ms < 5000; phase_ms += 500) {
+        /* One record arrives every 10 ms, and the consumer stays 7 records behind. */
+        struct fixture s = begin_with(993 - phase_ms / 10);
+        for (int64_t ms = TICK_MS; ms < 60000; ms += TICK_MS) {
+            s.committed = 993 + (ms - (ms + phase_ms) % 5000) / 10;
+            step(&s, TICK_MS / 10, TICK_MS / 10, 0);
+            assert_in_range(group(&s)->progress, ms < 10000 ? 0 : MODEL_KEEPS_UP, MODEL_KEEPS_UP);
+            if (ms > 10000 || model_known(group(&s)->rate_milli)) {
+                assert_in_range(group(&s)->rate_milli, 75000, 125000);
+            }
+        }
+        end(&s);
+    }
+}
+
+/* The stored size of a compacted log says little about the size of new records. */
+static void test_byte_rate_follows_log_growth(void **state)
+{
+    (void)state;
+    struct fixture s = begin();
+    for (int i = 0; i < 3; i++) {
+        s.size_bytes += 100 * 250;
+        step(&s, 100, 100, 100);
+    }
+    assert_int_equal(s.last->spark_bytes[s.last->spark_count - 1], 50 * 250);
+    end(&s);
+}
+
 static void test_rewound_status_expires(void **state)
 {
     (void)state;
@@ -452,12 +487,14 @@ static void test_transactions_explain_a_lag(void **state)
     s.marker = true;
     steps(&s, 10, 0, 0);
     assert_true(model_at_marker(offset(&s)));
+    assert_int_equal(offset(&s)->lag_ms, 0);
     assert_int_equal(offset(&s)->progress, MODEL_KEEPS_UP);
     assert_false(model_at_open_transaction(offset(&s)));
     s.marker = false;
     s.stable = s.end; /* A producer now leaves a transaction open. */
     s.committed = s.end;
-    steps(&s, 10, 5, 0);
+    steps(&s, 20, 5, 0);
+    assert_int_equal(group(&s)->progress, MODEL_BLOCKED);
     assert_true(model_at_open_transaction(offset(&s)));
     end(&s);
 }
@@ -587,6 +624,8 @@ int main(void)
         cmocka_unit_test(test_unresponsive_follower_has_no_margin),
         cmocka_unit_test(test_stalled_follower_time_lag),
         cmocka_unit_test(test_group_status),
+        cmocka_unit_test(test_periodic_commits_are_healthy),
+        cmocka_unit_test(test_byte_rate_follows_log_growth),
         cmocka_unit_test(test_rewound_status_expires),
         cmocka_unit_test(test_group_time_lag_and_eta),
         cmocka_unit_test(test_time_lag_from_record_timestamp),

@@ -81,11 +81,14 @@ static const struct model *snapshot_at(int64_t step)
             p->rate_milli = 1500 * j;
         }
     }
+    m->topics[1].partitions[1].replicas[2].added = 2;
+    model_set_backlog(m, &m->groups[1].offsets[0])->transactional_id = "orders-writer";
     m->spark_count = 2;
     m->spark[1] = step;
     m->events = arena_array(&m->arena, 1, sizeof *m->events);
     m->event_count = 1;
-    m->events[0] = (struct model_event){m->taken_ms - 5, MODEL_HEALTH_WARNING, "orders/1", "ISR"};
+    m->events[0] =
+        (struct model_event){m->taken_ms - 5, MODEL_HEALTH_WARNING, "orders-1", "ISR 1,2 -> 1"};
     model_freeze(m);
     return m;
 }
@@ -105,6 +108,8 @@ static void test_codec_round_trip(void **state)
     assert_memory_equal(again.data, encoded.data, encoded.size);
     assert_string_equal(decoded->groups[1].group, "workers");
     assert_int_equal(decoded->groups[0].members_state, MODEL_UNAUTHORIZED);
+    assert_int_equal(decoded->topics[1].partitions[1].replicas[2].added, 2);
+    assert_string_equal(decoded->groups[1].offsets[0].backlog->transactional_id, "orders-writer");
     assert_null(decoded->groups[0].type);
     assert_int_equal(decoded->events[0].at_ms, m->taken_ms - 5);
     model_unref(decoded);
@@ -414,7 +419,7 @@ static void test_a_redacted_snapshot_has_no_names(void **state)
     uint8_t salt[REDACT_SALT_BYTES] = {1};
     const struct model *first = fixture_model();
     struct model *m = model_copy(first);
-    struct model_event events[] = {{FIXTURE_NOW_MS, MODEL_HEALTH_OK, "orders/1", "leader 1 -> 2"},
+    struct model_event events[] = {{FIXTURE_NOW_MS, MODEL_HEALTH_OK, "orders-1", "leader 1 -> 2"},
                                    {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "group audit", "gone"},
                                    {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "broker 2", "up -> gone"}};
     m->events = events;

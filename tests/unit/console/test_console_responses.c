@@ -438,6 +438,25 @@ static void test_completed_reassignment_is_not_under_replicated(void **state)
     model_unref(m);
 }
 
+/* A short reassignment can start and end between two listings. */
+static void test_unlisted_new_replica_is_not_missing(void **state)
+{
+    (void)state;
+    struct model *m = new_fixture();
+    struct metadata_response_partition p = partition_of(0, 1);
+    struct metadata_response_topic t = {
+        .name = wire_str("orders"), .topic_id = uuid_from_number(7), .partitions = {&p, 1}};
+    p.replica_nodes.items = (int32_t[]){1, 2, 9, 4};
+    p.replica_nodes.count = 4;
+    apply_metadata(m, &(struct metadata_response){.cluster_id = wire_str("c"), .topics = {&t, 1}},
+                   2000);
+    list_reassignments(m, -1);
+    const struct model_partition *moved = model_find_partition(m, "orders", 0);
+    assert_false(model_replica_is_missing(model_find_replica(moved, 4)));
+    assert_true(model_replica_is_missing(model_find_replica(moved, 9)));
+    model_unref(m);
+}
+
 static void test_consumer_protocol_groups(void **state)
 {
     (void)state;
@@ -610,6 +629,7 @@ int main(void)
         cmocka_unit_test(test_unknown_lag_is_not_zero),
         cmocka_unit_test(test_truncated_assignment_is_ignored),
         cmocka_unit_test(test_completed_reassignment_is_not_under_replicated),
+        cmocka_unit_test(test_unlisted_new_replica_is_not_missing),
         cmocka_unit_test(test_consumer_protocol_groups),
         cmocka_unit_test(test_group_authorization_error),
         cmocka_unit_test(test_list_offsets_grouped_by_broker),

@@ -1,0 +1,96 @@
+/* Polls what only the active controller knows, the quorum and the reassignments, and detects that
+ * there is no active controller.
+ *
+ * Happy path: one broker forwards these requests to the controller.
+ * Failure modes: without a controller, a broker holds the requests until they time out, and keeps
+ * serving its old metadata. Each further poll tries another broker, in case only one is isolated.
+ * The quorum counts as lost after POLL_QUORUM_LOST_MS without a response from a leader. */
+#include "console/cluster/poller_internal.h"
+#include "console/model/clock.h"
+#include "console/model/freshness.h"
+
+static void choose_forwarder(struct poll *p)
+{
+    const struct model *m = p->draft;
+    const struct model_broker *current = model_find_broker(m, p->forwarder);
+    int first = current == NULL ? 0 : (int)(current - m->brokers) + (m->quorum.unanswered_ms != 0);
+    p->forwarder = ANY_BROKER;
+    for (int i = 0; i < m->broker_count && p->forwarder == ANY_BROKER; i++) {
+        int32_t id = m->brokers[(first + i) % m->broker_count].id;
+        if (model_broker_responds(m, id) && admin_client_is_connected(p->client, id) &&
+            !poll_has_overdue_call(p, id)) {
+            p->forwarder = id;
+        }
+    }
+}
+
+static void on_quorum(struct call *c, const void *response)
+{
+    apply_quorum(c->poll->draft, response, clock_ms());
+}
+
+static void request_quorum(struct poll *p)
+{
+    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_QUORUM, MODEL_QUORUM, on_quorum);
+    struct describe_quorum_request *r = c->request;
+    r->topics.items = arena_array(&c->arena, 1, sizeof *r->topics.items);
+    r->topics.count = 1;
+    r->topics.items[0].topic_name = wire_str("__cluster_metadata");
+    r->topics.items[0].partitions.items =
+        arena_array(&c->arena, 1, sizeof *r->topics.items[0].partitions.items);
+    r->topics.items[0].partitions.count = 1;
+    if (p->draft->quorum.unanswered_ms == 0) {
+        p->draft->quorum.unanswered_ms = c->sent_ms;
+    }
+    c->destination = p->forwarder;
+    poll_call_send(c, 0);
+}
+
+static void on_reassignments(struct call *c, const void *response)
+{
+    apply_reassignments(c->poll->draft, response, clock_ms());
+}
+
+static void request_reassignments(struct poll *p)
+{
+    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_LIST_PARTITION_REASSIGNMENTS,
+                                   MODEL_REASSIGNMENTS, on_reassignments);
+    struct list_partition_reassignments_request *r = c->request;
+    r->topics.count = -1; /* A null array requests all topics. */
+    c->optional = true;
+    c->destination = p->forwarder;
+    poll_call_send(c, 0);
+}
+
+void poll_request_from_controller(struct poll *p)
+{
+    int32_t active;
+    bool direct = admin_client_uses_controllers(p->client, &active);
+    choose_forwarder(p);
+    if (direct) {
+        p->forwarder = active < 0 ? ANY_BROKER : active; /* Controllers do not forward requests. */
+    } else if (p->draft->quorum.unanswered_ms != 0 && p->draft->quorum.node_count == 0 &&
+               p->forwarder != ANY_BROKER) {
+        poll_request_static_voters(p, p->forwarder);
+    }
+    if (poll_part_in_scope(p, MODEL_QUORUM)) {
+        request_quorum(p);
+    }
+    /* Reassignments are read along with the metadata, so that replicas being added are not reported
+     * as out of sync. */
+    if (!direct && poll_part_in_scope(p, MODEL_CLUSTER) &&
+        p->metadata_sent_ms == p->round_began_ms) {
+        request_reassignments(p);
+    }
+}
+
+void poll_detect_quorum_loss(struct poll *p)
+{
+    struct model_quorum *q = &p->draft->quorum;
+    if (q->unanswered_ms != 0 && clock_ms() - q->unanswered_ms >= POLL_QUORUM_LOST_MS) {
+        q->lost = true;
+        q->leader = MODEL_NO_BROKER;
+        p->draft->parts[MODEL_QUORUM].state = MODEL_FAILED;
+        p->draft->parts[MODEL_QUORUM].error = "DescribeQuorum: no active controller is responding";
+    }
+}

@@ -1,0 +1,84 @@
+"""Puts a real cluster into an incident, and compares the live overview with `barnabas --check`."""
+import os
+import re
+import struct
+import subprocess
+import sys
+import time
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
+from cluster_fixture import BARNABAS, wait_for
+from kafka_client import Conn, text
+from tmux_driver import Terminal
+
+EXIT_STATUS = {'notice': 0, 'warning': 1, 'critical': 2}
+OFFSET_COMMIT, FIND_COORDINATOR, JOIN_GROUP, SYNC_GROUP = 8, 10, 11, 14
+
+
+def sized(data):
+    return struct.pack('>i', len(data)) + data
+
+
+class IncidentTest(unittest.TestCase):
+    def start(self, cluster):
+        self.cluster = cluster
+        self.addCleanup(cluster.close)
+        cluster.start()
+        self.terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, cluster.bootstrap), 200, 50)
+        self.addCleanup(self.terminal.close)
+
+    def barnabas(self, *args, status=0, address=None):
+        done = subprocess.run([BARNABAS, '-b', address or self.cluster.bootstrap, *args], capture_output=True, text=True, timeout=120)
+        if status is not None:
+            self.assertEqual(done.returncode, status, (args, done.stdout, done.stderr))
+        return done
+
+    def change(self, *args):
+        self.barnabas('--timeout', '60', *args)
+
+    def expect_output(self, args, status, *patterns, address=None):
+        """Repeats a command until it has the exit status and prints all patterns."""
+        end = time.monotonic() + 60
+        while True:
+            done = self.barnabas(*args, status=None, address=address)
+            if done.returncode == status and all(re.search(pattern, done.stdout, re.MULTILINE) for pattern in patterns):
+                return
+            self.assertLess(time.monotonic(), end, (patterns, done))
+
+    def expect_causes(self, severity, *causes):
+        self.expect_output(['--check'], EXIT_STATUS[severity], *['^%s +%s' % (severity, cause) for cause in causes])
+        for cause in causes:
+            self.terminal.expect('%s +%s' % (severity, cause), 60)
+
+    def expect_on_screen(self, keys, *patterns):
+        self.terminal.keys(*keys)
+        for pattern in patterns:
+            self.terminal.expect(pattern, 60)
+        self.terminal.keys('1')
+
+    def commit(self, group, topic, offset, join=True):
+        """Commits an offset of partition 0. With `join`, a member keeps that partition and never commits again."""
+        partition = struct.pack('>i', 1) + text(topic) + struct.pack('>ii', 1, 0)
+
+        def attempt():
+            with Conn(self.cluster.broker(1).address) as conn:
+                error, node = conn.request(FIND_COORDINATOR, 0, text(group)).take('hi')
+            if error:
+                return False
+            with Conn(self.cluster.broker(node).address) as conn:
+                generation, member = -1, ''
+                if join:
+                    subscription = struct.pack('>hi', 0, 1) + text(topic) + sized(b'')
+                    response = conn.request(JOIN_GROUP, 2, text(group) + struct.pack('>ii', 900000, 1000) + text('') + text('consumer') +
+                                            struct.pack('>i', 1) + text('range') + sized(subscription))
+                    _, error, generation = response.take('ihi')
+                    if error:
+                        return False
+                    member = [response.text() for _ in range(3)][-1]
+                identity = text(group) + struct.pack('>i', generation) + text(member)
+                if join:
+                    conn.request(SYNC_GROUP, 0, identity + struct.pack('>i', 1) + text(member) + sized(b'\0\0' + partition + sized(b'')))
+                response = conn.request(OFFSET_COMMIT, 2, identity + struct.pack('>q', -1) + partition + struct.pack('>q', offset) + text(''))
+                return response.data[-2:] == b'\0\0'
+        wait_for('group %s commits' % group, attempt)

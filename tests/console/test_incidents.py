@@ -1,0 +1,181 @@
+"""Puts three real nodes into one incident after another. The live overview and `barnabas --check` must both give the
+severity and name the cause, and both must clear after the repair.
+
+Arguments select incidents by name. The full disk is a tmpfs in a private mount namespace.
+"""
+import contextlib
+import json
+import os
+import signal
+import struct
+import sys
+import unittest
+
+from incident_fixture import IncidentTest
+import cluster_fixture
+from kafka_client import Conn, text
+from test_disk_full import Disk, in_namespace
+from test_log_dir_failure import TwoDirs
+
+DELETE_RECORDS, INCREMENTAL_ALTER_CONFIGS = 21, 44
+BROKER_RESOURCE = 4
+
+
+# Each generator causes an incident, yields for the common checks, makes its own checks, and repairs the cluster.
+def min_isr_raised(t):
+    t.expect_output(['--check', '--broker', '2'], 0, '^ok +broker 2 is safe to restart')
+    t.barnabas('--check', '--broker', '9', status=3)
+    t.change('config', 'topic', 'orders', 'min.insync.replicas=3')
+    t.expect_output(['--check', '--broker', '2'], 2, '3 partitions would fall below min.insync.replicas')
+    t.expect_on_screen('2', 'no: 3 at min ISR')
+    t.cluster.broker(2).stop()
+    yield
+    t.cluster.broker(2).start()
+    t.change('config', 'topic', 'orders', 'min.insync.replicas=2')
+
+
+def broker_killed(t):
+    t.cluster.broker(2).kill9()
+    yield
+    t.barnabas('--check', '--broker', '1', status=2)
+    t.cluster.broker(2).start()
+
+
+def broker_hung(t):
+    t.cluster.broker(1).process.send_signal(signal.SIGSTOP)
+    yield
+    t.cluster.broker(1).process.send_signal(signal.SIGCONT)
+
+
+def only_replica_lost(t):
+    t.change('topic', 'create', 'single', '3', '1')
+    t.cluster.broker(3).stop()
+    yield
+    t.cluster.broker(3).start()
+    t.change('topic', 'delete', 'single', '--confirm', 'single')
+
+
+def quorum_lost(t):
+    survivor, *others = t.cluster.brokers
+    t.assertEqual(t.barnabas('--once', 'quorum', address=survivor.controller_address).stderr, '')
+    for node in others:
+        node.kill9()
+    yield
+    t.expect_on_screen('6', 'no controller', '3 +voter, unreachable')
+    t.expect_on_screen('2', 'no: no controller')
+    t.expect_output(['--check'], 2, '^critical +no controller', address=survivor.controller_address)
+    for node in others:
+        node.start()
+
+
+def disk_full(t):
+    t.fill(leave=1 << 20)
+    yield
+    os.unlink(t.filler)
+
+
+def log_dir_failed(t):
+    node = t.cluster.broker(2)
+    node.break_dir(1)
+    t.change('topic', 'create', 'wide', '12', '3')  # The broker notices the failure when it writes.
+    yield
+    node.kill9()
+    node.repair()
+    node.start()
+    t.change('topic', 'delete', 'wide', '--confirm', 'wide')
+
+
+def follower_lagging(t):
+    t.change('config', 'topic', 'orders', 'follower.replication.throttled.replicas=0:2')
+    with Conn(t.cluster.broker(2).address) as conn:
+        conn.request(INCREMENTAL_ALTER_CONFIGS, 0, struct.pack('>ib', 1, BROKER_RESOURCE) + text('2') + struct.pack('>i', 1) +
+                     text('follower.replication.throttled.rate') + b'\0' + text('1000') + b'\0')
+    t.cluster.broker(2).stop()
+    t.cluster.kcat('-P', '-t', 'orders', '-p', '0', data=(b'x' * 999 + b'\n') * 5000)
+    t.cluster.broker(2).start()
+    yield
+    t.change('throttle', 'off')
+
+
+def broker_evacuated(t):
+    t.change('evacuate', '2')
+    yield
+    t.expect_on_screen('2', ' 2 .* evacuated')
+    t.change('restore', '2')
+
+
+def commit_beyond_end(t):
+    t.commit('ahead', 'letters', 100, join=False)
+    t.assertIn('beyond end', t.barnabas('--once', 'group', 'ahead', '--timeout', '30').stdout)
+    yield
+    t.commit('ahead', 'letters', 3, join=False)
+
+
+def consumer_stuck(t):
+    t.commit('stuck', 'letters', 2)
+    yield
+    t.expect_on_screen('5', 'stuck .* stalled')
+    group, = json.loads(t.barnabas('--once', 'group', 'stuck', '--sample', '60', '--format', 'json').stdout)
+    t.assertEqual((group['progress'], group['offsets'][0]['rate_milli']), ('stalled', 0))
+    t.assertGreater(group['offsets'][0]['lag_ms'], 0)
+    t.commit('stuck', 'letters', 3)
+
+
+def unread_records_deleted(t):
+    t.commit('late', 'letters', 0)
+    with Conn(t.cluster.broker(t.cluster.partitions('letters')[0]['leader']).address) as conn:
+        conn.request(DELETE_RECORDS, 0, struct.pack('>i', 1) + text('letters') + struct.pack('>iiqi', 1, 0, 2, 30000))
+    yield
+    t.expect_output(['--check', '--group', 'late'], 1, '^warning +group late lost')
+    offset = t.cluster.console('group', 'late', '--sample', '0')[0]['offsets'][0]
+    t.assertEqual((offset['lag'], offset['consumable_lag']), (3, 1))
+    t.commit('late', 'letters', 3)
+    t.expect_output(['--check', '--group', 'late'], 0)
+
+
+INCIDENTS = [
+    (broker_evacuated, 'notice', 'broker 2 leads no replicated partitions'),
+    (commit_beyond_end, 'notice', 'group ahead has committed beyond the log end: letters-0 at offset 100, log end 3'),
+    (consumer_stuck, 'notice', 'group stuck is stalled: letters-0 at offset 2, lag 1'),
+    (unread_records_deleted, 'notice', 'group late lost unread records to deletion'),
+    (broker_killed, 'warning', r'broker 2 is down: \d+ partitions under-replicated'),
+    (broker_hung, 'warning', 'broker 1 is (down|not responding)'),
+    (follower_lagging, 'warning', 'broker 2 has lagging replicas: 1 partition under-replicated'),
+    (disk_full, 'warning', 'broker 3 is low on disk space'),
+    (log_dir_failed, 'warning', 'broker 2 has a failed log directory'),
+    (min_isr_raised, 'critical', 'broker 2 is down: 3 partitions under min ISR'),
+    (only_replica_lost, 'critical', 'broker 3 is down: 1 partition offline'),
+    (quorum_lost, 'critical', 'no controller: 2 of 3 voters unreachable'),
+]
+
+
+class Cluster(cluster_fixture.Cluster):
+    broker_type = TwoDirs
+
+
+class Incidents(Disk, IncidentTest):
+    def test_incidents(self):
+        self.mount_tmpfs()
+        cluster = Cluster(3, 'offsets.topic.num.partitions=3', 'group.initial.rebalance.delay.ms=0',
+                          'broker.heartbeat.interval.ms=500', 'broker.session.timeout.ms=4000')
+        cluster.broker(3).settings[-1] = 'log.dirs=' + self.data
+        # A broker without traffic measures its free space only at checkpoints.
+        cluster.broker(3).settings.append('log.flush.offset.checkpoint.interval.ms=500')
+        self.start(cluster)
+        self.change('topic', 'create', 'orders', '3', '3')
+        self.change('topic', 'create', 'letters', '1', '3')
+        cluster.kcat('-P', '-t', 'letters', data=b'a\nb\nc\n')
+        for incident, severity, cause in INCIDENTS:
+            if sys.argv[1:] and incident.__name__ not in sys.argv:
+                continue
+            print(incident.__name__, flush=True)
+            with contextlib.contextmanager(incident)(self):
+                self.expect_causes(severity, cause)
+            self.change('--wait-healthy')
+            self.terminal.expect_gone(cause + '|(Describe|List)[A-Z][a-z]+', 20)  # Request errors must clear too.
+
+
+if __name__ == '__main__':
+    cluster_fixture.need('tmux', 'kcat', 'unshare')
+    in_namespace()
+    unittest.main(argv=sys.argv[:1])

@@ -1,0 +1,79 @@
+"""Incidents on three nodes of Apache Kafka 4.4.0: transactions, a share group and a lost quorum.
+
+APACHE_KAFKA_JARS must be set, and the confluent-kafka package must be installed.
+"""
+import subprocess
+import unittest
+
+from confluent_kafka import Producer
+
+from apache_kafka_fixture import ApacheCluster, java
+from cluster_fixture import need
+from incident_fixture import IncidentTest
+
+
+class Incidents(IncidentTest):
+    def transactions(self):
+        producer = Producer({'bootstrap.servers': self.cluster.bootstrap, 'transactional.id': 'payments-1', 'transaction.timeout.ms': 600000})
+        producer.init_transactions(120)
+        for topic, finish in ('marker', None), ('aborted', producer.abort_transaction), ('open', lambda: None):
+            self.change('topic', 'create', topic, '1', '3')
+            for count, end in (2, producer.commit_transaction), (3, finish):
+                if end:
+                    producer.begin_transaction()
+                    for _ in range(count):
+                        producer.produce(topic, b'value')
+                    producer.flush()
+                    end()
+            self.commit('reads-' + topic, topic, 2)
+        self.expect_causes('notice', 'group reads-open is blocked by open transaction payments-1: open-0 at offset 2, lag 3')
+        self.expect_on_screen('5', 'reads-open .* blocked by txn payments-1', r'reads-marker .* ok\b', r'reads-aborted .* ok\b')
+        self.expect_on_screen(['5', 'G', 'Enter'], 'open +0 .* blocked by txn payments-1')
+        self.expect_on_screen('4', 'open.* payments-1')
+        for group, lag in ('reads-marker', 1), ('reads-aborted', 5):
+            offset = self.cluster.console('group', group, '--timeout', '30')[0]['offsets'][0]
+            self.assertEqual([offset[key] for key in ('progress', 'lag', 'consumable_lag', 'lag_ms')], ['ok', lag, 0, 0])
+        producer.abort_transaction()
+        self.terminal.expect_gone('group reads-open is', 60)
+
+    def share_group(self):
+        def state():
+            group, = self.cluster.console('group', 'workers') or [{}]
+            return group.get('type'), [member['partitions'] for member in group.get('members') or []], [o['lag'] for o in group.get('offsets') or []]
+
+        def has_consumed():
+            self.cluster.kcat('-P', '-t', 'jobs', data=b'job\n')
+            return state()[2] not in ([], [None])
+
+        self.change('topic', 'create', 'jobs', '1', '3')
+        consumer = subprocess.Popen(java('org.apache.kafka.tools.consumer.ConsoleShareConsumer', '--bootstrap-server', self.cluster.bootstrap,
+                                         '--topic', 'jobs', '--group', 'workers'), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(consumer.wait)
+        self.addCleanup(consumer.kill)
+        self.cluster.until('a start offset', has_consumed, 120)
+        self.cluster.until('one member without lag', lambda: state() == ('share', [[{'topic': 'jobs', 'partition': 0}]], [0]))
+        consumer.terminate()
+        consumer.wait()
+        self.cluster.kcat('-P', '-t', 'jobs', data=b'job\n' * 500)
+        self.cluster.until('a lag of 500', lambda: state() == ('share', [], [500]))
+        self.expect_on_screen('5', 'workers .* share .* 500')
+        self.assertIn('share group', self.barnabas('reset-offsets', 'workers', 'earliest', status=1).stdout)
+
+    def quorum_lost(self):
+        for node in 2, 3:
+            self.cluster.broker(node).kill9()
+        self.expect_causes('critical', 'no controller: 2 of 3 voters unreachable')
+        self.expect_output(['--check'], 2, '^critical +no controller', address=self.cluster.broker(1).controller_address)
+
+    def test_incidents(self):
+        self.start(ApacheCluster(3, 'offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1',
+                                 'share.coordinator.state.topic.num.partitions=1'))
+        for incident in self.transactions, self.share_group, self.quorum_lost:
+            with self.subTest(incident.__name__):
+                self.terminal.keys('1')
+                incident()
+
+
+if __name__ == '__main__':
+    need('java', 'kcat', 'tmux')
+    unittest.main()
