@@ -124,7 +124,9 @@ static int run(struct os *os, const struct logger *logger, struct broker_setting
 {
     struct program program = {.os = os, .logger = logger, .format = options->format};
     struct broker_format_options format = {.voters = options->format_voters,
-                                           .initial_controllers = options->initial_controllers};
+                                           .initial_controllers = options->initial_controllers,
+                                           .scram = options->scram,
+                                           .scram_count = options->scram_count};
     struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
     program.broker = options->format ? broker_format(os_env(os), settings, &format, &callbacks)
                                      : broker_start(os_env(os), settings, &callbacks);

@@ -12,6 +12,7 @@ enum option_id {
     OPT_STANDALONE,
     OPT_INITIAL_CONTROLLERS,
     OPT_NO_INITIAL_CONTROLLERS,
+    OPT_ADD_SCRAM,
     OPT_CONFIG,
     OPT_DATA_DIR,
     OPT_SET,
@@ -39,6 +40,9 @@ static const struct option_row {
     {"--no-initial-controllers", NULL, OPT_NO_INITIAL_CONTROLLERS,
      "when formatting, prepare this node to join an existing quorum; it can be added as a voter "
      "later"},
+    {"--add-scram", "CREDENTIAL", OPT_ADD_SCRAM,
+     "when formatting, create a user, as 'SCRAM-SHA-256=[name=NAME,password=PASSWORD]'; may be "
+     "repeated; use the same users on every controller"},
     {"--config", "FILE", OPT_CONFIG,
      "read settings from an INI file that uses Apache Kafka's setting names"},
     {"--data-dir", "DIR", OPT_DATA_DIR,
@@ -83,6 +87,14 @@ static enum err apply(const struct option_row *row, const char *value, struct op
         return choose_voters(out, BROKER_FORMAT_INITIAL, text);
     case OPT_NO_INITIAL_CONTROLLERS:
         return choose_voters(out, BROKER_FORMAT_NO_INITIAL, text);
+    case OPT_ADD_SCRAM:
+        if (out->scram_count == OPTIONS_SCRAM_MAX) {
+            err_set(text, "at most %d --add-scram arguments are allowed: add other users later",
+                    OPTIONS_SCRAM_MAX);
+            return ERR_INVALID;
+        }
+        out->scram[out->scram_count++] = value;
+        break;
     case OPT_CONFIG:
         out->config = value;
         break;
@@ -153,6 +165,10 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
         if (apply(&rows[code - FIRST_ROW], optarg, out, text) != ERR_NONE) {
             return ERR_INVALID;
         }
+    }
+    if (out->scram_count > 0 && !out->format) {
+        err_set(text, "--add-scram requires the format command");
+        return ERR_INVALID;
     }
     if (out->format_voters != BROKER_FORMAT_FROM_CONFIG && !out->format) {
         err_set(text, "--standalone, --initial-controllers and --no-initial-controllers require "

@@ -8,7 +8,7 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
-enum { OPTIONS_SETS_MAX = 64 };
+enum { OPTIONS_SETS_MAX = 64, OPTIONS_SCRAM_MAX = 64 };
 
 struct options {
     bool format;
@@ -19,6 +19,8 @@ struct options {
     const char *data_dir;            /* The argument of --data-dir, or NULL. */
     const char *sets[OPTIONS_SETS_MAX];
     int set_count;
+    const char *scram[OPTIONS_SCRAM_MAX]; /* The arguments of --add-scram. */
+    int scram_count;
     bool check_config;
     bool version;
     bool help;

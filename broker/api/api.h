@@ -107,6 +107,8 @@ struct api_context {
     /* Stops reading from the request's connection until request->throttled_until_ms, because its
      * client has exceeded the named quota. */
     void (*throttle_connection)(void *ctx, struct request *request, const char *quota);
+    /* Handles SaslHandshake and SaslAuthenticate, which change the state of the connection. */
+    void (*authenticate)(void *ctx, struct request *request);
     void *ctx;
     /* The record batch validation jobs that are running on worker threads. The server initializes
      * the list. */

@@ -112,7 +112,8 @@ void api_controller_call_then(struct request *request,
                               void (*then)(struct request *request, void *response));
 void api_incremental_alter_configs(struct request *request);
 void api_group_call(struct request *request);
-void api_sasl_handshake(struct request *request);
+void api_authenticate(struct request *request);
+void api_describe_user_scram_credentials(struct request *request);
 void api_describe_acls(struct request *request);
 void api_consumer_group_heartbeat(struct request *request);
 void api_find_coordinator(struct request *request);

@@ -2,14 +2,6 @@
  * some retry silently forever if the API is missing. */
 #include "broker/api/handlers.h"
 
-/* No listener supports SASL. Kafka returns the same error on a plaintext listener. */
-void api_sasl_handshake(struct request *request)
-{
-    struct sasl_handshake_response *response = api_response(request);
-    response->error_code = KAFKA_ILLEGAL_SASL_STATE;
-    request_respond(request, response);
-}
-
 /* Rejects group.protocol=consumer (KIP-848), as Kafka does when group.version is 0. */
 void api_consumer_group_heartbeat(struct request *request)
 {

@@ -1,1 +1,1 @@
-module(config USES base)
+module(config USES sasl base)

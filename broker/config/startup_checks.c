@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #include "broker/config/config_internal.h"
+#include "broker/config/sasl_config.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
@@ -132,19 +133,7 @@ static bool every_interface(const struct endpoint *e)
     return e->host[0] == '\0' || strcmp(e->host, "0.0.0.0") == 0 || strcmp(e->host, "::") == 0;
 }
 
-static bool is_protocol_supported(const char *listener, enum security_protocol protocol,
-                                  struct err_text *text)
-{
-    if (security_protocol_uses_sasl(protocol)) {
-        err_set(text,
-                "listener %s uses %s, but this version of Barnabas does not support SASL: remove "
-                "the listener or change its protocol",
-                listener, security_protocol_name(protocol));
-    }
-    return !security_protocol_uses_sasl(protocol);
-}
-
-/* Checks that the controller listener's security protocol is supported. This also matters on a
+/* Determines the controller listener's security protocol. This also matters on a
  * broker-only node, which uses that protocol to connect to the controllers. */
 static enum err check_controller_protocol(struct broker_settings *bs, const char *map,
                                           struct err_text *text)
@@ -156,22 +145,18 @@ static enum err check_controller_protocol(struct broker_settings *bs, const char
     const char *name = bs->controller_listeners.items[0];
     /* Assume PLAINTEXT if listener.security.protocol.map has no entry for the listener. */
     enum security_protocol protocol = SECURITY_PLAINTEXT;
-    if (listener_protocol_find(map, name, &protocol, text) == ERR_INVALID ||
-        !is_protocol_supported(name, protocol, text)) {
+    if (listener_protocol_find(map, name, &protocol, text) == ERR_INVALID) {
         return at(bs, "listener.security.protocol.map", text);
     }
     bs->controller_channel = channel_config_of(bs, name, protocol);
     return ERR_NONE;
 }
 
-static enum err check_ports_and_protocols(struct broker_settings *bs, struct err_text *text)
+static enum err check_ports(struct broker_settings *bs, struct err_text *text)
 {
     const struct endpoint_list *list = &bs->listeners;
     for (size_t i = 0; i < list->count; i++) {
         const struct endpoint *a = &list->items[i];
-        if (!is_protocol_supported(a->name, a->protocol, text)) {
-            return at(bs, "listeners", text);
-        }
         for (size_t j = i + 1; j < list->count; j++) {
             const struct endpoint *b = &list->items[j];
             bool meet = strcmp(a->host, b->host) == 0 || every_interface(a) || every_interface(b);
@@ -246,7 +231,7 @@ static enum err check_listeners(struct broker_settings *bs, const char *map, str
         return at(bs, "listeners", text);
     }
     error = check_listener_roles(bs, text);
-    error = error != ERR_NONE ? error : check_ports_and_protocols(bs, text);
+    error = error != ERR_NONE ? error : check_ports(bs, text);
     return error != ERR_NONE ? error : check_controller_protocol(bs, map, text);
 }
 
@@ -517,6 +502,9 @@ enum err broker_settings_check(struct broker_settings *bs, struct err_text *text
     if (error == ERR_NONE) {
         add_lone_voter(bs);
         error = check_inter_broker(bs, text);
+    }
+    if (error == ERR_NONE) {
+        error = sasl_check_settings(bs, text);
     }
     if (error == ERR_NONE) {
         error = check_dirs(bs, text);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/config/config_internal.h"
+#include "broker/config/sasl_config.h"
 #include "common/base/assert.h"
 
 /* Checks one PARTITION:BROKER entry of a throttled replicas list. */
@@ -81,7 +82,7 @@ static bool is_default_or_empty(const struct setting_def *def, const char *value
 /* Validates one config value against its definition. `name` is the setting's name as the user wrote
  * it, possibly with a listener prefix, and is used in error messages. */
 static enum err check_value(const struct setting_def *def, const char *name, const char *value,
-                            struct err_text *text)
+                            bool dynamic, struct err_text *text)
 {
     struct setting_value parsed;
     enum err error = setting_parse(def, value, &parsed, text);
@@ -91,6 +92,9 @@ static enum err check_value(const struct setting_def *def, const char *name, con
                     CONSTRAINTS[i].expected);
             error = ERR_INVALID;
         }
+    }
+    if (error == ERR_NONE) {
+        error = sasl_check_value(def, name, &parsed, dynamic, text);
     }
     setting_value_free(&parsed);
     if (error == ERR_NONE && def->effect == EFFECT_UNSUPPORTED &&
@@ -109,7 +113,7 @@ static enum err check_in_table(const struct settings_table *table, const char *k
 {
     const struct setting_def *def = settings_table_resolve(table, name);
     if (def != NULL) {
-        return check_value(def, name, value, text);
+        return check_value(def, name, value, true, text);
     }
     const char *nearest = settings_table_nearest(table, name);
     if (nearest != NULL) {
@@ -157,7 +161,7 @@ enum err broker_settings_check_values(const struct broker_settings *bs, struct e
         if (info.source == SETTING_FROM_DEFAULT) {
             continue;
         }
-        enum err error = check_value(info.def, info.name, info.text, text);
+        enum err error = check_value(info.def, info.name, info.text, false, text);
         if (error != ERR_NONE) {
             err_wrap(text, "%s", info.origin);
             return error;

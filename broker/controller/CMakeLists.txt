@@ -1,1 +1,1 @@
-module(controller USES metadata env acl wire base)
+module(controller USES metadata env acl sasl wire base)

@@ -1,7 +1,8 @@
-/* Writes the feature levels of a new cluster, in one metadata transaction (KIP-868). */
+/* Writes the feature levels and users of a new cluster, in one metadata transaction (KIP-868). */
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/security_entries.h"
 #include "common/wire/messages.h"
 
 static void abort_open_transaction(const struct controller *controller, struct record_list *records)
@@ -12,6 +13,12 @@ static void abort_open_transaction(const struct controller *controller, struct r
     record_list_add(records, RECORD_ABORT_TRANSACTION, 0, &abort);
     logger_warn(controller_logger(controller),
                 "controller: aborting a metadata transaction left open by the previous controller");
+}
+
+static bool add_entry(void *records, const struct image_entry *entry)
+{
+    record_list_add_framed(records, entry->record);
+    return true;
 }
 
 void bootstrap_records(struct controller *controller, struct record_list *records)
@@ -43,6 +50,10 @@ void bootstrap_records(struct controller *controller, struct record_list *record
         logger_info(controller_logger(controller),
                     "controller: finalized %s at level %d for the new cluster", feature->name,
                     feature->bootstrap_level);
+    }
+    const struct image *bootstrap = controller->config.bootstrap;
+    for (enum image_entry_kind kind = 0; bootstrap != NULL && kind < IMAGE_ENTRY_KINDS; kind++) {
+        image_each_entry(bootstrap, kind, add_entry, records);
     }
     struct end_transaction_record end;
     wire_defaults(&wire_end_transaction_record, &end);

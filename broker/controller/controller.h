@@ -111,6 +111,9 @@ struct controller_config {
      * NULL, controller_default_features() is used. */
     const struct controller_feature *features;
     size_t feature_count;
+    /* Holds the SCRAM credentials of a new cluster (KIP-900), or is NULL. It must outlive the
+     * controller. */
+    const struct image *bootstrap;
     struct controller_config_hooks config_hooks;
 };
 

@@ -345,6 +345,7 @@ HANDLERS(create_partitions);
 HANDLERS(broker_registration);
 HANDLERS(broker_heartbeat);
 HANDLERS(allocate_producer_ids);
+HANDLERS(alter_user_scram_credentials);
 HANDLERS(incremental_alter_configs);
 HANDLERS(alter_configs);
 HANDLERS(controller_registration);

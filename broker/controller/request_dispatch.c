@@ -25,6 +25,8 @@ static const struct controller_api apis[] = {
      alter_partition_reassignments_reject},
     {WIRE_LIST_PARTITION_REASSIGNMENTS, false, list_partition_reassignments_handle,
      list_partition_reassignments_reject},
+    {WIRE_ALTER_USER_SCRAM_CREDENTIALS, false, alter_user_scram_credentials_handle,
+     alter_user_scram_credentials_reject},
     {WIRE_ALTER_PARTITION, true, alter_partition_handle, alter_partition_reject},
     {WIRE_UPDATE_FEATURES, false, update_features_handle, update_features_reject},
     {WIRE_BROKER_REGISTRATION, true, broker_registration_handle, broker_registration_reject},

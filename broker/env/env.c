@@ -25,6 +25,15 @@ uint64_t env_random(struct env *env)
     return env->ops->random(env);
 }
 
+void env_random_bytes(struct env *env, uint8_t *to, size_t size)
+{
+    uint64_t word = 0;
+    for (size_t i = 0; i < size; i++) {
+        word = i % sizeof word == 0 ? env_random(env) : word >> 8;
+        to[i] = (uint8_t)word;
+    }
+}
+
 struct uuid env_random_uuid(struct env *env)
 {
     for (;;) {

@@ -36,7 +36,9 @@ int64_t env_wall_ms(const struct env *env);
 /* Returns the CPU time that the calling thread has used, in microseconds. Worker threads may call
  * this too. In the simulator it is always 0. */
 int64_t env_thread_cpu_us(const struct env *env);
+/* Outside the simulator, random values come from the kernel and are fit for cryptographic use. */
 uint64_t env_random(struct env *env);
+void env_random_bytes(struct env *env, uint8_t *to, size_t size);
 /* Returns a random UUID whose base64 form does not begin with '-'. */
 struct uuid env_random_uuid(struct env *env);
 const struct logger *env_logger(const struct env *env);
@@ -85,6 +87,7 @@ enum env_worker {
     ENV_WORKER_READ,   /* uncached log reads and offset lookups */
     ENV_WORKER_BULK,   /* recovery, compaction, deletion and segment rolling */
     ENV_WORKER_CPU,    /* validation and recompression of produced batches; no file access */
+    ENV_WORKER_HTTP,   /* downloads, which can block for seconds */
     ENV_WORKERS
 };
 
@@ -193,6 +196,19 @@ enum err env_fs_read_file(struct env_fs *fs, const char *path, size_t limit, str
 /* Replaces a file atomically: writes and fsyncs path.tmp, renames it, and fsyncs the directory. */
 enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, size_t size,
                         struct err_text *text);
+
+struct env_download {
+    const char *url;     /* an http:// or https:// URL */
+    const char *ca_file; /* the trusted certificates in PEM format, or NULL for the system's */
+    size_t max_bytes;
+    int32_t timeout_ms;
+    const _Atomic bool *cancelled; /* Another thread may set this flag to abort the download. */
+};
+
+/* Appends the body of an HTTP GET response to `out`. Any status but 200 is an error. The simulator
+ * returns ERR_UNSUPPORTED. */
+enum err env_fs_download(struct env_fs *fs, const struct env_download *download, struct bytes *out,
+                         struct err_text *text);
 
 /* A connection handle. The generation keeps a stale handle from matching a new connection. A zeroed
  * handle means no connection. */
@@ -346,6 +362,8 @@ struct env_fs_ops {
     enum err (*lock)(struct env_fs *fs, struct env_file *file, struct err_text *text);
     enum err (*space)(struct env_fs *fs, const char *path, int64_t *free_bytes,
                       int64_t *total_bytes, struct err_text *text);
+    enum err (*download)(const struct env_download *download, struct bytes *out,
+                         struct err_text *text); /* may be NULL */
 };
 
 struct env_fs {

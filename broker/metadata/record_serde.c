@@ -71,6 +71,12 @@ void record_list_add(struct record_list *list, enum record_key key, int16_t vers
     *MEM_PUSH(list->ends, list->count, list->capacity) = list->out.bytes.size;
 }
 
+void record_list_add_framed(struct record_list *list, struct wire_bytes record)
+{
+    wire_put_raw(&list->out, record.data, (size_t)record.size);
+    *MEM_PUSH(list->ends, list->count, list->capacity) = list->out.bytes.size;
+}
+
 struct wire_bytes record_list_at(const struct record_list *list, size_t index)
 {
     ASSERT(index < list->count);

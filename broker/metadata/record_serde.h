@@ -63,6 +63,7 @@ struct record_list {
  * supported. */
 void record_list_add(struct record_list *list, enum record_key key, int16_t version,
                      const void *msg);
+void record_list_add_framed(struct record_list *list, struct wire_bytes record);
 /* Returns the framed bytes of record `index`. They are valid until the next record_list_add. */
 struct wire_bytes record_list_at(const struct record_list *list, size_t index);
 /* Keeps the first `count` records and discards the rest. */

@@ -424,4 +424,5 @@ const struct env_fs_ops os_fs_ops = {
     .list = fs_list,
     .lock = fs_lock,
     .space = fs_space,
+    .download = os_download,
 };

@@ -156,4 +156,6 @@ void os_tls_free(struct os *os); /* No job may be outstanding. */
  * unknown. */
 int os_raise_open_files(const struct logger *logger);
 
+enum err os_download(const struct env_download *download, struct bytes *out, struct err_text *text);
+
 #endif

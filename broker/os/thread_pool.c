@@ -36,7 +36,7 @@ static const struct {
     [ENV_WORKER_META] = {"bnb-meta", 1},     [ENV_WORKER_APPEND] = {"bnb-append", 2},
     [ENV_WORKER_COMMIT] = {"bnb-commit", 2}, [ENV_WORKER_READ] = {"bnb-read", 2},
     [ENV_WORKER_BULK] = {"bnb-bulk", 0},     [ENV_WORKER_CPU] = {"bnb-cpu", 0},
-    [OS_POOL_TLS] = {"bnb-tls", 0},
+    [OS_POOL_TLS] = {"bnb-tls", 0},          [ENV_WORKER_HTTP] = {"bnb-http", 2},
 };
 
 /* Adds a job to the done list. Returns true if the event loop must be woken. */

@@ -28,3 +28,16 @@ enum err quorum_format(struct env_fs *fs, const char *dir, const struct quorum_v
     }
     return e == ERR_NONE ? env_fs_sync_dir(fs, dir, text) : e;
 }
+
+enum err quorum_format_records(struct env_fs *fs, const char *dir,
+                               const struct quorum_snapshot_source *source, struct err_text *text)
+{
+    struct snapshot_path path;
+    struct snapshot_path part;
+    struct snapshot_content content = {.now_ms = source->timestamp_ms, .source = *source};
+    int64_t size_bytes = 0;
+    snprintf(path.path, sizeof path.path, "%.1000s/bootstrap.checkpoint", dir);
+    snprintf(part.path, sizeof part.path, "%.1080s.tmp", path.path);
+    enum err e = snapshot_write(fs, part.path, &content, &size_bytes, text);
+    return e == ERR_NONE ? snapshot_publish(fs, part.path, path.path, dir, text) : e;
+}

@@ -294,6 +294,10 @@ int16_t quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level, bool
  * thread. now_ms is Unix time. Returns file system errors. */
 enum err quorum_format(struct env_fs *fs, const char *dir, const struct quorum_voter_set *voters,
                        int64_t now_ms, struct err_text *text);
+/* Likewise writes bootstrap.checkpoint, which holds a new cluster's first metadata records. Does
+ * not release `source`. */
+enum err quorum_format_records(struct env_fs *fs, const char *dir,
+                               const struct quorum_snapshot_source *source, struct err_text *text);
 
 enum quorum_role quorum_role(const struct quorum *quorum);
 int32_t quorum_epoch(const struct quorum *quorum);

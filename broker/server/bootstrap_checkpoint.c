@@ -70,6 +70,7 @@ bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *reco
         node_fail(broker, BROKER_EXIT_REFUSED, "cannot read %s: %s", records->path, cause.text);
         return false;
     }
+    broker->bootstrap = image_clone(records->image);
     for (size_t i = 0; i < broker->feature_count; i++) {
         struct controller_feature *feature = &broker->features[i];
         feature->bootstrap_level = image_feature_level(records->image, feature->name);

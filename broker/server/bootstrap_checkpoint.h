@@ -19,9 +19,9 @@ struct bootstrap_records {
  * so call it from a worker job. */
 void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records *out);
 
-/* Sets a new cluster's feature levels (broker->features) from the bootstrap records, or to the
- * defaults if there are none. Stops the node and returns false if the records are unreadable or
- * unsupported.
+/* Sets a new cluster's feature levels (broker->features) and users (broker->bootstrap) from the
+ * bootstrap records, or to the defaults if there are none. Stops the node and returns false if the
+ * records are unreadable or unsupported.
  *
  * Pass superseded=true if the metadata log already has feature levels. Unsupported bootstrap
  * records are then ignored. */

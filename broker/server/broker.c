@@ -1,6 +1,7 @@
 /* Creates, stops and frees a node, and turns a fatal error into an exit code. */
 #include <stdarg.h>
 
+#include "broker/security/jwks_cache.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/quorum_client.h"
 #include "broker/server/replica_client.h"
@@ -122,6 +123,11 @@ void broker_free(struct broker *broker)
     env_post_cancel(broker->env, &broker->step);
     image_free(broker->image);
     image_free(broker->loading);
+    image_free(broker->bootstrap);
+    image_free(broker->startup_credentials);
+    for (int i = 0; i < broker->listener_count; i++) {
+        jwks_cache_free(broker->listeners[i].sasl.keys);
+    }
     node_preflight_free(broker);
     node_format_free(broker);
     mem_free(broker);

@@ -57,6 +57,8 @@ struct broker_format_options {
     enum broker_format_voters voters;
     /* A list of ID@HOST:PORT:DIRECTORY-ID. The string must outlive the broker. */
     const char *initial_controllers;
+    const char *const *scram; /* The arguments of --add-scram, which must outlive the broker. */
+    int scram_count;
 };
 
 /* Formats the log directories and then calls `stopped`; `ready` is never called. Fails without

@@ -9,6 +9,7 @@
  * CONN_OUTPUT_MAX bytes of unsent responses. */
 #include <string.h>
 
+#include "broker/server/client_authentication.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -52,13 +53,12 @@ static void drop_requests(struct conn *conn)
     conn->response_bytes = 0;
 }
 
-/* Closes the connection. If `flush` is set, queued output is still delivered. */
-static void conn_close(struct conn *conn, enum logger_level level, const char *why, bool flush)
+void conn_close(struct conn *conn, enum logger_level level, const char *why, bool flush)
 {
     if (conn->closed) {
         return;
     }
-    log_closed(conn, level, why);
+    log_closed(conn, authentication_has_failed(conn) ? LOGGER_DEBUG : level, why);
     conn->closed = true;
     env_close(conn->broker->env, conn->id, flush);
     drop_requests(conn);
@@ -82,7 +82,8 @@ static void update_pause(struct conn *conn)
     bool pause = early || conn->held || env_timer_armed(&conn->throttle) ||
                  conn->request_count >= CONN_REQUESTS_MAX ||
                  conn->request_bytes >= CONN_INPUT_MAX || conn->response_bytes > CONN_OUTPUT_MAX ||
-                 env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX;
+                 env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX ||
+                 authentication_is_paused(conn);
     if (pause != conn->paused) {
         conn->paused = pause;
         env_conn_pause(conn->broker->env, conn->id, pause);
@@ -119,6 +120,10 @@ static void flush_responses(struct conn *conn)
         }
         bool close_after_response = request->close_after_response;
         request_free(request);
+        if (close_after_response && authentication_has_failed(conn)) {
+            conn_close(conn, LOGGER_DEBUG, "authentication failed", true);
+            return;
+        }
         if (close_after_response) {
             conn_close(
                 conn, node_warning_level(conn->broker, &conn->broker->redirect_warning, KAFKA_NONE),
@@ -204,7 +209,11 @@ static bool admit_request(const struct conn *conn, const struct request *request
                           struct err_text *why)
 {
     int16_t key = request->header.api_key;
-    if (conn->broker->quorum == NULL && key != WIRE_API_VERSIONS && key != WIRE_DESCRIBE_CLUSTER) {
+    if (!authentication_admit(conn, key, why)) {
+        return false;
+    }
+    if (conn->broker->quorum == NULL && key != WIRE_API_VERSIONS && key != WIRE_SASL_HANDSHAKE &&
+        key != WIRE_SASL_AUTHENTICATE && key != WIRE_DESCRIBE_CLUSTER) {
         err_set(why, "%s is not served until the log directories are formatted",
                 wire_api_of(key)->name);
         return false;
@@ -215,6 +224,9 @@ static bool admit_request(const struct conn *conn, const struct request *request
 /* Returns false, with the reason in `why`, if the connection must be closed. */
 static bool decode_request(struct conn *conn, struct request *request, struct err_text *why)
 {
+    if (authentication_decode_raw(conn, request)) {
+        return true;
+    }
     struct wire_in in = wire_in_of(request->frame->data, request->frame->size);
     return request_decode_header(request, &in, why) == KAFKA_NONE &&
            admit_request(conn, request, why) &&
@@ -352,6 +364,7 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     if (delay_ms > 0) {
         throttle_until(conn, env_now_ms(conn->broker->env) + delay_ms);
     }
+    authentication_start(conn);
     update_pause(conn);
     return conn;
 }
@@ -360,6 +373,7 @@ static void conn_free(struct conn *conn)
 {
     ASSERT(list_empty(&conn->requests) && conn->depth == 0);
     list_remove(&conn->node);
+    authentication_free(conn);
     principal_unref(conn->principal);
     env_timer_cancel(conn->broker->env, &conn->throttle);
     mem_free(conn);

@@ -51,6 +51,19 @@ static void on_opened(void *ctx, enum err error, const struct err_text *text)
     }
 }
 
+/* Switches the controller listeners to the committed SCRAM credentials once those are at least as
+ * recent as the ones that were read from disk. */
+static void retire_startup_credentials(struct broker *broker)
+{
+    struct image *startup = broker->startup_credentials;
+    if (startup != NULL && image_feature_level(broker->image, "metadata.version") > 0 &&
+        (quorum_caught_up(broker->quorum) ||
+         image_offset(broker->image) >= image_offset(startup))) {
+        image_free(startup);
+        broker->startup_credentials = NULL;
+    }
+}
+
 void node_image_changed(struct broker *broker, const struct image_delta *delta)
 {
     if (broker->api.authorizer != NULL) {
@@ -63,6 +76,7 @@ void node_image_changed(struct broker *broker, const struct image_delta *delta)
         !metadata_require_features(broker, broker->image, "the cluster")) {
         return;
     }
+    retire_startup_credentials(broker);
     node_apply_dynamic_settings(broker, delta);
     if (broker->publishing && broker->phase < BROKER_STOPPING) {
         publish(broker, delta);

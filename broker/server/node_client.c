@@ -1,4 +1,4 @@
-/* Happy path: a request is queued -> connect -> ApiVersions handshake -> send the queued requests
+/* Happy path: a request is queued -> connect -> ApiVersions and SASL -> send the queued requests
  * -> pass each response to its callback.
  *
  * Failure modes: a connection failure fails all requests, and the next request reconnects after a
@@ -7,10 +7,12 @@
 #include "broker/server/node_client.h"
 
 #include "broker/env/tls.h"
+#include "broker/config/sasl_config.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/client/sasl_client.h"
 
-enum { HANDSHAKE_TIMEOUT_MS = 5000 };
+enum { HANDSHAKE_TIMEOUT_MS = 5000, LOGIN_WARNING_INTERVAL_MS = 30000 };
 
 struct queued_request {
     struct list node; /* Entry in the client's `waiting`, `in_flight` or `failed` list. */
@@ -36,6 +38,8 @@ struct node_client {
     struct env_timer timer; /* Fires at the next request deadline, or when the backoff ends. */
     struct env_post post;   /* A deferred callback that sends the queued requests. */
     int64_t reconnect_at_ms;
+    struct client_credentials *credentials; /* NULL until the first SASL login. */
+    int64_t next_login_warning_ms;
 };
 
 static void arm_timer(struct node_client *client);
@@ -126,11 +130,61 @@ static void on_client_ready(void *ctx)
 static const struct client_conn_events client_events = {.send = on_client_send,
                                                         .ready = on_client_ready};
 
+static void fill_random(void *env, uint8_t *to, size_t size)
+{
+    env_random_bytes(env, to, size);
+}
+
+/* Reads the credentials from the settings, which can change dynamically. Unchanged credentials are
+ * kept, because they cache SCRAM's slow key derivation. On an error the previous ones remain. */
+static enum err update_credentials(struct node_client *client, struct err_text *text)
+{
+    enum sasl_mechanism mechanism;
+    struct jaas jaas;
+    if (sasl_channel_login(&client->channel, &mechanism, &jaas, text) != ERR_NONE) {
+        return ERR_ACCESS;
+    }
+    struct client_credentials_options options = {
+        sasl_mechanism_name(mechanism), jaas_option(&jaas, "username"),
+        jaas_option(&jaas, "password"), fill_random, client->env};
+    if (!client_credentials_match(client->credentials, &options)) {
+        client_credentials_free(client->credentials);
+        enum err error = client_credentials_new(&options, &client->credentials, text);
+        ASSERT(error == ERR_NONE);
+    }
+    jaas_free(&jaas);
+    return ERR_NONE;
+}
+
+static void warn_of_login_failure(struct node_client *client, const char *why)
+{
+    if (env_now_ms(client->env) >= client->next_login_warning_ms) {
+        client->next_login_warning_ms = env_now_ms(client->env) + LOGIN_WARNING_INTERVAL_MS;
+        logger_warn(env_logger(client->env),
+                    "cannot log in to another node: %s; check the SASL settings of listener %s on "
+                    "both nodes",
+                    why, client->channel.listener);
+    }
+}
+
+static struct client_sasl *start_sasl(void *ctx)
+{
+    struct node_client *client = ctx;
+    struct err_text text;
+    if (update_credentials(client, &text) != ERR_NONE) {
+        warn_of_login_failure(client, text.text);
+    }
+    return client_sasl_start(client->credentials);
+}
+
 static void on_connected(void *ctx, env_conn conn)
 {
     struct node_client *client = ctx;
     ASSERT(env_conn_equal(conn, client->conn) && client->protocol == NULL);
     client->protocol = client_conn_new(client->name, "barnabasd", &client_events, client);
+    if (client->credentials != NULL) {
+        client_conn_set_sasl(client->protocol, start_sasl, client);
+    }
     client_conn_start(client->protocol, env_now_ms(client->env), HANDSHAKE_TIMEOUT_MS);
     arm_timer(client);
 }
@@ -141,6 +195,9 @@ static void on_frame(void *ctx, env_conn conn, struct buf *frame)
     (void)conn;
     struct err_text text = {""};
     enum err error = client_conn_frame(client->protocol, frame, env_now_ms(client->env), &text);
+    if (client->credentials != NULL && (error == ERR_ACCESS || error == ERR_UNSUPPORTED)) {
+        warn_of_login_failure(client, text.text);
+    }
     if (error != ERR_NONE) {
         env_close(client->env, client->conn, false);
         fail_connection(client, error, text.text);
@@ -162,6 +219,12 @@ static const struct env_conn_events conn_events = {
 static void open_connection(struct node_client *client)
 {
     ASSERT(!client->conn_open);
+    struct err_text text;
+    if (security_protocol_uses_sasl(client->channel.protocol) && client->credentials == NULL &&
+        update_credentials(client, &text) != ERR_NONE) {
+        fail_connection(client, ERR_ACCESS, text.text);
+        return;
+    }
     client->conn_open = true;
     client->conn = env_connect(client->env, client->host, client->port, NODE_CLIENT_MAX_FRAME_BYTES,
                                &conn_events, client);
@@ -241,6 +304,7 @@ void node_client_free(struct node_client *client)
         env_close(client->env, client->conn, false);
     }
     client_conn_free(client->protocol);
+    client_credentials_free(client->credentials);
     free_requests(&client->waiting);
     free_requests(&client->in_flight);
     env_timer_cancel(client->env, &client->timer);

@@ -24,11 +24,18 @@ struct warning_limit {
     int16_t error;
 };
 
+struct listener_sasl {
+    struct jwks_cache *keys; /* The OAuth signing keys, or NULL if the listener has none. */
+    int64_t failure_window_end_ms;
+    int64_t failures; /* The failed authentications in the window, which limits their logging. */
+};
+
 struct node_listener {
     struct token_bucket connection_rate;
     struct broker *broker;
     enum api_listener kind;
     enum security_protocol protocol;
+    struct listener_sasl sasl;
     char name[64];
     char host[NODE_HOST_MAX]; /* The bind address. */
     uint16_t port;
@@ -46,6 +53,7 @@ struct conn {
     struct env_peer peer;
     /* User:ANONYMOUS until authentication replaces it. The connection holds a reference. */
     struct principal *principal;
+    struct authentication *authentication; /* NULL if the listener does not use SASL. */
     struct list node; /* Entry in broker->conns, which is ordered least recently used first. */
     int64_t used_ms;
     struct list requests; /* Pending requests, in order of arrival. */
@@ -209,7 +217,11 @@ struct broker {
     bool format_only;
     struct broker_format_options format_options;
     struct image_feature_range supported[NODE_FEATURES_MAX]; /* Feature ranges for ApiVersions. */
-    struct node_format *format; /* Set only if `barnabasd format` was given initial voters. */
+    struct node_format *format; /* Set only if `barnabasd format` was given voters or users. */
+    struct image *bootstrap;    /* The records that were chosen at formatting, or NULL. */
+    /* The SCRAM credentials that were on disk at startup, or NULL once the metadata has been
+     * replayed. Controllers need them to authenticate each other before they have a quorum. */
+    struct image *startup_credentials;
 
     struct node_listener listeners[NODE_LISTENERS_MAX];
     int listener_count;
@@ -290,6 +302,10 @@ void node_format_voters(struct broker *broker, void (*then)(struct broker *broke
  * callback runs when the write completes. */
 bool node_format_wait(struct broker *broker, void (*after)(struct broker *broker));
 void node_format_free(struct broker *broker);
+struct record_list;
+/* Appends the record for one --add-scram argument. Returns NULL, or else a static error message. */
+const char *node_format_add_scram(struct env *env, const char *argument,
+                                  struct record_list *records);
 
 /* Begins shutdown. The phase must already be BROKER_STOPPING. */
 void node_stop_begin(struct broker *broker);
@@ -314,6 +330,9 @@ void node_send_response(void *ctx, struct request *request);
 void node_drop_connection(void *ctx, struct request *request, const char *why);
 /* Frees the connections and fetch sessions without closing any sockets. */
 void node_conns_free(struct broker *broker);
+/* Logs `why` and closes a connection, which may be freed at once. If `flush` is set, queued output
+ * is still delivered. */
+void conn_close(struct conn *conn, enum logger_level level, const char *why, bool flush);
 
 /* Returns the callbacks that apply the quorum's committed records to the metadata image. */
 const struct quorum_events *node_quorum_events(void);

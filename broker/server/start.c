@@ -2,6 +2,8 @@
  * quorum. Events from the quorum drive the remaining steps (metadata_publisher.c). */
 #include <string.h>
 
+#include "broker/security/jwks_cache.h"
+#include "broker/server/client_authentication.h"
 #include "broker/server/cluster_id.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
@@ -283,6 +285,9 @@ static bool listen_all(struct broker *broker)
             return false;
         }
         listener->listening = true;
+        if (security_protocol_uses_sasl(listener->protocol)) {
+            listener->sasl.keys = jwks_cache_new(broker->env, broker->settings, listener->name);
+        }
         set_advertised(broker, listener);
     }
     return true;
@@ -356,6 +361,7 @@ static void init_api(struct broker *broker)
         .send_response = node_send_response,
         .hold_connection = node_hold_connection,
         .drop_connection = node_drop_connection,
+        .authenticate = authentication_handle,
         .ctx = broker,
     };
     for (size_t i = 0; i < broker->feature_count; i++) {
@@ -463,6 +469,7 @@ static void open_quorum(struct broker *broker)
         settings_long(broker->settings->values, "log.retention.check.interval.ms");
     struct groups_config groups = node_groups_config(broker);
     struct controller_config controller = node_controller_config(broker);
+    controller.bootstrap = broker->bootstrap;
     controller.features = broker->features;
     controller.feature_count = broker->feature_count;
     struct controller_writer writer = node_controller_writer(broker);

@@ -26,7 +26,7 @@ struct node_preflight {
     struct env_queue *queue;
     enum err error;
     struct err_text text;
-    struct image *features; /* A partial metadata image that contains only the feature levels. */
+    struct image *features; /* A partial image with the feature levels and SCRAM credentials. */
     int64_t last_feature_offset; /* The offset of the last FeatureLevelRecord. */
     /* Describes the first unsupported metadata record, or is empty if there is none. */
     struct err_text unsupported;
@@ -39,7 +39,7 @@ struct node_preflight {
     bool features_superseded;
 };
 
-/* Checks that a metadata record has a supported type. Only feature level and transaction records
+/* Checks that a metadata record has a supported type. Only feature, SCRAM and transaction records
  * are applied, because building a full metadata image here would double the startup time. */
 static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64_t offset)
 {
@@ -54,7 +54,9 @@ static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64
     }
     if (error == ERR_NONE &&
         (type->key == RECORD_FEATURE_LEVEL || type->key == RECORD_BEGIN_TRANSACTION ||
-         type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION)) {
+         type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION ||
+         type->key == RECORD_USER_SCRAM_CREDENTIAL ||
+         type->key == RECORD_REMOVE_USER_SCRAM_CREDENTIAL)) {
         error = image_apply_record(check->features, NULL, data, size_bytes, offset, 0, 0, &text);
     }
     /* Report only the first record with an unsupported type or version. Malformed records are
@@ -92,6 +94,8 @@ static bool evaluate(struct node_preflight *check)
         return false;
     }
     broker->is_restart = image_feature_level(check->features, "metadata.version") > 0;
+    broker->startup_credentials =
+        image_clone(broker->is_restart ? check->features : check->bootstrap.image);
     return bootstrap_apply(broker, &check->bootstrap, broker->is_restart);
 }
 

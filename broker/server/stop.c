@@ -1,5 +1,6 @@
 /* Shutdown: stops the modules one at a time, in the reverse order of startup. Modules that never
  * started are skipped, so a failed startup uses the same path. */
+#include "broker/security/jwks_cache.h"
 #include "broker/server/cluster_id.h"
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
@@ -9,15 +10,20 @@
 
 static void finish_shutdown(struct broker *broker);
 
-static void on_api_drained(void *ctx)
+static void on_jobs_drained(void *ctx)
 {
     node_schedule_step(ctx, finish_shutdown);
 }
 
 static void finish_shutdown(struct broker *broker)
 {
-    if (!api_drain(&broker->api, on_api_drained)) {
+    if (!api_drain(&broker->api, on_jobs_drained)) {
         return;
+    }
+    for (int i = 0; i < broker->listener_count; i++) {
+        if (!jwks_cache_stop(broker->listeners[i].sasl.keys, on_jobs_drained, broker)) {
+            return;
+        }
     }
     broker->phase = BROKER_STOPPED;
     if (broker->callbacks.stopped != NULL) {

@@ -2,6 +2,7 @@
  *
  * Happy path: inih reads each line through next_line and passes each key and value to on_pair. An
  * entry is held back until the next key, because indented continuation lines may follow it.
+ * inih sees only the start of a long line, so on_pair takes each value from the input itself.
  *
  * Failure modes: next_line rejects lines that inih (release 55) would silently misread, and stops
  * the parser by reporting the end of input. If several lines are invalid, the first is reported. */
@@ -9,18 +10,19 @@
 
 #include <ini.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/assert.h"
 #include "common/base/buf.h"
-
-enum { LINE_MAX_BYTES = 199 };
 
 struct ini_reader {
     const char *file;
     const char *at;
     const char *end;
     int line;
+    const char *content; /* the current line without surrounding whitespace */
+    const char *content_end;
     bool indented; /* the current line starts with whitespace */
     const struct ini_visitor *visitor;
     struct err_text *text;
@@ -78,6 +80,8 @@ static bool validate_line(struct ini_reader *r, const char *line, size_t size)
         start++;
     }
     r->indented = start > 0;
+    r->content = line + start;
+    r->content_end = line + size;
     if (start == size || line[start] == '#' || line[start] == ';') {
         return true;
     }
@@ -86,12 +90,6 @@ static bool validate_line(struct ini_reader *r, const char *line, size_t size)
             reject_line(r, "a section header must be [NAME] on its own line, without indentation");
             return false;
         }
-        return true;
-    }
-    if (has_inline_comment(line, size)) {
-        reject_line(r, "inline comments (\" ;\") are not allowed: put the comment on its own line, "
-                       "or use --set if the ';' is part of the value");
-        return false;
     }
     return true;
 }
@@ -111,18 +109,12 @@ static char *next_line(char *to, int capacity, void *ctx)
     if (stop > line && stop[-1] == '\r') {
         stop--;
     }
-    size_t size = (size_t)(stop - line);
-    ASSERT(capacity > LINE_MAX_BYTES);
-    if (size > LINE_MAX_BYTES) {
-        reject_line(r, "the line is longer than 199 bytes: split a long list across indented "
-                       "lines, or give the value with --set");
+    if (!validate_line(r, line, (size_t)(stop - line))) {
         return NULL;
     }
-    if (!validate_line(r, line, size)) {
-        return NULL;
-    }
-    memcpy(to, line, size);
-    to[size] = '\0';
+    int size =
+        r->content_end - r->content < capacity ? (int)(r->content_end - r->content) : capacity;
+    snprintf(to, (size_t)capacity, "%s%.*s", r->indented ? " " : "", size, r->content);
     return to;
 }
 
@@ -143,7 +135,30 @@ static void emit_pending_entry(struct ini_reader *r)
     r->error_line = r->pending_line;
 }
 
-static void append_list_items(struct ini_reader *r, const char *more)
+/* A JAAS config ends with a semicolon, and is customarily written on several lines. */
+static bool is_jaas(const struct ini_reader *r)
+{
+    return strstr((const char *)r->key.data, "sasl.jaas.config") != NULL;
+}
+
+/* Appends the current line, starting at `from`, to the value and terminates the value. */
+static void append_value(struct ini_reader *r, const char *from)
+{
+    const char *end = r->content_end;
+    if (!is_jaas(r) && has_inline_comment(r->content, (size_t)(end - r->content))) {
+        reject_line(r, "inline comments (\" ;\") are not allowed: put the comment on its own line, "
+                       "or use --set if the ';' is part of the value");
+    }
+    while (from < end && is_space(*from)) {
+        from++;
+    }
+    if (from < end) {
+        bytes_append(&r->value, from, (size_t)(end - from));
+    }
+    bytes_append(&r->value, "", 1);
+}
+
+static void continue_value(struct ini_reader *r)
 {
     const char *key = (const char *)r->key.data;
     if (!r->pending) {
@@ -151,30 +166,39 @@ static void append_list_items(struct ini_reader *r, const char *more)
             r, "unexpected indentation before the first key: start the line in the first column");
         return;
     }
-    if (!r->visitor->is_list(r->visitor->ctx, key)) {
+    ASSERT(r->value.size > 0 && r->value.data[r->value.size - 1] == '\0');
+    bool is_list = r->visitor->is_list(r->visitor->ctx, key);
+    bool has_backslash = r->value.size > 1 && r->value.data[r->value.size - 2] == '\\';
+    if (!is_list && !has_backslash && !is_jaas(r)) {
         reject_line(r, "only list settings can continue on an indented line, and the previous "
-                       "setting is not a list: start the line in the first column");
+                       "setting is not a list: start the line in the first column, or end the "
+                       "previous line with a backslash");
         return;
     }
-    ASSERT(r->value.size > 0 && r->value.data[r->value.size - 1] == '\0');
-    r->value.size--;
-    if (r->value.size > 0 && r->value.data[r->value.size - 1] != ',') {
+    r->value.size -= has_backslash ? 2 : 1;
+    while (r->value.size > 0 && is_space((char)r->value.data[r->value.size - 1])) {
+        r->value.size--;
+    }
+    if (!is_list) {
+        bytes_append(&r->value, "\n", 1);
+    } else if (r->value.size > 0 && r->value.data[r->value.size - 1] != ',') {
         bytes_append(&r->value, ",", 1);
     }
-    bytes_append(&r->value, more, strlen(more) + 1);
+    append_value(r, r->content);
 }
 
 /* The key-value callback for inih. Returning 0 marks the line as an error. */
 static int on_pair(void *ctx, const char *section, const char *key, const char *value)
 {
     struct ini_reader *r = ctx;
+    (void)value;
     if (r->error != ERR_NONE) {
         return 0;
     }
     if (r->indented) {
         /* An indented line continues the previous key's list. Ignore `key` here, because inih
          * truncates it to 49 bytes on such lines. */
-        append_list_items(r, value);
+        continue_value(r);
         return r->error == ERR_NONE;
     }
     emit_pending_entry(r);
@@ -187,7 +211,12 @@ static int on_pair(void *ctx, const char *section, const char *key, const char *
     }
     set_string(&r->section, section);
     set_string(&r->key, key);
-    set_string(&r->value, value);
+    const char *separator = r->content;
+    while (separator + 1 < r->content_end && *separator != '=' && *separator != ':') {
+        separator++;
+    }
+    r->value.size = 0;
+    append_value(r, separator + 1);
     r->pending = true;
     r->pending_line = r->line;
     return 1;

@@ -2,8 +2,12 @@
  *
  * A KEY = VALUE line starts in the first column. Comments (# or ;) need a line of their own. An
  * indented line adds items to the list above it; the items are joined with commas. Sections only
- * group keys visually. Input that inih 55 would silently misread is an error: a line over 199
- * bytes, text after " ;", or an indented line below a key that is not a list. */
+ * group keys visually. Values may have any length. Text after " ;" is an error, because it might be
+ * meant as a comment.
+ *
+ * A value that is not a list continues on an indented line if the previous line ends with a
+ * backslash; the lines are joined with a newline. A sasl.jaas.config value needs no backslash, and
+ * may contain " ;". */
 #ifndef COMMON_BASE_INI_H
 #define COMMON_BASE_INI_H
 

@@ -3,4 +3,4 @@ module(client
   USES wire base)
 
 # The SASL mechanisms are a separate module, so that the client itself does not depend on OpenSSL.
-module(sasl_client SOURCES sasl_client.c scram.c USES base LINKS PkgConfig::OPENSSL)
+module(sasl_client SOURCES sasl_client.c scram_client.c USES sasl base LINKS PkgConfig::OPENSSL)

@@ -50,15 +50,18 @@ struct client_conn *client_conn_new(const char *peer, const char *client_id,
     c->ctx = ctx;
     list_init(&c->calls);
     list_init(&c->acks_zero_calls);
+    list_init(&c->held_calls);
     c->last_receive_ms = INT64_MIN;
     c->session_end_ms = INT64_MAX;
     return c;
 }
 
-void client_conn_set_sasl(struct client_conn *c, struct client_sasl *sasl)
+void client_conn_set_sasl(struct client_conn *c, struct client_sasl *(*create)(void *ctx),
+                          void *ctx)
 {
-    ASSERT(c->state == CLIENT_NEW && c->sasl == NULL);
-    c->sasl = sasl;
+    ASSERT(c->state == CLIENT_NEW);
+    c->create_sasl = create;
+    c->sasl_ctx = ctx;
     c->auth_satisfied = true;
 }
 
@@ -66,6 +69,7 @@ void client_conn_start(struct client_conn *c, int64_t now_ms, int64_t timeout_ms
 {
     ASSERT(c->state == CLIENT_NEW && timeout_ms > 0);
     c->state = CLIENT_HANDSHAKING;
+    c->handshake_timeout_ms = timeout_ms;
     c->handshake_deadline_ms = now_ms + timeout_ms;
     client_handshake_start(c, now_ms);
 }
@@ -76,11 +80,13 @@ void client_conn_free(struct client_conn *c)
         return;
     }
     struct list *node;
+    list_splice(&c->calls, &c->held_calls);
     while ((node = list_pop(&c->calls)) != NULL || (node = list_pop(&c->acks_zero_calls)) != NULL) {
         struct call *call = CONTAINER_OF(node, struct call, node);
         if (heap_node_linked(&call->due)) {
             heap_remove(&c->due, &call->due);
         }
+        buf_unref(call->frame);
         mem_free(call);
     }
     heap_free(&c->due);
@@ -97,11 +103,6 @@ void client_conn_free(struct client_conn *c)
 bool client_conn_ready(const struct client_conn *c)
 {
     return c->state == CLIENT_READY;
-}
-
-bool client_conn_expired(const struct client_conn *c, int64_t now_ms)
-{
-    return now_ms >= c->session_end_ms;
 }
 
 bool client_conn_may_need_sasl(const struct client_conn *c)
@@ -145,15 +146,19 @@ static void fail_all(struct client_conn *c, enum err error, const char *why)
     c->state = CLIENT_BROKEN;
     complete_acks_zero(c);
     struct list *node;
+    list_splice(&c->calls, &c->held_calls);
     while ((node = list_pop(&c->calls)) != NULL) {
         struct call *call = CONTAINER_OF(node, struct call, node);
         c->outstanding--;
         if (heap_node_linked(&call->due)) {
             heap_remove(&c->due, &call->due);
-            struct client_result result = {
-                .error = error, .error_message = why, .version = call->version};
+            struct client_result result = {.error = error,
+                                           .error_message = why,
+                                           .not_sent = call->frame != NULL,
+                                           .version = call->version};
             complete_call(call, &result);
         }
+        buf_unref(call->frame);
         mem_free(call);
     }
     ASSERT(c->outstanding == 0);
@@ -207,6 +212,45 @@ static bool is_acks_zero(int16_t api_key, const void *body)
     return api_key == WIRE_PRODUCE && ((const struct produce_request *)body)->acks == 0;
 }
 
+static void transmit(struct client_conn *c, struct call *call)
+{
+    struct buf *frame = call->frame;
+    call->frame = NULL;
+    if (call->is_acks_zero) {
+        heap_remove(&c->due, &call->due);
+        c->outstanding--;
+    }
+    list_push(call->is_acks_zero ? &c->acks_zero_calls : &c->calls, &call->node);
+    c->events->send(c->ctx, frame);
+}
+
+void client_conn_send_held(struct client_conn *c)
+{
+    struct list *node;
+    while ((node = list_pop(&c->held_calls)) != NULL) {
+        struct call *call = CONTAINER_OF(node, struct call, node);
+        if (heap_node_linked(&call->due)) {
+            transmit(c, call);
+        } else { /* The request has timed out, and was reported as not sent. */
+            c->outstanding--;
+            buf_unref(call->frame);
+            mem_free(call);
+        }
+    }
+}
+
+/* The broker responds in order, so the timeout starts after that of the requests in flight. */
+static void reauthenticate(struct client_conn *c, int64_t now_ms)
+{
+    int64_t start_ms = now_ms;
+    LIST_FOREACH(node, &c->calls) {
+        int64_t due_ms = CONTAINER_OF(node, struct call, node)->due.key;
+        start_ms = due_ms > start_ms ? due_ms : start_ms;
+    }
+    c->handshake_deadline_ms = start_ms + c->handshake_timeout_ms;
+    client_handshake_authenticate(c, now_ms);
+}
+
 enum err client_call_send(struct client_conn *c, struct call *call, const void *body,
                           int64_t deadline_ms, int64_t now_ms)
 {
@@ -220,16 +264,16 @@ enum err client_call_send(struct client_conn *c, struct call *call, const void *
     /* Correlation IDs wrap to 0 instead of becoming negative, as in Kafka. */
     c->correlation_id = c->correlation_id == INT32_MAX ? 0 : c->correlation_id + 1;
     call->sent_ms = now_ms;
-    if (is_acks_zero(call->api->key, body)) {
-        list_push(&c->acks_zero_calls, &call->node);
-    } else {
-        list_push(&c->calls, &call->node);
-        heap_push(&c->due, &call->due, deadline_ms);
-        c->outstanding++;
-    }
-    struct buf *frame = buf_copy(out.bytes.data, out.bytes.size);
+    call->is_acks_zero = is_acks_zero(call->api->key, body);
+    call->frame = buf_copy(out.bytes.data, out.bytes.size);
     wire_out_free(&out);
-    c->events->send(c->ctx, frame);
+    heap_push(&c->due, &call->due, deadline_ms);
+    c->outstanding++;
+    if (c->sasl != NULL && !call->is_handshake) {
+        list_push(&c->held_calls, &call->node);
+    } else {
+        transmit(c, call);
+    }
     return ERR_NONE;
 }
 
@@ -273,6 +317,9 @@ enum err client_conn_send(struct client_conn *c, const struct client_request *re
                                      request->max_version, &version, text);
     if (e != ERR_NONE) {
         return e;
+    }
+    if (c->sasl == NULL && now_ms >= c->session_end_ms) {
+        reauthenticate(c, now_ms);
     }
     struct call *call = mem_zalloc(sizeof *call);
     call->request = *request;
@@ -343,7 +390,7 @@ static enum err handle_frame(struct client_conn *c, struct buf *frame, int64_t n
     if (awaited) {
         heap_remove(&c->due, &call->due);
     }
-    if (c->state == CLIENT_HANDSHAKING) {
+    if (call->is_handshake) {
         e = client_handshake_on_response(c, call, frame, in, now_ms, text);
     } else if (awaited) {
         c->auth_satisfied = true;
@@ -374,8 +421,10 @@ static void expire_call(struct client_conn *c, struct call *call)
     struct err_text why;
     err_set(&why, "%s: no response to %s within %" PRId64 " ms", c->peer, call->api->name,
             waited_ms);
-    struct client_result result = {
-        .error = ERR_TIMEOUT, .error_message = why.text, .version = call->version};
+    struct client_result result = {.error = ERR_TIMEOUT,
+                                   .error_message = why.text,
+                                   .not_sent = call->frame != NULL,
+                                   .version = call->version};
     complete_call(call, &result);
 }
 
@@ -406,9 +455,10 @@ enum err client_conn_tick(struct client_conn *c, int64_t now_ms, struct err_text
     while ((first = heap_first(&c->due)) != NULL && first->key <= now_ms) {
         struct call *call = CONTAINER_OF(first, struct call, due);
         expire_call(c, call);
-        if (c->state == CLIENT_HANDSHAKING) {
+        if (call->is_handshake) {
             struct err_text why;
-            err_set(&why, "no response to %s: is this a Kafka broker?", call->api->name);
+            err_set(&why, "no response to %s%s", call->api->name,
+                    c->state == CLIENT_HANDSHAKING ? ": is this a Kafka broker?" : "");
             return client_conn_fail(c, ERR_TIMEOUT, why.text, text);
         }
     }

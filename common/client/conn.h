@@ -79,8 +79,13 @@ struct client_conn *client_conn_new(const char *peer, const char *client_id,
 /* Frees the connection without running any callback. `c` may be NULL. */
 void client_conn_free(struct client_conn *c);
 
-/* Enables SASL authentication and takes ownership of `sasl`. Call before client_conn_start. */
-void client_conn_set_sasl(struct client_conn *c, struct client_sasl *sasl);
+/* Enables SASL authentication. Call before client_conn_start. `create` returns a new exchange,
+ * which the connection frees before it calls `create` again.
+ *
+ * If the broker limits the session's lifetime, the first request near or after its end makes the
+ * connection re-authenticate (KIP-368). Requests are held back meanwhile, and keep their order. */
+void client_conn_set_sasl(struct client_conn *c, struct client_sasl *(*create)(void *ctx),
+                          void *ctx);
 /* Starts the handshake by sending ApiVersions. Call once, when the transport has connected. */
 void client_conn_start(struct client_conn *c, int64_t now_ms, int64_t timeout_ms);
 
@@ -105,8 +110,6 @@ int64_t client_conn_next_deadline(const struct client_conn *c);
 void client_conn_closed(struct client_conn *c, enum err reason, const char *why);
 
 bool client_conn_ready(const struct client_conn *c);
-/* True if the SASL session is about to expire (KIP-368), so the owner should reconnect. */
-bool client_conn_expired(const struct client_conn *c, int64_t now_ms);
 /* Returns true if a disconnect at this point suggests that the listener requires SASL. That is the
  * case if SASL is not configured and the broker has responded only to ApiVersions. */
 bool client_conn_may_need_sasl(const struct client_conn *c);

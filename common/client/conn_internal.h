@@ -18,6 +18,9 @@ struct call {
     int16_t version;
     int32_t correlation_id;
     int64_t sent_ms;
+    bool is_handshake; /* The response goes to client_handshake_on_response(). */
+    bool is_acks_zero;
+    struct buf *frame; /* the encoded request, until it is passed to the transport */
 };
 
 struct client_conn {
@@ -28,11 +31,15 @@ struct client_conn {
     enum client_state state;
     struct list calls;           /* in-flight requests, oldest first */
     struct list acks_zero_calls; /* Produce requests with acks=0, which get no response */
+    struct list held_calls;      /* requests that wait for re-authentication */
     struct heap due;
     uint32_t outstanding;
     int32_t correlation_id; /* correlation ID of the next request */
     int64_t last_receive_ms;
     int64_t handshake_deadline_ms;
+    int64_t handshake_timeout_ms;
+    struct client_sasl *(*create_sasl)(void *ctx); /* NULL without SASL */
+    void *sasl_ctx;
     struct client_sasl *sasl; /* the SASL exchange in progress, or NULL */
     /* True if SASL is configured, or if the broker has served a request without authentication. */
     bool auth_satisfied;
@@ -50,6 +57,11 @@ enum err client_call_send(struct client_conn *c, struct call *call, const void *
 enum err client_conn_fail(struct client_conn *c, enum err error, const char *why,
                           struct err_text *text);
 
+/* Sends the requests that were held back during re-authentication. */
+void client_conn_send_held(struct client_conn *c);
+
+/* Starts a SASL exchange by sending SaslHandshake. */
+void client_handshake_authenticate(struct client_conn *c, int64_t now_ms);
 void client_handshake_start(struct client_conn *c, int64_t now_ms);
 /* Handles the response to an ApiVersions, SaslHandshake or SaslAuthenticate request. */
 enum err client_handshake_on_response(struct client_conn *c, const struct call *call,

@@ -19,12 +19,17 @@ static void send_request(struct client_conn *c, int16_t api_key, int16_t version
     struct call *call = mem_zalloc(sizeof *call);
     call->api = wire_api_of(api_key);
     call->version = version;
+    call->is_handshake = true;
     enum err e = client_call_send(c, call, body, c->handshake_deadline_ms, now_ms);
     ASSERT(e == ERR_NONE);
 }
 
 static enum err finish_handshake(struct client_conn *c)
 {
+    if (c->state == CLIENT_READY) { /* This was a re-authentication. */
+        client_conn_send_held(c);
+        return ERR_NONE;
+    }
     c->state = CLIENT_READY;
     if (c->events->ready != NULL) {
         c->events->ready(c->ctx);
@@ -93,7 +98,15 @@ static enum err handle_api_versions(struct client_conn *c, struct buf *frame, st
         return client_conn_fail(c, ERR_CORRUPT, why.text, text);
     }
     c->versions_frame = buf_ref(frame);
-    return c->sasl != NULL ? send_sasl_handshake(c, now_ms, text) : finish_handshake(c);
+    return c->create_sasl != NULL ? send_sasl_handshake(c, now_ms, text) : finish_handshake(c);
+}
+
+void client_handshake_authenticate(struct client_conn *c, int64_t now_ms)
+{
+    c->sasl = c->create_sasl(c->sasl_ctx);
+    c->session_end_ms = INT64_MAX;
+    struct sasl_handshake_request body = {.mechanism = wire_str(c->sasl->mechanism)};
+    send_request(c, WIRE_SASL_HANDSHAKE, 1, &body, now_ms);
 }
 
 static const char sasl_not_enabled[] =
@@ -105,8 +118,7 @@ static enum err send_sasl_handshake(struct client_conn *c, int64_t now_ms, struc
     if (!client_conn_range(c, WIRE_SASL_HANDSHAKE, &min, &max) || min > 1 || max < 1) {
         return client_conn_fail(c, ERR_UNSUPPORTED, sasl_not_enabled, text);
     }
-    struct sasl_handshake_request body = {.mechanism = wire_str(c->sasl->mechanism)};
-    send_request(c, WIRE_SASL_HANDSHAKE, 1, &body, now_ms);
+    client_handshake_authenticate(c, now_ms);
     return ERR_NONE;
 }
 
@@ -173,8 +185,11 @@ static enum err handle_sasl_authenticate(struct client_conn *c,
                 r->error_message.size > 0 ? r->error_message.data : "");
         return client_conn_fail(c, ERR_ACCESS, why.text, text);
     }
-    if (r->session_lifetime_ms > 0) { /* reconnect at 90% of the session lifetime (KIP-368) */
-        c->session_end_ms = now_ms + r->session_lifetime_ms / 10 * 9;
+    if (r->session_lifetime_ms > 0) {
+        /* The margin covers requests that wait at the broker behind a long poll. Kafka refuses to
+         * renew a session more than once per second. */
+        int64_t renew_after_ms = r->session_lifetime_ms / 4 * 3;
+        c->session_end_ms = now_ms + (renew_after_ms > 1000 ? renew_after_ms : 1001);
     }
     struct slice challenge = {.data = r->auth_bytes.data,
                               .size = r->auth_bytes.size > 0 ? (size_t)r->auth_bytes.size : 0};

@@ -6,7 +6,8 @@
 #include "common/base/mem.h"
 #include "common/client/sasl_client_internal.h"
 
-struct plain {
+/* PLAIN and OAUTHBEARER send their secret in a single message. */
+struct simple_exchange {
     struct client_sasl sasl;
     const struct client_credentials *login;
     bool sent;
@@ -15,7 +16,7 @@ struct plain {
 static enum client_sasl_step plain_step(struct client_sasl *s, struct slice challenge,
                                         struct bytes *reply, struct err_text *why)
 {
-    struct plain *p = CONTAINER_OF(s, struct plain, sasl);
+    struct simple_exchange *p = CONTAINER_OF(s, struct simple_exchange, sasl);
     (void)challenge;
     (void)why;
     if (p->sent) {
@@ -28,51 +29,39 @@ static enum client_sasl_step plain_step(struct client_sasl *s, struct slice chal
     return CLIENT_SASL_SEND;
 }
 
-static void plain_free(struct client_sasl *s)
+static enum client_sasl_step oauthbearer_step(struct client_sasl *s, struct slice challenge,
+                                              struct bytes *reply, struct err_text *why)
 {
-    mem_free(CONTAINER_OF(s, struct plain, sasl));
+    struct simple_exchange *p = CONTAINER_OF(s, struct simple_exchange, sasl);
+    if (!p->sent) {
+        bytes_printf(reply, "n,,\1auth=Bearer %s\1\1", p->login->password);
+        p->sent = true;
+        return CLIENT_SASL_SEND;
+    }
+    if (challenge.size == 0) {
+        return CLIENT_SASL_DONE;
+    }
+    err_set(why, "the broker rejected the OAuth token (%.*s); its log has the cause",
+            (int)(challenge.size < 200 ? challenge.size : 200), (const char *)challenge.data);
+    return CLIENT_SASL_FAILED;
 }
 
-static struct client_sasl *plain_start(struct client_credentials *l, const char *mechanism,
-                                       int hash_bits)
+static void simple_free(struct client_sasl *s)
 {
-    struct plain *p = mem_zalloc(sizeof *p);
-    (void)hash_bits;
-    p->sasl = (struct client_sasl){mechanism, l->user, plain_step, plain_free};
-    p->login = l;
-    return &p->sasl;
+    mem_free(CONTAINER_OF(s, struct simple_exchange, sasl));
 }
-
-struct client_mechanism {
-    const char *name;
-    struct client_sasl *(*start)(struct client_credentials *l, const char *mechanism,
-                                 int hash_bits);
-    int hash;
-};
-
-static const struct client_mechanism mechanisms[] = {
-    {"PLAIN", plain_start, 0},
-    {"SCRAM-SHA-256", client_scram_start, 256},
-    {"SCRAM-SHA-512", client_scram_start, 512},
-};
 
 enum err client_credentials_new(const struct client_credentials_options *o,
                                 struct client_credentials **out, struct err_text *text)
 {
-    const struct client_mechanism *mechanism = NULL;
-    for (size_t i = 0; i < sizeof mechanisms / sizeof *mechanisms; i++) {
-        if (strcmp(mechanisms[i].name, o->mechanism) == 0) {
-            mechanism = &mechanisms[i];
-        }
-    }
-    if (mechanism == NULL) {
-        err_set(text,
-                "sasl.mechanism %s is not supported: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512",
+    enum sasl_mechanism mechanism = sasl_mechanism_of(o->mechanism);
+    if (mechanism == SASL_UNSUPPORTED) {
+        err_set(text, "sasl.mechanism %s is not supported: use " SASL_MECHANISM_NAMES,
                 o->mechanism);
         return ERR_INVALID;
     }
     if (o->user[0] == '\0' || o->password[0] == '\0') {
-        err_set(text, "%s requires a non-empty user name and password", mechanism->name);
+        err_set(text, "%s requires a non-empty user name and password", o->mechanism);
         return ERR_INVALID;
     }
     struct client_credentials *l = mem_zalloc(sizeof *l);
@@ -80,8 +69,26 @@ enum err client_credentials_new(const struct client_credentials_options *o,
     l->user = mem_strdup(o->user);
     l->password = mem_strdup(o->password);
     l->random = o->random;
+    l->random_ctx = o->random_ctx;
     *out = l;
     return ERR_NONE;
+}
+
+void client_credentials_set_password(struct client_credentials *l, const char *password)
+{
+    if (strcmp(l->password, password) != 0) {
+        explicit_bzero(l->password, strlen(l->password));
+        mem_free(l->password);
+        l->password = mem_strdup(password);
+        l->salt_size = 0;
+    }
+}
+
+bool client_credentials_match(const struct client_credentials *l,
+                              const struct client_credentials_options *o)
+{
+    return l != NULL && l->mechanism == sasl_mechanism_of(o->mechanism) &&
+           strcmp(l->user, o->user) == 0 && strcmp(l->password, o->password) == 0;
 }
 
 void client_credentials_free(struct client_credentials *l)
@@ -97,5 +104,13 @@ void client_credentials_free(struct client_credentials *l)
 
 struct client_sasl *client_sasl_start(struct client_credentials *l)
 {
-    return l->mechanism->start(l, l->mechanism->name, l->mechanism->hash);
+    if (scram_key_size(l->mechanism) > 0) {
+        return client_scram_start(l);
+    }
+    struct simple_exchange *p = mem_zalloc(sizeof *p);
+    p->sasl = (struct client_sasl){sasl_mechanism_name(l->mechanism), l->user,
+                                   l->mechanism == SASL_PLAIN ? plain_step : oauthbearer_step,
+                                   simple_free};
+    p->login = l;
+    return &p->sasl;
 }

@@ -1,11 +1,12 @@
 /* Client credentials for SASL PLAIN (RFC 4616), SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC
- * 7677).
+ * 7677), and OAUTHBEARER (RFC 7628).
  *
  * As in Kafka, user names and passwords are UTF-8 and are not normalised. The password never
  * appears in error messages and is erased from memory when the credentials are freed. */
 #ifndef COMMON_CLIENT_SASL_CLIENT_H
 #define COMMON_CLIENT_SASL_CLIENT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,15 +20,22 @@ struct client_credentials;
 
 struct client_credentials_options {
     const char *mechanism;
-    const char *user;
-    const char *password;
-    void (*random)(uint8_t *to, size_t size); /* secure random source for SCRAM nonces */
+    const char *user;     /* With OAUTHBEARER, the name appears only in error messages. */
+    const char *password; /* With OAUTHBEARER, this is the bearer token. */
+    void (*random)(void *ctx, uint8_t *to, size_t size); /* secure random source for SCRAM nonces */
+    void *random_ctx;
 };
 
 /* Copies the credentials. Returns ERR_INVALID for an unsupported mechanism or an empty user name or
  * password. */
 enum err client_credentials_new(const struct client_credentials_options *options,
                                 struct client_credentials **out, struct err_text *text);
+/* Replaces the password or token for later logins and re-authentications. The owner of an OAuth
+ * token calls this with a new token well before the old one expires. */
+void client_credentials_set_password(struct client_credentials *l, const char *password);
+/* Returns true if `l` is not NULL and has this mechanism, user and password. */
+bool client_credentials_match(const struct client_credentials *l,
+                              const struct client_credentials_options *options);
 /* Frees the credentials, after all sessions that use them have been freed. `l` may be NULL. */
 void client_credentials_free(struct client_credentials *l);
 /* Creates the SASL session for one connection. The caller owns the session. */

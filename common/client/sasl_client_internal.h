@@ -3,16 +3,14 @@
 #define COMMON_CLIENT_SASL_CLIENT_INTERNAL_H
 
 #include "common/client/sasl_client.h"
-
-enum { SCRAM_KEY_BYTES = 64, SCRAM_SALT_BYTES = 256 };
-
-struct client_mechanism;
+#include "common/sasl/scram.h"
 
 struct client_credentials {
-    const struct client_mechanism *mechanism;
+    enum sasl_mechanism mechanism;
     char *user;
     char *password;
-    void (*random)(uint8_t *to, size_t size);
+    void (*random)(void *ctx, uint8_t *to, size_t size);
+    void *random_ctx;
     /* The cached SCRAM SaltedPassword, which is slow to compute and the same for every broker. */
     uint8_t salt[SCRAM_SALT_BYTES];
     size_t salt_size; /* size of `salt`; 0 until a salted password has been cached */
@@ -20,8 +18,6 @@ struct client_credentials {
     uint8_t salted_password[SCRAM_KEY_BYTES];
 };
 
-/* Creates a SCRAM session. `hash_bits` is 256 or 512. */
-struct client_sasl *client_scram_start(struct client_credentials *l, const char *mechanism,
-                                       int hash_bits);
+struct client_sasl *client_scram_start(struct client_credentials *l);
 
 #endif

@@ -89,9 +89,14 @@ static void test_envelope_is_executed(void **state)
 static void test_all_forwarded_apis_are_accepted(void **state)
 {
     (void)state;
-    static const int16_t not_forwarded[] = {
-        WIRE_FETCH,         WIRE_API_VERSIONS,     WIRE_SASL_HANDSHAKE,
-        WIRE_DESCRIBE_ACLS, WIRE_DESCRIBE_CONFIGS, WIRE_DESCRIBE_CLUSTER};
+    static const int16_t not_forwarded[] = {WIRE_FETCH,
+                                            WIRE_API_VERSIONS,
+                                            WIRE_SASL_HANDSHAKE,
+                                            WIRE_SASL_AUTHENTICATE,
+                                            WIRE_DESCRIBE_USER_SCRAM_CREDENTIALS,
+                                            WIRE_DESCRIBE_ACLS,
+                                            WIRE_DESCRIBE_CONFIGS,
+                                            WIRE_DESCRIBE_CLUSTER};
     struct one_broker *b = one_broker_new(25, two_listeners);
     struct raw_conn *c = raw_conn_new_at(b, 9093);
     struct arena arena = {0};

@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/client/sasl_client.h"
-#include "console/cluster/config/jaas.h"
+#include "common/sasl/jaas.h"
 #include "console/cluster/config/properties.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -19,20 +19,21 @@ static enum err on_pair(void *ctx, int line, const char *key, const char *value,
     ASSERT(line > *last && strlen(key) < INT32_MAX);
     *last = line;
     if (jaas_read(value, &j, text) == ERR_NONE) {
-        ASSERT(j.user != NULL);
         jaas_free(&j);
     }
     return ERR_NONE;
 }
 
-static void fill_with_zeros(uint8_t *to, size_t size)
+static void fill_with_zeros(void *ctx, uint8_t *to, size_t size)
 {
+    (void)ctx;
     memset(to, 0, size); /* This makes the client nonce AAAAAAAAAAAAAAAAAAAA. */
 }
 
 static void run_scram_exchange(const uint8_t *data, size_t size)
 {
-    struct client_credentials_options o = {"SCRAM-SHA-256", "user", "pencil", fill_with_zeros};
+    struct client_credentials_options o = {"SCRAM-SHA-256", "user", "pencil", fill_with_zeros,
+                                           NULL};
     struct client_credentials *l = NULL;
     enum err e = client_credentials_new(&o, &l, NULL);
     ASSERT(e == ERR_NONE);

@@ -127,7 +127,7 @@ HAVE_JAVA=
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log schemas differential cluster-tools reassignment replication-throttle kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
+        for name in java-client kafka-dump-log schemas differential sasl-with-kafka cluster-tools reassignment replication-throttle kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
         return
     fi
     java_jars || { FAILED=$((FAILED + 1)); return; }
@@ -255,6 +255,7 @@ else
 fi
 [ -z "$HAVE_JAVA" ] || try kafka-dump-log dump_logs
 [ -z "$HAVE_JAVA" ] || try differential differential
+[ -z "$HAVE_JAVA" ] || try sasl-with-kafka "$CACHE/python/bin/python" -B -m tests.interop.differential.sasl
 cluster_tests
 if [ "${#SKIPPED[@]}" -gt 0 ]; then
     printf 'skipped: %s\n' "${SKIPPED[*]}"

@@ -12,7 +12,7 @@
 #include "common/net/socks.h"
 #include "common/net/tls.h"
 #include "console/cluster/config/read_file.h"
-#include "console/cluster/config/jaas.h"
+#include "common/sasl/jaas.h"
 #include "console/cluster/config/password_source.h"
 
 struct address_mapping {
@@ -113,8 +113,9 @@ static enum err read_tls(struct connection_options *c, const struct settings *s,
     return e;
 }
 
-static void random_bytes(uint8_t *to, size_t size)
+static void random_bytes(void *ctx, uint8_t *to, size_t size)
 {
+    (void)ctx;
     int e = getentropy(to, size);
     ASSERT(e == 0); /* getentropy() does not fail for up to 256 bytes. */
 }
@@ -123,28 +124,35 @@ static enum err read_sasl(struct connection_options *c, const struct settings *s
                           struct err_text *text)
 {
     const char *config = settings_string(s, "sasl.jaas.config");
-    struct jaas credentials = {.user = NULL};
+    struct jaas jaas;
     if (config == NULL) {
         err_set(text, "security.protocol %s needs sasl.jaas.config with a username",
                 settings_string(s, "security.protocol"));
         return ERR_INVALID;
     }
-    enum err e = jaas_read(config, &credentials, text);
-    if (e != ERR_NONE) {
-        err_wrap(text, "%s", settings_origin(s, "sasl.jaas.config"));
-        return e;
+    enum err e = jaas_read(config, &jaas, text);
+    struct client_credentials_options o = {.mechanism = settings_string(s, "sasl.mechanism"),
+                                           .user = jaas_option(&jaas, "username"),
+                                           .password = jaas_option(&jaas, "password"),
+                                           .random = random_bytes};
+    if (e == ERR_NONE && o.user == NULL) {
+        err_set(
+            text,
+            "username is missing: use PlainLoginModule or ScramLoginModule with username=\"NAME\"");
+        e = ERR_INVALID;
     }
-    if (credentials.password == NULL) {
-        e = password_get(settings_string(s, "password.file"), credentials.user,
-                         &credentials.password, text);
+    char *entered = NULL;
+    if (e != ERR_NONE) {
+        err_wrap(text, "%s: sasl.jaas.config", settings_origin(s, "sasl.jaas.config"));
+    } else if (o.password == NULL) {
+        e = password_get(settings_string(s, "password.file"), o.user, &entered, text);
+        o.password = entered;
     }
     if (e == ERR_NONE) {
-        struct client_credentials_options o = {settings_string(s, "sasl.mechanism"),
-                                               credentials.user, credentials.password,
-                                               random_bytes};
         e = client_credentials_new(&o, &c->login, text);
     }
-    jaas_free(&credentials);
+    password_free(entered);
+    jaas_free(&jaas);
     return e;
 }
 

@@ -54,6 +54,9 @@ static const struct {
     {"list=\n  1\n", "1 [] list=1\n"},
     {"list.of.a.name.that.is.longer.than.the.fifty.bytes.inih.keeps=1\n 2\n",
      "1 [] list.of.a.name.that.is.longer.than.the.fifty.bytes.inih.keeps=1,2\n"},
+    {"x.sasl.jaas.config = M a=\"1 ;2\" \\\n  b=3\n  c=4 ;\n",
+     "1 [] x.sasl.jaas.config=M a=\"1 ;2\"\nb=3\nc=4 ;\n"},
+    {"a=1 \\\n 2\\\nlist=1, \\\n 2\n", "1 [] a=1\n2\\\n3 [] list=1,2\n"},
     {"a=b=c\n", "1 [] a=b=c\n"},
 };
 
@@ -101,17 +104,15 @@ static void bad_files(void **state)
 static void long_lines(void **state)
 {
     (void)state;
-    char data[256];
+    char data[3000];
     char entries[4096];
     struct err_text text = {""};
     memset(data, 'x', sizeof data);
     memcpy(data, "a=", 2);
-    assert_int_equal(read_text(data, 199, entries, &text), ERR_NONE);
-    assert_int_equal(strlen(entries), strlen("1 [] a=") + 197 + 1);
-    assert_int_equal(read_text(data, 200, entries, &text), ERR_INVALID);
-    assert_non_null(strstr(text.text, "f.ini:1: the line is longer than 199 bytes"));
-    data[199] = '\n';
-    assert_int_equal(read_text(data, 200, entries, &text), ERR_NONE);
+    assert_int_equal(read_text(data, sizeof data, entries, &text), ERR_NONE);
+    assert_int_equal(strlen(entries), strlen("1 [] \n") + sizeof data);
+    memcpy(data + 2000, " ;", 2);
+    assert_int_equal(read_text(data, sizeof data, entries, &text), ERR_INVALID);
     data[1] = '\0';
     assert_int_equal(read_text(data, 10, entries, &text), ERR_INVALID);
     assert_non_null(strstr(text.text, "f.ini:1: the line contains a NUL byte"));

@@ -54,7 +54,7 @@ static int setup(void **state)
 {
     conn_setup(state);
     live_sessions = 0;
-    client_conn_set_sasl(((struct conn_fixture *)*state)->conn, fake_mechanism_new(NULL));
+    client_conn_set_sasl(((struct conn_fixture *)*state)->conn, fake_mechanism_new, NULL);
     return 0;
 }
 
@@ -204,23 +204,34 @@ static void run_sasl_exchange(struct cluster_fixture *fx, int16_t code, int64_t 
     }
 }
 
-static void reconnects_before_session_expires(void **state)
+static void reauthenticates_before_session_expires(void **state)
 {
     struct cluster_fixture *fx = fixture_new_sasl("a:1", fake_mechanism_new, NULL);
-    struct completion t[3] = {{0}, {0}, {0}};
+    struct completion t[4] = {{0}};
     (void)state;
     fixture_send(fx, cluster_any(), &t[0], 5000);
     run_sasl_exchange(fx, KAFKA_NONE, 60000);
     fixture_respond_describe(fx, "a:1", "c");
-    fixture_run_until(fx, fx->now_ms + 53000);
+    fixture_run_until(fx, fx->now_ms + 44000);
     fixture_send(fx, cluster_any(), &t[1], 5000);
     fixture_respond_describe(fx, "a:1", "c");
     assert_int_equal(fx->conn_count, 1);
     fixture_run_until(fx, fx->now_ms + 2000);
     fixture_send(fx, cluster_any(), &t[2], 5000);
-    assert_int_equal(fx->conn_count, 2);
-    run_sasl_exchange(fx, KAFKA_NONE, 60000);
+    /* A request that times out while it is held back is never sent. */
+    fixture_send(fx, cluster_any(), &t[3], 100);
+    fixture_run_until(fx, fx->now_ms + 200);
+    assert_completed(&t[3], ERR_TIMEOUT, "");
+    fixture_respond(fx, "a:1", WIRE_SASL_HANDSHAKE, &(struct sasl_handshake_response){0});
+    respond_authenticate(fx, "who", KAFKA_NONE, 0);
+    respond_authenticate(fx, "ok", KAFKA_NONE, 60000);
     fixture_respond_describe(fx, "a:1", "c");
+    fixture_run_until(fx, fx->now_ms + 2 * CLIENT_SILENCE_TIMEOUT_MS);
+    t[3] = (struct completion){0};
+    fixture_send(fx, cluster_any(), &t[3], 5000);
+    fixture_respond_describe(fx, "a:1", "c");
+    assert_completed(&t[3], ERR_NONE, "");
+    assert_int_equal(fx->conn_count, 1);
     for (int i = 0; i < 3; i++) {
         assert_completed(&t[i], ERR_NONE, "");
     }
@@ -262,7 +273,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(listener_without_sasl_is_detected, setup, teardown),
         cmocka_unit_test_setup_teardown(broker_without_sasl_is_detected, setup, teardown),
         cmocka_unit_test_setup_teardown(timeout_names_the_handshake_step, setup, teardown),
-        cmocka_unit_test(reconnects_before_session_expires),
+        cmocka_unit_test(reauthenticates_before_session_expires),
         cmocka_unit_test(authentication_failure_backs_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

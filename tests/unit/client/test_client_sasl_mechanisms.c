@@ -10,8 +10,9 @@
 #include "common/client/sasl_client.h"
 
 /* Produces the client nonce of the RFC 7677 example, rOprNGfwEbeRWgbNEkqO in base64. */
-static void fixed_nonce(uint8_t *to, size_t size)
+static void fixed_nonce(void *ctx, uint8_t *to, size_t size)
 {
+    (void)ctx;
     static const uint8_t nonce[] = {0xac, 0xea, 0x6b, 0x34, 0x67, 0xf0, 0x11, 0xb7,
                                     0x91, 0x5a, 0x06, 0xcd, 0x12, 0x4a, 0x8e};
     assert_int_equal(size, sizeof nonce);
@@ -21,7 +22,7 @@ static void fixed_nonce(uint8_t *to, size_t size)
 static struct client_credentials *create_credentials(const char *mechanism, const char *user,
                                                      const char *password)
 {
-    struct client_credentials_options o = {mechanism, user, password, fixed_nonce};
+    struct client_credentials_options o = {mechanism, user, password, fixed_nonce, NULL};
     struct client_credentials *l = NULL;
     struct err_text text = {""};
     assert_int_equal(client_credentials_new(&o, &l, &text), ERR_NONE);
@@ -180,21 +181,44 @@ static void invalid_options_are_rejected(void **state)
 {
     struct client_credentials *l = NULL;
     struct err_text text;
-    struct client_credentials_options o = {"GSSAPI", "a", "b", fixed_nonce};
+    struct client_credentials_options o = {"GSSAPI", "a", "b", fixed_nonce, NULL};
     (void)state;
     assert_int_equal(client_credentials_new(&o, &l, &text), ERR_INVALID);
-    assert_string_equal(
-        text.text,
-        "sasl.mechanism GSSAPI is not supported: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
-    o = (struct client_credentials_options){"PLAIN", "a", "", fixed_nonce};
+    assert_string_equal(text.text, "sasl.mechanism GSSAPI is not supported: use PLAIN, "
+                                   "SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER");
+    o = (struct client_credentials_options){"PLAIN", "a", "", fixed_nonce, NULL};
     assert_int_equal(client_credentials_new(&o, &l, &text), ERR_INVALID);
     assert_non_null(strstr(text.text, "a non-empty user name and password"));
     assert_null(l);
 }
 
+/* The message format is that of RFC 7628, section 3.1. */
+static void oauthbearer_sends_the_current_token(void **state)
+{
+    struct client_credentials_options o = {
+        .mechanism = "OAUTHBEARER", .user = "a", .password = "old"};
+    struct client_credentials *l = NULL;
+    (void)state;
+    assert_int_equal(client_credentials_new(&o, &l, NULL), ERR_NONE);
+    client_credentials_set_password(l, "new");
+    for (size_t error_size = 0; error_size <= 2; error_size += 2) {
+        struct client_sasl *s = client_sasl_start(l);
+        struct bytes reply = {0};
+        assert_int_equal(s->step(s, (struct slice){0}, &reply, NULL), CLIENT_SASL_SEND);
+        assert_string_equal((char *)reply.data, "n,,\1auth=Bearer new\1\1");
+        struct slice challenge = {NULL, (const uint8_t *)"{}", error_size};
+        assert_int_equal(s->step(s, challenge, &reply, NULL),
+                         error_size == 0 ? CLIENT_SASL_DONE : CLIENT_SASL_FAILED);
+        bytes_free(&reply);
+        s->free(s);
+    }
+    client_credentials_free(l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(oauthbearer_sends_the_current_token),
         cmocka_unit_test(scram_matches_test_vectors),
         cmocka_unit_test(invalid_server_messages_are_rejected),
         cmocka_unit_test(plain_sends_one_message),

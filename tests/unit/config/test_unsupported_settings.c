@@ -24,10 +24,10 @@ static void unsupported_values_are_rejected(void **state)
     (void)state;
     static const char *const CASES[][2] = {
         {"ssl.provider", "Example"},
-        {"sasl.enabled.mechanisms", "PLAIN"},
+        {"sasl.kerberos.service.name", "kafka"},
         {"delegation.token.secret.key", "hush"},
         {"listener.name.plaintext.ssl.provider", "Example"},
-        {"listener.name.plaintext.plain.sasl.jaas.config", "hush"},
+        {"listener.name.plaintext.plain.sasl.server.callback.handler.class", "hush"},
         {"listener.name.plaintext.max.connections", "10"},
         {"create.topic.policy.class.name", "example.Policy"},
         {"alter.config.policy.class.name", "example.Policy"},

@@ -11,7 +11,6 @@
 #include <uv.h>
 
 #include "console/cluster/config/cluster_context.h"
-#include "console/cluster/config/jaas.h"
 #include "console/cluster/config/properties.h"
 #include "console/cluster/config/client_config.h"
 #include "console/cluster/config/connection_options.h"
@@ -101,47 +100,6 @@ static void test_properties_are_read_as_java_does(void **state)
 }
 
 #define KAFKA "org.apache.kafka.common.security."
-
-static void test_jaas(void **state)
-{
-    struct jaas j;
-    (void)state;
-    assert_int_equal(jaas_read(" " KAFKA "scram.ScramLoginModule  required\n username=\"al ice\" "
-                               "other=1 password = 'a\"b\\'c\\\\';",
-                               &j, &why),
-                     ERR_NONE);
-    assert_string_equal(j.user, "al ice");
-    assert_string_equal(j.password, "a\"b'c\\");
-    jaas_free(&j);
-    assert_int_equal(jaas_read(KAFKA "plain.PlainLoginModule required username=bob;", &j, &why),
-                     ERR_NONE);
-    assert_string_equal(j.user, "bob");
-    assert_null(j.password);
-    jaas_free(&j);
-}
-
-static void test_invalid_jaas(void **state)
-{
-    static const struct {
-        const char *config, *message;
-    } rows[] = {
-        {"", "PlainLoginModule or ScramLoginModule"},
-        {"com.sun.security.auth.module.Krb5LoginModule required;", "PlainLoginModule or"},
-        {KAFKA "scram.ScramLoginModule username=a password=secret;", "'required' is missing"},
-        {KAFKA "scram.ScramLoginModule required password=secret;", "username is missing"},
-        {KAFKA "scram.ScramLoginModule required username=\"a password=secret;", "not closed"},
-        {KAFKA "scram.ScramLoginModule required username a;", "must have the form NAME="},
-        {KAFKA "scram.ScramLoginModule required username=a password=secret tokenauth=true;",
-         "tokenauth"},
-    };
-    (void)state;
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        struct jaas j;
-        assert_int_equal(jaas_read(rows[i].config, &j, &why), ERR_INVALID);
-        assert_error_contains(rows[i].message);
-        assert_null(strstr(why.text, "secret"));
-    }
-}
 
 static enum err apply(struct target *o, struct context *c)
 {
@@ -292,8 +250,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_properties_are_read_as_java_does),
-        cmocka_unit_test(test_jaas),
-        cmocka_unit_test(test_invalid_jaas),
         cmocka_unit_test_setup_teardown(test_setting_precedence, setup, teardown),
         cmocka_unit_test_setup_teardown(test_invalid_settings_are_named, setup, teardown),
         cmocka_unit_test(test_address_mapping_and_proxy),

@@ -1,9 +1,10 @@
 /* Writes the initial voters for `barnabasd format`, as `kafka-storage format` does (KIP-853). The
  * voters go into a bootstrap snapshot in the metadata directory before meta.properties is written.
  * Without a voter option, the voters come from controller.quorum.voters or from the metadata
- * log. */
+ * log. The users of --add-scram go into bootstrap.checkpoint (KIP-900). */
 #include <string.h>
 
+#include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -14,7 +15,8 @@ struct node_format {
     struct env_queue *queue;
     char dir[1100];
     struct quorum_voter_set voters;
-    struct uuid directory_id; /* The metadata directory's id, or zero for a random id. */
+    struct record_list records; /* The bootstrap records; empty without --add-scram. */
+    struct uuid directory_id;   /* The metadata directory's id, or zero for a random id. */
     int64_t now_ms;
     bool busy;
     enum err error;
@@ -162,8 +164,50 @@ static bool plan_start(struct broker *broker)
     return true;
 }
 
+static struct node_format *format_of(struct broker *broker)
+{
+    if (broker->format == NULL) {
+        broker->format = mem_zalloc(sizeof *broker->format);
+        broker->format->broker = broker;
+    }
+    return broker->format;
+}
+
+static bool plan_users(struct broker *broker)
+{
+    const struct broker_format_options *options = &broker->format_options;
+    struct record_list *records = &format_of(broker)->records;
+    size_t count = 0;
+    const struct controller_feature *features = controller_default_features(&count);
+    for (size_t i = 0; i < count; i++) {
+        if (features[i].bootstrap_level > 0) {
+            struct feature_level_record level = {wire_str(features[i].name),
+                                                 features[i].bootstrap_level};
+            record_list_add(records, RECORD_FEATURE_LEVEL, 0, &level);
+        }
+    }
+    for (int i = 0; i < options->scram_count; i++) {
+        const char *problem = node_format_add_scram(broker->env, options->scram[i], records);
+        if (problem != NULL) {
+            node_fail(broker, BROKER_EXIT_USAGE, "format: --add-scram number %d: %s", i + 1,
+                      problem);
+            return false;
+        }
+    }
+    if (!(broker->settings->roles & BROKER_ROLE_CONTROLLER) ||
+        options->voters == BROKER_FORMAT_NO_INITIAL) {
+        logger_warn(env_logger(broker->env),
+                    "format: --add-scram creates users only if the cluster's initial controllers "
+                    "are formatted with it too");
+    }
+    return true;
+}
+
 bool node_format_plan(struct broker *broker)
 {
+    if (broker->format_options.scram_count > 0 && !plan_users(broker)) {
+        return false;
+    }
     enum broker_format_voters mode = broker->format_options.voters;
     const struct broker_settings *settings = broker->settings;
     if (mode == BROKER_FORMAT_FROM_CONFIG) {
@@ -183,9 +227,7 @@ bool node_format_plan(struct broker *broker)
                fail_usage(broker, "--no-initial-controllers requires the id of the cluster to "
                                   "join: add --cluster-id ID");
     }
-    struct node_format *format = mem_zalloc(sizeof *format);
-    broker->format = format;
-    format->broker = broker;
+    struct node_format *format = format_of(broker);
     return mode == BROKER_FORMAT_STANDALONE ? plan_standalone(format) : plan_initial(format);
 }
 
@@ -194,13 +236,32 @@ struct uuid node_format_directory(const struct broker *broker)
     return broker->format != NULL ? broker->format->directory_id : uuid_zero();
 }
 
-static void write_voters(struct env_job *job, struct env_fs *fs)
+static enum err put_records(const void *state, image_put_fn *put, void *to)
 {
-    struct node_format *format = CONTAINER_OF(job, struct node_format, job);
-    format->error = quorum_format(fs, format->dir, &format->voters, format->now_ms, &format->text);
+    const struct record_list *records = state;
+    enum err error = ERR_NONE;
+    for (size_t i = 0; i < records->count && error == ERR_NONE; i++) {
+        struct wire_bytes record = record_list_at(records, i);
+        error = put(to, record.data, (size_t)record.size);
+    }
+    return error;
 }
 
-static void on_voters_written(struct env_job *job)
+static void write_files(struct env_job *job, struct env_fs *fs)
+{
+    struct node_format *format = CONTAINER_OF(job, struct node_format, job);
+    if (format->records.count > 0) {
+        struct quorum_snapshot_source source = {
+            .write = put_records, .state = &format->records, .timestamp_ms = format->now_ms};
+        format->error = quorum_format_records(fs, format->dir, &source, &format->text);
+    }
+    if (format->error == ERR_NONE && format->voters.count > 0) {
+        format->error =
+            quorum_format(fs, format->dir, &format->voters, format->now_ms, &format->text);
+    }
+}
+
+static void on_files_written(struct env_job *job)
 {
     struct node_format *format = CONTAINER_OF(job, struct node_format, job);
     struct broker *broker = format->broker;
@@ -209,7 +270,7 @@ static void on_voters_written(struct env_job *job)
     if (format->after != NULL) {
         format->after(broker);
     } else if (format->error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "cannot write the initial voters: %s",
+        node_fail(broker, BROKER_EXIT_REFUSED, "cannot write the initial voters and users: %s",
                   format->text.text);
     } else if (broker->phase == BROKER_STARTING) {
         format->then(broker);
@@ -223,13 +284,13 @@ void node_format_voters(struct broker *broker, void (*then)(struct broker *broke
         then(broker);
         return;
     }
-    ASSERT(!format->busy && format->voters.count > 0);
+    ASSERT(!format->busy);
     snprintf(format->dir, sizeof format->dir, "%s", log_dir_path(node_metadata_dir(broker)));
     format->then = then;
     format->busy = true;
     format->now_ms = env_wall_ms(broker->env);
-    format->job.run = write_voters;
-    format->job.done = on_voters_written;
+    format->job.run = write_files;
+    format->job.done = on_files_written;
     format->queue = env_queue_open(broker->env, ENV_WORKER_META);
     env_job_submit(broker->env, format->queue, &format->job);
 }
@@ -245,6 +306,9 @@ bool node_format_wait(struct broker *broker, void (*after)(struct broker *broker
 
 void node_format_free(struct broker *broker)
 {
+    if (broker->format != NULL) {
+        record_list_free(&broker->format->records);
+    }
     mem_free(broker->format);
     broker->format = NULL;
 }

@@ -1,0 +1,80 @@
+/* The SASL exchange, and DescribeUserScramCredentials (KIP-554), which never returns salts or keys.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/api/handlers.h"
+#include "broker/metadata/security_entries.h"
+#include "common/sasl/mechanism.h"
+
+void api_authenticate(struct request *request)
+{
+    request->api->authenticate(request->api->ctx, request);
+}
+
+struct user_names {
+    const char **items;
+    size_t count;
+};
+
+static bool collect_user(void *ctx, const struct image_entry *entry)
+{
+    struct user_names *names = ctx;
+    names->items[names->count++] = entry->scram.user;
+    return true;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static void describe_user(struct request *request, const char *user,
+                          struct describe_user_scram_credentials_response_result *result)
+{
+    int32_t count = 0;
+    API_ARRAY(request, result->credential_infos, 2);
+    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= SASL_SCRAM_SHA_512; mechanism++) {
+        const struct image_scram *credential = image_scram(request->api->image, user, mechanism);
+        if (credential != NULL) {
+            result->credential_infos.items[count].mechanism = mechanism;
+            result->credential_infos.items[count++].iterations = credential->iterations;
+        }
+    }
+    result->credential_infos.count = count;
+    result->user = wire_str(user);
+    result->error_code = count > 0 ? KAFKA_NONE : KAFKA_RESOURCE_NOT_FOUND;
+    result->error_message = wire_str(count > 0 ? "" : "the user has no SCRAM credentials");
+}
+
+void api_describe_user_scram_credentials(struct request *request)
+{
+    const struct describe_user_scram_credentials_request *body = request->body;
+    struct describe_user_scram_credentials_response *response = api_response(request);
+    bool all = body->users.count <= 0;
+    size_t capacity =
+        all ? image_entry_count(request->api->image, IMAGE_SCRAM) : (size_t)body->users.count;
+    struct user_names names = {arena_array(&request->arena, capacity + 1, sizeof *names.items), 0};
+    if (all) {
+        image_each_entry(request->api->image, IMAGE_SCRAM, collect_user, &names);
+    }
+    for (int32_t i = 0; i < body->users.count; i++) {
+        names.items[names.count++] = wire_str_dup(&request->arena, body->users.items[i].name);
+    }
+    qsort(names.items, names.count, sizeof *names.items, compare_names);
+    API_ARRAY(request, response->results, names.count);
+    int32_t count = 0;
+    for (size_t i = 0; i < names.count; i++) {
+        if (i == 0 || strcmp(names.items[i - 1], names.items[i]) != 0) {
+            describe_user(request, names.items[i], &response->results.items[count++]);
+        } else if (!all) {
+            response->results.items[count - 1] =
+                (struct describe_user_scram_credentials_response_result){
+                    .user = wire_str(names.items[i]),
+                    .error_code = KAFKA_DUPLICATE_RESOURCE,
+                    .error_message = wire_str("the request names this user more than once")};
+        }
+    }
+    response->results.count = count;
+    request_respond(request, response);
+}

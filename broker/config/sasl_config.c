@@ -1,0 +1,288 @@
+#include "broker/config/sasl_config.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+static const char jaas_setting[] = "sasl.jaas.config";
+static const char mechanisms_setting[] = "sasl.enabled.mechanisms";
+
+struct setting_list sasl_enabled_mechanisms(const struct broker_settings *bs, const char *listener)
+{
+    return settings_list(bs->values, listener_setting_key(bs, listener, NULL, mechanisms_setting));
+}
+
+static bool is_blank(const char *value)
+{
+    return value == NULL || value[0] == '\0';
+}
+
+static bool starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *listener,
+                               enum sasl_mechanism mechanism)
+{
+    const char *key =
+        listener_setting_key(bs, listener, sasl_mechanism_name(mechanism), jaas_setting);
+    const char *config = settings_string(bs->values, key);
+    struct jaas jaas = {0};
+    if (!is_blank(config)) {
+        (void)jaas_read(config, &jaas, NULL); /* sasl_check_value() has reported any error. */
+    }
+    return jaas;
+}
+
+static enum err report_missing_jaas(const char *listener, enum sasl_mechanism mechanism,
+                                    const char *options, struct err_text *text)
+{
+    char prefix[ENDPOINT_NAME_BYTES + 20];
+    snprintf(prefix, sizeof prefix, "%s.%s", listener, sasl_mechanism_name(mechanism));
+    for (char *c = prefix; *c != '\0'; c++) {
+        *c = (char)tolower((unsigned char)*c);
+    }
+    err_set(text,
+            "listener %s lacks %s credentials: set listener.name.%s.%s = "
+            "org.apache.kafka.common.security.%sLoginModule required %s;",
+            listener, sasl_mechanism_name(mechanism), prefix, jaas_setting,
+            mechanism == SASL_PLAIN ? "plain.Plain" : "scram.Scram", options);
+    return ERR_INVALID;
+}
+
+static enum err check_node_mechanism(const char *name, struct err_text *text)
+{
+    enum sasl_mechanism mechanism = sasl_mechanism_of(name);
+    if (mechanism == SASL_UNSUPPORTED || mechanism == SASL_OAUTHBEARER) {
+        err_set(
+            text,
+            "%.40s is not supported between nodes: set it to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512",
+            name);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+enum err sasl_channel_login(const struct channel_config *channel, enum sasl_mechanism *mechanism,
+                            struct jaas *jaas, struct err_text *text)
+{
+    const struct broker_settings *bs = channel->settings;
+    bool to_controller = broker_settings_is_controller_listener(bs, channel->listener);
+    /* The address of a client listener may lead outside the cluster, so it gets no password. */
+    if (!to_controller && (bs->roles & BROKER_ROLE_BROKER) &&
+        strcasecmp(channel->listener, bs->inter_broker_listener) != 0) {
+        err_set(text, "this node does not log in to %s, which is not the inter-broker listener",
+                channel->listener);
+        return ERR_INVALID;
+    }
+    const char *key = listener_setting_key(bs, channel->listener, NULL,
+                                           to_controller ? "sasl.mechanism.controller.protocol"
+                                                         : "sasl.mechanism.inter.broker.protocol");
+    const char *name = settings_string(bs->values, key);
+    *mechanism = sasl_mechanism_of(name);
+    if (check_node_mechanism(name, text) != ERR_NONE) {
+        err_wrap(text, "%s", key);
+        return ERR_INVALID;
+    }
+    *jaas = sasl_listener_jaas(bs, channel->listener, *mechanism);
+    if (is_blank(jaas_option(jaas, "username")) || is_blank(jaas_option(jaas, "password"))) {
+        jaas_free(jaas);
+        return report_missing_jaas(channel->listener, *mechanism,
+                                   "username=\"NAME\" password=\"PASSWORD\"", text);
+    }
+    return ERR_NONE;
+}
+
+#define OAUTH(getter, name)                                                                        \
+    getter(bs->values, listener_setting_key(bs, listener, "OAUTHBEARER", name))
+
+struct oauth_config sasl_oauth_config(const struct broker_settings *bs, const char *listener)
+{
+    const char *url = OAUTH(settings_string, "sasl.oauthbearer.jwks.endpoint.url");
+    const char *issuer = OAUTH(settings_string, "sasl.oauthbearer.expected.issuer");
+    struct oauth_config config = {
+        .jwks_url = is_blank(url) ? NULL : url,
+        .issuer = is_blank(issuer) ? NULL : issuer,
+        .audiences = OAUTH(settings_list, "sasl.oauthbearer.expected.audience"),
+        .subject_claim = OAUTH(settings_string, "sasl.oauthbearer.sub.claim.name"),
+        .clock_skew_ms = OAUTH(settings_long, "sasl.oauthbearer.clock.skew.seconds") * 1000,
+        .refresh_ms = OAUTH(settings_long, "sasl.oauthbearer.jwks.endpoint.refresh.ms"),
+        .backoff_ms = OAUTH(settings_long, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"),
+        .backoff_max_ms =
+            OAUTH(settings_long, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"),
+    };
+    if (url != NULL && starts_with(url, "file:")) {
+        config.jwks_path = url + strlen(starts_with(url, "file:///") ? "file://" : "file:");
+    }
+    return config;
+}
+
+/* A listener with a JWKS is checked even if OAUTHBEARER is off, since it can be enabled later. */
+static enum err check_oauth(const struct broker_settings *bs, const char *listener, bool enabled,
+                            struct err_text *text)
+{
+    struct oauth_config config = sasl_oauth_config(bs, listener);
+    const char *url = config.jwks_url;
+    const char *missing = NULL;
+    if (url == NULL) {
+        missing = enabled ? "jwks.endpoint.url, because unsigned tokens are never accepted" : NULL;
+    } else if (config.jwks_path == NULL && !starts_with(url, "https://") &&
+               !starts_with(url, "http://")) {
+        missing = "jwks.endpoint.url to start with https://, http:// or file:";
+    } else if (config.issuer == NULL &&
+               !OAUTH(settings_bool, "sasl.oauthbearer.allow.unverified.issuer")) {
+        missing = "expected.issuer, or sasl.oauthbearer.allow.unverified.issuer=true";
+    } else if (config.audiences.count == 0 &&
+               !OAUTH(settings_bool, "sasl.oauthbearer.allow.unverified.audience")) {
+        missing = "expected.audience, or sasl.oauthbearer.allow.unverified.audience=true";
+    }
+    if (missing != NULL) {
+        err_set(text, "OAUTHBEARER on listener %s requires sasl.oauthbearer.%s", listener, missing);
+    }
+    return missing != NULL ? ERR_INVALID : ERR_NONE;
+}
+
+static enum err check_mechanisms(struct setting_list names, struct err_text *text)
+{
+    const char *invalid = names.count == 0 ? "an empty list" : NULL;
+    for (size_t i = 0; i < names.count; i++) {
+        invalid = sasl_mechanism_of(names.items[i]) == SASL_UNSUPPORTED ? names.items[i] : invalid;
+    }
+    if (invalid != NULL) {
+        err_set(text, "%.40s%s is not supported: set %s to any of " SASL_MECHANISM_NAMES, invalid,
+                strcmp(invalid, "GSSAPI") == 0 ? " (Kerberos, Kafka's default)" : "",
+                mechanisms_setting);
+    }
+    return invalid != NULL ? ERR_INVALID : ERR_NONE;
+}
+
+/* As in Kafka, the name of a broker's JAAS setting must include a listener and a mechanism. */
+static enum sasl_mechanism mechanism_in_name(const char *name)
+{
+    for (enum sasl_mechanism mechanism = 1; mechanism < SASL_MECHANISMS; mechanism++) {
+        char suffix[40];
+        size_t size = (size_t)snprintf(suffix, sizeof suffix, ".%s.%s",
+                                       sasl_mechanism_name(mechanism), jaas_setting);
+        if (strlen(name) > strlen("listener.name.") + size &&
+            strcasecmp(name + strlen(name) - size, suffix) == 0) {
+            return mechanism;
+        }
+    }
+    return SASL_UNSUPPORTED;
+}
+
+static enum err check_jaas(const char *name, const char *config, struct err_text *text)
+{
+    struct jaas jaas;
+    if (jaas_read(config, &jaas, text) != ERR_NONE) {
+        return ERR_INVALID;
+    }
+    const char *problem = NULL;
+    enum sasl_mechanism mechanism = mechanism_in_name(name);
+    if (mechanism == SASL_UNSUPPORTED) {
+        problem = "name the setting listener.name.LISTENER.MECHANISM.sasl.jaas.config";
+    } else if (jaas.module != sasl_mechanism_module(mechanism)) {
+        problem = "the login module does not belong to the mechanism in the setting's name";
+    }
+    for (size_t i = 0; i < jaas.count; i++) {
+        const struct jaas_option *option = &jaas.options[i];
+        bool is_pem_type =
+            starts_with(option->name, "ssl.truststore.") && strcmp(option->value, "PEM") == 0;
+        if (starts_with(option->name, "ssl.") && !is_pem_type &&
+            strcmp(option->name, "ssl.truststore.location") != 0) {
+            problem = "the only supported TLS option is ssl.truststore.location, with a PEM file";
+        }
+    }
+    jaas_free(&jaas);
+    if (problem != NULL) {
+        err_set(text, "%s", problem);
+    }
+    return problem != NULL ? ERR_INVALID : ERR_NONE;
+}
+
+enum err sasl_check_value(const struct setting_def *def, const char *name,
+                          const struct setting_value *value, bool dynamic, struct err_text *text)
+{
+    static const char validator[] =
+        "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
+    enum err error = ERR_NONE;
+    if (strcmp(def->name, jaas_setting) == 0 && !is_blank(value->string)) {
+        error = check_jaas(name, value->string, text);
+    } else if (dynamic && strcmp(def->name, mechanisms_setting) == 0) {
+        /* A static value may name the default, GSSAPI, as long as no listener uses it. */
+        error = check_mechanisms(value->list, text);
+    } else if (dynamic && starts_with(def->name, "sasl.mechanism.")) {
+        error = check_node_mechanism(value->string, text);
+    } else if (strcmp(def->name, "sasl.server.callback.handler.class") == 0 &&
+               !is_blank(value->string) && strcmp(value->string, validator) != 0) {
+        err_set(text, "Java plug-ins cannot be loaded: remove the setting, or use %s", validator);
+        error = ERR_UNSUPPORTED;
+    }
+    if (error != ERR_NONE) {
+        err_wrap(text, "%.150s", name);
+    }
+    return error;
+}
+
+bool sasl_is_enabled(const struct broker_settings *bs, const char *listener,
+                     enum sasl_mechanism mechanism)
+{
+    struct setting_list names = sasl_enabled_mechanisms(bs, listener);
+    for (size_t i = 0; i < names.count; i++) {
+        if (sasl_mechanism_of(names.items[i]) == mechanism) {
+            return mechanism != SASL_UNSUPPORTED;
+        }
+    }
+    return false;
+}
+
+static enum err check_listener(const struct broker_settings *bs, const char *listener,
+                               struct err_text *text)
+{
+    if (check_mechanisms(sasl_enabled_mechanisms(bs, listener), text) != ERR_NONE) {
+        err_wrap(text, "listener %s", listener);
+        return ERR_INVALID;
+    }
+    struct jaas jaas = sasl_listener_jaas(bs, listener, SASL_PLAIN);
+    bool has_jaas = jaas.strings != NULL;
+    jaas_free(&jaas);
+    if (sasl_is_enabled(bs, listener, SASL_PLAIN) && !has_jaas) {
+        return report_missing_jaas(listener, SASL_PLAIN, "user_NAME=\"PASSWORD\"", text);
+    }
+    return check_oauth(bs, listener, sasl_is_enabled(bs, listener, SASL_OAUTHBEARER), text);
+}
+
+static enum err check_channel(const struct channel_config *channel, struct err_text *text)
+{
+    enum sasl_mechanism mechanism;
+    struct jaas jaas;
+    if (!security_protocol_uses_sasl(channel->protocol)) {
+        return ERR_NONE;
+    }
+    if (sasl_channel_login(channel, &mechanism, &jaas, text) != ERR_NONE) {
+        return ERR_INVALID;
+    }
+    jaas_free(&jaas);
+    if (endpoints_find(&channel->settings->listeners, channel->listener) != NULL &&
+        !sasl_is_enabled(channel->settings, channel->listener, mechanism)) {
+        err_set(text, "nodes log in to listener %s with %s: add that mechanism to %s",
+                channel->listener, sasl_mechanism_name(mechanism), mechanisms_setting);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+enum err sasl_check_settings(const struct broker_settings *bs, struct err_text *text)
+{
+    for (size_t i = 0; i < bs->listeners.count; i++) {
+        const struct endpoint *listener = &bs->listeners.items[i];
+        if (security_protocol_uses_sasl(listener->protocol) &&
+            check_listener(bs, listener->name, text) != ERR_NONE) {
+            return ERR_INVALID;
+        }
+    }
+    enum err error = check_channel(&bs->inter_broker_channel, text);
+    return error != ERR_NONE ? error : check_channel(&bs->controller_channel, text);
+}

@@ -1,0 +1,44 @@
+/* Reads and validates the SASL settings of listeners and of connections to other nodes. */
+#ifndef BROKER_CONFIG_SASL_CONFIG_H
+#define BROKER_CONFIG_SASL_CONFIG_H
+
+#include "broker/config/broker_config.h"
+#include "common/sasl/mechanism.h"
+
+struct setting_list sasl_enabled_mechanisms(const struct broker_settings *bs, const char *listener);
+bool sasl_is_enabled(const struct broker_settings *bs, const char *listener,
+                     enum sasl_mechanism mechanism);
+/* Parses listener.name.LISTENER.MECHANISM.sasl.jaas.config. The result has no options if the
+ * setting is absent. The caller frees it with jaas_free(). */
+struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *listener,
+                               enum sasl_mechanism mechanism);
+/* Gets the mechanism, and the JAAS options "username" and "password", with which this node logs in
+ * to other nodes. On success the caller frees `jaas`. ERR_INVALID names the missing setting. */
+enum err sasl_channel_login(const struct channel_config *channel, enum sasl_mechanism *mechanism,
+                            struct jaas *jaas, struct err_text *text);
+
+/* A listener's sasl.oauthbearer.* settings (KIP-768). They are static, so the strings stay valid.
+ */
+struct oauth_config {
+    const char *jwks_url;          /* NULL if it is not set */
+    const char *jwks_path;         /* the path of a file: URL, or NULL */
+    const char *issuer;            /* NULL if the issuer is not checked */
+    struct setting_list audiences; /* empty if the audience is not checked */
+    const char *subject_claim;
+    int64_t clock_skew_ms;
+    int64_t refresh_ms;
+    int64_t backoff_ms;
+    int64_t backoff_max_ms;
+};
+
+struct oauth_config sasl_oauth_config(const struct broker_settings *bs, const char *listener);
+
+/* Validates a static or dynamic value of setting `def`, whose full name is `name`. Accepts any
+ * value of a setting that has no rule here. */
+enum err sasl_check_value(const struct setting_def *def, const char *name,
+                          const struct setting_value *value, bool dynamic, struct err_text *text);
+/* Checks that every SASL listener can authenticate clients and that this node can log in to other
+ * nodes. broker_settings_check() calls this once it has parsed the listeners. */
+enum err sasl_check_settings(const struct broker_settings *bs, struct err_text *text);
+
+#endif

@@ -1,0 +1,432 @@
+/* Happy path: ApiVersions -> SaslHandshake selects a mechanism -> SaslAuthenticate requests carry
+ * its messages -> the connection gets its principal and the normal frame limit. If the session has
+ * a lifetime, the client renews it with another SaslHandshake. Requests that are already in
+ * progress are not affected by that.
+ *
+ * Failure modes: invalid credentials are logged and answered after a delay, and the connection is
+ * then closed. Reading stops meanwhile, so pipelined requests are never executed. An unexpected
+ * request, a request after the session's end, or a missed deadline closes the connection at once.
+ */
+#include "broker/server/client_authentication.h"
+
+#include <string.h>
+
+#include "broker/security/jwks_cache.h"
+#include "broker/security/sasl_server.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+enum {
+    AUTHENTICATION_TIMEOUT_MS = 30000,
+    /* The limit keeps an unauthenticated client from accumulating responses that it never reads. */
+    API_VERSIONS_MAX = 4,
+    FAILURES_LOGGED_PER_WINDOW = 50,
+    FAILURE_WINDOW_MS = 10000
+};
+
+enum authentication_state {
+    AWAITING_HANDSHAKE,
+    AWAITING_MESSAGE,
+    AUTHENTICATED,
+    AWAITING_ERROR_ACK, /* The client must acknowledge an OAUTHBEARER error (RFC 7628). */
+    FAILED
+};
+
+struct authentication {
+    struct conn *conn;
+    enum authentication_state state;
+    bool raw; /* The client used SaslHandshake version 0. */
+    int api_versions_count;
+    enum sasl_mechanism session_mechanism; /* SASL_UNSUPPORTED until the first success */
+    int64_t session_end_ms;                /* INT64_MAX if the session does not expire */
+    struct sasl_exchange exchange;
+    struct request *request; /* the SASL request that has not been answered yet, or NULL */
+    struct env_timer deadline;
+    struct env_timer failure_delay;
+    struct env_post keys_loaded;
+};
+
+static int64_t listener_number(const struct conn *conn, const char *mechanism, const char *name)
+{
+    const struct broker_settings *settings = conn->broker->settings;
+    return settings_long(settings->values,
+                         listener_setting_key(settings, conn->listener->name, mechanism, name));
+}
+
+static void log_failure(const struct authentication *auth, const char *why)
+{
+    const struct conn *conn = auth->conn;
+    const struct logger *logger = env_logger(conn->broker->env);
+    struct listener_sasl *sasl = &conn->listener->sasl;
+    int64_t now_ms = env_now_ms(conn->broker->env);
+    if (now_ms >= sasl->failure_window_end_ms) {
+        sasl->failure_window_end_ms = now_ms + FAILURE_WINDOW_MS;
+        sasl->failures = 0;
+    }
+    if (sasl->failures++ == FAILURES_LOGGED_PER_WINDOW) {
+        logger_warn(logger,
+                    "listener %s: too many authentication failures; those of the next %lld ms are "
+                    "logged at DEBUG level",
+                    conn->listener->name, (long long)(sasl->failure_window_end_ms - now_ms));
+    }
+    bool renewing = auth->session_mechanism != SASL_UNSUPPORTED;
+    const char *user = renewing ? conn->principal->name : auth->exchange.user;
+    struct err_text subject = {""};
+    if (user != NULL) {
+        err_set(&subject, " for user '%.100s'", user);
+    }
+    logger_line(
+        logger, sasl->failures <= FAILURES_LOGGED_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG,
+        "%sauthentication failed%s from %s:%u on listener %s (mechanism %s): %s",
+        renewing ? "re-" : "", subject.text, conn->peer.host, conn->peer.port, conn->listener->name,
+        sasl_mechanism_name(renewing ? auth->session_mechanism : auth->exchange.mechanism), why);
+}
+
+bool authentication_has_failed(const struct conn *conn)
+{
+    const struct authentication *auth = conn->authentication;
+    return auth != NULL && (auth->state == FAILED || auth->state == AWAITING_ERROR_ACK);
+}
+
+static void mark_failed(struct authentication *auth, const char *why)
+{
+    if (!authentication_has_failed(auth->conn)) {
+        log_failure(auth, why);
+    }
+    auth->state = FAILED;
+}
+
+/* Closes the connection without a response, so the client will try again. This may free `auth`. */
+static void disconnect(struct authentication *auth, const char *why)
+{
+    mark_failed(auth, why);
+    conn_close(auth->conn, LOGGER_DEBUG, why, false);
+}
+
+static void respond_to_handshake(struct request *request, int16_t error)
+{
+    struct setting_list names =
+        sasl_enabled_mechanisms(request->api->settings, request->context.listener_name);
+    struct wire_str *items = arena_array(&request->arena, names.count, sizeof *items);
+    for (size_t i = 0; i < names.count; i++) {
+        items[i] = wire_str(names.items[i]);
+    }
+    request_respond(request,
+                    &(struct sasl_handshake_response){error, {items, (int32_t)names.count}});
+}
+
+/* The raw form cannot carry an error, so a client that has failed sees only the disconnect. */
+static void respond_raw(struct request *request, const struct sasl_authenticate_response *response)
+{
+    if (response->error_code == KAFKA_NONE) {
+        size_t size = (size_t)response->auth_bytes.size;
+        struct buf *frame = buf_new(4 + size);
+        frame->size = 4 + size;
+        wire_store_be(frame->data, size, 4);
+        if (size > 0) {
+            memcpy(frame->data + 4, response->auth_bytes.data, size);
+        }
+        request->pieces = mem_zalloc(sizeof *request->pieces);
+        request->pieces->bytes = (struct slice){frame, frame->data, frame->size};
+        request->piece_count = 1;
+    }
+    request_finish(request);
+}
+
+/* Answers the pending request according to the current state. This may free `auth`. */
+static void respond(struct authentication *auth)
+{
+    struct request *request = auth->request;
+    const struct sasl_exchange *exchange = &auth->exchange;
+    bool failed = auth->state == FAILED;
+    auth->request = NULL;
+    request->close_after_response = failed;
+    if (request->header.api_key == WIRE_SASL_HANDSHAKE) {
+        respond_to_handshake(request, failed ? KAFKA_UNSUPPORTED_SASL_MECHANISM : KAFKA_NONE);
+        return;
+    }
+    struct sasl_authenticate_response response;
+    wire_defaults(&wire_sasl_authenticate_response, &response);
+    if (failed) {
+        response.error_code = KAFKA_SASL_AUTHENTICATION_FAILED;
+        response.error_message = wire_str(
+            arena_printf(&request->arena, "Authentication failed with SASL mechanism %s: %s",
+                         sasl_mechanism_name(exchange->mechanism),
+                         exchange->may_disclose ? exchange->why.text : "invalid credentials"));
+    } else {
+        response.auth_bytes =
+            (struct wire_bytes){exchange->reply.data, (int32_t)exchange->reply.size};
+    }
+    if (auth->state == AUTHENTICATED && auth->session_end_ms != INT64_MAX) {
+        response.session_lifetime_ms = auth->session_end_ms - env_now_ms(request->api->env);
+    }
+    if (auth->raw) {
+        respond_raw(request, &response);
+    } else {
+        request_respond(request, &response);
+    }
+}
+
+static void on_failure_delay(struct env_timer *timer)
+{
+    respond(CONTAINER_OF(timer, struct authentication, failure_delay));
+}
+
+/* The delay slows down clients that retry in a loop (KIP-306). */
+static void fail_after_delay(struct authentication *auth)
+{
+    const struct broker *broker = auth->conn->broker;
+    mark_failed(auth, auth->exchange.why.text);
+    env_timer_after(
+        broker->env, &auth->failure_delay,
+        settings_int(broker->settings->values, "connection.failed.authentication.delay.ms"));
+}
+
+static void handle_handshake(struct authentication *auth)
+{
+    struct request *request = auth->request;
+    const struct sasl_handshake_request *body = request->body;
+    const char *name = wire_str_dup(&request->arena, body->mechanism);
+    struct sasl_exchange *exchange = &auth->exchange;
+    sasl_exchange_clear(exchange);
+    if (!sasl_is_enabled(request->api->settings, auth->conn->listener->name,
+                         sasl_mechanism_of(name))) {
+        err_set(&exchange->why, "the client requested mechanism '%.40s', %s", name,
+                strcmp(name, "GSSAPI") == 0
+                    ? "but Kerberos is not supported; set the client's sasl.mechanism"
+                    : "which is not in sasl.enabled.mechanisms");
+        fail_after_delay(auth);
+    } else if (auth->state == AUTHENTICATED && sasl_mechanism_of(name) != auth->session_mechanism) {
+        err_set(&exchange->why, "a connection cannot change its mechanism to %s", name);
+        fail_after_delay(auth);
+    } else {
+        exchange->mechanism = sasl_mechanism_of(name);
+        auth->raw = request->header.api_version == 0;
+        auth->state = AWAITING_MESSAGE;
+        respond(auth);
+    }
+}
+
+static void begin_session(struct authentication *auth)
+{
+    struct conn *conn = auth->conn;
+    struct env *env = conn->broker->env;
+    struct sasl_exchange *exchange = &auth->exchange;
+    struct principal *principal = principal_new_user(exchange->user);
+    if (principal == NULL || (auth->session_mechanism != SASL_UNSUPPORTED &&
+                              strcmp(principal->text, conn->principal->text) != 0)) {
+        err_set(&exchange->why, "%s",
+                principal == NULL ? "the user name is too long or is not valid UTF-8"
+                                  : "a connection cannot change its user");
+        exchange->may_disclose = true;
+        principal_unref(principal);
+        fail_after_delay(auth);
+        return;
+    }
+    principal_unref(conn->principal);
+    conn->principal = principal;
+    const char *mechanism = sasl_mechanism_name(exchange->mechanism);
+    int64_t lifetime_ms = listener_number(conn, mechanism, "connections.max.reauth.ms");
+    if (lifetime_ms <= 0 || (exchange->lifetime_ms > 0 && exchange->lifetime_ms < lifetime_ms)) {
+        lifetime_ms = exchange->lifetime_ms;
+    }
+    auth->session_end_ms =
+        lifetime_ms > 0 ? env_deadline_ms(env_now_ms(env), lifetime_ms) : INT64_MAX;
+    logger_debug(
+        env_logger(env), "connection from %s:%u on listener %s %sauthenticated as %s with %s",
+        conn->peer.host, conn->peer.port, conn->listener->name,
+        auth->session_mechanism != SASL_UNSUPPORTED ? "re-" : "", principal->text, mechanism);
+    auth->session_mechanism = exchange->mechanism;
+    auth->state = AUTHENTICATED;
+    env_timer_cancel(env, &auth->deadline);
+    env_conn_set_max_frame(env, conn->id, conn->listener->env.max_frame_bytes);
+    respond(auth);
+}
+
+static enum sasl_outcome run_mechanism(struct authentication *auth)
+{
+    const struct broker *broker = auth->conn->broker;
+    const struct node_listener *listener = auth->conn->listener;
+    const struct sasl_authenticate_request *body = auth->request->body;
+    struct sasl_context context = {.wall_ms = env_wall_ms(broker->env)};
+    if (auth->exchange.mechanism == SASL_PLAIN) {
+        context.plain_users = sasl_listener_jaas(broker->settings, listener->name, SASL_PLAIN);
+    } else if (auth->exchange.mechanism != SASL_OAUTHBEARER) {
+        bool starting = broker->startup_credentials != NULL && listener->kind == API_CONTROLLER;
+        context.image = starting ? broker->startup_credentials : broker->image;
+        env_random_bytes(broker->env, context.nonce, sizeof context.nonce);
+    } else if (listener->sasl.keys != NULL) {
+        context.oauth = sasl_oauth_config(broker->settings, listener->name);
+        context.keys = jwks_cache_keys(listener->sasl.keys);
+    }
+    struct slice message = {.data = body->auth_bytes.data, .size = (size_t)body->auth_bytes.size};
+    enum sasl_outcome outcome = sasl_exchange_step(&auth->exchange, &context, message);
+    jaas_free(&context.plain_users);
+    return outcome;
+}
+
+static void handle_message(struct authentication *auth, bool keys_refreshed)
+{
+    struct jwks_cache *keys = auth->conn->listener->sasl.keys;
+    enum sasl_outcome outcome = run_mechanism(auth);
+    if (outcome == SASL_CONTINUE) {
+        respond(auth);
+    } else if (outcome == SASL_SUCCESS) {
+        begin_session(auth);
+    } else if (outcome == SASL_UNKNOWN_KEY && !keys_refreshed) {
+        jwks_cache_refresh(keys, &auth->keys_loaded);
+    } else if (outcome == SASL_UNKNOWN_KEY && jwks_cache_is_stale(keys)) {
+        /* The token may be valid, and many clients do not retry after an authentication error. */
+        disconnect(auth, "the token's signing key is unknown, and the key set cannot be loaded");
+    } else {
+        fail_after_delay(auth);
+        auth->state = auth->exchange.reply.size > 0 ? AWAITING_ERROR_ACK : FAILED;
+    }
+}
+
+static void on_keys_loaded(struct env_post *post)
+{
+    handle_message(CONTAINER_OF(post, struct authentication, keys_loaded), true);
+}
+
+static void cancel_request(struct request *request)
+{
+    struct authentication *auth = request->state;
+    env_timer_cancel(request->api->env, &auth->failure_delay);
+    env_post_cancel(request->api->env, &auth->keys_loaded);
+    auth->request = NULL;
+}
+
+/* As in Kafka, a SASL request where none is expected gets an error and changes nothing. */
+static void respond_illegal_state(struct request *request)
+{
+    if (request->header.api_key == WIRE_SASL_HANDSHAKE) {
+        request_respond(request,
+                        &(struct sasl_handshake_response){.error_code = KAFKA_ILLEGAL_SASL_STATE});
+        return;
+    }
+    struct sasl_authenticate_response response = {
+        .error_code = KAFKA_ILLEGAL_SASL_STATE,
+        .error_message = wire_str("no SASL exchange is in progress on this connection")};
+    request_respond(request, &response);
+}
+
+void authentication_handle(void *ctx, struct request *request)
+{
+    struct authentication *auth = ((struct conn *)request->conn)->authentication;
+    bool is_handshake = request->header.api_key == WIRE_SASL_HANDSHAKE;
+    (void)ctx;
+    if (auth == NULL ||
+        (auth->state == AUTHENTICATED && (!is_handshake || auth->session_end_ms == INT64_MAX))) {
+        respond_illegal_state(request);
+        return;
+    }
+    ASSERT(!authentication_is_paused(auth->conn));
+    auth->request = request;
+    request->state = auth;
+    request->cancel = cancel_request;
+    if (is_handshake) {
+        handle_handshake(auth);
+    } else if (auth->state == AWAITING_ERROR_ACK) {
+        auth->state = FAILED;
+        respond(auth);
+    } else {
+        handle_message(auth, false);
+    }
+}
+
+static bool expects_message(const struct authentication *auth)
+{
+    return auth->request == NULL &&
+           (auth->state == AWAITING_MESSAGE || auth->state == AWAITING_ERROR_ACK);
+}
+
+bool authentication_decode_raw(const struct conn *conn, struct request *request)
+{
+    const struct authentication *auth = conn->authentication;
+    if (auth == NULL || !auth->raw || !expects_message(auth)) {
+        return false;
+    }
+    struct sasl_authenticate_request body = {{request->frame->data, (int32_t)request->frame->size}};
+    request->header =
+        (struct wire_request_header){.api_key = WIRE_SASL_AUTHENTICATE, .client_id = WIRE_STR_NULL};
+    request->row = api_row_of(WIRE_SASL_AUTHENTICATE);
+    request->body = arena_dup(&request->arena, &body, sizeof body);
+    return true;
+}
+
+bool authentication_admit(const struct conn *conn, int16_t api_key, struct err_text *why)
+{
+    struct authentication *auth = conn->authentication;
+    bool admitted;
+    const char *problem;
+    if (auth == NULL) {
+        return true;
+    }
+    if (auth->state == AUTHENTICATED) {
+        admitted =
+            api_key == WIRE_SASL_HANDSHAKE || env_now_ms(conn->broker->env) < auth->session_end_ms;
+        problem =
+            "after its session expired; it must re-authenticate in time (KIP-368) or reconnect";
+    } else if (auth->state == AWAITING_HANDSHAKE) {
+        admitted = api_key == WIRE_SASL_HANDSHAKE ||
+                   (api_key == WIRE_API_VERSIONS && auth->api_versions_count++ < API_VERSIONS_MAX);
+        problem = "instead of SaslHandshake; check the client's security.protocol";
+    } else {
+        admitted = api_key == WIRE_SASL_AUTHENTICATE && expects_message(auth);
+        problem = "before the SASL exchange was complete";
+    }
+    if (!admitted) {
+        err_set(why, "the client sent %s %s", wire_api_of(api_key)->name, problem);
+        mark_failed(auth, why->text);
+    }
+    return admitted;
+}
+
+bool authentication_is_paused(const struct conn *conn)
+{
+    const struct authentication *auth = conn->authentication;
+    return auth != NULL && (auth->request != NULL || auth->state == FAILED);
+}
+
+static void on_deadline(struct env_timer *timer)
+{
+    struct authentication *auth = CONTAINER_OF(timer, struct authentication, deadline);
+    struct err_text why;
+    if (!auth->conn->broker->serving && auth->conn->listener->kind == API_BROKER) {
+        /* The broker is still starting and has not read from the connection yet. */
+        env_timer_after(auth->conn->broker->env, timer, AUTHENTICATION_TIMEOUT_MS);
+        return;
+    }
+    err_set(&why, "the client did not authenticate within %d s", AUTHENTICATION_TIMEOUT_MS / 1000);
+    disconnect(auth, why.text);
+}
+
+void authentication_start(struct conn *conn)
+{
+    if (!security_protocol_uses_sasl(conn->listener->protocol)) {
+        return;
+    }
+    struct authentication *auth = mem_zalloc(sizeof *auth);
+    conn->authentication = auth;
+    auth->conn = conn;
+    auth->deadline.fire = on_deadline;
+    auth->failure_delay.fire = on_failure_delay;
+    env_post_init(&auth->keys_loaded, on_keys_loaded);
+    env_timer_after(conn->broker->env, &auth->deadline, AUTHENTICATION_TIMEOUT_MS);
+    int64_t limit = listener_number(conn, NULL, "sasl.server.max.receive.size");
+    if (limit < conn->listener->env.max_frame_bytes) {
+        env_conn_set_max_frame(conn->broker->env, conn->id, (uint32_t)limit);
+    }
+}
+
+void authentication_free(struct conn *conn)
+{
+    struct authentication *auth = conn->authentication;
+    if (auth != NULL) {
+        ASSERT(auth->request == NULL);
+        env_timer_cancel(conn->broker->env, &auth->deadline);
+        sasl_exchange_clear(&auth->exchange);
+        mem_free(auth);
+    }
+}

@@ -1,0 +1,108 @@
+/* Parses the --add-scram arguments of `barnabasd format`, which have the syntax of `kafka-storage
+ * format` (KIP-900): MECHANISM=[name=NAME,password=PASSWORD]. Messages never quote a value. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/controller/scram_credentials.h"
+#include "broker/server/server_internal.h"
+#include "common/base/mem.h"
+#include "common/base/utf8.h"
+#include "common/sasl/scram.h"
+
+enum field { NAME, PASSWORD, SALT, SALTED_PASSWORD, ITERATIONS, FIELDS };
+enum { GENERATED_SALT_BYTES = 24, NAME_MAX_BYTES = 1024 };
+
+/* Splits KEY=VALUE,... in place. A value in double quotes may contain commas. */
+static bool split_fields(char *rest, const char *values[FIELDS])
+{
+    static const char *const keys[FIELDS] = {"name", "password", "salt", "saltedpassword",
+                                             "iterations"};
+    while (rest != NULL) {
+        const char *key = strsep(&rest, "=");
+        int field = 0;
+        while (field < FIELDS && strcmp(key + strspn(key, " "), keys[field]) != 0) {
+            field++;
+        }
+        if (rest == NULL || field == FIELDS || values[field] != NULL) {
+            return false;
+        }
+        bool quoted = *rest == '"';
+        rest += quoted;
+        values[field] = strsep(&rest, quoted ? "\"" : ",");
+        if (values[field][0] == '\0' || (quoted && (rest == NULL || *strsep(&rest, ",") != '\0'))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static struct wire_bytes decode_field(const char *text, uint8_t *to, size_t capacity)
+{
+    struct slice encoded = {.data = (const uint8_t *)text, .size = strlen(text)};
+    return (struct wire_bytes){to, (int32_t)scram_decode_base64(encoded, to, capacity)};
+}
+
+/* Returns NULL on success, or else the problem. */
+static const char *add_credential(struct env *env, enum sasl_mechanism mechanism,
+                                  const char *values[FIELDS], struct record_list *records)
+{
+    uint8_t salt[SCRAM_SALT_BYTES];
+    uint8_t salted[SCRAM_KEY_BYTES] = {0};
+    if (values[NAME] == NULL || strlen(values[NAME]) > NAME_MAX_BYTES ||
+        !utf8_is_plain(values[NAME], strlen(values[NAME]))) {
+        return "name is missing, too long or not valid UTF-8";
+    }
+    struct alter_user_scram_credentials_request_upsertion user = {
+        .name = wire_str(values[NAME]),
+        .mechanism = (int8_t)mechanism,
+        .iterations = SCRAM_MIN_ITERATIONS,
+        .salt = {salt, GENERATED_SALT_BYTES},
+        .salted_password = {salted, (int32_t)scram_key_size(mechanism)}};
+    if (values[ITERATIONS] != NULL) {
+        char *end;
+        long number = strtol(values[ITERATIONS], &end, 10);
+        user.iterations = *end == '\0' && number > 0 && number <= INT32_MAX ? (int32_t)number : 0;
+    }
+    if (values[SALT] != NULL) {
+        user.salt = decode_field(values[SALT], salt, sizeof salt);
+    } else {
+        env_random_bytes(env, salt, GENERATED_SALT_BYTES);
+    }
+    if (values[PASSWORD] == NULL && values[SALTED_PASSWORD] != NULL && values[SALT] != NULL) {
+        user.salted_password = decode_field(values[SALTED_PASSWORD], salted, sizeof salted);
+    } else if (values[PASSWORD] == NULL || values[SALTED_PASSWORD] != NULL) {
+        return "give either password, or salt and saltedpassword in base64";
+    }
+    const char *problem = scram_upsertion_problem(&user);
+    if (problem == NULL) {
+        if (values[PASSWORD] != NULL) {
+            scram_salt_password(mechanism, values[PASSWORD],
+                                (struct slice){NULL, salt, (size_t)user.salt.size}, user.iterations,
+                                salted);
+        }
+        scram_upsertion_record(&user, records);
+    }
+    explicit_bzero(salted, sizeof salted);
+    return problem;
+}
+
+const char *node_format_add_scram(struct env *env, const char *argument,
+                                  struct record_list *records)
+{
+    const char *values[FIELDS] = {NULL};
+    const char *problem =
+        "expected SCRAM-SHA-256=[name=NAME,password=PASSWORD], or the same with SCRAM-SHA-512";
+    char *copy = mem_strdup(argument);
+    char *rest = copy;
+    enum sasl_mechanism mechanism = sasl_mechanism_of(strsep(&rest, "="));
+    if (scram_key_size(mechanism) > 0 && rest != NULL && rest[0] == '[' &&
+        rest[strlen(rest) - 1] == ']') {
+        rest[strlen(rest) - 1] = '\0';
+        if (split_fields(rest + 1, values)) {
+            problem = add_credential(env, mechanism, values, records);
+        }
+    }
+    explicit_bzero(copy, strlen(argument));
+    mem_free(copy);
+    return problem;
+}

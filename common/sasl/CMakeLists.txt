@@ -1,0 +1,1 @@
+module(sasl USES base LINKS PkgConfig::OPENSSL)

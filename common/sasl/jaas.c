@@ -1,0 +1,170 @@
+#include "common/sasl/jaas.h"
+
+#include <stdbool.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/base/mem.h"
+
+#define SPACES " \t\n\v\f\r"
+
+struct parser {
+    const char *at;
+    char *out; /* where the next token is stored */
+};
+
+void jaas_free(struct jaas *jaas)
+{
+    if (jaas->strings != NULL) {
+        explicit_bzero(jaas->strings->data, jaas->strings->capacity);
+    }
+    buf_unref(jaas->strings);
+    mem_free(jaas->options);
+    *jaas = (struct jaas){0};
+}
+
+const char *jaas_option(const struct jaas *jaas, const char *name)
+{
+    for (size_t i = jaas->count; i-- > 0;) {
+        if (strcmp(jaas->options[i].name, name) == 0) {
+            return jaas->options[i].value;
+        }
+    }
+    return NULL;
+}
+
+/* Skips white space and comments, and returns the next character. */
+static char peek(struct parser *p)
+{
+    for (;;) {
+        p->at += strspn(p->at, SPACES);
+        const char *end = strncmp(p->at, "/*", 2) == 0 ? strstr(p->at + 2, "*/") : NULL;
+        if (end != NULL) {
+            p->at = end + 2;
+        } else if (strncmp(p->at, "//", 2) == 0) {
+            p->at += strcspn(p->at, "\n");
+        } else {
+            return *p->at;
+        }
+    }
+}
+
+/* Decodes the escape after a backslash. Returns false for NUL, which would shorten a password. */
+static bool read_escape(struct parser *p)
+{
+    static const char letters[] = "abfnrtv";
+    size_t digits = *p->at <= '3' ? 3 : 2;
+    unsigned code = 0;
+    if (*p->at == '\0') {
+        return false;
+    }
+    if (*p->at < '0' || *p->at > '7') {
+        const char *letter = strchr(letters, *p->at);
+        *p->out++ = letter != NULL ? "\a\b\f\n\r\t\v"[letter - letters] : *p->at;
+        p->at++;
+        return true;
+    }
+    while (digits-- > 0 && *p->at >= '0' && *p->at <= '7') {
+        code = code * 8 + (unsigned)(*p->at++ - '0');
+    }
+    if (code >= 0x80) { /* The character takes two bytes in UTF-8. */
+        *p->out++ = (char)(0xc0 | code >> 6);
+        code = 0x80 | (code & 0x3f);
+    }
+    *p->out++ = (char)code;
+    return code != 0;
+}
+
+/* Reads a word or a quoted string. Returns NULL if there is none or if it is malformed. */
+static const char *read_token(struct parser *p)
+{
+    const char *token = p->out;
+    char quote = peek(p);
+    if (quote != '"' && quote != '\'') {
+        size_t size = strcspn(p->at, SPACES "=;");
+        if (size == 0 || quote == '/') {
+            return NULL;
+        }
+        memcpy(p->out, p->at, size);
+        p->out += size;
+        p->at += size;
+    } else {
+        for (p->at++; *p->at != quote;) {
+            char c = *p->at++;
+            if (c == '\0' || (c == '\\' && !read_escape(p))) {
+                return NULL;
+            }
+            if (c != '\\') {
+                *p->out++ = c;
+            }
+        }
+        p->at++;
+    }
+    *p->out++ = '\0';
+    return token;
+}
+
+/* This function and the next return NULL on success, or else the problem. */
+static const char *read_module(struct parser *p, struct jaas *out)
+{
+    const char *name = read_token(p);
+    name = name != NULL && strchr(name, '.') != NULL ? strrchr(name, '.') + 1 : "";
+    if (strcmp(name, "PlainLoginModule") == 0) {
+        out->module = JAAS_PLAIN;
+    } else if (strcmp(name, "ScramLoginModule") == 0) {
+        out->module = JAAS_SCRAM;
+    } else if (strcmp(name, "OAuthBearerLoginModule") == 0) {
+        out->module = JAAS_OAUTHBEARER;
+    } else if (strcmp(name, "Krb5LoginModule") == 0) {
+        return "Kerberos is not supported, so use PLAIN, SCRAM or OAUTHBEARER";
+    } else {
+        return "the login module must be Kafka's PlainLoginModule, ScramLoginModule or "
+               "OAuthBearerLoginModule, with its package name";
+    }
+    /* With a single module, all control flags have the same effect. */
+    static const char *const flags[] = {"required", "requisite", "sufficient", "optional"};
+    const char *flag = read_token(p);
+    for (size_t i = 0; flag != NULL && i < sizeof flags / sizeof flags[0]; i++) {
+        if (strcasecmp(flag, flags[i]) == 0) {
+            return NULL;
+        }
+    }
+    return "'required' is missing after the login module";
+}
+
+static const char *read_options(struct parser *p, struct jaas *out)
+{
+    size_t capacity = 0;
+    while (peek(p) != ';' && *p->at != '\0') {
+        const char *name = read_token(p);
+        if (name == NULL || peek(p) != '=') {
+            return "options must have the form NAME=\"VALUE\"";
+        }
+        p->at++;
+        const char *value = read_token(p);
+        if (value == NULL) {
+            return "a value is missing or malformed, or its quote is not closed";
+        }
+        if (strcmp(name, "tokenauth") == 0 && strcasecmp(value, "true") == 0) {
+            return "delegation tokens (tokenauth) are not supported";
+        }
+        *MEM_PUSH(out->options, out->count, capacity) = (struct jaas_option){name, value};
+    }
+    p->at += *p->at == ';';
+    return peek(p) == '\0' ? NULL : "text follows the final ';'";
+}
+
+enum err jaas_read(const char *config, struct jaas *out, struct err_text *text)
+{
+    /* With its terminator, a token takes at most twice the size of its source. */
+    *out = (struct jaas){.strings = buf_new(2 * strlen(config) + 1)};
+    struct parser parser = {config, (char *)out->strings->data};
+    const char *problem = read_module(&parser, out);
+    problem = problem != NULL ? problem : read_options(&parser, out);
+    if (problem == NULL) {
+        return ERR_NONE;
+    }
+    err_set(text, "%s; expected MODULE required NAME=\"VALUE\" ...;", problem);
+    jaas_free(out);
+    return ERR_INVALID;
+}

@@ -1,0 +1,32 @@
+/* Parses sasl.jaas.config, which has the form `MODULE required NAME="VALUE" ...;` (KIP-85). Quotes,
+ * escapes and comments follow java.io.StreamTokenizer. The final semicolon is optional. */
+#ifndef COMMON_SASL_JAAS_H
+#define COMMON_SASL_JAAS_H
+
+#include "common/base/buf.h"
+#include "common/base/err.h"
+
+enum jaas_module { JAAS_PLAIN, JAAS_SCRAM, JAAS_OAUTHBEARER };
+
+struct jaas_option {
+    const char *name;
+    const char *value;
+};
+
+struct jaas {
+    enum jaas_module module;
+    struct jaas_option *options;
+    size_t count;
+    struct buf *strings; /* holds the names and values */
+};
+
+/* Parses `config`. Free the result with jaas_free(). Returns ERR_INVALID, and leaves `out` empty,
+ * for bad syntax, Kerberos, delegation tokens or a custom login module. `text` never quotes the
+ * config. */
+enum err jaas_read(const char *config, struct jaas *out, struct err_text *text);
+/* Returns the last value of an option, or NULL. */
+const char *jaas_option(const struct jaas *jaas, const char *name);
+/* Erases the passwords from memory and frees them. */
+void jaas_free(struct jaas *jaas);
+
+#endif

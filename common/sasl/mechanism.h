@@ -1,0 +1,24 @@
+/* The SASL mechanisms that Barnabas implements. */
+#ifndef COMMON_SASL_MECHANISM_H
+#define COMMON_SASL_MECHANISM_H
+
+#include "common/sasl/jaas.h"
+
+/* The values of the SCRAM mechanisms are their codes in requests and metadata (KIP-554). */
+enum sasl_mechanism {
+    SASL_UNSUPPORTED = 0,
+    SASL_SCRAM_SHA_256 = 1,
+    SASL_SCRAM_SHA_512 = 2,
+    SASL_PLAIN,
+    SASL_OAUTHBEARER,
+    SASL_MECHANISMS
+};
+
+#define SASL_MECHANISM_NAMES "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
+
+/* Looks up a mechanism by its case-sensitive name, such as "SCRAM-SHA-256". */
+enum sasl_mechanism sasl_mechanism_of(const char *name);
+const char *sasl_mechanism_name(enum sasl_mechanism mechanism);
+enum jaas_module sasl_mechanism_module(enum sasl_mechanism mechanism);
+
+#endif

@@ -1,0 +1,225 @@
+"""Tests SASL against real brokers: kcat's logins, refusals and their log lines, OAuth keys, and logins between nodes."""
+import hashlib
+import os
+import struct
+import subprocess
+import time
+import unittest
+
+from certificates import Authority
+from cluster_fixture import Broker, Cluster, free_ports, need, wait_for
+from kafka_client import Conn, text
+from sasl_clients import (AUDIENCE, ISSUER, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, Provider, SaslConn, SigningKey,
+                          bearer_message, key_set, scram_final)
+
+SCRAM = 'SCRAM-SHA-256'
+PLAIN_USERS = 'listener.name.sasl_plaintext.plain.sasl.jaas.config'
+
+
+def format_with(broker, *users):
+    arguments = ['format', '--cluster-id', '5L6g3nShT-eMCtK--X86sw'] + ['--add-scram=' + user for user in users]
+    return subprocess.run(broker.arguments() + arguments, capture_output=True, text=True)
+
+
+def kcat_login(mechanism, user, password, protocol='SASL_PLAINTEXT'):
+    return ['-Xsecurity.protocol=' + protocol, '-Xsasl.mechanism=' + mechanism, '-Xsasl.username=' + user, '-Xsasl.password=' + password]
+
+
+def compact(data):
+    return bytes([len(data) + 1]) + data
+
+
+class OneBroker(unittest.TestCase):
+    """The broker uses SASL at `address` and no authentication at `self.admin`. Every password contains "hush"."""
+
+    def setUp(self):
+        self.broker = Broker()
+        self.addCleanup(self.broker.close)
+        self.admin = '127.0.0.1:%d' % free_ports(1)[0]
+        self.broker.settings += ['listeners=SASL_PLAINTEXT://%s,PLAINTEXT://%s' % (self.broker.address, self.admin),
+                                 'connection.failed.authentication.delay.ms=0']
+
+    def tearDown(self):
+        self.assertEqual(self.broker.stop(), 0, self.broker.log())
+        self.assertNotRegex(self.broker.log(), 'hush|eyJ[a-zA-Z0-9]{22}')
+
+    def connect(self, mechanism, version=1):
+        return self.enterContext(SaslConn(self.broker.address, mechanism, version))
+
+    def assert_refused(self, conn, message, cause):
+        with self.assertRaises(PermissionError) as refusal:
+            conn.authenticate(message)
+        self.assertEqual(refusal.exception.errno, 58)  # SASL_AUTHENTICATION_FAILED
+        self.assertEqual(conn.sock.recv(1), b'')
+        self.assertRegex(self.broker.log(), 'WARN.*authentication failed.* from 127.0.0.1:%d .*%s' % (conn.sock.getsockname()[1], cause))
+
+
+class Passwords(OneBroker):
+    def setUp(self):
+        super().setUp()
+        self.broker.settings += ['sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512', PLAIN_USERS + '=%s user_ann="hush";' % PLAIN_MODULE]
+        done = format_with(self.broker, SCRAM + '=[name=ann,password=hush]', 'SCRAM-SHA-512=[name="a,b=c",password="hush,2",iterations=8192]')
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.broker.start()
+
+    def start_scram(self, password='hush', nonce_prefix=''):
+        """Returns a connection, the client-final message to send on it, and the expected answer."""
+        conn = self.connect(SCRAM)
+        return (conn, *scram_final(b'n=ann,r=abc', conn.authenticate(b'n,,n=ann,r=abc'), password, nonce_prefix))
+
+    def test_kcat_logs_in(self):
+        for login in ('PLAIN', 'ann', 'hush'), (SCRAM, 'ann', 'hush'), ('SCRAM-SHA-512', 'a,b=c', 'hush,2'):
+            self.assertIn(b'1 brokers', self.broker.kcat('-L', '-m', '60', *kcat_login(*login)))
+
+    def test_scram_nonces(self):
+        for prefix in '', 'abc':  # The second form is that of librdkafka 2.0.2.
+            conn, final, answer = self.start_scram(nonce_prefix=prefix)
+            self.assertEqual(conn.authenticate(final), answer)
+            self.assert_refused(self.start_scram()[0], final, 'wrong nonce')
+            self.assert_refused(*self.start_scram('hush!', prefix)[:2], 'wrong password')
+        for prefix in 'ab', 'xyz', 'abcabc':
+            self.assert_refused(*self.start_scram(nonce_prefix=prefix)[:2], 'wrong nonce')
+
+    def test_refusals(self):
+        for mechanism, message, cause in (
+                ('PLAIN', b'\0ann\0hush!', 'wrong password'), ('PLAIN', b'\0eve\0hush', 'no such user'),
+                ('PLAIN', b'\0eve\0', 'must contain'), ('PLAIN', b'root\0ann\0hush', 'authorization id'),
+                (SCRAM, b'n,a=root,n=ann,r=a', 'authorization id'), ('SCRAM-SHA-512', b'n,,n=ann,r=a', 'no credential'),
+                (SCRAM, b'n,,n=ann,r=a,tokenauth=true', 'delegation tokens are not supported')):
+            self.assert_refused(self.connect(mechanism), message, cause)
+        with Conn(self.broker.address) as conn:
+            self.assertEqual(conn.request(17, 1, text('GSSAPI')).take('h'), 33)  # UNSUPPORTED_SASL_MECHANISM
+        self.broker.wait_log('Kerberos is not supported')
+
+    def test_handshake_version_0(self):
+        conn = self.connect('PLAIN', 0)
+        self.assertEqual(conn.authenticate_raw(b'\0ann\0hush'), b'')
+        self.assertEqual(conn.leaders(), {})
+        self.assertRaises(ConnectionError, self.connect('PLAIN', 0).authenticate_raw, b'\0ann\0hush!')
+
+    def test_changes_apply_at_once_and_survive_a_restart(self):
+        pending = self.start_scram()[:2]
+        with Conn(self.admin) as admin:
+            salted = hashlib.pbkdf2_hmac('sha256', b'hush-new', b'salt', 4096)
+            admin.request(51, 0, b'\0\1\2' + compact(b'ann') + struct.pack('>bi', 1, 4096) + compact(b'salt') + compact(salted) + b'\0\0')
+            resource = struct.pack('>ib', 1, 4) + text('1') + struct.pack('>i', 1) + text(PLAIN_USERS)
+            admin.request(44, 0, resource + b'\0' + text(PLAIN_MODULE + ' user_bob="hush";') + b'\0')
+            self.broker.wait_log('set dynamically')
+            described = admin.request(32, 1, resource + b'\1').data
+        self.assertIn(PLAIN_USERS.encode(), described)
+        self.assertNotIn(b'hush', described)
+        self.assert_refused(*pending, 'wrong password')
+        self.connect('PLAIN').authenticate(b'\0bob\0hush')
+        self.tearDown()
+        self.broker.start()
+        self.assert_refused(self.connect('PLAIN'), b'\0ann\0hush', 'no such user')
+        self.assert_refused(*self.start_scram()[:2], 'wrong password')
+        conn, final, answer = self.start_scram('hush-new')
+        self.assertEqual(conn.authenticate(final), answer)
+
+
+class Tokens(OneBroker):
+    def start(self, url, *settings):
+        self.broker.settings += ['sasl.enabled.mechanisms=OAUTHBEARER', 'sasl.oauthbearer.jwks.endpoint.url=' + url, *settings,
+                                 'sasl.oauthbearer.expected.issuer=' + ISSUER, 'sasl.oauthbearer.expected.audience=other,' + AUDIENCE]
+        self.broker.start()
+
+    def log_in(self, token):
+        conn = self.connect('OAUTHBEARER')
+        self.assertEqual(conn.authenticate(bearer_message(token)), b'', self.broker.log())
+        self.assertEqual(conn.leaders(), {})
+        return conn
+
+    def assert_invalid(self, token, cause):
+        conn = self.connect('OAUTHBEARER')
+        self.assertEqual(conn.authenticate(bearer_message(token)), b'{"status":"invalid_token"}')
+        self.assert_refused(conn, b'\1', cause)
+
+    def write_keys(self, *keys):
+        path = os.path.join(self.broker.root, 'keys.json')
+        with open(path + '.new', 'w') as file:
+            file.write(key_set(*keys))
+        os.rename(path + '.new', path)
+        return 'file://' + path
+
+    def test_validation(self):
+        rsa, key, now = SigningKey('rsa', 'RS256'), SigningKey('ec'), time.time()
+        self.start(self.write_keys(rsa, key), 'sasl.oauthbearer.clock.skew.seconds=600', 'sasl.oauthbearer.jwks.endpoint.refresh.ms=100')
+        self.assertTrue(3600000 < self.log_in(rsa.token()).lifetime_ms <= 4200000)
+        self.log_in(key.token(aud=['web', AUDIENCE], exp=now - 10, nbf=now + 300))
+        for token, cause in (
+                (key.token(exp=now - 601), 'expired'), (key.token(exp=None), "'exp'"), (key.token(nbf=now + 1200), 'not valid for another'),
+                (key.token(iss=ISSUER + '.org'), 'issuer'), (key.token(iss=None), 'issuer'), (key.token(aud=['web']), 'audience'),
+                (key.token(aud=None), 'audience'), (key.token(sub=''), "no 'sub'"), (SigningKey('ec').token(), 'signature is invalid'),
+                (rsa.token(sub='bob').rsplit('.', 1)[0] + '.' + rsa.token().split('.')[2], 'signature is invalid'),
+                (key.token({'alg': 'none'}), "algorithm is 'none'"), (key.token({'alg': 'HS256'}), "algorithm is 'HS256'"),
+                (key.token({'crit': ['x']}), 'crit'), ('opaque', 'not a signed JSON Web Token')):
+            self.assert_invalid(token, cause)
+        conn = self.connect('OAUTHBEARER')
+        conn.authenticate(bearer_message('opaque'))
+        self.assertRaises(ConnectionError, conn.leaders)
+        self.write_keys(rsa)
+        self.broker.wait_log('loaded 1 OAuth signing key')
+        self.assert_invalid(key.token(), "no ES256 key with the token's key id 'ec'")
+
+    def test_rotation_and_outage(self):
+        authority, old, new = Authority(), SigningKey('old'), SigningKey('new')
+        provider = Provider(authority.issue().keystore, [old])
+        self.addCleanup(provider.close)
+        self.start(provider.url)
+        self.broker.wait_log('SSL certificate problem')
+        self.tearDown()
+        self.start(provider.url, 'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=%s ssl.truststore.location="%s";' % (
+            OAUTH_MODULE, authority.certificate))
+        self.log_in(old.token())
+        provider.keys = [new]
+        self.log_in(new.token())
+        provider.keys = None
+        self.assertRaises(ConnectionError, self.log_in, old.token())
+        self.broker.wait_log('HTTP status 503; the previous keys stay in use')
+        self.log_in(new.token())
+
+
+class Nodes(unittest.TestCase):
+    def test_format_rejects_bad_users(self):
+        broker = Broker()
+        self.addCleanup(broker.close)
+        for user, cause in (('PLAIN=[name=a,password=hush]', 'expected'), (SCRAM + '=[name=a,password=a,hush]', 'expected'),
+                            (SCRAM + '=[name=a,password=hush,iterations=1]', 'iterations'), (SCRAM + '=[name=a]', 'either password')):
+            done = format_with(broker, user)
+            self.assertEqual(done.returncode, 2)
+            self.assertIn(cause, done.stderr)
+            self.assertNotIn('hush', done.stderr)
+        self.assertFalse(os.path.exists(os.path.join(broker.data, 'meta.properties')))
+
+    def test_scram_over_tls_on_every_listener(self):
+        authority = Authority()
+        jaas = 'listener.name.%s.scram-sha-256.sasl.jaas.config=' + SCRAM_MODULE + ' username="node" password="%s";'
+        cluster = Cluster(3, 'listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL', 'inter.broker.listener.name=PLAINTEXT',
+                          'ssl.keystore.type=PEM', 'ssl.keystore.location=' + authority.issue().keystore, 'ssl.truststore.type=PEM',
+                          'ssl.truststore.location=' + authority.certificate, 'sasl.enabled.mechanisms=' + SCRAM,
+                          'sasl.mechanism.controller.protocol=' + SCRAM, 'sasl.mechanism.inter.broker.protocol=' + SCRAM,
+                          jaas % ('plaintext', 'hush'), jaas % ('controller', 'hush'), 'default.replication.factor=2', 'min.insync.replicas=2')
+        self.addCleanup(cluster.close)
+        *members, outsider = cluster.brokers
+        for broker in cluster.brokers:
+            self.assertEqual(format_with(broker, SCRAM + '=[name=node,password=hush]').returncode, 0)
+        login = kcat_login(SCRAM, 'node', 'hush', 'SASL_SSL') + ['-Xssl.ca.location=' + authority.certificate, '-m', '60']
+        cluster.start()
+        members[0].kcat('-P', '-t', 't', *login, data=b'replicated\n')
+        # After a restart of the whole quorum, the controllers find the credentials in their own logs.
+        for broker in cluster.brokers:
+            broker.kill9()
+            os.remove(os.path.join(broker.data, 'bootstrap.checkpoint'))
+        outsider.settings.append(jaas % ('controller', 'wrong'))
+        for broker in cluster.brokers:
+            broker.start(wait=False)
+        members[0].wait_log('metadata quorum: leader')
+        outsider.wait_log('cannot log in to another node')
+        wait_for('a refusal', lambda: any("authentication failed for user 'node'" in broker.log() for broker in members))
+
+
+if __name__ == '__main__':
+    need('kcat', 'openssl')
+    os.environ['no_proxy'] = '127.0.0.1'
+    unittest.main()

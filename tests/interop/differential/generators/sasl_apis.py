@@ -1,0 +1,30 @@
+"""SCRAM administration, and SASL requests on a listener without SASL. ../sasl.py compares real logins."""
+from ..scenario import Changes, generator
+
+
+def pick_user(s):
+    return s.usually(s.pick('alice', 'bob', 'a,b=c'), '')
+
+
+def pick_mechanism(s):
+    return s.usually(s.pick(1, 2), 0, 3, -1)
+
+
+@generator('SaslAuthenticate', admin=0.3)
+def sasl_authenticate(s):
+    s.send(AuthBytes=s.pick(b'', b'\0alice\0secret'))
+
+
+@generator('AlterUserScramCredentials', Changes.METADATA, configs=2)
+def alter_user_scram_credentials(s):
+    def upsertion():
+        mechanism = pick_mechanism(s)
+        return dict(Name=pick_user(s), Mechanism=mechanism, Iterations=s.usually(s.pick(4096, 16384), 4095, 16385, -1),
+                    Salt=s.randbytes(16), SaltedPassword=s.randbytes(32 if mechanism == 1 else 64))
+    s.send(Deletions=s.pick([], s.some(lambda: dict(Name=pick_user(s), Mechanism=pick_mechanism(s)))),
+           Upsertions=s.some(upsertion) if s.chance(0.6) else [])
+
+
+@generator('DescribeUserScramCredentials', configs=1.5)
+def describe_user_scram_credentials(s):
+    s.send(Users=[dict(Name=pick_user(s)) for _ in range(s.randrange(4))] if s.chance(0.8) else None)

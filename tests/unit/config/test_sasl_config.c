@@ -1,0 +1,105 @@
+/* Tests the JAAS parser, whose escapes and comments are those of java.io.StreamTokenizer in Java
+ * 17, and the startup checks of the SASL settings. */
+#include "broker/config/sasl_config.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define PLAIN "x.PlainLoginModule required "
+
+static void assert_message(const struct err_text *text, const char *expected)
+{
+    if (strstr(text->text, expected) == NULL || strstr(text->text, "hush") != NULL) {
+        fail_msg("expected \"%s\" and no secret in \"%s\"", expected, text->text);
+    }
+}
+
+static void jaas_values_are_decoded(void **state)
+{
+    (void)state;
+    struct jaas jaas;
+    assert_int_equal(
+        jaas_read(" x.ScramLoginModule  Optional\n a=\"al ice ;\" b=1 b = 'a\"b\\'c\\\\' "
+                  "/* c=1 */ // c=2\n d=\"//\\t\\101\\351\";",
+                  &jaas, NULL),
+        ERR_NONE);
+    assert_int_equal(jaas.module, JAAS_SCRAM);
+    assert_string_equal(jaas_option(&jaas, "a"), "al ice ;");
+    assert_string_equal(jaas_option(&jaas, "b"), "a\"b'c\\");
+    assert_null(jaas_option(&jaas, "c"));
+    assert_string_equal(jaas_option(&jaas, "d"), "//\tA\xc3\xa9");
+    jaas_free(&jaas);
+}
+
+static void invalid_jaas_is_explained(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"", "must be Kafka's PlainLoginModule"},
+        {"x.Krb5LoginModule required;", "Kerberos is not supported"},
+        {"x.ScramLoginModule password=hush;", "'required' is missing"},
+        {PLAIN "username=\"a password=hush;", "not closed"},
+        {PLAIN "password=\"hush\\0\";", "malformed"},
+        {PLAIN "password hush;", "must have the form NAME="},
+        {PLAIN "/* user_a=hush;", "must have the form NAME="},
+        {PLAIN "user_a=a;hush", "follows the final"},
+        {PLAIN "password=hush tokenauth=true;", "delegation tokens"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct jaas jaas;
+        struct err_text text;
+        assert_int_equal(jaas_read(cases[i][0], &jaas, &text), ERR_INVALID);
+        assert_message(&text, cases[i][1]);
+    }
+}
+
+#define ENABLE "sasl.enabled.mechanisms="
+#define JAAS   "listener.name.sasl_plaintext.plain.sasl.jaas.config="
+#define JWKS   ENABLE "OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url="
+#define BETWEEN                                                                                    \
+    ENABLE "SCRAM-SHA-256\ninter.broker.listener.name=SASL_PLAINTEXT\nsasl.mechanism.inter."       \
+           "broker.protocol="
+
+static void incomplete_settings_stop_the_start(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"", "GSSAPI (Kerberos, Kafka's default) is not supported"},
+        {ENABLE "PLAIN", "set listener.name.sasl_plaintext.plain.sasl.jaas.config"},
+        {"sasl.jaas.config=" PLAIN "user_a=hush;", "listener.name.LISTENER.MECHANISM"},
+        {JAAS "x.ScramLoginModule required password=hush;", "does not belong"},
+        {ENABLE "OAUTHBEARER", "unsigned tokens are never accepted"},
+        {JWKS "ftp://a", "to start with https://"},
+        {JWKS "file:/a", "expected.issuer"},
+        {JWKS "file:/a\nsasl.oauthbearer.allow.unverified.issuer=true", "expected.audience"},
+        {BETWEEN "OAUTHBEARER", "not supported between nodes"},
+        {BETWEEN "SCRAM-SHA-256", "username=\"NAME\""},
+        {BETWEEN "PLAIN\n" JAAS PLAIN "username=a password=hush;", "add that mechanism"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct broker_settings *bs = broker_settings_new();
+        struct err_text text;
+        assert_int_equal(
+            settings_load(bs->values, "b.ini", cases[i][0], strlen(cases[i][0]), &text), ERR_NONE);
+        assert_int_equal(
+            broker_settings_set(bs, "listeners=PLAINTEXT://a:1,SASL_PLAINTEXT://a:2", &text),
+            ERR_NONE);
+        assert_int_equal(broker_settings_check(bs, &text), ERR_INVALID);
+        assert_message(&text, cases[i][1]);
+        broker_settings_free(bs);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(jaas_values_are_decoded),
+        cmocka_unit_test(invalid_jaas_is_explained),
+        cmocka_unit_test(incomplete_settings_stop_the_start),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
