@@ -38,6 +38,9 @@ enum {
     ACTION_VERIFY_TIMEOUT_MS = 30000,
     /* How long a reassignment pauses between batches for a new health warning to clear. */
     ACTION_PAUSE_MS = 60000,
+    /* The same for a critical condition. A leader that a reassignment has just removed can report
+     * its partition as leaderless until it receives the metadata update. */
+    ACTION_CRITICAL_PAUSE_MS = 5000,
     /* How long to keep polling after an action's final response, to show the operator its
      * effect. */
     ACTION_WATCH_MS = 10000,

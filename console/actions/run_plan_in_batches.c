@@ -6,7 +6,7 @@
  * Failure modes, each of which stops the action: a request fails or gets no response; a change does
  * not take effect in time; cluster health degrades while batches remain; a partition in the next
  * batch has changed since the preview; the operator requests a stop. A plan that copies
- * data runs for long, so it first pauses for a mere warning to clear. */
+ * data runs for long, so it first pauses to see whether health recovers. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -398,13 +398,14 @@ static enum batch_step check_health(struct action *a, const struct model *m, boo
         change = compare_health(a, others, c->pause_reason);
         model_unref(others);
     }
-    bool may_clear = change == MODEL_HEALTH_WARNING && a->plan.copies_data;
-    if (change == MODEL_HEALTH_OK || (may_clear && (!between_batches || a->stop))) {
+    bool is_warning = change == MODEL_HEALTH_WARNING && a->plan.copies_data;
+    if (change == MODEL_HEALTH_OK || (is_warning && (!between_batches || a->stop))) {
         c->paused_ms = 0;
         return BATCH_STEP_SEND;
     }
     c->paused_ms = c->paused_ms == 0 ? m->taken_ms : c->paused_ms;
-    if (may_clear && m->taken_ms - c->paused_ms <= ACTION_PAUSE_MS) {
+    if (a->plan.copies_data &&
+        m->taken_ms - c->paused_ms <= (is_warning ? ACTION_PAUSE_MS : ACTION_CRITICAL_PAUSE_MS)) {
         return BATCH_STEP_WAIT;
     }
     c->paused_ms = 0;

@@ -72,6 +72,20 @@ static void test_own_copies_do_not_degrade_health(void **state)
     assert_string_equal(action.copy.pause_reason, "");
 }
 
+/* A Barnabas 0.1.0 leader that a reassignment removes briefly reports LEADER_NOT_AVAILABLE. */
+static void test_leader_handover_does_not_stop(void **state)
+{
+    (void)state;
+    bulk_confirm(&cluster, &action, &drain);
+    respond(KAFKA_NONE);
+    cluster.p[0].leader = MODEL_NO_BROKER;
+    poll_after(500);
+    assert_int_equal(action.state, ACTION_VERIFYING);
+    cluster.p[0].leader = 2;
+    poll_after(500);
+    assert_int_equal(action.state, ACTION_READY);
+}
+
 static void test_warning_pauses_and_then_stops(void **state)
 {
     for (int lasting = 0; lasting < 2; lasting++) {
@@ -101,6 +115,7 @@ static void test_copying_partitions_are_not_done(void **state)
     assert_true(panel_contains(&action, "10.0 MiB of 12.0 MiB, 512.0 KiB/s, ETA 4 s"));
     cluster.p[12].leader = MODEL_NO_BROKER;
     poll_after(500);
+    poll_after(ACTION_CRITICAL_PAUSE_MS + 1);
     assert_true(panel_contains(&action, "9 done, 1 still copying, 0 failed, 2 not attempted."));
 }
 
@@ -194,6 +209,7 @@ static void test_rejection_leaves_no_throttle(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_leader_handover_does_not_stop, setup, teardown),
         cmocka_unit_test_setup_teardown(test_preview_waits_for_the_first_poll, setup, teardown),
         cmocka_unit_test_setup_teardown(test_own_copies_do_not_degrade_health, setup, teardown),
         cmocka_unit_test_setup_teardown(test_warning_pauses_and_then_stops, setup, teardown),

@@ -170,6 +170,7 @@ static void test_expected_under_min_isr_does_not_stop(void **state)
     cluster.p[11] = (struct bulk_partition){.leader = 3, .replicas = {3, 2}, .out_of_sync = 2};
     /* An ISR shrink that the reassignment did not cause must stop the drain. */
     bulk_deliver_snapshot(&cluster, &action, LATER_MS);
+    bulk_deliver_snapshot(&cluster, &action, LATER_MS + ACTION_CRITICAL_PAUSE_MS + 1);
     assert_int_equal(action.result, ACTION_PARTIAL);
     assert_true(panel_contains(&action, "Stopped: 1 more partition fell under min ISR"));
 }
