@@ -9,6 +9,7 @@
 #include "broker/config/config_internal.h"
 #include "broker/config/sasl_config.h"
 #include "common/base/assert.h"
+#include "common/base/utf8.h"
 
 /* Checks one PARTITION:BROKER entry of a throttled replicas list. */
 static bool is_replica(const char *item)
@@ -84,6 +85,12 @@ static bool is_default_or_empty(const struct setting_def *def, const char *value
 static enum err check_value(const struct setting_def *def, const char *name, const char *value,
                             bool dynamic, struct err_text *text)
 {
+    /* DescribeConfigs returns every value but a password in a protocol string. */
+    if (!dynamic && def->type != SETTING_PASSWORD &&
+        utf8_convert(UTF8_INTERNAL, value, strlen(value), UTF8_STANDARD, NULL) > INT16_MAX) {
+        err_set(text, "%.150s: the value exceeds %d bytes: shorten it", name, INT16_MAX);
+        return ERR_INVALID;
+    }
     struct setting_value parsed;
     enum err error = setting_parse(def, value, &parsed, text);
     for (size_t i = 0; i < sizeof CONSTRAINTS / sizeof CONSTRAINTS[0] && error == ERR_NONE; i++) {

@@ -207,6 +207,7 @@ class Nodes(unittest.TestCase):
         login = kcat_login(SCRAM, 'node', 'hush', 'SASL_SSL') + ['-Xssl.ca.location=' + authority.certificate, '-m', '60']
         cluster.start()
         members[0].kcat('-P', '-t', 't', *login, data=b'replicated\n')
+        cluster.broker(1).wait_log('broker 2 is reachable')  # Crash detection has to log in too.
         # After a restart of the whole quorum, the controllers find the credentials in their own logs.
         for broker in cluster.brokers:
             broker.kill9()

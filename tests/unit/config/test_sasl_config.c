@@ -94,9 +94,27 @@ static void incomplete_settings_stop_the_start(void **state)
     }
 }
 
+/* A string of the Kafka protocol has at most 32,767 bytes, but passwords are never described. */
+static void only_passwords_may_exceed_a_protocol_string(void **state)
+{
+    (void)state;
+    for (int is_password = 0; is_password <= 1; is_password++) {
+        struct broker_settings *bs = broker_settings_new();
+        struct bytes file = {0};
+        bytes_printf(&file, "%s=%032768d",
+                     is_password ? JAAS PLAIN "user_a" : "sasl.kerberos.kinit.cmd", 0);
+        assert_int_equal(settings_load(bs->values, "b.ini", (char *)file.data, file.size, NULL),
+                         ERR_NONE);
+        assert_int_equal(broker_settings_check(bs, NULL), is_password ? ERR_NONE : ERR_INVALID);
+        bytes_free(&file);
+        broker_settings_free(bs);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_passwords_may_exceed_a_protocol_string),
         cmocka_unit_test(jaas_values_are_decoded),
         cmocka_unit_test(invalid_jaas_is_explained),
         cmocka_unit_test(incomplete_settings_stop_the_start),
