@@ -212,7 +212,7 @@ class BadInput(unittest.TestCase):
             sock.sendall(self.request(18, 77, b'whatever'))
             size = struct.unpack('>i', sock.recv(4))[0]
             body = sock.recv(size)
-        self.assertEqual(struct.unpack('>ihihhh', body), (7, 35, 1, 18, 0, 4))
+        self.assertEqual(struct.unpack('>ihihhh', body), (7, 35, 1, 18, 0, 5))
 
 
 class Quorum(unittest.TestCase):
