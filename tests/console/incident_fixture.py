@@ -45,6 +45,7 @@ class IncidentTest(unittest.TestCase):
             if done.returncode == status and all(re.search(pattern, done.stdout, re.MULTILINE) for pattern in patterns):
                 return
             self.assertLess(time.monotonic(), end, (patterns, done))
+            time.sleep(0.2)
 
     def expect_causes(self, severity, *causes):
         self.expect_output(['--check'], EXIT_STATUS[severity], *['^%s +%s' % (severity, cause) for cause in causes])

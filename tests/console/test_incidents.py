@@ -69,15 +69,19 @@ def quorum_lost(t):
 
 
 def disk_full(t):
-    t.fill(leave=1 << 20)
+    t.fill(leave=5 << 20)
+    t.cluster.kcat('-P', '-t', 'orders', data=b'x\n')  # The broker measures its free space only after writes.
     yield
     os.unlink(t.filler)
+    t.cluster.kcat('-P', '-t', 'orders', data=b'x\n')
 
 
 def log_dir_failed(t):
     node = t.cluster.broker(2)
+    t.change('topic', 'create', 'wide', '12', '3')
     node.break_dir(1)
-    t.change('topic', 'create', 'wide', '12', '3')  # The broker notices the failure when it writes.
+    # The broker notices the failure when it writes, so the keys cover the partitions of both directories.
+    t.cluster.kcat('-P', '-t', 'wide', '-K:', data=b''.join(b'%d:x\n' % key for key in range(100)))
     yield
     node.kill9()
     node.repair()
@@ -159,8 +163,6 @@ class Incidents(Disk, IncidentTest):
         cluster = Cluster(3, 'offsets.topic.num.partitions=3', 'group.initial.rebalance.delay.ms=0',
                           'broker.heartbeat.interval.ms=500', 'broker.session.timeout.ms=4000')
         cluster.broker(3).settings[-1] = 'log.dirs=' + self.data
-        # A broker without traffic measures its free space only at checkpoints.
-        cluster.broker(3).settings.append('log.flush.offset.checkpoint.interval.ms=500')
         self.start(cluster)
         self.change('topic', 'create', 'orders', '3', '3')
         self.change('topic', 'create', 'letters', '1', '3')
