@@ -134,3 +134,19 @@ void access_hide_offsets(struct request *request, void *message)
         hide_group_offsets(request, wire_value_item(groups, i), wire_value_item(results, i));
     }
 }
+
+void access_hide_transaction_topics(struct request *request, void *message)
+{
+    struct describe_transactions_response *response = message;
+    for (int32_t i = 0; i < response->transaction_states.count; i++) {
+        struct describe_transactions_response_transaction_state *txn =
+            &response->transaction_states.items[i];
+        int32_t kept = 0;
+        for (int32_t j = 0; j < txn->topics.count; j++) {
+            if (api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, txn->topics.items[j].topic)) {
+                txn->topics.items[kept++] = txn->topics.items[j];
+            }
+        }
+        txn->topics.count = kept;
+    }
+}

@@ -15,6 +15,7 @@
 #include "broker/api/fetch_session.h"
 #include "broker/env/env.h"
 #include "broker/coordinator/group/group.h"
+#include "broker/coordinator/transaction/transaction.h"
 #include "broker/metadata/image.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replica.h"
@@ -79,6 +80,7 @@ struct api_context {
     struct quorum *quorum;         /* NULL until the log directories are formatted. */
     struct replica_manager *replicas;
     struct groups *groups;
+    struct transactions *transactions;
     struct log_dir **dirs;
     int dir_count;
     /* Sends a request to the active controller. `call` must stay valid until its `done` callback
@@ -91,11 +93,6 @@ struct api_context {
     /* Starts creating a topic with the broker's defaults, unless that is already in progress. The
      * caller authorizes the creation, and names the client for the log. */
     void (*auto_create)(void *ctx, const char *topic, const char *requester);
-    /* Returns the next producer id, or -1 if this broker has used up its block of producer ids. In
-     * that case wait_producer_ids() requests a new block from the controller and schedules the
-     * `ready` callback when it arrives. */
-    int64_t (*next_producer_id)(void *ctx);
-    void (*wait_producer_ids)(void *ctx, struct env_post *ready);
     /* A finished request is handed back to the network layer, which frees it, through one of these
      * two callbacks. send_response sends the encoded response, if there is one. drop_connection
      * logs the reason `why` and closes the client's connection. */

@@ -1,6 +1,6 @@
-/* FindCoordinator returns the leader of the group's __consumer_offsets partition, and creates that
- * topic on first use. Version 4 batches keys (KIP-699). Transactions and share groups are not
- * supported, and get an error that clients do not retry. */
+/* FindCoordinator returns the leader of the key's __consumer_offsets or __transaction_state
+ * partition, and creates that topic on first use. Version 4 batches keys (KIP-699). Share groups
+ * are not supported, and get an error that clients do not retry. */
 #include "broker/api/handlers.h"
 
 enum { KEY_GROUP = 0, KEY_TRANSACTION = 1, BATCHED_SINCE = 4 };
@@ -31,19 +31,17 @@ static struct coordinator_result find(struct request *request, struct wire_str k
         found.message = "not authorized: Describe is required on the group or transactional id";
         return found;
     }
-    if (key_type != KEY_GROUP) {
+    if (key_type != KEY_GROUP && key_type != KEY_TRANSACTION) {
         found.error = unsupported_error(request->header.api_version);
-        found.message =
-            key_type == KEY_TRANSACTION
-                ? "this version of Barnabas does not support transactions"
-                : "this version of Barnabas supports FindCoordinator only for consumer groups";
+        found.message = "this version of Barnabas coordinates only groups and transactions";
         return found;
     }
-    const struct image_topic *topic =
-        image_topic_by_name(request->api->image, "__consumer_offsets");
+    const char *name = key_type == KEY_GROUP ? "__consumer_offsets" : "__transaction_state";
+    const struct image_topic *topic = image_topic_by_name(request->api->image, name);
     if (topic == NULL) {
-        request->api->auto_create(request->api->ctx, "__consumer_offsets", api_requester(request));
-        found.message = "__consumer_offsets is being created";
+        request->api->auto_create(request->api->ctx, name, api_requester(request));
+        found.message = key_type == KEY_GROUP ? "__consumer_offsets is being created"
+                                              : "__transaction_state is being created";
         return found;
     }
     int32_t partition = coordinator_partition_for(key, topic->partition_count);

@@ -99,6 +99,7 @@ int16_t access_alter_config(struct request *request, void *element);
 int16_t access_delete_topic_name(struct request *request, void *element);
 int16_t access_delete_topic(struct request *request, void *element);
 void access_hide_topic_configs(struct request *request, void *message);
+void access_hide_transaction_topics(struct request *request, void *message);
 void access_hide_offsets(struct request *request, void *message);
 void access_group_operations(struct request *request, void *message);
 
@@ -111,6 +112,8 @@ void api_controller_call(struct request *request);
 void api_controller_call_then(struct request *request,
                               void (*then)(struct request *request, void *response));
 void api_incremental_alter_configs(struct request *request);
+/* Returns a call that responds to the request when it is done, and is cancelled with it. */
+struct coordinator_call *api_coordinator_call(struct request *request);
 void api_group_call(struct request *request);
 void api_authenticate(struct request *request);
 void api_describe_user_scram_credentials(struct request *request);
@@ -122,7 +125,10 @@ void api_fetch(struct request *request);
 void api_list_offsets(struct request *request);
 void api_delete_records(struct request *request);
 void api_offset_for_leader_epoch(struct request *request);
+void api_transaction_call(struct request *request);
 void api_init_producer_id(struct request *request);
+void api_add_partitions_to_txn(struct request *request);
+void api_txn_offset_commit(struct request *request);
 void api_describe_configs(struct request *request);
 void api_list_config_resources(struct request *request);
 void api_alter_replica_log_dirs(struct request *request);

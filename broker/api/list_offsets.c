@@ -29,6 +29,7 @@ struct lookup_part {
     /* True if the upper bound of the timestamp search (the high watermark or last stable offset) is
      * up to date. If it is not, a search that finds no record returns a retriable error. */
     bool end_known;
+    int64_t visible_end;
 };
 
 /* The state of one ListOffsets request. Timestamp lookups keep running if the client disconnects,
@@ -98,11 +99,11 @@ static void on_found(struct log_lookup *lookup)
     if (operation->request != NULL) {
         if (lookup->error == ERR_NONE && lookup->offset < 0 && !part->end_known) {
             part->out->error_code = offset_unavailable_error(operation->request);
-        } else if (lookup->error == ERR_NONE) {
+        } else if (lookup->error == ERR_NONE && lookup->offset < part->visible_end) {
             part->out->offset = lookup->offset;
             part->out->timestamp = lookup->offset >= 0 ? lookup->found_timestamp_ms : -1;
             set_epoch(operation->request, part->out, lookup->leader_epoch);
-        } else {
+        } else if (lookup->error != ERR_NONE) {
             part->out->error_code = lookup->error == ERR_CANCELLED ? KAFKA_NOT_LEADER_OR_FOLLOWER
                                                                    : KAFKA_KAFKA_STORAGE_ERROR;
         }
@@ -159,7 +160,12 @@ static void start_lookup(struct list_offsets *operation,
     part->operation = operation;
     part->out = out;
     part->lookup.timestamp_ms = timestamp_ms;
-    part->lookup.limit_offset = visible_end_offset(operation->request, replica);
+    part->visible_end = visible_end_offset(operation->request, replica);
+    part->lookup.limit_offset = part->visible_end;
+    if (timestamp_ms == TIME_MAX && part->visible_end < replica_high_watermark(replica)) {
+        /* As in Kafka, there is no result if the maximum lies beyond the last stable offset. */
+        part->lookup.limit_offset = replica_high_watermark(replica);
+    }
     part->end_known = end_known(operation->request, replica);
     part->lookup.done = on_found;
     part->lookup.ctx = part;

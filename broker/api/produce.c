@@ -5,7 +5,7 @@
  *
  * Batches are validated on the event loop up to a small budget per request, and on a worker after
  * that. The connection delivers no further request until all batches are appended, which keeps each
- * producer's records in order.
+ * producer's records in order. Transactional batches first wait for partition verification.
  *
  * Failure modes: an error affects only its partition. At the timeout, appends that are not yet
  * replicated fail with REQUEST_TIMED_OUT, and their records stay in the log. With acks=0 an error
@@ -14,6 +14,7 @@
 
 #include "broker/api/handlers.h"
 #include "broker/api/batch_validation_job.h"
+#include "broker/coordinator/transaction/verification.h"
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 
@@ -42,6 +43,7 @@ struct produce_part {
     struct uuid topic_id;
     uint64_t topic_key; /* The hash that identifies the topic in producer_sequence_guard.c. */
     bool waiting;
+    struct txn_verified_partition *verified; /* NULL unless the batch is transactional. */
 };
 
 struct produce {
@@ -54,6 +56,7 @@ struct produce {
     size_t record_errors;
     int64_t expansion_bytes; /* Bytes added to the batches by recompression. */
     struct validation_job *job;
+    struct txn_verification verification;
     struct env_timer timeout;
 };
 
@@ -206,6 +209,7 @@ static void on_cancel(struct request *request)
 {
     struct produce *produce = request->state;
     env_timer_cancel(request->api->env, &produce->timeout);
+    txn_verification_cancel(&produce->verification);
     if (produce->job != NULL) {
         validation_job_cancel(produce->job);
     }
@@ -232,10 +236,6 @@ static int16_t check_records_field(const struct request *request,
     if (!parsed || batch.size != (uint32_t)records->size) {
         *message = "each partition of a produce request must hold exactly one valid record batch";
         return KAFKA_INVALID_RECORD;
-    }
-    if (batch.attributes & BATCH_TRANSACTIONAL) {
-        *message = "this broker does not support transactions; unset transactional.id";
-        return KAFKA_INVALID_TXN_STATE;
     }
     return KAFKA_NONE;
 }
@@ -283,6 +283,20 @@ static struct replica *find_leader(struct produce_part *part)
     return part->append.error == KAFKA_NONE ? replica : NULL;
 }
 
+/* Checks a verified transactional batch immediately before it is appended. */
+static int16_t check_transactional(const struct produce_part *part, const struct replica *replica,
+                                   int32_t sequence)
+{
+    const struct txn_verification *verification = &part->produce->verification;
+    int16_t error = txn_verification_recheck(verification, part->verified);
+    /* Every version 2 transaction has a new epoch, so even an unknown producer starts at 0. */
+    if (error == KAFKA_NONE && verification->level == TXN_CLIENT_V2 && sequence != 0 &&
+        !log_has_producer(replica_log(replica), verification->producer_id)) {
+        return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    }
+    return error;
+}
+
 static void append_validated(struct produce_part *part, struct replica *replica,
                              const struct validation_result *result)
 {
@@ -327,13 +341,16 @@ static void complete_next_part(struct produce *produce, const struct validation_
     int64_t now_ms = env_now_ms(api->env);
     bool idempotent = producer_of(part->in, part->topic_key, &key, &sequence);
     if (replica != NULL) {
+        if (result->error == KAFKA_NONE && part->verified != NULL) {
+            append->error = check_transactional(part, replica, sequence);
+        }
         if (result->error == KAFKA_NONE && idempotent &&
             sequence_guard_blocks(&api->sequence_guard, &key, sequence, now_ms) &&
             !log_has_producer(replica_log(replica), key.producer_id)) {
             append->error = KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
             append->message =
                 "an earlier batch of this producer was rejected; retry that one first";
-        } else {
+        } else if (append->error == KAFKA_NONE) {
             append_validated(part, replica, result);
         }
         if (reports_log_start(append->error)) {
@@ -508,6 +525,87 @@ static void create_parts(struct produce *produce)
     }
 }
 
+/* Lists the partitions with transactional batches in produce->verification. Returns an error for
+ * the whole request. */
+static int16_t collect_transactional(struct produce *produce)
+{
+    struct txn_verification *verification = &produce->verification;
+    for (int32_t i = 0; i < produce->part_count; i++) {
+        struct produce_part *part = &produce->parts[i];
+        const struct wire_records *records = &part->in->records;
+        struct batch batch;
+        if (records->size <= 0 ||
+            batch_parse(records->data, (size_t)records->size, &batch, NULL) != ERR_NONE ||
+            !(batch.attributes & BATCH_TRANSACTIONAL)) {
+            continue;
+        }
+        if (verification->transactional_id.size < 0) {
+            return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+        }
+        if (part->append.error != KAFKA_NONE) {
+            continue;
+        }
+        if (verification->count == 0) {
+            verification->producer_id = batch.producer_id;
+            verification->producer_epoch = batch.producer_epoch;
+            verification->partitions = arena_array(
+                &produce->request->arena, (size_t)produce->part_count, sizeof *part->verified);
+        } else if (batch.producer_id != verification->producer_id ||
+                   batch.producer_epoch != verification->producer_epoch) {
+            return KAFKA_INVALID_PRODUCER_ID_MAPPING;
+        }
+        part->verified = &verification->partitions[verification->count++];
+        part->verified->topic_id = part->topic_id;
+        part->verified->partition = part->in->index;
+    }
+    return KAFKA_NONE;
+}
+
+static void on_verified(struct txn_verification *verification)
+{
+    struct produce *produce = CONTAINER_OF(verification, struct produce, verification);
+    struct request *request = produce->request;
+    for (int32_t i = 0; i < produce->part_count; i++) {
+        struct produce_part *part = &produce->parts[i];
+        int16_t error = part->verified != NULL ? part->verified->error : part->append.error;
+        if (error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
+            (error == KAFKA_CONCURRENT_TRANSACTIONS && verification->level != TXN_CLIENT_V2)) {
+            error = KAFKA_NOT_ENOUGH_REPLICAS; /* Every producer retries this error. */
+            part->append.message = "the transaction coordinator cannot verify the partition yet";
+        } else if (error == KAFKA_INVALID_TXN_STATE) {
+            part->append.message = "the partition was not added to the transaction";
+        }
+        part->append.error = error;
+    }
+    request->api->hold_connection(request->api->ctx, request, false);
+    process_parts(produce, EVENT_LOOP_BUDGET);
+}
+
+static void verify_and_process(struct produce *produce)
+{
+    struct request *request = produce->request;
+    const struct produce_request *body = request->body;
+    int16_t version = request->header.api_version;
+    produce->verification.transactional_id = body->transactional_id;
+    produce->verification.level = version >= 12   ? TXN_CLIENT_V2
+                                  : version == 11 ? TXN_CLIENT_ABORTABLE
+                                                  : TXN_CLIENT_ORIGINAL;
+    produce->verification.done = on_verified;
+    int16_t error = collect_transactional(produce);
+    for (int32_t i = 0; error != KAFKA_NONE && i < produce->part_count; i++) {
+        produce->parts[i].append.error = error;
+        produce->parts[i].append.message = "transactional batches need a transactional id, and "
+                                           "must share one producer id and epoch";
+    }
+    if (error != KAFKA_NONE || produce->verification.count == 0) {
+        process_parts(produce, EVENT_LOOP_BUDGET);
+    } else if (txn_verify(request->api->transactions, &produce->verification)) {
+        on_verified(&produce->verification);
+    } else {
+        request->api->hold_connection(request->api->ctx, request, true);
+    }
+}
+
 void api_produce(struct request *request)
 {
     struct produce *produce = arena_alloc(&request->arena, sizeof *produce);
@@ -517,5 +615,5 @@ void api_produce(struct request *request)
     request->state = produce;
     request->cancel = on_cancel;
     create_parts(produce);
-    process_parts(produce, EVENT_LOOP_BUDGET);
+    verify_and_process(produce);
 }

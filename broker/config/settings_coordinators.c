@@ -4,10 +4,11 @@
 #include "broker/config/settings_table_macros.h"
 
 const struct setting_def table_group[] = {
-    NUMBER("add.partitions.to.txn.retry.backoff.max.ms", INT, "100", 0, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("add.partitions.to.txn.retry.backoff.max.ms", INT, "100", 0, INT32_MAX, "ms",
+           IMPLEMENTED, 0,
            "Specifies how long, in total, the broker keeps retrying when it cannot add a partition "
            "to a transaction."),
-    NUMBER("add.partitions.to.txn.retry.backoff.ms", INT, "20", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("add.partitions.to.txn.retry.backoff.ms", INT, "20", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The delay between attempts to add a partition to a transaction."),
     TEXT("errors.deadletterqueue.auto.create.topics.enable", BOOL, "false", IGNORED, CLUSTER,
          "Controls whether the broker automatically creates the dead-letter topic of a share group "
@@ -283,34 +284,34 @@ const struct setting_def table_group[] = {
            "The number of requests after which the broker purges completed entries from the "
            "purgatory of delayed ShareFetch requests."),
     NUMBER("transaction.abort.timed.out.transaction.cleanup.interval.ms", INT, "10000", 1,
-           INT32_MAX, "ms", IGNORED, 0,
+           INT32_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how often the transaction coordinator looks for transactions that have timed "
            "out and aborts them."),
-    NUMBER("transaction.max.timeout.ms", INT, "900000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("transaction.max.timeout.ms", INT, "900000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The maximum transaction timeout that a producer may request."),
-    TEXT("transaction.partition.verification.enable", BOOL, "true", IGNORED, CLUSTER,
+    TEXT("transaction.partition.verification.enable", BOOL, "true", IMPLEMENTED, CLUSTER,
          "Controls whether a partition leader verifies that the partition belongs to an ongoing "
          "transaction before it appends transactional records."),
     NUMBER("transaction.remove.expired.transaction.cleanup.interval.ms", INT, "3600000", 1,
-           INT32_MAX, "ms", IGNORED, 0,
+           INT32_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how often the broker checks for expired transactional ids."),
-    NUMBER("transaction.state.log.load.buffer.size", INT, "5242880", 1, INT32_MAX, "bytes", IGNORED,
-           0,
+    NUMBER("transaction.state.log.load.buffer.size", INT, "5242880", 1, INT32_MAX, "bytes",
+           IMPLEMENTED, 0,
            "The number of bytes that the transaction coordinator reads at a time when it loads a "
            "partition of the __transaction_state topic."),
-    NUMBER("transaction.state.log.min.isr", INT, "2", 1, INT32_MAX, "", IGNORED, 0,
+    NUMBER("transaction.state.log.min.isr", INT, "2", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The minimum number of in-sync replicas that is required for a write to the "
            "__transaction_state topic."),
-    NUMBER("transaction.state.log.num.partitions", INT, "50", 1, INT32_MAX, "", IGNORED, 0,
+    NUMBER("transaction.state.log.num.partitions", INT, "50", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The number of partitions with which the __transaction_state topic is created."),
-    NUMBER("transaction.state.log.replication.factor", SHORT, "3", 1, INT16_MAX, "", IGNORED, 0,
+    NUMBER("transaction.state.log.replication.factor", SHORT, "3", 1, INT16_MAX, "", IMPLEMENTED, 0,
            "The replication factor of the __transaction_state topic."),
-    NUMBER("transaction.state.log.segment.bytes", INT, "104857600", 1, INT32_MAX, "bytes", IGNORED,
-           0, "The segment size of the __transaction_state topic."),
+    NUMBER("transaction.state.log.segment.bytes", INT, "104857600", 1, INT32_MAX, "bytes",
+           IMPLEMENTED, 0, "The segment size of the __transaction_state topic."),
     TEXT("transaction.two.phase.commit.enable", BOOL, "false",
-         UNSUPPORTED("transactions are not implemented"), 0,
+         UNSUPPORTED("two-phase commit is not implemented"), 0,
          "Controls whether producers may take part in an external two-phase commit (KIP-939)."),
-    NUMBER("transactional.id.expiration.ms", INT, "604800000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("transactional.id.expiration.ms", INT, "604800000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long the transaction coordinator keeps a transactional id after its last "
            "transaction activity."),
     END_OF_TABLE,

@@ -183,6 +183,12 @@ static int16_t add_partitions(struct growth *growth,
                                "different partitions and lose their committed offsets");
         return KAFKA_INVALID_PARTITIONS;
     }
+    if (strcmp(topic->name, "__transaction_state") == 0) {
+        err_set(&growth->text,
+                "cannot add partitions to __transaction_state: transactional ids would map to "
+                "different partitions and no longer fence old producers");
+        return KAFKA_INVALID_PARTITIONS;
+    }
     int32_t first = topic->partition_count;
     if (first == 0 || topic->partitions[0] == NULL) {
         err_set(&growth->text,

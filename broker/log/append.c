@@ -25,6 +25,7 @@ static void reject(struct log_append_result *result, int16_t error, const char *
 }
 
 static struct rejection check_producer(const struct log *log, const struct batch *batch,
+                                       bool from_coordinator,
                                        const struct producer_batch **duplicate)
 {
     if (!log->producers_loaded) {
@@ -33,6 +34,7 @@ static struct rejection check_producer(const struct log *log, const struct batch
             "the partition's producer state is being rebuilt; retry the request"};
     }
     struct producer_append append = producer_append_of(batch, NULL);
+    append.from_coordinator = from_coordinator;
     int16_t error = producers_check(&log->producers, &append, duplicate);
     return (struct rejection){error, NULL};
 }
@@ -45,6 +47,7 @@ bool log_has_producer(const struct log *log, int64_t producer_id)
 /* Checks the size and producer sequence of every batch before any is appended. If a producer has
  * several batches here, each must continue the sequence of the one before it. */
 static struct rejection check_batches(const struct log *log, const uint8_t *data, size_t size,
+                                      bool from_coordinator,
                                       const struct producer_batch **duplicate, int *count)
 {
     struct batch previous = {.producer_id = -1};
@@ -70,7 +73,7 @@ static struct rejection check_batches(const struct log *log, const uint8_t *data
                 return (struct rejection){KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, NULL};
             }
         } else if (batch.producer_id >= 0) {
-            r = check_producer(log, &batch, duplicate);
+            r = check_producer(log, &batch, from_coordinator, duplicate);
             if (r.error != KAFKA_NONE || *duplicate != NULL) {
                 return r;
             }
@@ -112,8 +115,9 @@ static void append_leader_batch(struct log *log, struct buf *buf, size_t at, int
     append_batch(log, buf, at, &batch);
 }
 
-void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_t size,
-                          int32_t leader_epoch, struct log_append_result *result)
+static void append_as_leader(struct log *log, struct buf *buf, size_t offset, size_t size,
+                             int32_t leader_epoch, bool from_coordinator,
+                             struct log_append_result *result)
 {
     ASSERT(offset <= buf->size && size <= buf->size - offset);
     ASSERT(leader_epoch >= 0);
@@ -127,7 +131,8 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
     }
     const struct producer_batch *duplicate = NULL;
     int count = 0;
-    struct rejection r = check_batches(log, buf->data + offset, size, &duplicate, &count);
+    struct rejection r =
+        check_batches(log, buf->data + offset, size, from_coordinator, &duplicate, &count);
     if (r.error != KAFKA_NONE || (count == 0 && duplicate == NULL)) {
         reject(result, r.error == KAFKA_NONE ? KAFKA_INVALID_RECORD : r.error,
                r.error == KAFKA_NONE ? "the request contains no records" : r.message);
@@ -156,6 +161,18 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
     }
     result->last_offset = log->assigned - 1;
     ASSERT(result->last_offset >= result->base_offset);
+}
+
+void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_t size,
+                          int32_t leader_epoch, struct log_append_result *result)
+{
+    append_as_leader(log, buf, offset, size, leader_epoch, false, result);
+}
+
+void log_append_as_coordinator(struct log *log, struct buf *buf, size_t offset, size_t size,
+                               int32_t leader_epoch, struct log_append_result *result)
+{
+    append_as_leader(log, buf, offset, size, leader_epoch, true, result);
 }
 
 /* Validates a batch that a follower has fetched from the leader. Offset gaps are accepted under any

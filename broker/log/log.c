@@ -167,6 +167,29 @@ void log_end_of_epoch(const struct log *log, int32_t leader_epoch, int32_t *foun
     epochs_end_of(&log->epochs, leader_epoch, log->written, found_epoch, end_offset);
 }
 
+static struct log_producer describe_producer(const struct producer *producer)
+{
+    return (struct log_producer){
+        .id = producer->id,
+        .epoch = producer->epoch,
+        .last_sequence =
+            producer->count > 0 ? producer->batches[producer->count - 1].last_sequence : -1,
+        .last_timestamp = producer->last_timestamp,
+        .coordinator_epoch = producer->coordinator_epoch,
+        .txn_first_offset = producer->txn_first_offset,
+        .marker_offset = producer->marker_offset,
+    };
+}
+
+struct log_producer log_find_producer(const struct log *log, int64_t producer_id)
+{
+    const struct producer *producer = NULL;
+    HASH_FIND(hh, log->producers.by_id, &producer_id, sizeof producer_id, producer);
+    return producer != NULL && log->producers_loaded
+               ? describe_producer(producer)
+               : (struct log_producer){-1, -1, -1, -1, -1, -1, -1};
+}
+
 size_t log_producers(const struct log *log, struct log_producer *out)
 {
     const struct producer *producer = NULL;
@@ -175,15 +198,7 @@ size_t log_producers(const struct log *log, struct log_producer *out)
     HASH_ITER(hh, log->producers.by_id, producer, next)
     {
         if (out != NULL) {
-            out[count] = (struct log_producer){
-                .id = producer->id,
-                .epoch = producer->epoch,
-                .last_sequence =
-                    producer->count > 0 ? producer->batches[producer->count - 1].last_sequence : -1,
-                .last_timestamp = producer->last_timestamp,
-                .coordinator_epoch = producer->coordinator_epoch,
-                .txn_first_offset = producer->txn_first_offset,
-            };
+            out[count] = describe_producer(producer);
         }
         count++;
     }
@@ -208,13 +223,25 @@ size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
 {
     const struct txns *aborted = &log->producers.aborted;
     size_t count = 0;
-    for (size_t i = aborted->count; i > 0 && aborted->items[i - 1].last_offset >= from; i--) {
-        const struct txn *txn = &aborted->items[i - 1];
+    size_t low = 0;
+    for (size_t high = aborted->count; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (aborted->items[middle].last_offset < from) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    for (size_t i = low; i < aborted->count; i++) {
+        const struct txn *txn = &aborted->items[i];
         if (txn->first_offset < to) {
             count++;
             if (each != NULL) {
                 each(ctx, txn->producer_id, txn->first_offset);
             }
+        }
+        if (txn->stable_offset >= to) {
+            break; /* Every transaction that began below `to` had ended by this marker. */
         }
     }
     return count;

@@ -246,6 +246,11 @@ extern const char *const log_full_message;
 void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_t size,
                           int32_t leader_epoch, struct log_append_result *result);
 
+/* Like log_append_as_leader, for batches that a coordinator writes on behalf of a producer. They
+ * have no sequence numbers of their own, so only the producer epoch is checked. */
+void log_append_as_coordinator(struct log *log, struct buf *buf, size_t offset, size_t size,
+                               int32_t leader_epoch, struct log_append_result *result);
+
 /* Queues batches that already have offsets and leader epochs, and takes a reference to `buf`.
  * Offset gaps are allowed, and a partial last batch is ignored. Sets *next_offset to the new
  * assigned end offset; batches before an invalid one stay appended.
@@ -325,7 +330,12 @@ struct log_producer {
     int64_t last_timestamp;
     int32_t coordinator_epoch; /* epoch in the producer's last transaction marker, or -1 */
     int64_t txn_first_offset;  /* first offset of the open transaction, or -1 */
+    int64_t marker_offset;     /* offset of the last marker; -1 if none, INT64_MAX if unknown */
 };
+
+/* Returns a producer's state, including queued batches. For an unknown producer, all fields are -1.
+ */
+struct log_producer log_find_producer(const struct log *log, int64_t producer_id);
 
 /* Copies the state of all active producers to `out`, unless it is NULL. Returns their number. */
 size_t log_producers(const struct log *log, struct log_producer *out);

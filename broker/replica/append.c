@@ -56,7 +56,11 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
         return reject_append(append, KAFKA_NOT_ENOUGH_REPLICAS, NULL);
     }
     struct log_append_result result = {0};
-    log_append_as_leader(replica->log, buf, offset, size, replica->leader_epoch, &result);
+    if (append->from_coordinator) {
+        log_append_as_coordinator(replica->log, buf, offset, size, replica->leader_epoch, &result);
+    } else {
+        log_append_as_leader(replica->log, buf, offset, size, replica->leader_epoch, &result);
+    }
     if (result.error != KAFKA_NONE) {
         if (log_dir_full(replica->dir)) {
             handoff_request(replica);

@@ -170,8 +170,9 @@ bool replicas_should_redirect(struct replica_manager *manager, const struct uuid
 struct replica_append {
     void (*done)(struct replica_append *append);
     void *ctx;
-    /* The result of the append. */
-    int16_t error; /* Kafka error code. */
+    bool from_coordinator; /* Selects log_append_as_coordinator. */
+                           /* The result of the append. */
+    int16_t error;         /* Kafka error code. */
     const char *message;
     int64_t base_offset;
     int64_t log_append_time_ms;

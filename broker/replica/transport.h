@@ -17,9 +17,11 @@
  * because responses arrive in order and a delayed Fetch would block the requests behind it. */
 enum replica_channel {
     REPLICA_CHANNEL_LOOKUP,
-    REPLICA_CHANNEL_DURABLE,  /* Fetches for topics with flush.messages=1. */
-    REPLICA_CHANNEL_OTHERS,   /* Fetches for all other topics. */
-    REPLICA_CHANNEL_CATCH_UP, /* Fetches for partitions that are far behind. */
+    REPLICA_CHANNEL_DURABLE,     /* Fetches for topics with flush.messages=1. */
+    REPLICA_CHANNEL_OTHERS,      /* Fetches for all other topics. */
+    REPLICA_CHANNEL_CATCH_UP,    /* Fetches for partitions that are far behind. */
+    REPLICA_CHANNEL_TXN_MARKERS, /* WriteTxnMarkers, from the transaction coordinator. */
+    REPLICA_CHANNEL_TXN_VERIFY,  /* AddPartitionsToTxn, from partition leaders. */
     REPLICA_CHANNELS
 };
 enum { REPLICA_CONTROLLER = -1 };

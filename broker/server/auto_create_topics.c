@@ -32,14 +32,14 @@ static void on_created(struct api_call *call)
     auto_topic_free(topic);
 }
 
-/* Returns the replication factor for __consumer_offsets. If offsets.topic.replication.factor is not
+/* Returns the replication factor for an internal topic. If the setting `name` is not
  * set, its default is capped at the number of brokers. A combined broker and controller assumes
  * that every quorum voter is also a broker, even if it has not registered yet. */
-static int16_t offsets_replication_factor(const struct broker *broker)
+static int16_t internal_replication_factor(const struct broker *broker, const char *name)
 {
     const struct settings *values = broker->settings->values;
-    int32_t wanted = settings_int(values, "offsets.topic.replication.factor");
-    if (settings_is_set(values, "offsets.topic.replication.factor")) {
+    int32_t wanted = settings_int(values, name);
+    if (settings_is_set(values, name)) {
         return (int16_t)wanted;
     }
     size_t brokers = image_broker_count(broker->image);
@@ -50,24 +50,52 @@ static int16_t offsets_replication_factor(const struct broker *broker)
     return (int16_t)(brokers < (size_t)wanted ? brokers : (size_t)wanted);
 }
 
-/* Configures the offsets topic as Kafka's GroupCoordinator.offsetsTopicConfigs does. */
-static void fill_offsets_topic(struct broker *broker, struct auto_topic *topic,
-                               struct create_topics_request_topic *out)
+enum { INTERNAL_CONFIGS_MAX = 5 };
+
+/* The first three fields are the names of broker settings. */
+struct internal_topic {
+    const char *partitions;
+    const char *replication_factor;
+    const char *segment_bytes;
+    const char *compression;
+};
+
+static const struct internal_topic offsets_topic = {"offsets.topic.num.partitions",
+                                                    "offsets.topic.replication.factor",
+                                                    "offsets.topic.segment.bytes", "producer"};
+static const struct internal_topic transaction_topic = {
+    "transaction.state.log.num.partitions", "transaction.state.log.replication.factor",
+    "transaction.state.log.segment.bytes", "uncompressed"};
+
+static void add_config(struct create_topics_request_topic *out, const char *name, const char *value)
 {
-    int32_t segment_bytes = settings_int(broker->settings->values, "offsets.topic.segment.bytes");
-    const char *const configs[][2] = {
-        {"cleanup.policy", "compact"},
-        {"compression.type", "producer"},
-        {"segment.bytes", arena_printf(&topic->arena, "%d", segment_bytes)}};
-    enum { COUNT = sizeof configs / sizeof configs[0] };
-    out->num_partitions = settings_int(broker->settings->values, "offsets.topic.num.partitions");
-    out->replication_factor = offsets_replication_factor(broker);
-    out->configs.count = COUNT;
-    out->configs.items = arena_array(&topic->arena, COUNT, sizeof *out->configs.items);
-    for (int i = 0; i < COUNT; i++) {
-        out->configs.items[i].name = wire_str(configs[i][0]);
-        out->configs.items[i].value = wire_str(configs[i][1]);
-    }
+    out->configs.items[out->configs.count].name = wire_str(name);
+    out->configs.items[out->configs.count++].value = wire_str(value);
+}
+
+/* Configures an internal topic as Kafka does. */
+static void fill_internal_topic(struct auto_topic *topic, const struct internal_topic *kind,
+                                struct create_topics_request_topic *out)
+{
+    const struct settings *values = topic->broker->settings->values;
+    struct arena *arena = &topic->arena;
+    int32_t segment_bytes = settings_int(values, kind->segment_bytes);
+    out->num_partitions = settings_int(values, kind->partitions);
+    out->replication_factor = internal_replication_factor(topic->broker, kind->replication_factor);
+    out->configs.items = arena_array(arena, INTERNAL_CONFIGS_MAX, sizeof *out->configs.items);
+    add_config(out, "cleanup.policy", "compact");
+    add_config(out, "compression.type", kind->compression);
+    add_config(out, "segment.bytes", arena_printf(arena, "%d", segment_bytes));
+}
+
+static void fill_transaction_topic(struct auto_topic *topic,
+                                   struct create_topics_request_topic *out)
+{
+    int32_t min_isr =
+        settings_int(topic->broker->settings->values, "transaction.state.log.min.isr");
+    fill_internal_topic(topic, &transaction_topic, out);
+    add_config(out, "unclean.leader.election.enable", "false");
+    add_config(out, "min.insync.replicas", arena_printf(&topic->arena, "%d", min_isr));
 }
 
 /* Returns this broker's value of num.partitions or default.replication.factor if it is set
@@ -100,7 +128,9 @@ void node_auto_create(void *ctx, const char *name, const char *requester)
     request->topics.items[0].replication_factor =
         (int16_t)creation_default(broker, "default.replication.factor");
     if (strcmp(name, "__consumer_offsets") == 0) {
-        fill_offsets_topic(broker, topic, &request->topics.items[0]);
+        fill_internal_topic(topic, &offsets_topic, &request->topics.items[0]);
+    } else if (strcmp(name, "__transaction_state") == 0) {
+        fill_transaction_topic(topic, &request->topics.items[0]);
     }
     node_controller_request(broker, &topic->call, &topic->arena, WIRE_CREATE_TOPICS, request,
                             on_created);

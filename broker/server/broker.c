@@ -98,6 +98,7 @@ void broker_free(struct broker *broker)
     node_conns_free(broker);
     node_cancel_tasks(broker);
     if (broker->groups != NULL) {
+        transactions_free(broker->transactions);
         groups_free(broker->groups);
     }
     if (broker->replicas != NULL) {

@@ -27,6 +27,9 @@ static void publish_to_groups(struct broker *broker, const struct image_delta *d
 
 static void publish(struct broker *broker, const struct image_delta *delta)
 {
+    transactions_set_image(
+        broker->transactions, broker->image,
+        settings_bool(broker->settings->values, "transaction.partition.verification.enable"));
     publish_to_groups(broker, delta);
     replicas_apply(broker->replicas, broker->image, delta);
 }

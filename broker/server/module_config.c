@@ -1,5 +1,6 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
 
+#include "broker/server/replica_client.h"
 #include "broker/server/server_internal.h"
 
 struct override {
@@ -98,6 +99,30 @@ struct replication_settings node_replication_settings(const struct broker *broke
             node_setting_at_least_one(values, "replica.fetch.response.max.bytes"),
         .fetch_backoff_ms = node_setting_at_least_one(values, "replica.fetch.backoff.ms"),
         .socket_timeout_ms = settings_int(values, "replica.socket.timeout.ms"),
+    };
+}
+
+struct transactions_config node_transactions_config(struct broker *broker)
+{
+    const struct settings *values = broker->settings->values;
+    return (struct transactions_config){
+        .max_timeout_ms = settings_int(values, "transaction.max.timeout.ms"),
+        .timeout_check_ms =
+            settings_int(values, "transaction.abort.timed.out.transaction.cleanup.interval.ms"),
+        .id_expiration_ms = settings_int(values, "transactional.id.expiration.ms"),
+        .expiry_check_ms =
+            settings_int(values, "transaction.remove.expired.transaction.cleanup.interval.ms"),
+        .load_buffer_bytes = settings_int(values, "transaction.state.log.load.buffer.size"),
+        .add_backoff_ms = settings_int(values, "add.partitions.to.txn.retry.backoff.ms"),
+        .add_retry_max_ms = settings_int(values, "add.partitions.to.txn.retry.backoff.max.ms"),
+        .broker_id = broker->node_id,
+        .replicas = broker->replicas,
+        .transport = replica_client_vtable(broker->replica_client),
+        .group_coordinator = groups_coordinator(broker->groups),
+        .next_producer_id = node_next_producer_id,
+        .wait_producer_ids = node_wait_producer_ids,
+        .create_topic = node_auto_create,
+        .ctx = broker,
     };
 }
 

@@ -258,6 +258,7 @@ struct broker {
     struct replica_client *replica_client; /* Replication connections to other brokers. */
     struct replica_manager *replicas;
     struct groups *groups;
+    struct transactions *transactions;
     struct registration registration;
     struct controller_registration controller_registration;
     struct assignments assignments;
@@ -423,6 +424,7 @@ struct log_cleaner_config node_cleaner_settings(const struct broker *broker);
 int32_t node_setting_at_least_one(const struct settings *values, const char *name);
 struct replication_settings node_replication_settings(const struct broker *broker);
 struct groups_config node_groups_config(const struct broker *broker);
+struct transactions_config node_transactions_config(struct broker *broker);
 struct controller_config node_controller_config(struct broker *broker);
 
 #endif

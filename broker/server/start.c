@@ -313,6 +313,8 @@ static void on_became_leader(void *ctx, struct replica *replica)
     struct broker *broker = ctx;
     if (strcmp(replica_topic(replica), "__consumer_offsets") == 0) {
         coordinator_lead(groups_coordinator(broker->groups), replica);
+    } else if (strcmp(replica_topic(replica), "__transaction_state") == 0) {
+        coordinator_lead(transactions_coordinator(broker->transactions), replica);
     }
 }
 
@@ -321,6 +323,8 @@ static void on_lost_leadership(void *ctx, const char *topic, int32_t partition)
     struct broker *broker = ctx;
     if (strcmp(topic, "__consumer_offsets") == 0) {
         coordinator_resign(groups_coordinator(broker->groups), partition);
+    } else if (strcmp(topic, "__transaction_state") == 0) {
+        coordinator_resign(transactions_coordinator(broker->transactions), partition);
     }
 }
 
@@ -356,8 +360,6 @@ static void init_api(struct broker *broker)
         .features = broker->supported,
         .feature_count = (int32_t)broker->feature_count,
         .auto_create = node_auto_create,
-        .next_producer_id = node_next_producer_id,
-        .wait_producer_ids = node_wait_producer_ids,
         .send_response = node_send_response,
         .hold_connection = node_hold_connection,
         .drop_connection = node_drop_connection,
@@ -478,6 +480,8 @@ static void open_quorum(struct broker *broker)
     replicas.transport = replica_client_vtable(broker->replica_client);
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
     broker->groups = groups_new(broker->env, &groups);
+    struct transactions_config transactions = node_transactions_config(broker);
+    broker->transactions = transactions_new(broker->env, &transactions);
     broker->controller = controller_new(broker->env, &controller, &writer);
     broker->peers =
         quorum_client_new(broker->env, &broker->settings->controller_channel, broker->cluster_id);
@@ -488,6 +492,7 @@ static void open_quorum(struct broker *broker)
     broker->api.quorum = broker->quorum;
     broker->api.replicas = broker->replicas;
     broker->api.groups = broker->groups;
+    broker->api.transactions = broker->transactions;
 }
 
 void node_ready(struct broker *broker)

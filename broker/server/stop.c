@@ -147,5 +147,6 @@ void node_stop_begin(struct broker *broker)
         close_quorum(broker);
         return;
     }
+    transactions_stop(broker->transactions);
     replicas_close(broker->replicas, on_replicas_closed, broker);
 }

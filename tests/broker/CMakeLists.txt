@@ -24,6 +24,8 @@ unit_test(test_crash_recovery SOURCES test_crash_recovery.c three_broker_fixture
 unit_test(test_clock_jumps SOURCES test_clock_jumps.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_leader_network_partition SOURCES test_leader_network_partition.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_unclean_election SOURCES test_unclean_election.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_transactions SOURCES test_transactions.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_transaction_recovery SOURCES test_transaction_recovery.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_read_committed SOURCES test_read_committed.c single_broker_fixture.c ../unit/log/txn_batches.c USES server simenv)
 unit_test(test_alter_replica_log_dirs SOURCES test_alter_replica_log_dirs.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_unsupported_apis SOURCES test_unsupported_apis.c single_broker_fixture.c USES server simenv)

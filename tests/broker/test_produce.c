@@ -103,7 +103,7 @@ static void test_batch_validation(void **state)
         {{.patch_at = 57, .patch_size = 4, .patch = 2}, KAFKA_INVALID_RECORD},
         {{.patch_at = 57, .patch_size = 4, .patch = 0}, KAFKA_INVALID_RECORD},
         {{.flags = BATCH_CONTROL}, KAFKA_INVALID_RECORD},
-        {{.flags = BATCH_TRANSACTIONAL}, KAFKA_INVALID_TXN_STATE},
+        {{.flags = BATCH_TRANSACTIONAL}, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED},
         {{.patch_at = 21, .patch_size = 2, .patch = BATCH_LOG_APPEND_TIME}, 0},
         {{.patch_at = 21, .patch_size = 2, .patch = 5}, KAFKA_UNSUPPORTED_COMPRESSION_TYPE},
         {{.codec = BATCH_ZSTD, .version = 6}, KAFKA_UNSUPPORTED_COMPRESSION_TYPE},

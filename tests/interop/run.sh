@@ -162,6 +162,7 @@ cluster_tests() {
     try client-failover python3 -B $HERE/three_broker_compatibility.py failover "${clients[@]}"
     [ -z "$HAVE_JAVA" ] || try kafka-joins-barnabas python3 -B $HERE/three_broker_compatibility.py apache
     [ -z "$HAVE_JAVA" ] || try barnabas-joins-kafka python3 -B $HERE/three_broker_compatibility.py joins
+    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try mixed-transactions "$CACHE/python/bin/python" -B $HERE/mixed_transactions.py
     [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/compare_console_with_kafka_tools.py
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
     [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py

@@ -221,6 +221,12 @@ void group_txn_offset_commit(struct groups *service, struct coordinator_call *ca
                             .retention_ms = -1};
     wire_defaults(&wire_txn_offset_commit_response, response);
     begin_commit(&commit);
+    if (call->rejection != KAFKA_NONE) {
+        commit.error = call->rejection;
+    }
+    if (commit.error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS && call->api_version < 2) {
+        commit.error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* Old producers retry only this error. */
+    }
     coordinator_batch_set_producer(&commit.batch, request->producer_id, request->producer_epoch);
     ADD_OFFSETS(&commit, call->arena, request, response)
     finish_commit(&commit, call, fail_txn_commit);

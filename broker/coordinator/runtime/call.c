@@ -7,8 +7,9 @@ struct call_wait {
     struct coordinator_wait wait;
     struct coordinator_call *call;
     struct call_wait *next;
-    /* Exactly one of these two fields receives a failure. */
-    int16_t *error;
+    void *part;
+    /* Exactly one of these two functions receives a failure. */
+    void (*fail_part)(void *part, int16_t error);
     void (*fail)(struct coordinator_call *call, int16_t error);
 };
 
@@ -31,6 +32,10 @@ static void clear_slot(struct coordinator_call *call)
 void coordinator_call_cancel(struct coordinator_call *call)
 {
     clear_slot(call);
+    if (call->cancel != NULL) {
+        call->cancel(call);
+        call->cancel = NULL;
+    }
     for (; call->waits != NULL; call->waits = call->waits->next) {
         coordinator_wait_cancel(&call->waits->wait);
     }
@@ -48,6 +53,7 @@ static void complete_if_ready(struct coordinator_call *call)
 void coordinator_call_done(struct coordinator_call *call)
 {
     clear_slot(call);
+    call->cancel = NULL;
     call->response_ready = true;
     complete_if_ready(call);
 }
@@ -58,7 +64,7 @@ static void on_wait_done(struct coordinator_wait *base, int16_t error)
     if (error != KAFKA_NONE && wait->fail != NULL) {
         wait->fail(wait->call, error);
     } else if (error != KAFKA_NONE) {
-        *wait->error = error;
+        wait->fail_part(wait->part, error);
     }
     wait->call->pending_waits--;
     complete_if_ready(wait->call);
@@ -75,12 +81,24 @@ static struct call_wait *add_wait(struct coordinator_call *call)
     return wait;
 }
 
+void coordinator_call_await_part(struct coordinator_call *call, struct coordinator_shard *shard,
+                                 void (*fail)(void *part, int16_t error), void *part)
+{
+    struct call_wait *wait = add_wait(call);
+    wait->fail_part = fail;
+    wait->part = part;
+    coordinator_await(shard, &wait->wait);
+}
+
+static void store_error(void *field, int16_t error)
+{
+    *(int16_t *)field = error;
+}
+
 void coordinator_call_await(struct coordinator_call *call, struct coordinator_shard *shard,
                             int16_t *error)
 {
-    struct call_wait *wait = add_wait(call);
-    wait->error = error;
-    coordinator_await(shard, &wait->wait);
+    coordinator_call_await_part(call, shard, store_error, error);
 }
 
 void coordinator_respond(struct coordinator_call *call, struct coordinator_shard *shard,

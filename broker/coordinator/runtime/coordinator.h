@@ -128,6 +128,9 @@ void coordinator_batch_discard(struct coordinator_batch *batch);
  * nothing has changed: COORDINATOR_NOT_AVAILABLE (too few replicas), NOT_COORDINATOR,
  * MESSAGE_TOO_LARGE, or INVALID_PRODUCER_EPOCH for a transactional batch. */
 int16_t coordinator_append(struct coordinator_batch *batch);
+/* Replays a batch, such as a transaction marker, that was just appended to an active shard's log.
+ */
+void coordinator_replay_appended(struct coordinator_shard *shard, const struct buf *batch);
 
 /* A wait for the commit of a shard's records. The caller owns it, zeroes it and sets `done`. */
 struct coordinator_wait {
@@ -172,6 +175,15 @@ struct coordinator_call {
     const char *client_host; /* An IP address, without Kafka's leading "/". */
     void (*done)(struct coordinator_call *call);
     void *ctx;
+    /* For TxnOffsetCommit and AddPartitionsToTxn, an error from the caller's own checks. The
+     * handler reports it for each partition, and changes nothing. */
+    int16_t rejection;
+    /* For AddPartitionsToTxn, returns the error for a topic that the client may not add. NULL
+     * allows all topics. */
+    int16_t (*authorize_topic)(struct coordinator_call *call, struct wire_str topic);
+    /* A handler that waits for something outside the runtime sets these two fields. */
+    void (*cancel)(struct coordinator_call *call);
+    void *state;
     /* Private to the runtime. */
     struct coordinator_call **slot;
     struct call_wait *waits;
@@ -188,6 +200,9 @@ void coordinator_call_done(struct coordinator_call *call);
  * failure in *error. A call can wait for several shards. */
 void coordinator_call_await(struct coordinator_call *call, struct coordinator_shard *shard,
                             int16_t *error);
+/* Like coordinator_call_await, but passes a failure to `fail`, with a part of the response. */
+void coordinator_call_await_part(struct coordinator_call *call, struct coordinator_shard *shard,
+                                 void (*fail)(void *part, int16_t error), void *part);
 /* Sends the filled-in response once everything appended to the shard so far is committed. If that
  * fails, `fail` first turns the response into an error response. */
 void coordinator_respond(struct coordinator_call *call, struct coordinator_shard *shard,

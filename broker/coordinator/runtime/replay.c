@@ -78,3 +78,9 @@ int64_t shard_replay_batch(struct coordinator_shard *shard, const uint8_t *data,
     record_iterator_free(&iterator);
     return count;
 }
+
+void coordinator_replay_appended(struct coordinator_shard *shard, const struct buf *batch)
+{
+    ASSERT(shard->state == SHARD_ACTIVE);
+    shard_replay_batch(shard, batch->data, batch->size, 0);
+}

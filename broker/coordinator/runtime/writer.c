@@ -94,11 +94,11 @@ static int16_t append_and_replay(struct coordinator_batch *batch)
         return KAFKA_MESSAGE_TOO_LARGE;
     }
     struct buf *buf = buf_copy(bytes->data, bytes->size);
-    struct replica_append append = {.done = on_committed};
+    struct replica_append append = {.done = on_committed, .from_coordinator = true};
     (void)replica_append(shard->replica, buf, 0, buf->size, -1, &append);
     replica_append_cancel(&append); /* Callers wait with coordinator_await. */
     if (append.error == KAFKA_NONE && !batch->already_applied) {
-        shard_replay_batch(shard, buf->data, buf->size, 0);
+        coordinator_replay_appended(shard, buf);
     }
     buf_unref(buf);
     return coordinator_error(append.error);

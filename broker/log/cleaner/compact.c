@@ -5,11 +5,13 @@
  * and SWAP replaces the group with it. The last three phases repeat up to the end of the map.
  *
  * Offsets never change. Compaction retains:
- * - the latest record of each key, and all records past the end of the map;
- * - a tombstone until its delete horizon (KIP-534), or indefinitely if it follows a transactional
- *   or unreadable batch, which may contain its key;
+ * - the latest record of each key, and all records past the end of the map, unless aborted;
+ * - a tombstone until its delete horizon (KIP-534), or indefinitely if it follows an
+ *   unreadable batch, which may contain its key;
  * - the header of each producer's last batch, and of the last cleanable batch;
- * - control, transactional and unreadable batches, unchanged.
+ * - a transaction marker until its delete horizon, which is set by the first pass that finds no
+ *   batch of its transaction;
+ * - unreadable batches, unchanged.
  *
  * Crash safety: the commit point is the synced rename to N.log.swap. The next open removes .cleaned
  * files and completes .swap files (load.c). */
@@ -34,7 +36,8 @@ void compaction_free(struct compaction *c)
     env_file_unref(c->from);
     env_file_unref(c->to);
     bytes_free(&c->pending);
-    bytes_free(&c->txns);
+    txns_free(&c->aborted);
+    txn_tracker_free(&c->txns);
     index_free(&c->summary.index);
     mem_free(c);
 }
@@ -52,11 +55,6 @@ static void close_source(struct compaction *c)
     c->from = NULL;
     c->position = 0;
     c->at++;
-}
-
-static bool is_compactable(const struct batch *batch)
-{
-    return (batch->attributes & (BATCH_CONTROL | BATCH_TRANSACTIONAL)) == 0;
 }
 
 /* Starts iterating over a batch's records for compaction. The cleaner must see every key, so it
@@ -125,7 +123,9 @@ static enum err map_batch(struct compaction *c, struct env_fs *fs,
     (void)text;
     struct record_iterator walk;
     struct record record;
-    if (!is_compactable(&found->batch) || batch_last_offset(&found->batch) < c->dirty_offset) {
+    if ((found->batch.attributes & BATCH_CONTROL) ||
+        txn_tracker_is_aborted(&c->txns, &found->batch) ||
+        batch_last_offset(&found->batch) < c->dirty_offset) {
         return ERR_NONE;
     }
     enum err e = ERR_NONE;
@@ -197,7 +197,9 @@ struct batch_filter {
     const struct batch *batch;
     int32_t kept;
     int32_t seen;
-    bool tombstones;
+    bool aborted;
+    bool unused_marker; /* The batch is a marker whose transaction has no batches left. */
+    bool needs_horizon; /* A tombstone or an unused marker is kept. */
     size_t decompressed_bytes;
 };
 
@@ -206,18 +208,20 @@ static bool keep_record(void *ctx, const struct record *record)
     struct batch_filter *filter = ctx;
     const struct compaction *c = filter->clean;
     bool keep = record->offset >= c->map_end;
-    if (!keep && record->key.size >= 0) {
-        bool horizon = (filter->batch->attributes & BATCH_DELETE_HORIZON) != 0;
-        keep =
-            offset_map_get(&c->map, record->key.data, (size_t)record->key.size) <= record->offset;
-        if (record->value.size < 0 && horizon && c->now_ms >= filter->batch->base_timestamp &&
-            !c->passed_transaction && c->skipped_batches == 0) {
-            keep = false;
-        }
+    bool expires = filter->unused_marker || record->value.size < 0;
+    bool expired = expires && (filter->batch->attributes & BATCH_DELETE_HORIZON) &&
+                   c->now_ms >= filter->batch->base_timestamp && c->skipped_batches == 0;
+    if (filter->aborted) {
+        keep = false;
+    } else if (filter->batch->attributes & BATCH_CONTROL) {
+        keep = keep || !expired;
+    } else if (!keep && record->key.size >= 0) {
+        keep = !expired && offset_map_get(&c->map, record->key.data, (size_t)record->key.size) <=
+                               record->offset;
     }
     filter->seen++;
     filter->kept += keep;
-    filter->tombstones = filter->tombstones || (keep && record->value.size < 0);
+    filter->needs_horizon = filter->needs_horizon || (keep && expires);
     return keep;
 }
 
@@ -258,9 +262,13 @@ static bool must_keep_header(const struct compaction *c, const struct batch *bat
             high = mid;
         }
     }
-    return batch->producer_id >= 0 && low < c->producer_count &&
-           c->producers[low].id == batch->producer_id &&
-           c->producers[low].last_offset == batch_last_offset(batch);
+    const struct compaction_producer *producer = &c->producers[low];
+    if (low == c->producer_count || producer->id != batch->producer_id) {
+        return false;
+    }
+    return producer->last_offset >= 0
+               ? producer->last_offset == batch_last_offset(batch)
+               : (batch->attributes & BATCH_CONTROL) && producer->epoch == batch->producer_epoch;
 }
 
 static enum err write_pending(struct compaction *c, struct env_fs *fs, struct err_text *text)
@@ -295,14 +303,13 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
 {
     struct batch_filter filter = {.clean = c, .batch = &found->batch};
     size_t start = c->pending.size;
-    bool parsed = is_compactable(&found->batch) && count_retained(&filter, found);
-    c->skipped_batches += is_compactable(&found->batch) && !parsed;
-    c->passed_transaction =
-        c->passed_transaction ||
-        (found->batch.attributes & (BATCH_CONTROL | BATCH_TRANSACTIONAL)) == BATCH_TRANSACTIONAL;
+    filter.aborted = txn_tracker_is_aborted(&c->txns, &found->batch);
+    filter.unused_marker = txn_tracker_visit(&c->txns, &found->batch);
+    bool parsed = count_retained(&filter, found);
+    c->skipped_batches += !parsed;
     c->kept_records += filter.kept;
     c->dropped_records += filter.seen - filter.kept;
-    bool set_horizon = filter.tombstones && batch_next_offset(&found->batch) <= c->map_end &&
+    bool set_horizon = filter.needs_horizon && batch_next_offset(&found->batch) <= c->map_end &&
                        (found->batch.attributes & BATCH_DELETE_HORIZON) == 0;
     if (parsed && filter.kept == 0 && !must_keep_header(c, &found->batch)) {
         return ERR_NONE;
@@ -401,17 +408,16 @@ static enum err write_index(struct compaction *c, struct env_fs *fs, const struc
 }
 
 /* Writes the .txnindex of the merged segment directly under its final name. Until the old segments
- * are removed, some aborted transactions are listed in two files, which is harmless. */
+ * are removed, some aborted transactions are listed in two files, which is harmless. So is omitting
+ * a transaction that has no batches left. */
 static enum err write_txns(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
-    struct txns all = {0};
     struct bytes content = {0};
     int64_t base = c->sources[c->group].base_offset;
-    enum err e = txns_decode(c->txns.data, c->txns.size, INT64_MAX, &all, text);
-    ASSERT(e == ERR_NONE);
-    txns_encode(&all, base, c->sources[c->group_end - 1].end_offset, &content);
-    e = txns_write(fs, c->path, base, &content, text);
-    txns_free(&all);
+    txn_tracker_prune(&c->txns, &c->aborted);
+    txns_encode(&c->aborted, base, c->sources[c->group_end - 1].end_offset, &content);
+    enum err e = content.size > 0 ? txns_write(fs, c->path, base, &content, text)
+                                  : segment_remove_file(fs, c->path, base, ".txnindex", text);
     bytes_free(&content);
     return e;
 }
@@ -434,7 +440,7 @@ static enum err seal_step(struct compaction *c, struct env_fs *fs, struct err_te
     if (e == ERR_NONE) {
         e = write_index(c, fs, &times, ".timeindex.cleaned", text);
     }
-    if (e == ERR_NONE && c->txns.size > 0) {
+    if (e == ERR_NONE && c->txns.abort_count > 0) {
         e = write_txns(c, fs, text);
     }
     if (e == ERR_NONE) {

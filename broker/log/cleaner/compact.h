@@ -3,6 +3,7 @@
 #define BROKER_LOG_CLEANER_COMPACT_H
 
 #include "broker/log/cleaner/offset_map.h"
+#include "broker/log/cleaner/txn_tracker.h"
 #include "broker/log/format/segment_file.h"
 
 struct compaction_source {
@@ -15,7 +16,10 @@ struct compaction_source {
  * number. */
 struct compaction_producer {
     int64_t id;
+    /* -1 if the producer has no batch in its epoch. The header of its marker then keeps the epoch.
+     */
     int64_t last_offset;
+    int16_t epoch;
 };
 
 enum compaction_phase {
@@ -42,7 +46,7 @@ struct compaction {
     size_t source_capacity;
     struct compaction_producer *producers; /* sorted by producer ID */
     size_t producer_count;
-    struct bytes txns; /* the log's aborted transactions, in .txnindex format */
+    struct txns aborted; /* the log's aborted transactions */
     /* The progress of the compaction, carried from one step to the next. */
     enum compaction_phase phase;
     struct offset_map map;
@@ -52,9 +56,7 @@ struct compaction {
     size_t group;
     size_t group_end;
     int64_t position; /* file position in the current source segment */
-    /* True once this compaction has seen a transactional batch. Transactional records are never
-     * compacted away, so all later tombstones must be kept too, or a deleted key could reappear. */
-    bool passed_transaction;
+    struct txn_tracker txns;
     struct env_file *from;
     struct env_file *to;
     struct bytes pending; /* retained batches not yet written to the .cleaned file */

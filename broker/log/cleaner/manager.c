@@ -184,11 +184,11 @@ static void copy_producers(struct compaction *c, const struct log *log)
     c->producers = mem_array(producers_count(&log->producers) + 1, sizeof *c->producers);
     HASH_ITER(hh, log->producers.by_id, producer, next)
     {
-        if (producer->count > 0) {
-            c->producers[c->producer_count++] = (struct compaction_producer){
-                .id = producer->id,
-                .last_offset = producer->batches[producer->count - 1].last_offset};
-        }
+        c->producers[c->producer_count++] = (struct compaction_producer){
+            .id = producer->id,
+            .last_offset =
+                producer->count > 0 ? producer->batches[producer->count - 1].last_offset : -1,
+            .epoch = producer->epoch};
     }
     qsort(c->producers, c->producer_count, sizeof *c->producers, by_id);
 }
@@ -214,7 +214,10 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
                                        .size = segment->size};
     }
     copy_producers(c, log);
-    txns_encode(&log->producers.aborted, 0, INT64_MAX, &c->txns);
+    for (size_t i = 0; i < log->producers.aborted.count; i++) {
+        txns_add(&c->aborted, &log->producers.aborted.items[i]);
+    }
+    txn_tracker_init(&c->txns, &c->aborted);
     offset_map_init(&c->map, (size_t)dir->cleaner.config.dedupe_buffer_bytes, secret);
     c->phase = COMPACTION_MAP;
     log->cleaning.compaction = c;
@@ -300,6 +303,7 @@ static void end_swap(struct log *log)
             (log->segment_count - first - count) * sizeof *log->segments);
     log->segment_count -= count - 1;
     log->bytes += segment->size;
+    txn_tracker_prune(&c->txns, &log->producers.aborted);
     log->layout++;
     log->jobs.segment_changes--;
     log->cleaning.state = CLEANING_PAUSED;

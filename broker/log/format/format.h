@@ -213,13 +213,15 @@ struct producer_append {
     int64_t timestamp;
     bool transactional;
     bool control;
+    bool from_coordinator;     /* the sequence number is not checked */
     bool aborts;               /* the batch is an abort marker */
     int32_t coordinator_epoch; /* set only for a transaction marker; otherwise -1 */
 };
 
 void producers_free(struct producers *p);
-/* Checks a batch's producer epoch and sequence. Returns NONE, INVALID_PRODUCER_EPOCH or
- * OUT_OF_ORDER_SEQUENCE_NUMBER. Sets *duplicate if it repeats one of the retained batches. */
+/* Checks a batch's producer epoch and sequence. Returns NONE, INVALID_PRODUCER_EPOCH,
+ * INVALID_TXN_STATE or OUT_OF_ORDER_SEQUENCE_NUMBER. Sets *duplicate if it repeats one of the
+ * retained batches. */
 int16_t producers_check(const struct producers *p, const struct producer_append *append,
                         const struct producer_batch **duplicate);
 /* Updates the producer state with a batch, without checking its sequence. Applying the same batch

@@ -85,7 +85,7 @@ int16_t producers_check(const struct producers *p, const struct producer_append 
     *duplicate = NULL;
     ASSERT(append->id >= 0);
     const struct producer *known = find(p, append->id);
-    if (append->control) {
+    if (append->control || append->from_coordinator) {
         return known != NULL && append->epoch < known->epoch ? KAFKA_INVALID_PRODUCER_EPOCH
                                                              : KAFKA_NONE;
     }
@@ -95,8 +95,12 @@ int16_t producers_check(const struct producers *p, const struct producer_append 
     if (append->epoch < known->epoch) {
         return KAFKA_INVALID_PRODUCER_EPOCH;
     }
+    /* A producer cannot write outside its own open transaction. */
+    int16_t in_order = known->txn_first_offset >= 0 && !append->transactional
+                           ? KAFKA_INVALID_TXN_STATE
+                           : KAFKA_NONE;
     if (append->epoch > known->epoch) {
-        return append->first_sequence == 0 ? KAFKA_NONE : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
+        return append->first_sequence == 0 ? in_order : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
     }
     int32_t last_sequence = last_sequence_of(append);
     for (int i = 0; i < known->count; i++) {
@@ -110,7 +114,7 @@ int16_t producers_check(const struct producers *p, const struct producer_append 
     /* After a marker has bumped the producer epoch, the sequence restarts at 0. */
     int32_t expected =
         known->count == 0 ? 0 : sequence_add(known->batches[known->count - 1].last_sequence, 1);
-    return append->first_sequence == expected ? KAFKA_NONE : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    return append->first_sequence == expected ? in_order : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
 static struct producer *find_or_add(struct producers *p, const struct producer_append *append)

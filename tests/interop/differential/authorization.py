@@ -62,6 +62,13 @@ def restore_resources(node):
         node.call('OffsetCommit', 2, GroupId=group, Topics=[dict(Name=name, Partitions=[dict(CommittedOffset=7)]) for name in TOPICS])
 
 
+def begin_transactions(node):
+    for name in GROUPS:
+        producer = node.call('InitProducerId', 0, TransactionalId=name, TransactionTimeoutMs=900000)
+        node.call('AddPartitionsToTxn', 0, V3AndBelowTransactionalId=name, V3AndBelowProducerId=producer['ProducerId'],
+                  V3AndBelowTopics=[dict(Name=topic, Partitions=[0]) for topic in TOPICS])
+
+
 def send(nodes, report, case, rights, listener, version):
     """Compares the responses to one request, and returns Kafka's."""
     exchange = Exchange('%s  # %s listener, %s' % (case.api, listener, rights), case.api, version, None, case.label, False)
@@ -114,6 +121,7 @@ def main():
     report, failures = Report(arguments.verbose), []
     for node in nodes:
         restore_resources(node)
+        begin_transactions(node)
     for number, case in enumerate(CASES, 1):
         targets = [(listener, version) for listener in LISTENERS if case.listener in (None, listener)
                    for version in advertised[listener].get(case.api, ()) if case.since <= version <= case.until]

@@ -4,7 +4,7 @@ Rights are granted on the topic and the group `mine`. Requests also name `other`
 """
 import dataclasses
 
-from .batch_codec import new_batch
+from .batch_codec import TRANSACTIONAL, new_batch
 from .broker_fixtures import NODE_ID, TIMEOUT_MS
 from .normalize_ids import LOG_DIR, UNKNOWN_UUID
 
@@ -91,6 +91,8 @@ def open_envelope(apis, response):
 CREATE_PARTITIONS = dict(Topics=named(Count=2, Assignments=None), ValidateOnly=True, TimeoutMs=TIMEOUT_MS)
 METADATA = dict(AllowAutoTopicCreation=False, IncludeTopicAuthorizedOperations=True)
 LOGGER = dict(Resources=[dict(ResourceType=8, ResourceName=str(NODE_ID), Configs=[])])
+# The transactional id exists, but has another producer id, so allowed requests change nothing.
+PRODUCER = dict(TransactionalId='mine', ProducerId=1 << 40)
 FOREIGN = dict(ClusterId='another-cluster')
 # The authorized operations in a response show the decision for every operation under each of these rule sets.
 RULE_SETS = [['%s Topic' % operation] for operation in OPERATIONS[2:]] + [
@@ -122,6 +124,21 @@ CASES = [
     Case('DescribeProducers', ['Read Topic'], dict(Topics=named(PartitionIndexes=[0, 5]))),
     Case('InitProducerId', ['Write Topic'], dict(TransactionalId=None), also=[
         ['IdempotentWrite Cluster'], ['Write Topic', 'Deny All Topic m*'], ['Write Topic mine*', 'Deny Write Topic'], ['Write Topic mine 127.0.0.0/8']]),
+
+    Case('FindCoordinator', ['Describe TransactionalId'], dict(Key='mine', CoordinatorKeys=NAMES, KeyType=1), since=1),
+    Case('InitProducerId', ['Write TransactionalId'], dict(TransactionalId='mine')),
+    Case('Produce', ['Write TransactionalId', 'Write Topic'], lambda c: dict(
+        produce(c, Attributes=TRANSACTIONAL, ProducerId=1 << 40, ProducerEpoch=0, BaseSequence=0), TransactionalId='mine')),
+    Case('AddPartitionsToTxn', ['Write TransactionalId', 'Write Topic'], until=3, also=[['Write TransactionalId', 'Write Topic *']], body=dict(
+        V3AndBelowTransactionalId='mine', V3AndBelowTopics=named(Partitions=[0, 5]) + [dict(Name='__consumer_offsets', Partitions=[0])])),
+    Case('AddPartitionsToTxn', ['ClusterAction Cluster'], dict(Transactions=[dict(PRODUCER, Topics=named(Partitions=[0]))]), since=4),
+    Case('AddOffsetsToTxn', ['Write TransactionalId', 'Read Group'], dict(PRODUCER, GroupId='mine')),
+    Case('TxnOffsetCommit', ['Write TransactionalId', 'Read Group', 'Read Topic'],
+         lambda c: dict(PRODUCER, GroupId='mine', Topics=with_ids(c, Partitions=partitions()))),
+    Case('EndTxn', ['Write TransactionalId'], PRODUCER),
+    Case('WriteTxnMarkers', ['ClusterAction Cluster'], dict(Markers=[dict(Topics=named(PartitionIndexes=[5]))]), also=[['Alter Cluster']]),
+    Case('DescribeTransactions', ['Describe TransactionalId', 'Describe Topic'], dict(TransactionalIds=NAMES)),
+    Case('ListTransactions', ['Describe TransactionalId'], {}, also=[['Describe Cluster']]),
 
     Case('Metadata', ['Describe Topic'], lambda c: dict(METADATA, Topics=None if c.version else [])),
     Case('Metadata', ['Describe Topic'], dict(METADATA, Topics=named()), since=4),

@@ -26,6 +26,7 @@ BARRIER = 'barrier'
 NEVER_MS = 10 ** 9
 SETTINGS = [
     'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', 'group.initial.rebalance.delay.ms=0',
+    'transaction.state.log.num.partitions=1', 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1',
     'group.max.size=%d' % GROUP_MAX_SIZE,
     'max.incremental.fetch.session.cache.slots=100000', 'offsets.commit.timeout.ms=%d' % TIMEOUT_MS,
     # Disable time-based segment rolling, retention, expiry and fencing, so that responses do not depend on
@@ -38,7 +39,7 @@ KAFKA_SETTINGS = [
     'controller.quorum.append.linger.ms=0', 'group.coordinator.append.linger.ms=0', 'log.initial.task.delay.ms=%d' % NEVER_MS,
     'log.cleaner.dedupe.buffer.size=4194304']
 # Kafka is formatted with the same feature levels as a new Barnabas cluster.
-KAFKA_FEATURES = ['metadata.version=33', 'group.version=0', 'transaction.version=0', 'share.version=0', 'streams.version=0']
+KAFKA_FEATURES = ['metadata.version=33', 'group.version=0', 'transaction.version=2', 'share.version=0', 'streams.version=0']
 
 
 class NodeError(Exception):
@@ -103,6 +104,8 @@ class Node:
         self.wait('the group coordinator', lambda: self.call('FindCoordinator', 0, Key=BARRIER)['ErrorCode'] == 0)
         self.await_metadata()
         self.wait('producer ids', lambda: self.call('InitProducerId', 0, TransactionalId=None)['ErrorCode'] == 0)
+        self.wait('the transaction coordinator', lambda: self.call('FindCoordinator', 1, Key=BARRIER, KeyType=1)['ErrorCode'] == 0)
+        self.init_transactions(BARRIER)
         # Create the group whose id is the empty string. All scenarios share it, so whether it exists must not
         # depend on which scenarios have run.
         self._commit_offset('')
@@ -155,6 +158,17 @@ class Node:
         self._publish_marker()
         self.wait('new partitions', lambda: -1 not in self.high_watermarks().values())
         self.await_groups()
+
+    def init_transactions(self, name):
+        """Creates the transactional id, or aborts its open transaction."""
+        self.wait('transactional id ' + name, lambda: self.call(
+            'InitProducerId', 0, TransactionalId=name, TransactionTimeoutMs=TIMEOUT_MS)['ErrorCode'] == 0)
+
+    def await_transactions(self):
+        """Waits until the markers of all ended transactions are written."""
+        self.wait('transaction markers', lambda: not self.call(
+            'ListTransactions', 0, StateFilters=['PrepareCommit', 'PrepareAbort'])['TransactionStates'])
+        time.sleep(0.002)  # The next marker must have a later timestamp on both brokers.
 
     def _commit_offset(self, group):
         response = self.call('OffsetCommit', 2, GroupId=group, Topics=[dict(Name=BARRIER, Partitions=[{}])])

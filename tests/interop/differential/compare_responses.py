@@ -4,7 +4,7 @@ import itertools
 
 # The fields that identify an array element. Elements are paired by these, because Kafka fills most arrays in hash order.
 KEY_FIELDS = ('ApiKey', 'Name', 'Topic', 'TopicName', 'TopicId', 'Partition', 'PartitionIndex', 'PartitionId', 'Index', 'GroupId',
-              'MemberId', 'ProducerId', 'ResourceType', 'ResourceName', 'Key', 'Feature', 'EntityType',
+              'MemberId', 'ProducerId', 'ResourceType', 'ResourceName', 'Key', 'Feature', 'EntityType', 'TransactionalId',
               'PatternType', 'Principal', 'Host', 'Operation', 'PermissionType', 'User', 'Mechanism')
 ORDERED_ARRAYS = ('.Records', '.Records.Entries', '.Synonyms', '.RecordErrors', 'DescribeTopicPartitions.Topics',
                   'DescribeTopicPartitions.Topics.Partitions')
@@ -37,7 +37,7 @@ def group_by_key(elements):
         key = tuple(element[name] for name in KEY_FIELDS if name in element)
         key += (frozenset(tuple(part.values()) for part in element['Entity']),) if 'Entity' in element else ()
         rest = [name for name in element if name not in KEY_FIELDS]
-        if len(rest) != 1 or not rest[0].startswith('Partition'):
+        if len(rest) != 1 or not rest[0].startswith(('Partition', 'ResultsByPartition')):
             groups.setdefault(key, []).append(element)
         elif partitions := element[rest[0]]:
             groups.setdefault(key, [{**element, rest[0]: []}])[0][rest[0]] += partitions
@@ -75,5 +75,5 @@ def outcomes(value):
         return set().union(*map(outcomes, value))
     if not isinstance(value, dict):
         return set()
-    return {value[name] for name in ('Failure', 'ErrorCode') if name in value} | outcomes(
+    return {value[name] for name in ('Failure', 'ErrorCode', 'PartitionErrorCode') if name in value} | outcomes(
         [item for name, item in value.items() if isinstance(item, list) and name not in ('Records', 'Configs')])

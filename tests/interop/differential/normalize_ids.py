@@ -67,6 +67,10 @@ class Aliases:
         return self.aliases[kind, value]
 
     def _normalize_field(self, api, struct, name, value):
+        if name == 'AbortedTransactions' and value:
+            # Kafka may also list transactions that begin after the returned records.
+            last = max((batch['BaseOffset'] for batch in decode_batches(struct['Records'])), default=-1)
+            value = [txn for txn in value if txn['FirstOffset'] <= last]
         if name == 'AbortedTransactions' and not struct['Records']:
             # When a Fetch returns no records, Kafka sends either a null or an empty AbortedTransactions. Treat
             # them as equal.
@@ -75,6 +79,10 @@ class Aliases:
             return None
         if name == 'Records':
             value = decode_batches(value)
+        if name == 'TransactionStates':  # Producer ids must get their aliases in the same order on both brokers.
+            value = sorted(value, key=lambda state: state['TransactionalId'])
+        if api == 'DescribeTransactions' and name == 'Partitions':
+            value = [dict(Partition=index) for index in value]  # The order is arbitrary.
         if isinstance(value, dict):
             return self.normalize(api, value)
         if isinstance(value, list):
@@ -89,7 +97,7 @@ class Aliases:
             return self._alias('producer', value)
         if name == 'SessionId' and value != 0:
             return self._alias('session', value)
-        if name.endswith(('Timestamp', 'AppendTimeMs')) and self.started_ms <= value <= time.time() * 1000 + 1000:
+        if name.endswith(('Timestamp', 'AppendTimeMs', 'StartTimeMs')) and self.started_ms <= value <= time.time() * 1000 + 1000:
             return BROKER_TIME
         if name in MEASURED_FIELDS.get(api, ()) and value > 0:
             return '<positive>'

@@ -10,7 +10,7 @@ from .broker_fixtures import BARRIER, TIMEOUT_MS
 STEPS = 100
 # With this seed, a scenario sends every version of each of its APIs once, instead of a random selection.
 SWEEP_SEED = 0
-PERMANENT_TOPICS = (BARRIER, '__consumer_offsets')
+PERMANENT_TOPICS = (BARRIER, '__consumer_offsets', '__transaction_state')
 
 
 class Changes(enum.Enum):
@@ -22,11 +22,12 @@ class Changes(enum.Enum):
     LOGS = enum.auto()
     METADATA = enum.auto()
     GROUPS = enum.auto()
+    TRANSACTIONS = enum.auto()
 
 
 Generator = collections.namedtuple('Generator', 'function changes weights')
 Topic = collections.namedtuple('Topic', 'name id partitions')
-GENERATORS = {}  # Maps an API name to the Generator of its requests.
+GENERATORS = {}  # Maps an API name to the Generators of its requests, which serve different families.
 FAMILIES = {}  # Maps each kind of scenario, such as 'logs' or 'groups', to its setup function.
 
 
@@ -35,7 +36,7 @@ def generator(api, changes=Changes.NOTHING, **weights):
     frequency in each kind of scenario, for example logs=16.
     """
     def register(function):
-        GENERATORS[api] = Generator(function, changes, weights)
+        GENERATORS.setdefault(api, []).append(Generator(function, changes, weights))
         return function
     return register
 
@@ -65,6 +66,8 @@ class Scenario(random.Random):
         super().__init__(name)
         self.name, self.nodes, self.advertised, self.report = name, nodes, advertised, report
         self.family, seed = name.split(':')
+        self.generators = {api: next((entry for entry in entries if self.family in entry.weights), entries[0])
+                           for api, entries in GENERATORS.items()}
         self.is_sweep = int(seed) == SWEEP_SEED
         self.prefix = '%s%s-' % (self.family, seed)
         self.aliases = [Aliases(node) for node in nodes]
@@ -100,10 +103,13 @@ class Scenario(random.Random):
 
     def request(self, api, version, body, case=None):
         response = self._finish(self._start(api, version, body, case))
-        if GENERATORS[api].changes == Changes.METADATA and 'NONE' in outcomes(response):
+        if self.generators[api].changes == Changes.METADATA and 'NONE' in outcomes(response):
             self.await_metadata()
-        elif GENERATORS[api].changes == Changes.GROUPS:
+        elif self.generators[api].changes == Changes.GROUPS:
             self._await_groups()
+        elif self.generators[api].changes == Changes.TRANSACTIONS:
+            for node in self.nodes:
+                node.await_transactions()
         return response
 
     def probe(self, api, **body):
@@ -161,12 +167,14 @@ class Scenario(random.Random):
                 node.idle.append(connection)
                 if exchange.api == 'ListGroups':  # Ignore the groups that previous scenarios left behind.
                     response['Groups'] = [group for group in response['Groups'] if group['GroupId'].startswith(self.prefix)]
+                if exchange.api == 'ListTransactions':
+                    response['TransactionStates'] = [one for one in response['TransactionStates'] if one['TransactionalId'].startswith(self.prefix)]
             exchange.responses.append(aliases.normalize(exchange.api, response))
         differences = list(compare(exchange.api, *exchange.responses))
         unexplained = self.report.add(exchange, differences)
         if exchange.is_probe and unexplained:
             raise Diverged
-        if GENERATORS[exchange.api].changes != Changes.NOTHING and not exchange.body.get('ValidateOnly'):
+        if self.generators[exchange.api].changes != Changes.NOTHING and not exchange.body.get('ValidateOnly'):
             # End the scenario if the brokers' states may now differ: after an unexplained difference, or if the
             # request succeeded on only one of them.
             if any('.Configs(' not in difference.path for difference in unexplained) or any(
@@ -176,7 +184,7 @@ class Scenario(random.Random):
 
     def _plan(self):
         """Returns the (API, version) of each request that this scenario will send."""
-        weights = {api: entry.weights[self.family] for api, entry in GENERATORS.items() if self.family in entry.weights}
+        weights = {api: entry.weights[self.family] for api, entry in self.generators.items() if self.family in entry.weights}
         if self.is_sweep:
             steps = [(api, version) for api in weights for version in self.advertised[api]]
             return self.sample(steps, len(steps))
@@ -189,7 +197,7 @@ class Scenario(random.Random):
     def run_step(self, api, version):
         self.step += 1
         self.api, self.version = api, version
-        GENERATORS[api].function(self)
+        self.generators[api].function(self)
 
     def run(self):
         """Returns False if the scenario ended early because the brokers diverged."""

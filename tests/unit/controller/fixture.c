@@ -103,8 +103,9 @@ void fixture_start(struct fixture *fixture, const struct controller_config *conf
                                        .resign = resign,
                                        .voter_at = voter_at,
                                        .ctx = fixture};
-    fixture->controller =
-        controller_new(fixture->env, config == NULL ? &defaults : config, &writer);
+    struct controller_config used = config == NULL ? defaults : *config;
+    used.feature_count = 3; /* Omit the features that affect only brokers. */
+    fixture->controller = controller_new(fixture->env, &used, &writer);
     if (active) {
         controller_activate(fixture->controller, fixture->epoch);
         fixture_commit(fixture);

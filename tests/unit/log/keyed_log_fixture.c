@@ -23,6 +23,10 @@ struct buf *build_batch(struct log_fixture *fx, const struct batch_spec *s)
     for (const char *key = s->key; *key != '\0'; key++) {
         struct wire_bytes k = {(const uint8_t *)key, *key == '-' ? -1 : 1};
         struct wire_bytes v = {(const uint8_t *)"value", s->tombstones ? -1 : 5};
+        const uint8_t marker[] = {0, 0, 0, *key == '+' ? CONTROL_COMMIT : CONTROL_ABORT};
+        if (s->flags & BATCH_CONTROL) {
+            k = (struct wire_bytes){marker, sizeof marker};
+        }
         batch_builder_add(&b, s->timestamp, k, v, NULL, 0);
     }
     assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
@@ -121,8 +125,10 @@ const char *describe_log(struct log_fixture *fx)
             bool decodable = record_iterator_init(&iterator, bytes->data + i, bytes->size - i,
                                                   1 << 20, NULL) == 0;
             while (decodable && record_iterator_next(&iterator, &record)) {
+                int key =
+                    (b.attributes & BATCH_CONTROL) ? "!+"[record.key.data[3]] : record.key.data[0];
                 at += (size_t)snprintf(text + at, sizeof text - at, "%s%c%lld", at > 0 ? " " : "",
-                                       record.key.data[0] - (record.value.size < 0 ? 32 : 0),
+                                       key - (record.value.size < 0 ? 32 : 0),
                                        (long long)record.offset);
             }
             const char *brackets = !decodable || iterator.in.error != ERR_NONE ? "{}" : "[]";

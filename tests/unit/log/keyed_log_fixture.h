@@ -8,7 +8,9 @@
 enum { HOUR_MS = 3600 * 1000 };
 
 struct batch_spec {
-    const char *key; /* One key character per record; '-' is a null key. */
+    /* One key character per record; '-' is a null key. With BATCH_CONTROL, '+' is a commit marker
+     * and '!' an abort marker. */
+    const char *key;
     bool tombstones;
     uint16_t flags;
     enum batch_codec codec;

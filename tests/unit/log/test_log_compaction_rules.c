@@ -242,9 +242,9 @@ static void append_as_follower(struct log_fixture *fx, const struct batch_spec *
     buf_unref(buf);
 }
 
-/* Transactional batches are retained unchanged, and compaction stops at the first open transaction
+/* Committed records are compacted, and compaction stops at the first open transaction
  * (UnifiedLog.lastStableOffset). */
-static void test_transactions_stay(void **state)
+static void test_open_transaction_stops_compaction(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_keyed_log(true);
@@ -254,7 +254,7 @@ static void test_transactions_stay(void **state)
         int producer;
     } batches[] = {{"ab", 0, -1},
                    {"ab", BATCH_TRANSACTIONAL, 1},
-                   {"x", BATCH_TRANSACTIONAL | BATCH_CONTROL, 1},
+                   {"+", BATCH_TRANSACTIONAL | BATCH_CONTROL, 1},
                    {"ab", 0, -1},
                    {"a", BATCH_TRANSACTIONAL, 2},
                    {"b", 0, -1},
@@ -271,32 +271,50 @@ static void test_transactions_stay(void **state)
         }
     }
     roll_and_compact(fx);
-    assert_string_equal(describe_log(fx), "a2 b3 x4 a5 b6 a7 b8 b9");
+    assert_string_equal(describe_log(fx), "[2-3] +4 a5 b6 a7 b8 b9");
     fixture_free(fx);
 }
 
-/* Transactional records are never removed, so a later tombstone must stay too. Otherwise the
- * deleted value would reappear. */
-static void test_tombstone_of_a_transaction(void **state)
+static void put_txn(struct log_fixture *fx, int producer, const char *keys)
+{
+    uint16_t flags = BATCH_TRANSACTIONAL | (strchr("+!", keys[0]) != NULL ? BATCH_CONTROL : 0);
+    append_as_follower(fx, &(struct batch_spec){.key = keys,
+                                                .flags = flags,
+                                                .producer = producer,
+                                                .timestamp = env_wall_ms(fx->env)});
+}
+
+static void assert_next_pass(struct log_fixture *fx, const char *expected, size_t aborted)
+{
+    assert_int_equal(put(fx, "z"), 0);
+    roll_and_compact(fx);
+    assert_string_equal(describe_log(fx), expected);
+    assert_int_equal(log_each_aborted_txn(fx->log, 0, INT64_MAX, NULL, NULL), aborted);
+    assert_true(fixture_close(fx) && fixture_open(fx));
+    assert_int_equal(log_each_aborted_txn(fx->log, 0, INT64_MAX, NULL, NULL), aborted);
+}
+
+/* As in Kafka 4.3.1's Cleaner, one pass removes a transaction's records, the next its index entry,
+ * and a pass after delete.retention.ms its marker. */
+static void test_markers_outlive_their_records(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_keyed_log(true);
-    fx->config.delete_retention_ms = HOUR_MS;
+    fx->config.delete_retention_ms = 8 * HOUR_MS;
     log_configure(fx->log, &fx->config);
-    assert_int_equal(put_tombstones(fx, "c"), 0);
-    struct batch_spec s = {
-        .key = "a", .flags = BATCH_TRANSACTIONAL, .producer = 1, .timestamp = 1000};
-    append_as_follower(fx, &s);
-    s = (struct batch_spec){
-        .key = "x", .flags = BATCH_TRANSACTIONAL | BATCH_CONTROL, .producer = 1};
-    append_as_follower(fx, &s);
-    assert_int_equal(put_tombstones(fx, "a"), 0);
-    roll_and_compact(fx);
-    assert_string_equal(describe_log(fx), "C0 a1 x2 A3");
-    assert_true(fixture_run(fx, 2 * HOUR_MS));
-    assert_int_equal(put(fx, "b"), 0);
-    roll_and_compact(fx);
-    assert_string_equal(describe_log(fx), "a1 x2 A3 b4");
+    put_txn(fx, 1, "a");
+    put_txn(fx, 1, "+");
+    put_txn(fx, 2, "b");
+    put_txn(fx, 1, "b");
+    put_txn(fx, 2, "+");
+    put_txn(fx, 1, "!");
+    put_txn(fx, 1, "a");
+    put_txn(fx, 1, "+");
+    assert_next_pass(fx, "+1 b2 +4 !5 a6 +7 z8", 1);
+    assert_next_pass(fx, "+1 b2 +4 !5 a6 +7 z9", 0);
+    assert_next_pass(fx, "+1 b2 +4 !5 a6 +7 z10", 0);
+    assert_true(fixture_run(fx, 8 * HOUR_MS));
+    assert_next_pass(fx, "b2 +4 a6 +7 z11", 0);
     fixture_free(fx);
 }
 
@@ -442,18 +460,13 @@ static void test_uncommitted_records_supersede_nothing(void **state)
     append_as_follower(
         fx, &(struct batch_spec){
                 .key = "a", .flags = BATCH_TRANSACTIONAL, .producer = 1, .timestamp = now_ms});
-    /* Append a control batch that is not a commit marker, to end the transaction without committing
-     * it. */
-    append_as_follower(fx, &(struct batch_spec){.key = "x",
-                                                .flags = BATCH_TRANSACTIONAL | BATCH_CONTROL,
-                                                .producer = 1,
-                                                .timestamp = now_ms});
+    put_txn(fx, 1, "!");
     roll_and_compact(fx);
     append_as_follower(
         fx, &(struct batch_spec){
                 .key = "b", .flags = BATCH_TRANSACTIONAL, .producer = 2, .timestamp = now_ms});
     roll_and_compact(fx);
-    assert_string_equal(describe_log(fx), "a1 b2 a3 x4 b5");
+    assert_string_equal(describe_log(fx), "a1 b2 [3-3] !4 b5");
     fixture_free(fx);
 }
 
@@ -468,9 +481,9 @@ int main(void)
         cmocka_unit_test(test_unreadable_records),
         cmocka_unit_test(test_unreadable_batch_keeps_tombstones),
         cmocka_unit_test(test_truncation_resets_dirty_offset),
-        cmocka_unit_test(test_transactions_stay),
+        cmocka_unit_test(test_open_transaction_stops_compaction),
         cmocka_unit_test(test_uncommitted_records_supersede_nothing),
-        cmocka_unit_test(test_tombstone_of_a_transaction),
+        cmocka_unit_test(test_markers_outlive_their_records),
         cmocka_unit_test(test_overdue_is_rolled),
         cmocka_unit_test(test_largest_time_has_a_record),
         cmocka_unit_test(test_jitter_leaves_some_time),

@@ -21,6 +21,11 @@ struct txn_scan {
     int64_t open[PRODUCERS]; /* First offset of the open transaction, or -1. */
     int64_t producer[ABORTED_MAX];
     int64_t first[ABORTED_MAX];
+    /* The lowest first offset that the log may report. Compaction can remove a transaction's first
+     * batches, but its range must never include the producer's previous transaction. */
+    int64_t lowest_first[ABORTED_MAX];
+    int64_t after_marker[PRODUCERS];
+    bool compacted;
     size_t count;
     /* For each producer, the offset of the last marker whose transaction has no data batches in the
      * log. */
@@ -44,11 +49,14 @@ static void scan_batch(struct txn_scan *f, const uint8_t *data, const struct bat
     if (*open >= 0 && record_control_type(record.key) == CONTROL_ABORT) {
         assert_true(f->count < ABORTED_MAX);
         f->producer[f->count] = batch->producer_id;
+        f->lowest_first[f->count] =
+            f->compacted ? f->after_marker[batch->producer_id - 1000] : *open;
         f->first[f->count++] = *open;
     } else if (*open < 0) {
         f->empty_marker[batch->producer_id - 1000] = batch->base_offset;
     }
     *open = -1;
+    f->after_marker[batch->producer_id - 1000] = batch_next_offset(batch);
     record_iterator_free(&iterator);
 }
 
@@ -56,7 +64,8 @@ static void match_aborted_txn(void *ctx, int64_t producer_id, int64_t first_offs
 {
     struct txn_scan *f = ctx;
     for (size_t i = 0; i < f->count; i++) {
-        if (f->producer[i] == producer_id && f->first[i] == first_offset) {
+        if (f->producer[i] == producer_id && f->lowest_first[i] <= first_offset &&
+            first_offset <= f->first[i]) {
             f->first[i] = -1;
             return;
         }
@@ -73,7 +82,7 @@ static void match_aborted_txn(void *ctx, int64_t producer_id, int64_t first_offs
 
 static void check(struct log_fixture *fx)
 {
-    struct txn_scan f = {.open = {-1, -1, -1}};
+    struct txn_scan f = {.open = {-1, -1, -1}, .compacted = fx->config.compacted};
     /* Give the log time to rebuild its producer state after a truncation. */
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 200));
     int64_t end = log_end(fx->log);
@@ -91,7 +100,12 @@ static void check(struct log_fixture *fx)
     for (int i = 0; i < PRODUCERS; i++) {
         stable = f.open[i] >= 0 && f.open[i] < stable ? f.open[i] : stable;
     }
-    assert_int_equal(log_last_stable_offset(fx->log, end), stable);
+    /* A truncation can reopen a transaction whose batches were removed by compaction. */
+    int64_t lowest = stable;
+    for (int i = 0; f.compacted && i < PRODUCERS; i++) {
+        lowest = f.after_marker[i] < lowest ? f.after_marker[i] : lowest;
+    }
+    assert_in_range(log_last_stable_offset(fx->log, end), lowest, stable);
     size_t reported = log_each_aborted_txn(fx->log, 0, RANGE, match_aborted_txn, &f);
     assert_int_equal(reported, f.count + f.empty_count);
 }

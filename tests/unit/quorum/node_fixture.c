@@ -268,6 +268,7 @@ void fixture_open(struct node_fixture *fixture)
     fixture->expected_offset = 0;
     fixture->env = sim_node_env(fixture->node);
     struct controller_config config = controller_config_default();
+    config.feature_count = 3; /* Omit the features that affect only brokers. */
     config.node_id = 1;
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
     struct controller_writer writer = {

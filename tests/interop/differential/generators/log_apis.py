@@ -61,7 +61,7 @@ def fetch_partition(s, topic, partition, in_session):
                 LastFetchedEpoch=s.usually(-1, 0, 1), PartitionMaxBytes=limit)
 
 
-@generator('Fetch', Changes.LOGS, logs=12)
+@generator('Fetch', Changes.LOGS, logs=12, transactions=4)
 def fetch(s):
     uses_ids = s.version >= FETCH_TOPIC_IDS_SINCE
     session, epoch = 0, -1
@@ -83,7 +83,7 @@ def fetch(s):
         s.state.sessions.pop(uses_ids, None)
 
 
-@generator('ListOffsets', logs=6)
+@generator('ListOffsets', logs=6, transactions=2)
 def list_offsets(s):
     def partition(index):
         timestamp = s.usually(s.pick(LATEST, EARLIEST, MAX_TIMESTAMP, past_timestamp(s), past_timestamp(s)), -4, -5, -6, -7, 0, INT64_MAX)
@@ -117,6 +117,6 @@ def offset_for_leader_epoch(s):
         for topic in pick_topics(s)])
 
 
-@generator('DescribeProducers', logs=1.5)
+@generator('DescribeProducers', logs=1.5, transactions=2)
 def describe_producers(s):
     s.send(Topics=topic_partitions(s, 'Name', 'PartitionIndexes'))

@@ -117,9 +117,6 @@ def produce(s):
 
 @generator('InitProducerId', Changes.LOGS, logs=0.7)
 def init_producer_id(s):
-    if s.chance(0.1):
-        s.send('transactions', TransactionalId=s.prefix + 'txn', TransactionTimeoutMs=60000)
-        return
     producer_id, epoch = s.pick((-1, -1), *((producer.id, producer.epoch) for producer in s.state.producers))
     response = s.send(TransactionalId=s.usually(None, ''), TransactionTimeoutMs=s.pick(60000, -1, INT32_MAX),
                       ProducerId=producer_id, ProducerEpoch=s.usually(epoch, -1, 0))

@@ -1,0 +1,87 @@
+/* Passes requests to the group or transaction coordinator, and relays the response. */
+#include "broker/api/handlers.h"
+
+static void on_done(struct coordinator_call *call)
+{
+    struct request *request = call->ctx;
+    request_respond(request, call->response);
+}
+
+static void on_cancel(struct request *request)
+{
+    coordinator_call_cancel(request->state);
+}
+
+struct coordinator_call *api_coordinator_call(struct request *request)
+{
+    struct coordinator_call *call = arena_alloc(&request->arena, sizeof *call);
+    call->api_key = request->header.api_key;
+    call->api_version = request->header.api_version;
+    call->request = request->body;
+    call->response = api_response(request);
+    call->arena = &request->arena;
+    call->client_id = request->header.client_id;
+    call->client_host = request->context.peer.host;
+    call->done = on_done;
+    call->ctx = request;
+    request->state = call;
+    request->cancel = on_cancel;
+    return call;
+}
+
+void api_group_call(struct request *request)
+{
+    groups_submit(request->api->groups, api_coordinator_call(request));
+}
+
+void api_transaction_call(struct request *request)
+{
+    transactions_submit(request->api->transactions, api_coordinator_call(request));
+}
+
+void api_init_producer_id(struct request *request)
+{
+    const struct init_producer_id_request *body = request->body;
+    int16_t denied =
+        body->transactional_id.size >= 0
+            ? api_authorize(request, ACL_WRITE, ACL_TRANSACTIONAL_ID, body->transactional_id)
+            : api_authorize_idempotence(request);
+    if (denied != KAFKA_NONE) {
+        request_respond(request,
+                        &(struct init_producer_id_response){.error_code = denied,
+                                                            .producer_id = -1,
+                                                            .producer_epoch = -1,
+                                                            .ongoing_txn_producer_id = -1,
+                                                            .ongoing_txn_producer_epoch = -1});
+    } else {
+        api_transaction_call(request);
+    }
+}
+
+static int16_t authorize_added_topic(struct coordinator_call *call, struct wire_str topic)
+{
+    return api_topic_internal(wire_str_dup(call->arena, topic))
+               ? KAFKA_TOPIC_AUTHORIZATION_FAILED
+               : api_authorize(call->ctx, ACL_WRITE, ACL_TOPIC, topic);
+}
+
+/* Producers send versions up to 3, and brokers the later ones. */
+void api_add_partitions_to_txn(struct request *request)
+{
+    const struct add_partitions_to_txn_request *body = request->body;
+    struct coordinator_call *call = api_coordinator_call(request);
+    struct add_partitions_to_txn_response *response = call->response;
+    if (request->header.api_version >= 4) {
+        response->error_code =
+            api_authorize(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    } else {
+        call->rejection = api_authorize(request, ACL_WRITE, ACL_TRANSACTIONAL_ID,
+                                        body->v3_and_below_transactional_id);
+        call->authorize_topic = authorize_added_topic;
+    }
+    if (response->error_code != KAFKA_NONE) {
+        request_respond(request, response);
+    } else {
+        transactions_submit(request->api->transactions, call);
+    }
+}

@@ -1,0 +1,207 @@
+/* AddPartitionsToTxn and AddOffsetsToTxn. Producers send AddPartitionsToTxn up to version 3.
+ * Partition leaders send the later versions, which carry several transactions (KIP-890).
+ *
+ * A partition is confirmed only once the record that adds it is committed. Otherwise the next
+ * coordinator might not send it a marker. */
+#include "broker/coordinator/transaction/transaction_internal.h"
+
+enum { BROKER_VERSION = 4 };
+
+static int16_t check_producer(const struct transaction *txn, int64_t producer_id,
+                              int16_t producer_epoch)
+{
+    /* This comes first because the producer may already have its next ID. */
+    if (txn != NULL && txn_is_prepared(txn)) {
+        return KAFKA_CONCURRENT_TRANSACTIONS;
+    }
+    if (txn == NULL || txn->state.producer_id != producer_id) {
+        return KAFKA_INVALID_PRODUCER_ID_MAPPING;
+    }
+    return txn->state.producer_epoch == producer_epoch ? KAFKA_NONE : KAFKA_PRODUCER_FENCED;
+}
+
+/* Adds partitions, and begins the transaction if necessary. */
+static int16_t add_topics(struct transaction *txn,
+                          const struct add_partitions_to_txn_request_topic *topics,
+                          int32_t topic_count, int16_t version)
+{
+    struct txn_partition *items = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    for (int32_t i = 0; i < txn->partitions.count; i++) {
+        *MEM_PUSH(items, count, capacity) = txn->partitions.items[i];
+    }
+    for (int32_t i = 0; i < topic_count; i++) {
+        for (int32_t j = 0; j < topics[i].partitions.count; j++) {
+            *MEM_PUSH(items, count, capacity) = (struct txn_partition){
+                .topic = topics[i].name, .partition = topics[i].partitions.items[j]};
+        }
+    }
+    struct txn_partitions all = {items, (int32_t)count};
+    txn_partitions_sort(&all);
+    struct transaction_log_value state = txn->state;
+    bool begins = state.transaction_status != TXN_ONGOING;
+    if (begins) {
+        state.transaction_start_timestamp_ms = env_wall_ms(txn->shard->service->env);
+    }
+    state.transaction_status = TXN_ONGOING;
+    state.client_transaction_version = version;
+    int16_t error = KAFKA_NONE;
+    if (begins || all.count > txn->partitions.count) {
+        error = txn_write(txn->shard, wire_str(txn->id), state, all);
+    }
+    mem_free(items);
+    return error;
+}
+
+/* Lists the requested partitions in the result. Returns false if any of them cannot be added. */
+static bool check_partitions(struct transactions *service, struct coordinator_call *call,
+                             const struct add_partitions_to_txn_request_transaction *in,
+                             struct add_partitions_to_txn_response_transaction *out)
+{
+    bool valid = call->rejection == KAFKA_NONE;
+    out->transactional_id = in->transactional_id;
+    ALLOC_ITEMS(call->arena, out->topic_results, in->topics.count);
+    for (int32_t i = 0; i < in->topics.count; i++) {
+        const struct add_partitions_to_txn_request_topic *topic = &in->topics.items[i];
+        struct add_partitions_to_txn_response_topic *result = &out->topic_results.items[i];
+        int16_t denied = call->rejection;
+        if (denied == KAFKA_NONE && call->authorize_topic != NULL) {
+            denied = call->authorize_topic(call, topic->name);
+        }
+        result->name = topic->name;
+        ALLOC_ITEMS(call->arena, result->results_by_partition, topic->partitions.count);
+        for (int32_t j = 0; j < topic->partitions.count; j++) {
+            int32_t partition = topic->partitions.items[j];
+            bool exists = txn_find_topic(service, topic->name, partition) != NULL;
+            int16_t error =
+                denied != KAFKA_NONE || exists ? denied : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+            result->results_by_partition.items[j] =
+                (struct add_partitions_to_txn_response_partition){partition, error};
+            valid = valid && error == KAFKA_NONE;
+        }
+    }
+    return valid;
+}
+
+/* Sets `error` for the partitions that have none yet, except for those in `except`. */
+static void fail_partitions(struct add_partitions_to_txn_response_transaction *out, int16_t error,
+                            struct txn_partitions except)
+{
+    for (int32_t i = 0; i < out->topic_results.count; i++) {
+        struct add_partitions_to_txn_response_topic *topic = &out->topic_results.items[i];
+        for (int32_t j = 0; j < topic->results_by_partition.count; j++) {
+            struct add_partitions_to_txn_response_partition *result =
+                &topic->results_by_partition.items[j];
+            if (result->partition_error_code == KAFKA_NONE &&
+                txn_partitions_find(except, topic->name, result->partition_index) == NULL) {
+                result->partition_error_code = error;
+            }
+        }
+    }
+}
+
+static void fail_transaction(void *result, int16_t error)
+{
+    fail_partitions(result, error, (struct txn_partitions){0});
+}
+
+static void add_or_verify(struct transactions *service, struct coordinator_call *call,
+                          const struct add_partitions_to_txn_request_transaction *in,
+                          struct add_partitions_to_txn_response_transaction *out)
+{
+    int16_t error = KAFKA_OPERATION_NOT_ATTEMPTED;
+    struct txn_shard *shard = check_partitions(service, call, in, out)
+                                  ? txn_find_shard(service, in->transactional_id, &error)
+                                  : NULL;
+    if (shard == NULL) {
+        fail_transaction(out, error);
+        return;
+    }
+    struct transaction *txn = txn_find(shard, in->transactional_id);
+    error = check_producer(txn, in->producer_id, in->producer_epoch);
+    if (error == KAFKA_NONE && in->verify_only) {
+        fail_partitions(out, KAFKA_TRANSACTION_ABORTABLE, txn->partitions);
+    } else if (error == KAFKA_NONE) {
+        error = add_topics(txn, in->topics.items, in->topics.count,
+                           call->api_version >= BROKER_VERSION ? TXN_VERSION_2 : 0);
+    }
+    if (error != KAFKA_NONE) {
+        fail_transaction(out, txn_client_error(call, 2, error));
+    } else if (!txn_is_committed(txn)) {
+        coordinator_call_await_part(call, &shard->base, fail_transaction, out);
+    }
+}
+
+void txn_add_partitions(struct transactions *service, struct coordinator_call *call)
+{
+    const struct add_partitions_to_txn_request *request = call->request;
+    struct add_partitions_to_txn_response *response = call->response;
+    struct add_partitions_to_txn_request_transaction single = {
+        .transactional_id = request->v3_and_below_transactional_id,
+        .producer_id = request->v3_and_below_producer_id,
+        .producer_epoch = request->v3_and_below_producer_epoch,
+        .topics = {.items = request->v3_and_below_topics.items,
+                   .count = request->v3_and_below_topics.count}};
+    bool batched = call->api_version >= BROKER_VERSION;
+    const struct add_partitions_to_txn_request_transaction *in =
+        batched ? request->transactions.items : &single;
+    int32_t count = batched ? request->transactions.count : 1;
+    for (int32_t i = 0; i < count; i++) {
+        int16_t error;
+        struct txn_shard *shard = txn_find_shard(service, in[i].transactional_id, &error);
+        if (txn_await_completion(txn_find(shard, in[i].transactional_id), call,
+                                 txn_add_partitions)) {
+            return;
+        }
+    }
+    struct add_partitions_to_txn_response_transaction *out =
+        arena_array(call->arena, (size_t)count, sizeof *out);
+    for (int32_t i = 0; i < count; i++) {
+        add_or_verify(service, call, &in[i], &out[i]);
+    }
+    if (batched) {
+        response->results_by_transaction.items = out;
+        response->results_by_transaction.count = count;
+    } else {
+        response->results_by_topic_v3_and_below.items = out->topic_results.items;
+        response->results_by_topic_v3_and_below.count = out->topic_results.count;
+    }
+    coordinator_call_done(call);
+}
+
+static int16_t add_group_partition(struct transaction *txn, struct wire_str group_id)
+{
+    const struct transactions_config *config = &txn->shard->service->config;
+    const struct coordinator *groups = config->group_coordinator;
+    int32_t count = groups->partition_count;
+    if (count == 0) {
+        /* The producer creates the topic afterwards, when it looks for the group coordinator, but
+         * a partition must exist before it is added. */
+        config->create_topic(config->ctx, groups->machine->topic, "the transaction coordinator");
+        return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    }
+    int32_t partition = coordinator_partition_for(group_id, count);
+    struct add_partitions_to_txn_request_topic topic = {
+        .name = wire_str(groups->machine->topic), .partitions = {.items = &partition, .count = 1}};
+    return add_topics(txn, &topic, 1, 0);
+}
+
+void txn_add_offsets(struct transactions *service, struct coordinator_call *call)
+{
+    const struct add_offsets_to_txn_request *request = call->request;
+    struct add_offsets_to_txn_response *response = call->response;
+    struct txn_shard *shard =
+        txn_find_shard(service, request->transactional_id, &response->error_code);
+    struct transaction *txn = txn_find(shard, request->transactional_id);
+    if (txn_await_completion(txn, call, txn_add_offsets)) {
+        return;
+    }
+    if (shard != NULL) {
+        int16_t error = check_producer(txn, request->producer_id, request->producer_epoch);
+        response->error_code = error != KAFKA_NONE ? txn_client_error(call, 2, error)
+                                                   : add_group_partition(txn, request->group_id);
+        coordinator_call_await(call, &shard->base, &response->error_code);
+    }
+    coordinator_call_done(call);
+}

@@ -1,0 +1,128 @@
+/* EndTxn, and aborts by the coordinator.
+ *
+ * Happy path: the decision is written as a PrepareCommit or PrepareAbort record. Once that is
+ * committed, the producer gets its response and marker_sender.c takes over. From version 5, the
+ * decision bumps the producer epoch, so a request with the preceding epoch is a retry (KIP-890).
+ *
+ * Failure modes: a retry succeeds if it agrees with the outcome, and otherwise gets
+ * INVALID_TXN_STATE. Any other epoch is fenced. */
+#include "broker/coordinator/transaction/transaction_internal.h"
+
+/* Decides the transaction. `version` is the transaction protocol version. */
+static int16_t prepare(struct transaction *txn, bool commit, int16_t version, bool bump_epoch)
+{
+    struct transactions *service = txn->shard->service;
+    struct transaction_log_value state = txn->state;
+    int16_t epoch = state.producer_epoch;
+    if (version >= TXN_VERSION_2 && epoch >= TXN_LAST_EPOCH) {
+        /* The markers use the reserved epoch of the old ID, and the producer gets a new ID. */
+        state.next_producer_id = service->config.next_producer_id(service->config.ctx);
+        if (state.next_producer_id < 0) {
+            env_post_cancel(service->env, &service->producer_ids_ready);
+            service->config.wait_producer_ids(service->config.ctx, &service->producer_ids_ready);
+            return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        }
+    }
+    if (bump_epoch && epoch < INT16_MAX) {
+        state.producer_epoch++;
+    }
+    if (state.transaction_status != TXN_ONGOING) {
+        state.transaction_start_timestamp_ms = env_wall_ms(service->env);
+    }
+    state.transaction_status = commit ? TXN_PREPARE_COMMIT : TXN_PREPARE_ABORT;
+    state.client_transaction_version = version;
+    int16_t error = txn_write(txn->shard, wire_str(txn->id), state, txn->partitions);
+    if (error != KAFKA_NONE) {
+        return error;
+    }
+    if (bump_epoch) {
+        txn->previous_epoch = version >= TXN_VERSION_2 ? epoch : -1;
+    }
+    txn_completion_start(txn);
+    return KAFKA_NONE;
+}
+
+int16_t txn_fence(struct transaction *txn)
+{
+    bool v2 = txn->shard->service->transaction_version >= TXN_VERSION_2;
+    return prepare(txn, false, v2 ? TXN_VERSION_2 : 0, true);
+}
+
+static int16_t check_retry(const struct transaction *txn, bool commit)
+{
+    return txn->state.transaction_status == (commit ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT)
+               ? KAFKA_NONE
+               : KAFKA_INVALID_TXN_STATE;
+}
+
+static int16_t end_original(struct transaction *txn, const struct end_txn_request *request)
+{
+    if (request->producer_id != txn->state.producer_id) {
+        return KAFKA_INVALID_PRODUCER_ID_MAPPING;
+    }
+    if (request->producer_epoch != txn->state.producer_epoch) {
+        return KAFKA_PRODUCER_FENCED;
+    }
+    if (txn->state.transaction_status == TXN_ONGOING) {
+        return prepare(txn, request->committed, 0, false);
+    }
+    return txn_is_prepared(txn) ? KAFKA_CONCURRENT_TRANSACTIONS
+                                : check_retry(txn, request->committed);
+}
+
+static int16_t end_v2(struct transaction *txn, const struct end_txn_request *request)
+{
+    const struct transaction_log_value *state = &txn->state;
+    bool missed_new_id = request->producer_id == state->previous_producer_id &&
+                         request->producer_epoch == TXN_LAST_EPOCH && state->producer_epoch == 0;
+    if (txn_is_prepared(txn)) {
+        return KAFKA_CONCURRENT_TRANSACTIONS;
+    }
+    if (request->producer_id != state->producer_id && !missed_new_id) {
+        return KAFKA_INVALID_PRODUCER_ID_MAPPING;
+    }
+    if (request->producer_epoch == state->producer_epoch) {
+        /* A producer may abort without knowing whether any leader has added a partition. */
+        return state->transaction_status == TXN_ONGOING || !request->committed
+                   ? prepare(txn, request->committed, TXN_VERSION_2, true)
+                   : KAFKA_INVALID_TXN_STATE;
+    }
+    bool is_retry = state->transaction_status >= TXN_COMPLETE_COMMIT &&
+                    (missed_new_id || request->producer_epoch + 1 == state->producer_epoch);
+    return is_retry ? check_retry(txn, request->committed) : KAFKA_PRODUCER_FENCED;
+}
+
+static void fail_end(struct coordinator_call *call, int16_t error)
+{
+    struct end_txn_response *response = call->response;
+    wire_defaults(&wire_end_txn_response, response);
+    response->error_code = txn_client_error(call, 2, error);
+}
+
+void txn_end(struct transactions *service, struct coordinator_call *call)
+{
+    const struct end_txn_request *request = call->request;
+    struct end_txn_response *response = call->response;
+    int16_t error;
+    struct txn_shard *shard = txn_find_shard(service, request->transactional_id, &error);
+    struct transaction *txn = txn_find(shard, request->transactional_id);
+    if (txn == NULL) {
+        fail_end(call, shard != NULL ? KAFKA_INVALID_PRODUCER_ID_MAPPING : error);
+        coordinator_call_done(call);
+        return;
+    }
+    if (txn_await_completion(txn, call, txn_end)) {
+        return;
+    }
+    error = call->api_version >= 5 ? end_v2(txn, request) : end_original(txn, request);
+    if (error != KAFKA_NONE) {
+        fail_end(call, error);
+    } else if (txn->state.next_producer_id >= 0) {
+        response->producer_id = txn->state.next_producer_id;
+        response->producer_epoch = 0;
+    } else {
+        response->producer_id = txn->state.producer_id;
+        response->producer_epoch = txn->state.producer_epoch;
+    }
+    coordinator_respond(call, &shard->base, fail_end);
+}

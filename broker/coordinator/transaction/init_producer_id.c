@@ -1,0 +1,121 @@
+/* InitProducerId (KIP-98, KIP-360).
+ *
+ * Happy path: an idempotent producer gets a new ID with epoch 0. A transactional producer gets the
+ * next epoch of its ID, which fences earlier instances, or a new ID once the epochs are used up.
+ * The request waits if the broker has no producer IDs left.
+ *
+ * Failure modes: an ongoing transaction is aborted first, and the producer retries after
+ * CONCURRENT_TRANSACTIONS. A producer that names an outdated ID or epoch is fenced. */
+#include "broker/coordinator/transaction/transaction_internal.h"
+
+/* Not a Kafka error code: the request must wait for producer IDs. */
+enum { NEEDS_PRODUCER_ID = INT16_MIN };
+
+static void fail_init(struct coordinator_call *call, int16_t error)
+{
+    struct init_producer_id_response *response = call->response;
+    response->error_code = txn_client_error(call, 4, error);
+    response->producer_id = -1;
+    response->producer_epoch = -1;
+}
+
+static int16_t assign_new_id(struct transactions *service,
+                             struct init_producer_id_response *response)
+{
+    response->producer_id = service->config.next_producer_id(service->config.ctx);
+    response->producer_epoch = 0;
+    return response->producer_id >= 0 ? KAFKA_NONE : NEEDS_PRODUCER_ID;
+}
+
+static int16_t assign_next_epoch(struct transaction *txn,
+                                 const struct init_producer_id_request *request,
+                                 struct init_producer_id_response *response)
+{
+    const struct transaction_log_value *state = &txn->state;
+    bool is_new_instance = request->producer_id == -1;
+    bool missed_new_id = !is_new_instance && request->producer_id != state->producer_id;
+    if (txn_is_prepared(txn)) {
+        return KAFKA_CONCURRENT_TRANSACTIONS;
+    }
+    if (missed_new_id && (request->producer_id != state->previous_producer_id ||
+                          request->producer_epoch < TXN_LAST_EPOCH)) {
+        return KAFKA_PRODUCER_FENCED;
+    }
+    if (state->transaction_status == TXN_ONGOING) {
+        int16_t error = txn_fence(txn);
+        return error != KAFKA_NONE ? error : KAFKA_CONCURRENT_TRANSACTIONS;
+    }
+    bool bump = is_new_instance || request->producer_epoch == state->producer_epoch;
+    if (!bump && request->producer_epoch != txn->previous_epoch) {
+        return KAFKA_PRODUCER_FENCED;
+    }
+    if (state->producer_epoch + bump > TXN_LAST_EPOCH) {
+        return assign_new_id(txn->shard->service, response);
+    }
+    response->producer_id = state->producer_id;
+    response->producer_epoch = (int16_t)(state->producer_epoch + bump);
+    return KAFKA_NONE;
+}
+
+static int16_t init_transactional(struct txn_shard *shard, struct transaction *txn,
+                                  struct coordinator_call *call)
+{
+    const struct init_producer_id_request *request = call->request;
+    struct init_producer_id_response *response = call->response;
+    int16_t error = txn != NULL ? assign_next_epoch(txn, request, response)
+                                : assign_new_id(shard->service, response);
+    if (error != KAFKA_NONE) {
+        return error;
+    }
+    struct transaction_log_value state = {.producer_id = response->producer_id,
+                                          .producer_epoch = response->producer_epoch,
+                                          .next_producer_id = -1,
+                                          .transaction_timeout_ms = request->transaction_timeout_ms,
+                                          .transaction_status = TXN_EMPTY,
+                                          .transaction_start_timestamp_ms = -1};
+    error = txn_write(shard, request->transactional_id, state, (struct txn_partitions){0});
+    if (error == KAFKA_NONE && txn != NULL) {
+        txn->previous_epoch = request->producer_epoch;
+    }
+    return error;
+}
+
+void txn_init_producer_id(struct transactions *service, struct coordinator_call *call)
+{
+    const struct init_producer_id_request *request = call->request;
+    struct txn_shard *shard = NULL;
+    int16_t error;
+    if ((request->producer_id == -1) != (request->producer_epoch == -1) ||
+        request->transactional_id.size == 0) {
+        error = KAFKA_INVALID_REQUEST;
+    } else if (request->transactional_id.size < 0) {
+        error = assign_new_id(service, call->response);
+    } else if (request->enable2_pc || request->keep_prepared_txn) {
+        error = KAFKA_UNSUPPORTED_VERSION;
+    } else if (request->transaction_timeout_ms <= 0 ||
+               request->transaction_timeout_ms > service->config.max_timeout_ms) {
+        error = KAFKA_INVALID_TRANSACTION_TIMEOUT;
+    } else {
+        shard = txn_find_shard(service, request->transactional_id, &error);
+    }
+    if (shard != NULL) {
+        struct transaction *txn = txn_find(shard, request->transactional_id);
+        if (txn_await_completion(txn, call, txn_init_producer_id)) {
+            return;
+        }
+        error = init_transactional(shard, txn, call);
+    }
+    if (error == NEEDS_PRODUCER_ID) {
+        service->config.wait_producer_ids(service->config.ctx,
+                                          txn_retry_later(service, call, txn_init_producer_id));
+        return;
+    }
+    if (error != KAFKA_NONE) {
+        fail_init(call, error);
+    }
+    if (shard != NULL) {
+        coordinator_respond(call, &shard->base, fail_init);
+    } else {
+        coordinator_call_done(call);
+    }
+}

@@ -1,0 +1,230 @@
+/* Completes prepared transactions (Kafka's TransactionMarkerChannelManager).
+ *
+ * Happy path: once the decision is committed, each partition's leader is asked to write a marker.
+ * When all markers are committed, the CompleteCommit or CompleteAbort record is appended.
+ *
+ * Failure modes: a marker is sent again after an error or a leader change, for as long as its
+ * partition exists. A new coordinator sends all markers again, and its higher epoch fences the
+ * markers of its predecessor. */
+#include "broker/coordinator/transaction/transaction_internal.h"
+#include "common/base/assert.h"
+
+enum { RETRY_MS = 100, WARN_AFTER_MS = 5000 };
+
+struct txn_completion {
+    struct transaction *txn;
+    int64_t started_ms;
+    struct coordinator_wait decision;
+    struct coordinator_timer retry;
+    struct list requests; /* The channel entries that have no response yet. */
+    /* A producer usually begins its next transaction while the markers are being written. Until the
+     * first retry, its request waits here, which saves it a backoff for CONCURRENT_TRANSACTIONS. */
+    struct list delayed_calls;
+    bool retried;
+};
+
+static void resume_calls(struct txn_completion *completion)
+{
+    struct list *node;
+    while ((node = list_pop(&completion->delayed_calls)) != NULL) {
+        env_post(completion->txn->shard->service->env, CONTAINER_OF(node, struct env_post, node));
+    }
+}
+
+bool txn_await_completion(struct transaction *txn, struct coordinator_call *call,
+                          void (*handle)(struct transactions *, struct coordinator_call *))
+{
+    if (txn == NULL || txn->completion == NULL || txn->completion->retried) {
+        return false;
+    }
+    list_push(&txn->completion->delayed_calls,
+              &txn_retry_later(txn->shard->service, call, handle)->node);
+    return true;
+}
+
+void txn_completion_free(struct transaction *txn)
+{
+    struct txn_completion *completion = txn->completion;
+    if (completion != NULL) {
+        resume_calls(completion);
+        channel_cancel_all(&completion->requests);
+        coordinator_wait_cancel(&completion->decision);
+        coordinator_timer_cancel(&completion->retry);
+        mem_free(completion);
+        txn->completion = NULL;
+    }
+}
+
+static void complete_if_written(struct transaction *txn)
+{
+    for (int32_t i = 0; i < txn->partitions.count; i++) {
+        if (!txn->partitions.items[i].marker_written) {
+            return;
+        }
+    }
+    struct transaction_log_value state = txn->state;
+    state.transaction_status =
+        state.transaction_status == TXN_PREPARE_COMMIT ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT;
+    if (state.next_producer_id >= 0) {
+        state.producer_id = state.next_producer_id;
+        state.producer_epoch = 0;
+        state.next_producer_id = -1;
+    }
+    if (txn_write(txn->shard, wire_str(txn->id), state, (struct txn_partitions){0}) == KAFKA_NONE) {
+        txn_completion_free(txn);
+    }
+}
+
+static void report_delay(struct transaction *txn, const struct txn_partition *partition,
+                         const char *reason)
+{
+    struct transactions *service = txn->shard->service;
+    int64_t age_ms = env_now_ms(service->env) - txn->completion->started_ms;
+    logger_line(env_logger(service->env),
+                age_ms >= WARN_AFTER_MS ? txn_warning_level(service) : LOGGER_DEBUG,
+                "transaction %s: cannot write its marker to %.*s-%d after %lld ms: %s; retrying",
+                txn->id, partition->topic.size, partition->topic.data, partition->partition,
+                (long long)age_ms, reason);
+}
+
+static void apply_result(struct transaction *txn, struct txn_partition *partition, int16_t error)
+{
+    struct transactions *service = txn->shard->service;
+    if (error == KAFKA_INVALID_PRODUCER_EPOCH) {
+        /* No retry can succeed. Usually a newer coordinator has completed the transaction, and this
+         * one can no longer commit a record. */
+        logger_line(env_logger(service->env), txn_warning_level(service),
+                    "transaction %s: %.*s-%d rejected its marker because producer %lld has a newer "
+                    "epoch there; check the partition for a hanging transaction",
+                    txn->id, partition->topic.size, partition->topic.data, partition->partition,
+                    (long long)txn->state.producer_id);
+    } else if (error != KAFKA_NONE) {
+        report_delay(txn, partition, kafka_error_name(error));
+        return;
+    }
+    partition->marker_written = true;
+}
+
+static void on_response(struct channel_entry *entry, const void *result, const char *failure)
+{
+    struct transaction *txn = entry->ctx;
+    const struct write_txn_markers_response_marker *marker = result;
+    for (int32_t i = 0; i < entry->marker.topics.count; i++) {
+        const struct write_txn_markers_request_topic *topic = &entry->marker.topics.items[i];
+        for (int32_t j = 0; j < topic->partition_indexes.count; j++) {
+            struct txn_partition *partition = txn_partitions_find(
+                txn->partitions, topic->name, topic->partition_indexes.items[j]);
+            ASSERT(partition != NULL);
+            if (partition->sent_to == entry->broker_id) {
+                partition->sent_to = -1;
+            }
+            if (marker == NULL) {
+                report_delay(txn, partition, failure);
+            }
+        }
+    }
+    for (int32_t i = 0; marker != NULL && i < marker->topics.count; i++) {
+        const struct write_txn_markers_response_topic *topic = &marker->topics.items[i];
+        for (int32_t j = 0; j < topic->partitions.count; j++) {
+            struct txn_partition *partition = txn_partitions_find(
+                txn->partitions, topic->name, topic->partitions.items[j].partition_index);
+            if (partition != NULL) {
+                apply_result(txn, partition, topic->partitions.items[j].error_code);
+            }
+        }
+    }
+    complete_if_written(txn);
+}
+
+/* Returns the broker to which the partition's marker must be sent now, or -1. */
+static int32_t next_destination(struct transaction *txn, struct txn_partition *partition)
+{
+    if (partition->marker_written) {
+        return -1;
+    }
+    const struct image_topic *topic =
+        txn_find_topic(txn->shard->service, partition->topic, partition->partition);
+    if (topic == NULL) {
+        /* The topic was deleted. It existed when it was added, and this coordinator's metadata is
+         * at least as recent as that of the coordinator that added it. */
+        partition->marker_written = true;
+        return -1;
+    }
+    int32_t leader = topic->partitions[partition->partition]->leader;
+    if (leader < 0) {
+        report_delay(txn, partition, "the partition has no leader");
+    }
+    return leader != partition->sent_to ? leader : -1;
+}
+
+/* Sends one broker the markers that are due for the partitions from index `first` on. */
+static void send_to_broker(struct transaction *txn, int32_t broker_id, int32_t first)
+{
+    struct channel_entry *entry =
+        channel_enqueue(&txn->shard->service->channels, broker_id, WIRE_WRITE_TXN_MARKERS,
+                        &txn->completion->requests);
+    struct txn_partitions due = {
+        arena_array(&entry->arena, (size_t)txn->partitions.count, sizeof *due.items), 0};
+    for (int32_t i = first; i < txn->partitions.count; i++) {
+        if (next_destination(txn, &txn->partitions.items[i]) == broker_id) {
+            txn->partitions.items[i].sent_to = broker_id;
+            due.items[due.count++] = txn->partitions.items[i];
+        }
+    }
+    entry->done = on_response;
+    entry->ctx = txn;
+    entry->marker = (struct write_txn_markers_request_marker){
+        .producer_id = txn->state.producer_id,
+        .producer_epoch = txn->state.producer_epoch,
+        .transaction_result = txn->state.transaction_status == TXN_PREPARE_COMMIT,
+        .coordinator_epoch = txn->shard->base.epoch,
+        .transaction_version = (int8_t)txn->state.client_transaction_version};
+    TXN_FILL_TOPICS(&entry->arena, entry->marker.topics, name, partition_indexes, due);
+}
+
+static void send_markers(struct transaction *txn)
+{
+    if (!txn_is_committed(txn)) {
+        return; /* The next coordinator could still decide differently. */
+    }
+    for (int32_t i = 0; i < txn->partitions.count; i++) {
+        int32_t broker_id = next_destination(txn, &txn->partitions.items[i]);
+        if (broker_id >= 0) {
+            send_to_broker(txn, broker_id, i);
+        }
+    }
+    complete_if_written(txn);
+}
+
+static bool on_retry(struct coordinator_timer *timer)
+{
+    struct txn_completion *completion = CONTAINER_OF(timer, struct txn_completion, retry);
+    completion->retried = true;
+    resume_calls(completion);
+    coordinator_timer_after(&completion->txn->shard->base, timer, RETRY_MS);
+    send_markers(completion->txn);
+    return true;
+}
+
+static void on_decided(struct coordinator_wait *wait, int16_t error)
+{
+    /* After an error, the retry timer notices if the record is committed after all. */
+    if (error == KAFKA_NONE) {
+        send_markers(CONTAINER_OF(wait, struct txn_completion, decision)->txn);
+    }
+}
+
+void txn_completion_start(struct transaction *txn)
+{
+    ASSERT(txn->completion == NULL && txn_is_prepared(txn));
+    struct txn_completion *completion = mem_alloc(sizeof *completion);
+    *completion = (struct txn_completion){.txn = txn,
+                                          .started_ms = env_now_ms(txn->shard->service->env),
+                                          .decision.done = on_decided,
+                                          .retry.fire = on_retry};
+    list_init(&completion->requests);
+    list_init(&completion->delayed_calls);
+    txn->completion = completion;
+    coordinator_timer_after(&txn->shard->base, &completion->retry, RETRY_MS);
+    coordinator_await(&txn->shard->base, &completion->decision);
+}

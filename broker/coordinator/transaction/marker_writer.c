@@ -1,0 +1,172 @@
+/* WriteTxnMarkers: a partition leader appends commit and abort markers, for a coordinator or for an
+ * operator who aborts a hanging transaction (KIP-664). The response waits until they are committed.
+ *
+ * Failure modes: errors are reported per partition. A marker with an outdated producer epoch or
+ * coordinator epoch is rejected, because it could end a later transaction of the producer. */
+#include "broker/coordinator/transaction/transaction_internal.h"
+#include "common/base/assert.h"
+
+struct marker_writes {
+    struct transactions *service;
+    struct coordinator_call *call;
+    struct list pending;
+    struct env_timer timeout;
+};
+
+struct marker_write {
+    struct replica_append append;
+    struct list node;
+    int16_t *error;
+};
+
+static void cancel_writes(struct coordinator_call *call)
+{
+    struct marker_writes *writes = call->state;
+    env_timer_cancel(writes->service->env, &writes->timeout);
+    LIST_FOREACH(node, &writes->pending) {
+        struct marker_write *write = CONTAINER_OF(node, struct marker_write, node);
+        replica_append_cancel(&write->append);
+        *write->error = KAFKA_REQUEST_TIMED_OUT;
+    }
+}
+
+static void finish(struct marker_writes *writes)
+{
+    cancel_writes(writes->call);
+    coordinator_call_done(writes->call);
+}
+
+static void on_timeout(struct env_timer *timer)
+{
+    finish(CONTAINER_OF(timer, struct marker_writes, timeout));
+}
+
+static void on_appended(struct replica_append *append)
+{
+    struct marker_write *write = CONTAINER_OF(append, struct marker_write, append);
+    struct marker_writes *writes = append->ctx;
+    *write->error = append->error;
+    list_remove(&write->node);
+    if (list_empty(&writes->pending)) {
+        finish(writes);
+    }
+}
+
+static int16_t check_epochs(const struct log *log,
+                            const struct write_txn_markers_request_marker *marker)
+{
+    struct log_producer producer = log_find_producer(log, marker->producer_id);
+    /* A version 2 marker carries the epoch of the producer's next transaction. If that transaction
+     * is already open, the marker is a late duplicate (KIP-1228). */
+    bool is_late = marker->transaction_version >= TXN_VERSION_2 &&
+                   marker->producer_epoch == producer.epoch && producer.txn_first_offset >= 0 &&
+                   producer.epoch < INT16_MAX;
+    if (marker->producer_epoch < producer.epoch || is_late) {
+        return KAFKA_INVALID_PRODUCER_EPOCH;
+    }
+    if (marker->coordinator_epoch < producer.coordinator_epoch) {
+        return KAFKA_TRANSACTION_COORDINATOR_FENCED;
+    }
+    return marker->producer_id < 0 || marker->producer_epoch < 0 ? KAFKA_INVALID_REQUEST
+                                                                 : KAFKA_NONE;
+}
+
+/* The key is an int16 version and type, and the value an int16 version and the coordinator epoch.
+ */
+static struct buf *build_marker(const struct write_txn_markers_request_marker *marker,
+                                int64_t now_ms)
+{
+    uint8_t key[4] = {0, 0, 0, marker->transaction_result ? CONTROL_COMMIT : CONTROL_ABORT};
+    uint8_t value[6] = {0};
+    wire_store_be(value + 2, (uint32_t)marker->coordinator_epoch, 4);
+    struct batch_builder builder;
+    batch_builder_init(&builder);
+    builder.flags = BATCH_TRANSACTIONAL | BATCH_CONTROL;
+    builder.producer_id = marker->producer_id;
+    builder.producer_epoch = marker->producer_epoch;
+    batch_builder_add(&builder, now_ms, (struct wire_bytes){key, sizeof key},
+                      (struct wire_bytes){value, sizeof value}, NULL, 0);
+    struct bytes bytes = {0};
+    enum err error = batch_build(&builder, &bytes, NULL);
+    ASSERT(error == ERR_NONE);
+    struct buf *buf = buf_copy(bytes.data, bytes.size);
+    bytes_free(&bytes);
+    batch_builder_free(&builder);
+    return buf;
+}
+
+/* Returns the error of a rejected marker. The result of an accepted one is stored in `out` later.
+ */
+static int16_t append_marker(struct marker_writes *writes,
+                             const struct write_txn_markers_request_marker *marker,
+                             struct wire_str name, struct write_txn_markers_response_partition *out)
+{
+    struct transactions *service = writes->service;
+    struct coordinator *groups = service->config.group_coordinator;
+    const struct image_topic *topic = txn_find_topic(service, name, out->partition_index);
+    struct replica *replica =
+        topic != NULL ? replicas_find(service->config.replicas, &topic->id, out->partition_index)
+                      : NULL;
+    int16_t error =
+        replica != NULL ? replica_check(replica, -1, true) : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    if (error == KAFKA_NONE) {
+        error = check_epochs(replica_log(replica), marker);
+    }
+    if (error != KAFKA_NONE) {
+        return error;
+    }
+    struct coordinator_shard *shard = NULL;
+    if (wire_str_is(name, groups->machine->topic)) {
+        shard = coordinator_shard_at(groups, out->partition_index, &error);
+        if (shard == NULL) {
+            return KAFKA_NOT_LEADER_OR_FOLLOWER; /* A shard that is loading would miss the marker.
+                                                  */
+        }
+    }
+    struct marker_write *write = arena_alloc(writes->call->arena, sizeof *write);
+    write->append = (struct replica_append){.done = on_appended, .ctx = writes};
+    write->error = &out->error_code;
+    struct buf *buf = build_marker(marker, env_wall_ms(service->env));
+    if (!replica_append(replica, buf, 0, buf->size, -1, &write->append)) {
+        list_push(&writes->pending, &write->node);
+        if (shard != NULL) {
+            coordinator_replay_appended(shard, buf);
+        }
+    }
+    buf_unref(buf);
+    return write->append.error;
+}
+
+void txn_write_markers(struct transactions *service, struct coordinator_call *call)
+{
+    const struct write_txn_markers_request *request = call->request;
+    struct write_txn_markers_response *response = call->response;
+    struct marker_writes *writes = arena_alloc(call->arena, sizeof *writes);
+    *writes = (struct marker_writes){.service = service, .call = call, .timeout.fire = on_timeout};
+    list_init(&writes->pending);
+    call->state = writes;
+    call->cancel = cancel_writes;
+    ALLOC_ITEMS(call->arena, response->markers, request->markers.count);
+    for (int32_t m = 0; m < request->markers.count; m++) {
+        const struct write_txn_markers_request_marker *marker = &request->markers.items[m];
+        struct write_txn_markers_response_marker *result = &response->markers.items[m];
+        result->producer_id = marker->producer_id;
+        ALLOC_ITEMS(call->arena, result->topics, marker->topics.count);
+        for (int32_t i = 0; i < marker->topics.count; i++) {
+            const struct write_txn_markers_request_topic *in = &marker->topics.items[i];
+            struct write_txn_markers_response_topic *out = &result->topics.items[i];
+            out->name = in->name;
+            ALLOC_ITEMS(call->arena, out->partitions, in->partition_indexes.count);
+            for (int32_t j = 0; j < out->partitions.count; j++) {
+                out->partitions.items[j].partition_index = in->partition_indexes.items[j];
+                out->partitions.items[j].error_code =
+                    append_marker(writes, marker, in->name, &out->partitions.items[j]);
+            }
+        }
+    }
+    if (list_empty(&writes->pending)) {
+        finish(writes);
+    } else {
+        env_timer_after(service->env, &writes->timeout, TXN_COMMIT_TIMEOUT_MS);
+    }
+}

@@ -1,0 +1,170 @@
+/* Private declarations of the transaction coordinator.
+ *
+ *   Empty or Complete* --add partitions--> Ongoing --end--> Prepare* --markers--> Complete*
+ *
+ * A transaction is decided once its PrepareCommit or PrepareAbort record is committed. */
+#ifndef BROKER_COORDINATOR_TRANSACTION_TRANSACTION_INTERNAL_H
+#define BROKER_COORDINATOR_TRANSACTION_TRANSACTION_INTERNAL_H
+
+#include "broker/coordinator/transaction/broker_channel.h"
+#include "broker/coordinator/transaction/transaction.h"
+#include "common/wire/kafka_error.h"
+
+/* The values of TransactionLogValue.TransactionStatus. */
+enum txn_status {
+    TXN_EMPTY,
+    TXN_ONGOING,
+    TXN_PREPARE_COMMIT,
+    TXN_PREPARE_ABORT,
+    TXN_COMPLETE_COMMIT,
+    TXN_COMPLETE_ABORT,
+};
+
+enum {
+    TXN_VERSION_2 = 2,
+    /* The last epoch that a producer is given. The one above it is reserved for fencing. */
+    TXN_LAST_EPOCH = INT16_MAX - 1,
+    /* How long a response waits for the replication of a record or marker. */
+    TXN_COMMIT_TIMEOUT_MS = 5000,
+};
+
+struct transactions {
+    struct coordinator coordinator;
+    struct env *env;
+    struct transactions_config config;
+    const struct image *image;
+    int16_t transaction_version;
+    bool verify_partitions;
+    struct broker_channels channels;
+    struct env_post producer_ids_ready;
+    int64_t next_warning_ms;
+    uint64_t last_describe_serial;
+};
+
+struct txn_shard {
+    struct coordinator_shard base;
+    struct transactions *service;
+    struct transaction *txns; /* Keyed by transactional ID. */
+    struct coordinator_timer timeout_check;
+    struct coordinator_timer expiry_check;
+};
+
+struct txn_partition {
+    struct wire_str topic;
+    int32_t partition;
+    /* The progress of the partition's marker, which is not stored in the log. */
+    int32_t sent_to; /* The broker that is writing the marker, or -1. */
+    bool marker_written;
+};
+
+/* Sorted by topic and partition, without duplicates. */
+struct txn_partitions {
+    struct txn_partition *items;
+    int32_t count;
+};
+
+/* The state of one transactional ID. */
+struct transaction {
+    struct txn_shard *shard;
+    struct transaction_log_value state; /* The latest record, without its partitions. */
+    struct txn_partitions partitions;
+    int64_t log_offset; /* The offset of the latest record. */
+    /* The epoch before the last bump, with which the producer may retry InitProducerId, or -1. */
+    int16_t previous_epoch;
+    int64_t deadline_ms;               /* When an ongoing transaction times out (monotonic). */
+    struct txn_completion *completion; /* Not NULL while markers are being sent. */
+    uint64_t described_by;             /* Detects a repeated ID in DescribeTransactions. */
+    UT_hash_handle hh;
+    char id[];
+};
+
+static inline struct txn_shard *txn_shard_of(struct coordinator_shard *base)
+{
+    return CONTAINER_OF(base, struct txn_shard, base);
+}
+
+static inline bool txn_is_prepared(const struct transaction *txn)
+{
+    return txn->state.transaction_status == TXN_PREPARE_COMMIT ||
+           txn->state.transaction_status == TXN_PREPARE_ABORT;
+}
+
+/* txn_state.c */
+
+/* Returns the active shard of a transactional ID. Otherwise returns NULL and sets *error to
+ * INVALID_REQUEST or as coordinator_shard_for does. */
+struct txn_shard *txn_find_shard(struct transactions *service, struct wire_str id, int16_t *error);
+/* Returns NULL if the ID is unknown or `shard` is NULL. */
+struct transaction *txn_find(struct txn_shard *shard, struct wire_str id);
+void txn_free(struct transaction *txn);
+bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record *record);
+/* Appends and replays the new state of a transactional ID. Returns a Kafka error code. */
+int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
+                  struct txn_partitions partitions);
+void txn_add_tombstone(struct coordinator_batch *batch, const struct transaction *txn);
+/* Returns true if a response that depends on the transaction's state need not wait. */
+bool txn_is_committed(const struct transaction *txn);
+/* Sorts the partitions and removes duplicates. */
+void txn_partitions_sort(struct txn_partitions *partitions);
+struct txn_partition *txn_partitions_find(struct txn_partitions partitions, struct wire_str topic,
+                                          int32_t partition);
+
+/* A topic and its partition numbers, from which the arrays of the wire messages are filled. */
+struct txn_topic {
+    struct wire_str name;
+    int32_t *partitions;
+    int32_t count;
+};
+
+/* Copies sorted partitions into `arena`, grouped by topic, and returns the number of topics. */
+int32_t txn_partitions_by_topic(struct txn_partitions partitions, struct arena *arena,
+                                struct txn_topic **topics);
+
+/* Fills a message's topic array, whose items have the fields `name_field` and `numbers_field`. */
+#define TXN_FILL_TOPICS(arena, array, name_field, numbers_field, from)                             \
+    do {                                                                                           \
+        struct txn_topic *topics_;                                                                 \
+        int32_t count_ = txn_partitions_by_topic(from, arena, &topics_);                           \
+        ALLOC_ITEMS(arena, array, count_);                                                         \
+        for (int32_t i_ = 0; i_ < count_; i_++) {                                                  \
+            (array).items[i_].name_field = topics_[i_].name;                                       \
+            (array).items[i_].numbers_field.items = topics_[i_].partitions;                        \
+            (array).items[i_].numbers_field.count = topics_[i_].count;                             \
+        }                                                                                          \
+    } while (0)
+
+/* Returns the topic if it exists and has this partition, or else NULL. */
+const struct image_topic *txn_find_topic(const struct transactions *service, struct wire_str name,
+                                         int32_t partition);
+/* Returns WARN at most once every few seconds, and otherwise DEBUG. */
+enum logger_level txn_warning_level(struct transactions *service);
+/* Returns a callback that runs `handle` again for the call when it is posted. Cancelling the call
+ * removes the callback from the list that it is in. */
+struct env_post *txn_retry_later(struct transactions *service, struct coordinator_call *call,
+                                 void (*handle)(struct transactions *, struct coordinator_call *));
+/* Replaces PRODUCER_FENCED for request versions below `since`, which predate it (KIP-588). */
+int16_t txn_client_error(const struct coordinator_call *call, int16_t since, int16_t error);
+
+/* marker_sender.c */
+
+/* Sends the markers of a prepared transaction once its state is committed, then completes it. */
+void txn_completion_start(struct transaction *txn);
+void txn_completion_free(struct transaction *txn);
+/* If the transaction is about to complete, delays the call until then and returns true. `txn` may
+ * be NULL. */
+bool txn_await_completion(struct transaction *txn, struct coordinator_call *call,
+                          void (*handle)(struct transactions *, struct coordinator_call *));
+
+/* Request handlers */
+
+/* Aborts an ongoing transaction and fences its producer. Returns a Kafka error code. */
+int16_t txn_fence(struct transaction *txn);
+void txn_init_producer_id(struct transactions *service, struct coordinator_call *call);
+void txn_end(struct transactions *service, struct coordinator_call *call);
+void txn_add_partitions(struct transactions *service, struct coordinator_call *call);
+void txn_add_offsets(struct transactions *service, struct coordinator_call *call);
+void txn_write_markers(struct transactions *service, struct coordinator_call *call);
+void txn_describe(struct transactions *service, struct coordinator_call *call);
+void txn_list(struct transactions *service, struct coordinator_call *call);
+
+#endif

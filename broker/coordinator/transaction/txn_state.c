@@ -1,0 +1,269 @@
+/* The state of transactional IDs, its records in __transaction_state, and shared helpers. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/coordinator/transaction/transaction_internal.h"
+#include "common/base/assert.h"
+
+enum { RECORD_TRANSACTION = 0, WARNING_INTERVAL_MS = 10000 };
+
+static int compare_partitions(const void *a, const void *b)
+{
+    const struct txn_partition *x = a;
+    const struct txn_partition *y = b;
+    int32_t common = x->topic.size < y->topic.size ? x->topic.size : y->topic.size;
+    int order = common > 0 ? memcmp(x->topic.data, y->topic.data, (size_t)common) : 0;
+    order = order != 0 ? order : x->topic.size - y->topic.size;
+    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+void txn_partitions_sort(struct txn_partitions *partitions)
+{
+    struct txn_partition *items = partitions->items;
+    if (partitions->count < 2) {
+        return;
+    }
+    qsort(items, (size_t)partitions->count, sizeof *items, compare_partitions);
+    int32_t kept = 1;
+    for (int32_t i = 1; i < partitions->count; i++) {
+        if (compare_partitions(&items[kept - 1], &items[i]) != 0) {
+            items[kept++] = items[i];
+        }
+    }
+    partitions->count = kept;
+}
+
+struct txn_partition *txn_partitions_find(struct txn_partitions partitions, struct wire_str topic,
+                                          int32_t partition)
+{
+    struct txn_partition key = {.topic = topic, .partition = partition};
+    return partitions.count == 0 ? NULL
+                                 : bsearch(&key, partitions.items, (size_t)partitions.count,
+                                           sizeof key, compare_partitions);
+}
+
+int32_t txn_partitions_by_topic(struct txn_partitions partitions, struct arena *arena,
+                                struct txn_topic **topics)
+{
+    int32_t *numbers = arena_array(arena, (size_t)partitions.count, sizeof *numbers);
+    struct txn_topic *out = arena_array(arena, (size_t)partitions.count, sizeof *out);
+    int32_t count = 0;
+    for (int32_t i = 0; i < partitions.count; i++) {
+        struct wire_str name = partitions.items[i].topic;
+        if (count == 0 || !wire_str_equal(out[count - 1].name, name)) {
+            out[count++] =
+                (struct txn_topic){{wire_str_dup(arena, name), name.size}, &numbers[i], 0};
+        }
+        numbers[i] = partitions.items[i].partition;
+        out[count - 1].count++;
+    }
+    *topics = out;
+    return count;
+}
+
+/* Copies a record's partitions into one allocation, in which the topic names follow the array. */
+static struct txn_partitions copy_partitions(const struct transaction_log_value *value)
+{
+    const struct transaction_log_value_topic *topics = value->transaction_partitions.items;
+    struct txn_partitions out = {0};
+    size_t count = 0;
+    size_t name_bytes = 0;
+    for (int32_t i = 0; i < value->transaction_partitions.count; i++) {
+        count += (size_t)topics[i].partition_ids.count;
+        name_bytes += (size_t)topics[i].topic.size;
+    }
+    if (count == 0) {
+        return out;
+    }
+    out.items = mem_alloc(count * sizeof *out.items + name_bytes);
+    char *name = (char *)(out.items + count);
+    for (int32_t i = 0; i < value->transaction_partitions.count; i++) {
+        memcpy(name, topics[i].topic.data, (size_t)topics[i].topic.size);
+        for (int32_t j = 0; j < topics[i].partition_ids.count; j++) {
+            out.items[out.count++] =
+                (struct txn_partition){.topic = {name, topics[i].topic.size},
+                                       .partition = topics[i].partition_ids.items[j],
+                                       .sent_to = -1};
+        }
+        name += topics[i].topic.size;
+    }
+    txn_partitions_sort(&out);
+    return out;
+}
+
+struct txn_shard *txn_find_shard(struct transactions *service, struct wire_str id, int16_t *error)
+{
+    *error = KAFKA_INVALID_REQUEST;
+    struct coordinator_shard *base =
+        id.size > 0 ? coordinator_shard_for(&service->coordinator, id, error) : NULL;
+    return base != NULL ? txn_shard_of(base) : NULL;
+}
+
+struct transaction *txn_find(struct txn_shard *shard, struct wire_str id)
+{
+    struct transaction *txn = NULL;
+    if (shard != NULL) {
+        HASH_FIND(hh, shard->txns, id.data, (unsigned)id.size, txn);
+    }
+    return txn;
+}
+
+void txn_free(struct transaction *txn)
+{
+    ASSERT(txn->completion == NULL);
+    HASH_DEL(txn->shard->txns, txn);
+    mem_free(txn->partitions.items);
+    mem_free(txn);
+}
+
+/* The timeout runs on the monotonic clock. A start time in the future, from a coordinator whose
+ * clock is ahead, does not extend it. */
+static int64_t deadline_of(struct env *env, const struct transaction_log_value *value)
+{
+    int64_t start_ms = value->transaction_start_timestamp_ms;
+    int64_t age_ms = start_ms >= 0 && start_ms < env_wall_ms(env) ? env_wall_ms(env) - start_ms : 0;
+    return env_now_ms(env) + value->transaction_timeout_ms - age_ms;
+}
+
+bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record *record)
+{
+    struct txn_shard *shard = txn_shard_of(base);
+    struct transaction_log_key key;
+    struct transaction_log_value value;
+    if (record->type != RECORD_TRANSACTION ||
+        !coordinator_record_key(record, &wire_transaction_log_key, &key)) {
+        return false;
+    }
+    struct wire_str id = key.transactional_id;
+    struct transaction *txn = txn_find(shard, id);
+    if (record->tombstone) {
+        if (txn != NULL) {
+            txn_free(txn);
+        }
+        return true;
+    }
+    if (!coordinator_record_value(record, &wire_transaction_log_value, &value) ||
+        value.transaction_status < TXN_EMPTY || value.transaction_status > TXN_COMPLETE_ABORT) {
+        return false;
+    }
+    if (txn == NULL) {
+        txn = mem_zalloc(sizeof *txn + (size_t)id.size + 1);
+        txn->shard = shard;
+        txn->previous_epoch = -1;
+        memcpy(txn->id, id.data, (size_t)id.size);
+        HASH_ADD_KEYPTR(hh, shard->txns, txn->id, (unsigned)id.size, txn);
+    }
+    if (base->state == SHARD_LOADING || txn->state.transaction_status != TXN_ONGOING) {
+        txn->deadline_ms = deadline_of(shard->service->env, &value);
+    }
+    if (base->state == SHARD_LOADING) {
+        /* The previous epoch is not stored, but the end of a version 2 transaction implies it. */
+        bool bumped = value.transaction_status > TXN_ONGOING &&
+                      value.client_transaction_version >= TXN_VERSION_2;
+        txn->previous_epoch = (int16_t)(bumped ? value.producer_epoch - 1 : -1);
+    }
+    mem_free(txn->partitions.items);
+    txn->partitions = copy_partitions(&value);
+    txn->log_offset = record->log_offset;
+    txn->state = value;
+    txn->state.transaction_partitions.items = NULL;
+    txn->state.transaction_partitions.count = 0;
+    return true;
+}
+
+int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
+                  struct txn_partitions partitions)
+{
+    const struct transaction *txn = txn_find(shard, id);
+    struct arena arena = {0};
+    /* Value version 1 adds the tagged fields, which a version 2 transaction cannot do without. */
+    int16_t version =
+        shard->service->transaction_version >= 1 || state.client_transaction_version > 0;
+    state.previous_producer_id = version == 1 && txn != NULL ? txn->state.producer_id : -1;
+    state.next_producer_epoch = -1;
+    state.transaction_last_update_timestamp_ms = env_wall_ms(shard->service->env);
+    state.transaction_partitions.count = state.transaction_status == TXN_EMPTY ? -1 : 0;
+    if (partitions.count > 0) {
+        TXN_FILL_TOPICS(&arena, state.transaction_partitions, topic, partition_ids, partitions);
+    }
+    struct transaction_log_key key = {id};
+    struct coordinator_batch batch = coordinator_batch_of(&shard->base);
+    coordinator_batch_add(&batch, RECORD_TRANSACTION, &wire_transaction_log_key, &key,
+                          &wire_transaction_log_value, version, &state);
+    arena_free(&arena);
+    int16_t error = coordinator_append(&batch);
+    if (error != KAFKA_NONE) {
+        logger_line(env_logger(shard->service->env), txn_warning_level(shard->service),
+                    "transaction %.*s: cannot write to __transaction_state-%d: %s; check the "
+                    "partition's in-sync replicas and max.message.bytes",
+                    id.size, id.data, shard->base.partition, kafka_error_name(error));
+    }
+    return error == KAFKA_MESSAGE_TOO_LARGE ? KAFKA_UNKNOWN_SERVER_ERROR : error;
+}
+
+void txn_add_tombstone(struct coordinator_batch *batch, const struct transaction *txn)
+{
+    struct transaction_log_key key = {wire_str(txn->id)};
+    coordinator_batch_add(batch, RECORD_TRANSACTION, &wire_transaction_log_key, &key, NULL, 0,
+                          NULL);
+}
+
+bool txn_is_committed(const struct transaction *txn)
+{
+    return txn->log_offset < replica_high_watermark(txn->shard->base.replica);
+}
+
+const struct image_topic *txn_find_topic(const struct transactions *service, struct wire_str name,
+                                         int32_t partition)
+{
+    const struct image_topic *topic =
+        name.size > 0 ? image_topic_by_text(service->image, name.data, (size_t)name.size) : NULL;
+    return topic != NULL && partition >= 0 && partition < topic->partition_count ? topic : NULL;
+}
+
+enum logger_level txn_warning_level(struct transactions *service)
+{
+    if (env_now_ms(service->env) < service->next_warning_ms) {
+        return LOGGER_DEBUG;
+    }
+    service->next_warning_ms = env_now_ms(service->env) + WARNING_INTERVAL_MS;
+    return LOGGER_WARN;
+}
+
+struct call_retry {
+    struct env_post post;
+    struct transactions *service;
+    struct coordinator_call *call;
+    void (*handle)(struct transactions *service, struct coordinator_call *call);
+};
+
+static void on_retry(struct env_post *post)
+{
+    struct call_retry *retry = CONTAINER_OF(post, struct call_retry, post);
+    retry->call->cancel = NULL;
+    retry->handle(retry->service, retry->call);
+}
+
+static void cancel_retry(struct coordinator_call *call)
+{
+    struct call_retry *retry = call->state;
+    env_post_cancel(retry->service->env, &retry->post);
+}
+
+struct env_post *txn_retry_later(struct transactions *service, struct coordinator_call *call,
+                                 void (*handle)(struct transactions *, struct coordinator_call *))
+{
+    struct call_retry *retry = arena_alloc(call->arena, sizeof *retry);
+    *retry = (struct call_retry){.service = service, .call = call, .handle = handle};
+    env_post_init(&retry->post, on_retry);
+    call->state = retry;
+    call->cancel = cancel_retry;
+    return &retry->post;
+}
+
+int16_t txn_client_error(const struct coordinator_call *call, int16_t since, int16_t error)
+{
+    return error == KAFKA_PRODUCER_FENCED && call->api_version < since
+               ? KAFKA_INVALID_PRODUCER_EPOCH
+               : error;
+}

@@ -1,0 +1,220 @@
+/* The coordinator's confirmation can be overtaken by the marker that ends the transaction. It is
+ * therefore valid only while the partition has the same leader epoch, and the producer the same
+ * last marker, as when the coordinator was asked. If a marker arrives in between, the leader asks
+ * again, since the marker may also belong to the producer's previous transaction. */
+#include "broker/coordinator/transaction/verification.h"
+
+#include "broker/coordinator/transaction/transaction_internal.h"
+#include "common/wire/string_codec.h"
+
+enum { VERIFICATION_TIMEOUT_MS = TXN_COMMIT_TIMEOUT_MS + 1000 };
+
+/* Returns the partition's leader replica and the producer's state there, or NULL with *error. */
+static struct replica *find_producer(const struct txn_verification *v,
+                                     const struct txn_verified_partition *partition,
+                                     struct log_producer *producer, int16_t *error)
+{
+    struct replica *replica =
+        replicas_find(v->service->config.replicas, &partition->topic_id, partition->partition);
+    *error = replica != NULL ? replica_check(replica, -1, true) : KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (*error != KAFKA_NONE) {
+        return NULL;
+    }
+    *producer = log_find_producer(replica_log(replica), v->producer_id);
+    if (v->producer_epoch < producer->epoch) {
+        *error = KAFKA_INVALID_PRODUCER_EPOCH;
+        return NULL;
+    }
+    return replica;
+}
+
+static bool needs_confirmation(const struct txn_verification *v,
+                               const struct log_producer *producer)
+{
+    return v->enabled && (producer->txn_first_offset < 0 || producer->epoch != v->producer_epoch);
+}
+
+int16_t txn_verification_recheck(const struct txn_verification *v,
+                                 const struct txn_verified_partition *partition)
+{
+    struct log_producer producer;
+    int16_t error;
+    struct replica *replica = find_producer(v, partition, &producer, &error);
+    if (replica == NULL || !needs_confirmation(v, &producer)) {
+        return error;
+    }
+    if (replica_leader_epoch(replica) != partition->leader_epoch) {
+        return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    }
+    return producer.marker_offset == partition->marker_offset ? KAFKA_NONE
+                                                              : KAFKA_INVALID_TXN_STATE;
+}
+
+/* Returns the broker that coordinates the transaction, or -1. */
+static int32_t find_coordinator(const struct txn_verification *v)
+{
+    const struct image_topic *topic =
+        image_topic_by_name(v->service->image, v->service->coordinator.machine->topic);
+    if (topic == NULL || topic->partition_count == 0) {
+        return -1;
+    }
+    return topic->partitions[coordinator_partition_for(v->transactional_id, topic->partition_count)]
+        ->leader;
+}
+
+static void on_response(struct channel_entry *entry, const void *result, const char *failure);
+
+/* Asks the coordinator about the pending partitions. Returns false if there is nothing to wait for.
+ */
+static bool send_request(struct txn_verification *v)
+{
+    struct txn_partition *items = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    for (int32_t i = 0; i < v->count; i++) {
+        struct txn_verified_partition *partition = &v->partitions[i];
+        struct log_producer producer;
+        struct replica *replica =
+            partition->pending ? find_producer(v, partition, &producer, &partition->error) : NULL;
+        partition->pending = replica != NULL && needs_confirmation(v, &producer);
+        if (replica != NULL) {
+            partition->leader_epoch = replica_leader_epoch(replica);
+            partition->marker_offset = producer.marker_offset;
+        }
+        if (partition->pending) {
+            partition->error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* This stays without a response. */
+            *MEM_PUSH(items, count, capacity) = (struct txn_partition){
+                .topic = wire_str(replica_topic(replica)), .partition = partition->partition};
+        }
+    }
+    int32_t broker_id = count > 0 ? find_coordinator(v) : -1;
+    if (broker_id >= 0) {
+        struct channel_entry *entry = channel_enqueue(&v->service->channels, broker_id,
+                                                      WIRE_ADD_PARTITIONS_TO_TXN, &v->requests);
+        struct txn_partitions asked = {items, (int32_t)count};
+        txn_partitions_sort(&asked);
+        entry->done = on_response;
+        entry->ctx = v;
+        entry->transaction = (struct add_partitions_to_txn_request_transaction){
+            .transactional_id = wire_str(wire_str_dup(&entry->arena, v->transactional_id)),
+            .producer_id = v->producer_id,
+            .producer_epoch = v->producer_epoch,
+            .verify_only = v->level != TXN_CLIENT_V2};
+        TXN_FILL_TOPICS(&entry->arena, entry->transaction.topics, name, partitions, asked);
+        env_timer_set(v->service->env, &v->timer, v->started_ms + VERIFICATION_TIMEOUT_MS);
+    }
+    mem_free(items);
+    return broker_id >= 0;
+}
+
+void txn_verification_cancel(struct txn_verification *v)
+{
+    if (v->service != NULL) {
+        channel_cancel_all(&v->requests);
+        env_timer_cancel(v->service->env, &v->timer);
+    }
+}
+
+static void finish(struct txn_verification *v)
+{
+    txn_verification_cancel(v);
+    v->done(v);
+}
+
+/* The timer ends either the wait for a response or the backoff before another request. */
+static void on_timer(struct env_timer *timer)
+{
+    struct txn_verification *v = CONTAINER_OF(timer, struct txn_verification, timer);
+    if (!list_empty(&v->requests) || !send_request(v)) {
+        finish(v);
+    }
+}
+
+static int16_t producer_error(const struct txn_verification *v, int16_t error)
+{
+    switch (error) {
+    case KAFKA_PRODUCER_FENCED:
+        return KAFKA_INVALID_PRODUCER_EPOCH;
+    case KAFKA_TRANSACTION_ABORTABLE:
+        return v->level == TXN_CLIENT_ORIGINAL ? KAFKA_INVALID_TXN_STATE : error;
+    case KAFKA_NOT_COORDINATOR:
+    case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
+    case KAFKA_OPERATION_NOT_ATTEMPTED: /* The coordinator does not know another partition yet. */
+        return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    default:
+        return error;
+    }
+}
+
+static int16_t find_error(const struct txn_verification *v,
+                          const struct add_partitions_to_txn_response_transaction *result,
+                          const struct txn_verified_partition *partition)
+{
+    const struct image_topic *known = image_topic_by_id(v->service->image, &partition->topic_id);
+    for (int32_t i = 0; known != NULL && i < result->topic_results.count; i++) {
+        const struct add_partitions_to_txn_response_topic *topic = &result->topic_results.items[i];
+        int32_t count =
+            wire_str_is(topic->name, known->name) ? topic->results_by_partition.count : 0;
+        for (int32_t j = 0; j < count; j++) {
+            if (topic->results_by_partition.items[j].partition_index == partition->partition) {
+                return producer_error(v, topic->results_by_partition.items[j].partition_error_code);
+            }
+        }
+    }
+    return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+static void on_response(struct channel_entry *entry, const void *result, const char *failure)
+{
+    struct txn_verification *v = entry->ctx;
+    struct transactions *service = v->service;
+    if (result == NULL) {
+        logger_line(env_logger(service->env), txn_warning_level(service),
+                    "transaction %s: cannot verify partitions with its coordinator, broker %d: %s; "
+                    "the producer will retry",
+                    entry->transaction.transactional_id.data, entry->broker_id, failure);
+        finish(v);
+        return;
+    }
+    bool may_back_off = v->level == TXN_CLIENT_V2 &&
+                        env_now_ms(service->env) - v->started_ms < service->config.add_retry_max_ms;
+    bool backs_off = false;
+    for (int32_t i = 0; i < v->count; i++) {
+        struct txn_verified_partition *partition = &v->partitions[i];
+        if (partition->pending) {
+            partition->error = find_error(v, result, partition);
+        }
+        if (partition->error == KAFKA_NONE) {
+            partition->pending = txn_verification_recheck(v, partition) != KAFKA_NONE;
+        } else {
+            partition->pending = may_back_off && partition->error == KAFKA_CONCURRENT_TRANSACTIONS;
+            backs_off = backs_off || partition->pending;
+        }
+    }
+    if (backs_off) {
+        env_timer_after(service->env, &v->timer, service->config.add_backoff_ms);
+    } else if (!send_request(v)) {
+        finish(v);
+    }
+}
+
+bool txn_verify(struct transactions *service, struct txn_verification *v)
+{
+    v->service = service;
+    v->enabled = service->verify_partitions || v->level == TXN_CLIENT_V2;
+    v->started_ms = env_now_ms(service->env);
+    v->timer.fire = on_timer;
+    list_init(&v->requests);
+    /* These values must not reach the log, or fail a request that other producers share. */
+    int16_t error =
+        v->producer_id < 0      ? KAFKA_INVALID_PRODUCER_ID_MAPPING
+        : v->producer_epoch < 0 ? KAFKA_INVALID_PRODUCER_EPOCH
+        : v->transactional_id.size < 0 || wire_str_encoded_size(v->transactional_id) > INT16_MAX
+            ? KAFKA_INVALID_REQUEST
+            : KAFKA_NONE;
+    for (int32_t i = 0; i < v->count; i++) {
+        v->partitions[i].error = error;
+        v->partitions[i].pending = error == KAFKA_NONE;
+    }
+    return !send_request(v);
+}

@@ -1,0 +1,105 @@
+#include "broker/log/cleaner/txn_tracker.h"
+
+#include <stdlib.h>
+
+struct tracked_abort {
+    int64_t producer_id;
+    int64_t first_offset;
+    int64_t last_offset;
+    bool is_empty;
+};
+
+struct producer_with_data {
+    int64_t id;
+    UT_hash_handle hh;
+};
+
+/* One producer's transactions do not overlap, so an overlap means that an offset was found. */
+static int compare_aborts(const void *a, const void *b)
+{
+    const struct tracked_abort *x = a;
+    const struct tracked_abort *y = b;
+    if (x->producer_id != y->producer_id) {
+        return x->producer_id < y->producer_id ? -1 : 1;
+    }
+    return (x->first_offset > y->last_offset) - (x->last_offset < y->first_offset);
+}
+
+void txn_tracker_init(struct txn_tracker *tracker, const struct txns *aborted)
+{
+    *tracker =
+        (struct txn_tracker){.aborts = mem_array(aborted->count + 1, sizeof *tracker->aborts),
+                             .abort_count = aborted->count};
+    for (size_t i = 0; i < aborted->count; i++) {
+        const struct txn *txn = &aborted->items[i];
+        tracker->aborts[i] =
+            (struct tracked_abort){txn->producer_id, txn->first_offset, txn->last_offset, false};
+    }
+    qsort(tracker->aborts, aborted->count, sizeof *tracker->aborts, compare_aborts);
+}
+
+void txn_tracker_free(struct txn_tracker *tracker)
+{
+    struct producer_with_data *producer = tracker->with_data;
+    HASH_CLEAR(hh, tracker->with_data);
+    while (producer != NULL) {
+        struct producer_with_data *next = producer->hh.next;
+        mem_free(producer);
+        producer = next;
+    }
+    mem_free(tracker->aborts);
+}
+
+static struct tracked_abort *find_abort(const struct txn_tracker *tracker, int64_t producer_id,
+                                        int64_t offset)
+{
+    struct tracked_abort key = {producer_id, offset, offset, false};
+    return bsearch(&key, tracker->aborts, tracker->abort_count, sizeof key, compare_aborts);
+}
+
+bool txn_tracker_is_aborted(const struct txn_tracker *tracker, const struct batch *batch)
+{
+    return (batch->attributes & (BATCH_TRANSACTIONAL | BATCH_CONTROL)) == BATCH_TRANSACTIONAL &&
+           find_abort(tracker, batch->producer_id, batch_last_offset(batch)) != NULL;
+}
+
+bool txn_tracker_visit(struct txn_tracker *tracker, const struct batch *batch)
+{
+    if (!(batch->attributes & BATCH_TRANSACTIONAL)) {
+        return false;
+    }
+    struct producer_with_data *producer = NULL;
+    HASH_FIND(hh, tracker->with_data, &batch->producer_id, sizeof batch->producer_id, producer);
+    if (!(batch->attributes & BATCH_CONTROL)) {
+        if (producer == NULL) {
+            producer = mem_zalloc(sizeof *producer);
+            producer->id = batch->producer_id;
+            HASH_ADD(hh, tracker->with_data, id, sizeof producer->id, producer);
+        }
+        return false;
+    }
+    if (producer != NULL) {
+        HASH_DEL(tracker->with_data, producer);
+        mem_free(producer);
+        return false;
+    }
+    struct tracked_abort *aborted = find_abort(tracker, batch->producer_id, batch->base_offset);
+    if (aborted != NULL && aborted->last_offset == batch->base_offset) {
+        aborted->is_empty = true;
+    }
+    return true;
+}
+
+void txn_tracker_prune(const struct txn_tracker *tracker, struct txns *aborted)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < aborted->count; i++) {
+        const struct txn *txn = &aborted->items[i];
+        const struct tracked_abort *tracked =
+            find_abort(tracker, txn->producer_id, txn->last_offset);
+        if (tracked == NULL || !tracked->is_empty) {
+            aborted->items[kept++] = *txn;
+        }
+    }
+    aborted->count = kept;
+}

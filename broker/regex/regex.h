@@ -1,0 +1,19 @@
+/* Regular expressions from clients, in the RE2 syntax that Kafka uses. Matching takes time linear
+ * in the text, and the size of a pattern is limited. Patterns and texts are UTF-8. */
+#ifndef BROKER_REGEX_REGEX_H
+#define BROKER_REGEX_REGEX_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct regex;
+
+/* Returns a regex that the caller frees. If the pattern is invalid or needs more than 1 MiB,
+ * returns NULL and writes the reason to `error`, unless `error_size` is 0. */
+struct regex *regex_compile(const char *pattern, size_t size, char *error, size_t error_size);
+/* Returns true if the whole text matches. */
+bool regex_matches(const struct regex *regex, const char *text, size_t size);
+/* `regex` may be NULL. */
+void regex_free(struct regex *regex);
+
+#endif

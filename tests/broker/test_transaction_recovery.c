@@ -1,0 +1,228 @@
+/* Transactions across failovers, races, epoch overflow, expiry and upgrades. The expected values
+ * follow KIP-890 and the TransactionCoordinator of Apache Kafka 4.3.1. */
+#include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/coordinator/transaction/verification.h"
+#include "broker/server/server_internal.h"
+#include "tests/broker/transaction_fixture.h"
+
+static struct transactions *service_of(struct txn_fixture *f, const char *topic)
+{
+    return brokers_get(f->cluster, brokers_leader(f->cluster, topic))->broker->transactions;
+}
+
+static struct transaction *stored_txn(struct txn_fixture *f)
+{
+    return txn_shard_of(service_of(f, "__transaction_state")->coordinator.shards)->txns;
+}
+
+static void restart(struct txn_fixture *f)
+{
+    brokers_kill(f->cluster, 1);
+    brokers_start(f->cluster, 1);
+    brokers_run(f->cluster, 1000);
+}
+
+static void set_transaction_version(struct txn_fixture *f, int16_t level)
+{
+    struct update_features_request r = {.timeout_ms = 5000};
+    ALLOC_ITEMS(&f->arena, r.feature_updates, 1);
+    r.feature_updates.items->feature = wire_str("transaction.version");
+    r.feature_updates.items->max_version_level = level;
+    r.feature_updates.items->upgrade_type = level > 0 ? 1 : 2;
+    const struct update_features_response *out = call_leader(f, "t", WIRE_UPDATE_FEATURES, 2, &r);
+    assert_int_equal(out->error_code, KAFKA_NONE);
+    brokers_run(f->cluster, 1000);
+}
+
+static void ignore_result(struct txn_verification *verification)
+{
+    (void)verification;
+}
+
+static void test_new_coordinator_resumes_markers(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(THREE_BROKERS);
+    int32_t leader = brokers_leader(f->cluster, "t");
+    int32_t coordinator = brokers_leader(f->cluster, "__transaction_state");
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    assert_int_equal(commit_offset(f, 5, 0, -1, 7), KAFKA_NONE);
+    /* The first coordinator believes that it has sent the markers, as if they were lost. */
+    struct end_txn_request r = {wire_str("x"), f->id, 0, COMMIT};
+    struct raw_conn *c = raw_conn_new(brokers_get(f->cluster, coordinator));
+    raw_conn_send(c, WIRE_END_TXN, 5, &r);
+    for (int steps = 0; !txn_is_prepared(stored_txn(f)); steps++) {
+        assert_true(steps < 10000);
+        sim_run_until(f->cluster->sim, NULL, NULL, 1000, 1);
+    }
+    txn_partitions_find(stored_txn(f)->partitions, wire_str("t"), 0)->sent_to = leader;
+    assert_string_equal(txn_state(f), "PrepareCommit");
+    assert_int_equal(add_partition(f, 1), KAFKA_CONCURRENT_TRANSACTIONS);
+    assert_int_equal(fetch_committed(f, 0)->last_stable_offset, 0);
+    raw_conn_free(c);
+    brokers_kill(f->cluster, coordinator);
+    brokers_run(f->cluster, 10000);
+    assert_string_equal(txn_state(f), "CompleteCommit");
+    assert_int_equal(fetch_committed(f, 0)->last_stable_offset, 2);
+    assert_int_equal(stable_offset(f), 7);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_NONE);
+    txn_fixture_free(f);
+}
+
+static void test_marker_follows_new_leader(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(THREE_BROKERS);
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    int32_t leader = brokers_leader(f->cluster, "t");
+    assert_int_equal(end_txn(f, 5, 0, ABORT), KAFKA_NONE);
+    brokers_kill(f->cluster, leader);
+    brokers_run(f->cluster, 10000);
+    assert_string_equal(txn_state(f), "CompleteAbort");
+    assert_int_equal(fetch_committed(f, 0)->aborted_transactions.count, 1);
+    assert_int_equal(produce(f, 12, 1, 0), KAFKA_NONE);
+    assert_int_equal(end_txn(f, 5, 1, COMMIT), KAFKA_NONE);
+    /* A coordinator can shut down with markers in flight. */
+    brokers_stop(f->cluster, brokers_leader(f->cluster, "__transaction_state"));
+    txn_fixture_free(f);
+}
+
+static void test_pipelined_batches_wait_for_verification(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(THREE_BROKERS);
+    struct raw_conn *c = raw_conn_new(brokers_get(f->cluster, brokers_leader(f->cluster, "t")));
+    int32_t ids[5];
+    for (int i = 0; i < 5; i++) {
+        ids[i] =
+            raw_conn_send(c, WIRE_PRODUCE, 12, txn_produce_request(f, 0, i, BATCH_TRANSACTIONAL));
+    }
+    for (int i = 0; i < 5; i++) {
+        assert_int_equal(produce_error(raw_conn_receive(c, WIRE_PRODUCE, 12, ids[i], &f->arena)),
+                         KAFKA_NONE);
+    }
+    raw_conn_free(c);
+    txn_fixture_free(f);
+}
+
+/* An abort marker that overtakes the coordinator's confirmation must invalidate it. */
+static void test_verification_race(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    struct txn_verified_partition partition = {
+        .topic_id = *replica_topic_id(brokers_replica(f->cluster, 1, "t"))};
+    struct txn_verification v = {.transactional_id = wire_str("x"),
+                                 .producer_id = f->id,
+                                 .partitions = &partition,
+                                 .count = 1,
+                                 .done = ignore_result};
+    assert_int_equal(add_partition(f, 0), KAFKA_NONE);
+    assert_false(txn_verify(service_of(f, "t"), &v));
+    assert_string_equal(txn_state(f), "Ongoing");
+    assert_int_equal(partition.error, KAFKA_NONE);
+    assert_int_equal(txn_verification_recheck(&v, &partition), KAFKA_NONE);
+    assert_int_equal(end_txn(f, 4, 0, ABORT), KAFKA_NONE);
+    assert_string_equal(txn_state(f), "CompleteAbort");
+    assert_int_equal(txn_verification_recheck(&v, &partition), KAFKA_INVALID_TXN_STATE);
+    txn_fixture_free(f);
+}
+
+static void test_deleted_topic_needs_no_marker(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    brokers_delete_topic(f->cluster, "t");
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_NONE);
+    assert_string_equal(txn_state(f), "CompleteCommit");
+    txn_fixture_free(f);
+}
+
+static void test_epoch_overflow(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    int64_t old_id = f->id;
+    stored_txn(f)->state.producer_epoch = TXN_LAST_EPOCH;
+    assert_int_equal(produce(f, 12, TXN_LAST_EPOCH, 0), KAFKA_NONE);
+    restart(f); /* The broker now has to request producer IDs. */
+    assert_int_equal(end_txn(f, 5, TXN_LAST_EPOCH, COMMIT), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    assert_string_equal(txn_state(f), "Ongoing");
+    assert_int_equal(end_txn(f, 5, TXN_LAST_EPOCH, COMMIT), KAFKA_NONE);
+    int64_t new_id = f->id;
+    assert_true(new_id != old_id && f->returned_epoch == 0);
+    restart(f);
+    assert_int_equal(
+        log_find_producer(replica_log(brokers_replica(f->cluster, 1, "t")), old_id).epoch,
+        INT16_MAX);
+    f->id = old_id;
+    assert_int_equal(end_txn(f, 5, TXN_LAST_EPOCH, COMMIT), KAFKA_NONE);
+    assert_true(f->returned_id == new_id && f->returned_epoch == 0);
+    stored_txn(f)->state.producer_epoch = TXN_LAST_EPOCH;
+    for (int attempt = 0; attempt < 2; attempt++) {
+        f->id = new_id;
+        assert_int_equal(init_producer(f, TXN_LAST_EPOCH), KAFKA_NONE);
+        assert_true(f->returned_id > new_id && f->returned_epoch == 0);
+    }
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    txn_fixture_free(f);
+}
+
+static void test_only_idle_ids_expire(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    struct txn_shard *shard = stored_txn(f)->shard;
+    shard->service->config.id_expiration_ms = 5000;
+    shard->service->config.expiry_check_ms = 1000;
+    coordinator_timer_after(&shard->base, &shard->expiry_check, 0);
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    brokers_run(f->cluster, 10000);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_NONE);
+    assert_string_equal(txn_state(f), "CompleteCommit");
+    brokers_run(f->cluster, 6000);
+    assert_int_equal(produce(f, 12, 1, 0), KAFKA_INVALID_PRODUCER_ID_MAPPING);
+    restart(f);
+    assert_string_equal(txn_state(f), "TRANSACTIONAL_ID_NOT_FOUND");
+    txn_fixture_free(f);
+}
+
+static void test_upgrade_during_transaction(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(service_of(f, "t")->transaction_version, 2);
+    set_transaction_version(f, 0);
+    assert_int_equal(add_partition(f, 0), KAFKA_NONE);
+    restart(f);
+    brokers_run(f->cluster, 70000);
+    /* Below version 2, a producer cannot recover from a timeout. */
+    assert_int_equal(init_producer(f, 0), KAFKA_PRODUCER_FENCED);
+    assert_int_equal(init_producer(f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(f, 2), KAFKA_NONE);
+    assert_int_equal(produce(f, 11, 2, 0), KAFKA_NONE);
+    set_transaction_version(f, 2);
+    assert_int_equal(end_txn(f, 4, 2, COMMIT), KAFKA_NONE);
+    assert_int_equal(init_producer(f, 2), KAFKA_NONE);
+    assert_int_equal(produce(f, 12, 3, 0), KAFKA_NONE);
+    assert_int_equal(end_txn(f, 5, 3, COMMIT), KAFKA_NONE);
+    assert_string_equal(txn_state(f), "CompleteCommit");
+    assert_int_equal(fetch_committed(f, 0)->last_stable_offset, 5);
+    txn_fixture_free(f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_new_coordinator_resumes_markers),
+        cmocka_unit_test(test_marker_follows_new_leader),
+        cmocka_unit_test(test_pipelined_batches_wait_for_verification),
+        cmocka_unit_test(test_verification_race),
+        cmocka_unit_test(test_deleted_topic_needs_no_marker),
+        cmocka_unit_test(test_epoch_overflow),
+        cmocka_unit_test(test_only_idle_ids_expire),
+        cmocka_unit_test(test_upgrade_during_transaction),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,240 @@
+/* The transaction protocol. Unless stated, the expected values were observed on one node of Apache
+ * Kafka 4.4.0 with transaction.version 2. */
+#include "tests/broker/transaction_fixture.h"
+
+enum { LATEST = -1, MAX_TIMESTAMP = -3 };
+
+/* Checks the marker at `offset`, which the first coordinator wrote. */
+static void assert_marker(struct txn_fixture *f, int64_t offset, int epoch, bool commit)
+{
+    struct wire_records records = fetch_committed(f, offset)->records;
+    struct record_iterator iterator;
+    struct record record;
+    assert_int_equal(
+        record_iterator_init(&iterator, records.data, (size_t)records.size, 1000, NULL), ERR_NONE);
+    assert_int_equal(iterator.batch.attributes, 0x30);
+    assert_int_equal(iterator.batch.base_sequence, -1);
+    assert_int_equal(iterator.batch.records_count, 1);
+    assert_int_equal(iterator.batch.producer_epoch, epoch);
+    assert_true(record_iterator_next(&iterator, &record));
+    assert_true(record.key.size == 4 && record.value.size == 6);
+    assert_memory_equal(record.key.data, ((uint8_t[]){0, 0, 0, commit}), 4);
+    assert_memory_equal(record.value.data, (uint8_t[6]){0}, 6);
+    record_iterator_free(&iterator);
+}
+
+static void test_end_txn(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(end_txn(f, 5, 0, ABORT), KAFKA_NONE);
+    assert_int_equal(f->returned_epoch, 1);
+    assert_string_equal(txn_state(f), "CompleteAbort");
+    assert_int_equal(produce(f, 12, 1, 0), KAFKA_NONE);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_PRODUCER_FENCED);
+    for (int attempt = 0; attempt < 2; attempt++) {
+        assert_int_equal(end_txn(f, 5, 1, COMMIT), KAFKA_NONE);
+        assert_int_equal(f->returned_epoch, 2);
+    }
+    assert_marker(f, 1, 2, COMMIT);
+    assert_int_equal(end_txn(f, 5, 2, COMMIT), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(end_txn(f, 5, 1, ABORT), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_PRODUCER_FENCED);
+    f->id++;
+    assert_int_equal(end_txn(f, 5, 2, COMMIT), KAFKA_INVALID_PRODUCER_ID_MAPPING);
+    txn_fixture_free(f);
+}
+
+static void test_timeout(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    f->timeout_ms = 1000;
+    assert_int_equal(init_producer(f, -1), KAFKA_NONE);
+    assert_int_equal(produce(f, 12, 1, 0), KAFKA_NONE);
+    brokers_run(f->cluster, 11000);
+    assert_string_equal(txn_state(f), "CompleteAbort");
+    assert_marker(f, 1, 2, ABORT);
+    assert_int_equal(produce(f, 12, 1, 1), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(commit_offset(f, 5, 1, -1, 7), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(end_txn(f, 5, 1, COMMIT), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(end_txn(f, 4, 1, COMMIT), KAFKA_PRODUCER_FENCED);
+    assert_int_equal(end_txn(f, 4, 1, ABORT), KAFKA_PRODUCER_FENCED);
+    assert_int_equal(end_txn(f, 5, 1, ABORT), KAFKA_NONE);
+    assert_int_equal(f->returned_epoch, 2);
+    assert_int_equal(init_producer(f, 1), KAFKA_NONE);
+    assert_int_equal(f->returned_epoch, 2);
+    txn_fixture_free(f);
+}
+
+static void test_new_instance_fences(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    assert_int_equal(init_producer(f, -1), KAFKA_CONCURRENT_TRANSACTIONS);
+    assert_int_equal(init_producer(f, -1), KAFKA_NONE);
+    assert_int_equal(f->returned_epoch, 2);
+    assert_marker(f, 1, 1, ABORT);
+    assert_int_equal(produce(f, 12, 0, 1), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_PRODUCER_FENCED);
+    assert_int_equal(init_producer(f, 0), KAFKA_PRODUCER_FENCED);
+    txn_fixture_free(f);
+}
+
+static void test_init_producer_id(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    for (int attempt = 0; attempt < 2; attempt++) {
+        assert_int_equal(init_producer(f, 0), KAFKA_NONE);
+        assert_int_equal(f->returned_epoch, 1);
+    }
+    f->timeout_ms = 0;
+    assert_int_equal(init_producer(f, -1), KAFKA_INVALID_TRANSACTION_TIMEOUT);
+    f->timeout_ms = 900001;
+    assert_int_equal(init_producer(f, -1), KAFKA_INVALID_TRANSACTION_TIMEOUT);
+    struct init_producer_id_request empty_id = {.transaction_timeout_ms = 1000};
+    const struct init_producer_id_response *out =
+        call_leader(f, "t", WIRE_INIT_PRODUCER_ID, 5, &empty_id);
+    assert_int_equal(out->error_code, KAFKA_INVALID_REQUEST);
+    txn_fixture_free(f);
+}
+
+static void test_sequences(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(produce(f, 12, 0, 5), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert_string_equal(txn_state(f), "Ongoing");
+    assert_int_equal(produce(f, 11, 0, 0), KAFKA_NONE);
+    assert_int_equal(
+        produce_error(call_leader(f, "t", WIRE_PRODUCE, 12, txn_produce_request(f, 0, 1, 0))),
+        KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_NONE);
+    assert_int_equal(produce(f, 12, 1, 1), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(produce(f, 12, 1, 0), KAFKA_NONE);
+    f->id++; /* A producer that is only idempotent may start at any sequence. */
+    assert_int_equal(
+        produce_error(call_leader(f, "t", WIRE_PRODUCE, 12, txn_produce_request(f, 0, 5, 0))),
+        KAFKA_NONE);
+    txn_fixture_free(f);
+}
+
+static void test_original_protocol(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(produce(f, 11, 0, 0), KAFKA_TRANSACTION_ABORTABLE);
+    assert_int_equal(produce(f, 10, 0, 0), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(end_txn(f, 4, 0, ABORT), KAFKA_INVALID_TXN_STATE);
+    for (int sequence = 0; sequence < 2; sequence++) {
+        assert_int_equal(add_partition(f, 0), KAFKA_NONE);
+        assert_int_equal(produce(f, 10, 0, sequence), KAFKA_NONE);
+        assert_int_equal(end_txn(f, 4, 0, COMMIT), KAFKA_NONE);
+    }
+    assert_string_equal(txn_state(f), "CompleteCommit");
+    assert_marker(f, 3, 0, COMMIT);
+    txn_fixture_free(f);
+}
+
+static void test_read_committed(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    brokers_run(f->cluster, 1000);
+    int64_t between_ms = env_wall_ms(sim_node_env(f->cluster->client)) - 500;
+    assert_int_equal(end_txn(f, 5, 0, ABORT), KAFKA_NONE);
+    assert_string_equal(txn_state(f), "CompleteAbort");
+    assert_marker(f, 1, 1, ABORT);
+    assert_int_equal(list_committed(f, between_ms), 1);
+    assert_int_equal(list_committed(f, MAX_TIMESTAMP), 1);
+    assert_int_equal(produce(f, 12, 1, 0), KAFKA_NONE);
+    assert_int_equal(produce(f, 12, 1, 1), KAFKA_NONE);
+    assert_int_equal(list_committed(f, LATEST), 2);
+    assert_int_equal(list_committed(f, between_ms + 1000), -1);
+    assert_int_equal(list_committed(f, MAX_TIMESTAMP), -1);
+    assert_int_equal(fetch_committed(f, 3)->records.size, 0);
+    assert_int_equal(fetch_committed(f, 0)->aborted_transactions.count, 1);
+    txn_fixture_free(f);
+}
+
+/* Unlike in Kafka, the last stable offset is never below the log start offset. */
+static void test_delete_records_in_open_transaction(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    assert_int_equal(produce(f, 12, 0, 1), KAFKA_NONE);
+    struct delete_records_request_topic topic = {
+        wire_str("t"), {&(struct delete_records_request_partition){.offset = 1}, 1}};
+    call_leader(f, "t", WIRE_DELETE_RECORDS, 2,
+                &(struct delete_records_request){{&topic, 1}, 1000});
+    assert_int_equal(list_committed(f, LATEST), 1);
+    assert_int_equal(fetch_committed(f, 1)->records.size, 0);
+    assert_int_equal(
+        log_find_producer(replica_log(brokers_replica(f->cluster, 1, "t")), f->id).txn_first_offset,
+        0);
+    assert_int_equal(end_txn(f, 5, 0, ABORT), KAFKA_NONE);
+    assert_string_equal(txn_state(f), "CompleteAbort");
+    assert_int_equal(fetch_committed(f, 1)->aborted_transactions.items->first_offset, 0);
+    txn_fixture_free(f);
+}
+
+/* test_group_txn_offsets.c covers later plain commits, deletions and fetches of all topics. */
+static void test_offsets(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(commit_offset(f, 5, 0, 1, 7), KAFKA_ILLEGAL_GENERATION);
+    assert_int_equal(commit_offset(f, 6, 0, 1, 7), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(commit_offset(f, 5, 0, -1, 6), KAFKA_NONE);
+    assert_int_equal(commit_offset(f, 6, 0, -1, 7), KAFKA_NONE);
+    assert_string_equal(txn_state(f), "Ongoing");
+    assert_int_equal(stable_offset(f), -KAFKA_UNSTABLE_OFFSET_COMMIT);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_NONE);
+    assert_int_equal(commit_offset(f, 5, 1, -1, 8), KAFKA_NONE);
+    assert_int_equal(end_txn(f, 5, 1, ABORT), KAFKA_NONE);
+    assert_string_equal(txn_state(f), "CompleteAbort");
+    assert_int_equal(stable_offset(f), 7);
+    assert_int_equal(commit_offset(f, 4, 2, -1, 9), KAFKA_TRANSACTION_ABORTABLE);
+    assert_int_equal(stable_offset(f), 7);
+    txn_fixture_free(f);
+}
+
+static void test_marker_fencing(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    assert_int_equal(end_txn(f, 5, 0, ABORT), KAFKA_NONE);
+    assert_int_equal(produce(f, 12, 1, 0), KAFKA_NONE);
+    assert_int_equal(write_abort_marker(f, 0, 0, 0), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(write_abort_marker(f, 1, 0, 2), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(write_abort_marker(f, 1, -1, 0), KAFKA_TRANSACTION_COORDINATOR_FENCED);
+    assert_int_equal(list_committed(f, LATEST), 2);
+    /* This is the request that kafka-transactions sends to abort a hanging transaction. */
+    assert_int_equal(write_abort_marker(f, 1, 0, 0), KAFKA_NONE);
+    assert_int_equal(list_committed(f, LATEST), 4);
+    txn_fixture_free(f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_end_txn),
+        cmocka_unit_test(test_timeout),
+        cmocka_unit_test(test_new_instance_fences),
+        cmocka_unit_test(test_init_producer_id),
+        cmocka_unit_test(test_sequences),
+        cmocka_unit_test(test_original_protocol),
+        cmocka_unit_test(test_read_committed),
+        cmocka_unit_test(test_delete_records_in_open_transaction),
+        cmocka_unit_test(test_offsets),
+        cmocka_unit_test(test_marker_fencing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
