@@ -70,10 +70,8 @@ def quorum_lost(t):
 
 def disk_full(t):
     t.fill(leave=5 << 20)
-    t.cluster.kcat('-P', '-t', 'orders', data=b'x\n')  # The broker measures its free space only after writes.
     yield
     os.unlink(t.filler)
-    t.cluster.kcat('-P', '-t', 'orders', data=b'x\n')
 
 
 def log_dir_failed(t):

@@ -200,6 +200,8 @@ static void high_watermark_due(struct env_timer *timer)
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, checkpoints.high_watermark_timer);
     if (offsets_changed(dir, true)) {
         dir_request_checkpoint(dir, CHECKPOINT_HIGH_WATERMARK);
+    } else {
+        disk_space_refresh(dir);
     }
     env_timer_after(dir->env, timer, dir->checkpoints.high_watermark_interval_ms);
 }

@@ -174,6 +174,27 @@ static void poll_due(struct env_timer *timer)
     task_submit(&task->task, dir->checkpoint_queue);
 }
 
+static void refresh_finished(struct task *task)
+{
+    struct poll_task *t = CONTAINER_OF(task, struct poll_task, task);
+    task->dir->space.refreshing = false;
+    if (task->error == ERR_NONE) {
+        dir_record_space(task->dir, t->free_bytes, t->total_bytes);
+    } else {
+        dir_fail(task->dir, task->error, &task->text);
+    }
+}
+
+void disk_space_refresh(struct log_dir *dir)
+{
+    static const struct task_ops task_ops = {poll_run, refresh_finished, NULL};
+    if (!dir->space.full && !dir->space.refreshing && !dir->failed) {
+        struct poll_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
+        dir->space.refreshing = true;
+        task_submit(&task->task, dir->checkpoint_queue);
+    }
+}
+
 void disk_space_notify_blocked(struct log *log)
 {
     if (log->state == LOG_OPEN && !log->failed && !log->writer.busy &&

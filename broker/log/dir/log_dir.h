@@ -92,6 +92,7 @@ struct disk_space {
     /* True from logging "disk full" until logging that space is available again. */
     bool full_logged;
     int64_t full_logged_ms;
+    bool refreshing; /* disk_space_refresh() is waiting for its measurement. */
     struct env_timer poll_timer;
 };
 
@@ -276,6 +277,8 @@ void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_byt
 /* Subtracts `bytes` from the free space estimate. Returns true if the write must measure the free
  * space first. */
 bool disk_space_charge(struct log *log, int64_t bytes);
+/* Measures the free space of an idle directory, whose disk other programs may fill or free. */
+void disk_space_refresh(struct log_dir *dir);
 /* Marks the directory as full, and polls until there is space to retry the failed writes. */
 void disk_space_mark_full(struct log_dir *dir, const struct err_text *text);
 /* Notifies the log's owner if queued batches are waiting for disk space. */
