@@ -180,6 +180,13 @@ static const char *add_setting(struct action_plan *plan, const struct action_spe
     size_t size = strcspn(word, "=");
     snprintf(key, sizeof key, "%.*s", (int)size, word);
     const struct model_setting *now = model_find_setting(s, key);
+    /* Brokers list the replication throttle rates only while they are set. */
+    static const struct model_setting unset = {.source = "default"};
+    if (now == NULL && s->topic == NULL &&
+        (strcmp(key, "leader.replication.throttled.rate") == 0 ||
+         strcmp(key, "follower.replication.throttled.rate") == 0)) {
+        now = &unset;
+    }
     const char *from = own_value(spec, now);
     const char *to = word[size] == '=' ? word + size + 1 : NULL;
     struct action_row *row = action_resource_row(plan, key, from, to);

@@ -66,6 +66,12 @@ class CommandLine(unittest.TestCase):
         self.assertNotIn('3145728', self.barnabas('config describe 1 --format csv'))
         self.assertIn('--confirm cluster', self.barnabas('config cluster log.retention.ms=1h', 1))
 
+    def test_settings_that_are_listed_only_when_set(self):
+        self.assertIn('1000000', self.barnabas('config broker 1 follower.replication.throttled.rate=1MB --dry-run'))
+
+    def test_csv_keeps_its_column_names(self):
+        self.assertIn(',verdict', self.barnabas('group describe billing --format csv'))
+
     def test_partition_names_with_a_dash(self):
         for line in ('lead orders-1 1', 'elect orders-1', 'reset-offsets billing earliest orders-1'):
             output = self.barnabas(line + ' --dry-run')
