@@ -216,6 +216,10 @@ static bool handle_partition(struct replica_manager *manager, const struct uuid 
     }
     replica->isr.round = 0;
     list_remove(&replica->isr.queue);
+    enum { METADATA_DELAY_MS = 2000 };
+    bool is_handoff =
+        !ids_contain((struct image_ids){replica->isr.proposed, replica->isr.proposed_count},
+                     manager->config.broker_id);
     switch (part->error_code) {
     case KAFKA_NONE:
         handle_success(replica, part);
@@ -226,8 +230,7 @@ static bool handle_partition(struct replica_manager *manager, const struct uuid 
         env_post(manager->env, &replica->advance_post);
         return false;
     case KAFKA_INVALID_REQUEST:
-        if (ids_contain((struct image_ids){replica->isr.proposed, replica->isr.proposed_count},
-                        manager->config.broker_id)) {
+        if (!is_handoff) {
             replica->isr.awaits_metadata = true;
         } else {
             drop_change(&replica->isr); /* Kafka's controller rejects an ISR without the leader. */
@@ -240,6 +243,9 @@ static bool handle_partition(struct replica_manager *manager, const struct uuid 
         replica->isr.awaits_metadata = true;
         return false;
     case KAFKA_NEW_LEADER_ELECTED: /* The change succeeded and moved leadership. */
+        /* After a reassignment, the metadata update follows promptly. After a handoff, the full
+         * disk may keep this broker from receiving it. */
+        replica->redirect_after_ms = is_handoff ? 0 : env_now_ms(manager->env) + METADATA_DELAY_MS;
         replica_resign(replica);
         return false;
     default:

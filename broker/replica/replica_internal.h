@@ -91,6 +91,9 @@ struct replica {
     /* The following fields are used while this broker leads the partition. */
     bool leading;  /* This broker has begun its leader epoch in the log. */
     bool resigned; /* Leadership was lost, but the metadata does not show it yet. */
+    /* Until this time, a resigned leader expects the metadata update and does not disconnect
+     * clients or report that the partition has no leader. */
+    int64_t redirect_after_ms;
     /* True if another broker should take over as leader, because a full disk made this broker
      * reject an append. */
     bool needs_handoff;

@@ -150,18 +150,25 @@ static const struct replica *find_if_any_isolated(struct replica_manager *manage
     return any ? replicas_find(manager, topic_id, partition) : NULL;
 }
 
+static bool has_outdated_metadata(const struct replica *replica)
+{
+    return replica->resigned && env_now_ms(replica->manager->env) >= replica->redirect_after_ms;
+}
+
 bool replicas_leader_is_isolated(struct replica_manager *manager, const struct uuid *topic_id,
                                  int32_t partition)
 {
     const struct replica *replica = find_if_any_isolated(manager, topic_id, partition);
-    return replica != NULL && (replica->resigned || (manager->isolation.detected_ms >= 0 &&
-                                                     replica_is_isolated(replica)));
+    return replica != NULL &&
+           (has_outdated_metadata(replica) ||
+            (manager->isolation.detected_ms >= 0 && replica_is_isolated(replica)));
 }
 
 bool replicas_should_redirect(struct replica_manager *manager, const struct uuid *topic_id,
                               int32_t partition)
 {
     const struct replica *replica = find_if_any_isolated(manager, topic_id, partition);
-    return replica != NULL && (replica->resigned || (manager->isolation.detected_ms >= 0 &&
-                                                     replica_redirects_clients(replica)));
+    return replica != NULL &&
+           (has_outdated_metadata(replica) ||
+            (manager->isolation.detected_ms >= 0 && replica_redirects_clients(replica)));
 }

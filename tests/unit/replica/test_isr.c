@@ -303,6 +303,20 @@ static void test_leader_isolation(void **state)
     tear_down(&test);
 }
 
+/* A leader that a reassignment replaced must not briefly report the partition as offline. */
+static void test_replaced_leader_waits_for_metadata(void **state)
+{
+    (void)state;
+    struct isr_test test;
+    set_up(&test, 1);
+    fetch(&test, EPOCH);
+    respond(&test, KAFKA_NEW_LEADER_ELECTED, 0, 0);
+    assert_false(replicas_should_redirect(test.w->replicas, &test.id, 0));
+    fixture_run(test.w, 3000);
+    assert_true(replicas_should_redirect(test.w->replicas, &test.id, 0));
+    tear_down(&test);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -313,6 +327,7 @@ int main(void)
         cmocka_unit_test(test_follower_stays_in_isr_under_load),
         cmocka_unit_test(test_high_watermark_survives_restart),
         cmocka_unit_test(test_leader_isolation),
+        cmocka_unit_test(test_replaced_leader_waits_for_metadata),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
