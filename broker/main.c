@@ -8,6 +8,7 @@
 #include "broker/options.h"
 #include "broker/os/os.h"
 #include "broker/config/broker_config.h"
+#include "common/base/hash.h"
 
 struct program {
     struct os *os;
@@ -206,6 +207,7 @@ int main(int argc, char **argv)
     if (os == NULL) {
         return report_error(BROKER_EXIT_FAILED, text.text);
     }
+    hash_set_key(env_random(os_env(os)), env_random(os_env(os)));
     int code = with_settings(os, &logger, &options);
     os_free(os);
     return code;

@@ -10,21 +10,17 @@
  * The table is small, because losing an entry only falls back to Kafka's behaviour. */
 #include "broker/api/handlers.h"
 #include "common/base/assert.h"
+#include "common/base/hash.h"
 #include "common/wire/kafka_error.h"
 
 enum { REMEMBER_MS = 300000 };
 
-/* Hashes (FNV-1a) the topic name or id from the request, because the topic may not be in this
+/* Hashes the topic name or id from the request, because the topic may not be in this
  * broker's metadata yet. A collision costs only a retry. */
 uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id)
 {
-    uint64_t hash = UINT64_C(14695981039346656037);
-    const uint8_t *bytes = name.size > 0 ? (const uint8_t *)name.data : id->bytes;
-    size_t size = name.size > 0 ? (size_t)name.size : sizeof id->bytes;
-    for (size_t i = 0; i < size; i++) {
-        hash = (hash ^ bytes[i]) * UINT64_C(1099511628211);
-    }
-    return hash;
+    return name.size > 0 ? hash_bytes(name.data, (size_t)name.size)
+                         : hash_bytes(id->bytes, sizeof id->bytes);
 }
 
 static struct sequence_guard_entry *find(struct sequence_guard *guard,

@@ -1,5 +1,7 @@
 #include "broker/config/endpoints.h"
 
+#include <arpa/inet.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -239,4 +241,54 @@ void voters_free(struct voter_list *list)
 {
     mem_free(list->items);
     *list = (struct voter_list){0};
+}
+
+/* Parses an IP address. An IPv4 address gets its IPv6-mapped form, so that both spellings match. */
+static bool parse_ip(const char *text, uint8_t out[16])
+{
+    memset(out, 0, 10);
+    memset(out + 10, 0xff, 2);
+    return inet_pton(AF_INET, text, out + 12) == 1 || inet_pton(AF_INET6, text, out) == 1;
+}
+
+/* Parses ADDRESS:COUNT, and overwrites `entry`. An IPv6 address may be in brackets. */
+static bool parse_address_limit(char *entry, uint8_t ip[16], int32_t *limit)
+{
+    char *colon = strrchr(entry, ':');
+    if (colon == NULL) {
+        return false;
+    }
+    char *end = NULL;
+    long long count = strtoll(colon + 1, &end, 10);
+    if (end == colon + 1 || end[strspn(end, " ")] != '\0' || count < 0 || count > INT32_MAX) {
+        return false;
+    }
+    *limit = (int32_t)count;
+    bool bracketed = entry[0] == '[' && colon[-1] == ']';
+    *(colon - bracketed) = '\0';
+    return parse_ip(entry + bracketed, ip);
+}
+
+enum err address_limit_find(const char *limits, const char *address, int32_t *out)
+{
+    uint8_t wanted[16];
+    bool is_numeric = parse_ip(address, wanted);
+    int32_t found = -1;
+    for (const char *at = limits; *at != '\0'; at += strspn(at, ", ")) {
+        char entry[80];
+        uint8_t ip[16];
+        int32_t limit = 0;
+        size_t size = strcspn(at, ",");
+        snprintf(entry, sizeof entry, "%.*s", (int)size, at);
+        if (size >= sizeof entry || !parse_address_limit(entry, ip, &limit)) {
+            return ERR_INVALID;
+        }
+        found = is_numeric && memcmp(ip, wanted, sizeof ip) == 0 ? limit : found;
+        at += size;
+    }
+    if (found < 0) {
+        return ERR_NOT_FOUND;
+    }
+    *out = found;
+    return ERR_NONE;
 }

@@ -72,6 +72,11 @@ enum err listener_protocol_find(const char *map, const char *name, enum security
                                 struct err_text *text);
 const char *security_protocol_name(enum security_protocol protocol);
 
+/* Looks up a numeric address in "ADDRESS:COUNT,...", the format of
+ * max.connections.per.ip.overrides. Returns ERR_NOT_FOUND if it is absent, and ERR_INVALID if any
+ * entry is malformed. `out` is written only on success. */
+enum err address_limit_find(const char *limits, const char *address, int32_t *out);
+
 /* Splits "HOST:PORT" or "[HOST]:PORT"; false if malformed. An empty host is allowed. */
 bool host_port_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t *port);
 

@@ -45,15 +45,16 @@ const struct setting_def table_server[] = {
     NUMBER("max.connection.creation.rate", INT, "2147483647", 0, INT32_MAX, "", IMPLEMENTED,
            CLUSTER | LISTENER,
            "The maximum number of new connections that the broker accepts per second."),
-    NUMBER("max.connections", INT, "2147483647", 0, INT32_MAX, "",
-           UNSUPPORTED(NO_CONNECTION_QUOTAS), CLUSTER | LISTENER,
-           "The maximum number of connections to the broker."),
-    NUMBER(
-        "max.connections.per.ip", INT, "2147483647", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
-        "The maximum number of connections from one IP address, including those of other nodes. "
-        "Further connections are closed. Broker and controller listeners are counted separately."),
-    TEXT("max.connections.per.ip.overrides", STRING, "", UNSUPPORTED(NO_CONNECTION_QUOTAS), CLUSTER,
-         "Connection limits for individual hosts, as a list of HOST:COUNT. They override "
+    NUMBER("max.connections", INT, "2147483647", 0, INT32_MAX, "", IMPLEMENTED, CLUSTER | LISTENER,
+           "The maximum number of connections to the broker. Further clients wait. Controller "
+           "listeners and a separate inter-broker listener are limited only by a value with their "
+           "prefix."),
+    NUMBER("max.connections.per.ip", INT, "2147483647", 0, INT32_MAX, "", IMPLEMENTED, CLUSTER,
+           "The maximum number of connections from one IP address, including those of other nodes. "
+           "Further connections are closed. By default, an address is limited only when a listener "
+           "is nearly full."),
+    TEXT("max.connections.per.ip.overrides", STRING, "", IMPLEMENTED, CLUSTER,
+         "Connection limits for individual IP addresses, as a list of ADDRESS:COUNT. They override "
          "max.connections.per.ip."),
     NUMBER("max.incremental.fetch.session.cache.slots", INT, "1000", 0, INT32_MAX, "", IMPLEMENTED,
            0,
@@ -78,10 +79,9 @@ const struct setting_def table_server[] = {
     NUMBER("producer.purgatory.purge.interval.requests", INT, "1000", 0, 0, "", IGNORED, 0,
            "The number of requests after which the broker purges completed entries from the "
            "purgatory of delayed Produce requests."),
-    NUMBER("queued.max.request.bytes", LONG, "-1", 0, 0, "bytes",
-           UNSUPPORTED("queued requests are limited per connection, not in total"), 0,
-           "The maximum total size of the requests that are queued for processing. A value of -1 "
-           "means no limit."),
+    NUMBER("queued.max.request.bytes", LONG, "536870912", 0, 0, "bytes", IMPLEMENTED, 0,
+           "The memory for requests that are being received or processed. Further requests wait. A "
+           "value of -1 means no limit."),
     NUMBER("queued.max.requests", INT, "500", 1, INT32_MAX, "", IGNORED, 0,
            "The maximum number of requests that may be queued for processing before the broker "
            "stops reading from its sockets."),
@@ -105,6 +105,10 @@ const struct setting_def table_server[] = {
     NUMBER("socket.request.max.bytes", INT, "104857600", 1, INT32_MAX, "bytes", IMPLEMENTED, 0,
            "The maximum size of a request. The broker closes the connection of a client that sends "
            "a larger request."),
+    NUMBER("socket.request.receive.timeout.ms", INT, "30000", 1, INT32_MAX, "ms", IMPLEMENTED,
+           OURS | UNLISTED,
+           "Specifies how long a client may take to send one request before the broker closes its "
+           "connection."),
     NUMBER("socket.send.buffer.bytes", INT, "102400", 0, 0, "bytes", IGNORED, 0,
            "The size of the send buffer (SO_SNDBUF) of the broker's sockets. A value of -1 selects "
            "the operating system's default."),

@@ -473,6 +473,12 @@ static enum err check_numbers(const struct broker_settings *bs, struct err_text 
             return at(bs, ORDERED[i].low, text);
         }
     }
+    if (settings_int(bs->values, "max.connections.per.ip") == 0 &&
+        settings_string(bs->values, "max.connections.per.ip.overrides")[0] == '\0') {
+        err_set(text, "0 would reject every connection: list the permitted addresses in "
+                      "max.connections.per.ip.overrides");
+        return at(bs, "max.connections.per.ip", text);
+    }
     return ERR_NONE;
 }
 

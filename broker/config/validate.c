@@ -4,6 +4,7 @@
  * setting. */
 #include "broker/config/broker_config.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "broker/config/config_internal.h"
@@ -51,6 +52,12 @@ static bool is_positive_real(const struct setting_value *value)
     return value->real > 0;
 }
 
+static bool is_address_limit_list(const struct setting_value *value)
+{
+    int32_t unused;
+    return address_limit_find(value->string, "", &unused) != ERR_INVALID;
+}
+
 /* Additional validation rules for settings whose type, range and allowed values are not a
  * sufficient check. */
 static const struct {
@@ -66,6 +73,8 @@ static const struct {
     {"log.retention.hours", is_nonzero, "1 or more, or -1 for no limit"},
     {"log.retention.minutes", is_nonzero, "1 or more, or -1 for no limit"},
     {"log.retention.ms", is_nonzero, "1 or more, or -1 for no limit"},
+    {"max.connections.per.ip.overrides", is_address_limit_list,
+     "ADDRESS:COUNT,... with IP addresses, not host names"},
 };
 
 /* Returns true if `value` is the setting's default or is empty. Unsupported settings may be empty,
@@ -151,6 +160,13 @@ enum err broker_settings_override_check(const struct broker_settings *bs, const 
         err_set(text,
                 "%.150s cannot be changed dynamically: change it in the broker's configuration "
                 "file and restart it",
+                name);
+        return ERR_INVALID;
+    }
+    if (strcmp(name, "max.connections.per.ip") == 0 && strtol(value, NULL, 10) == 0) {
+        err_set(text,
+                "%s=0 can be set only in the configuration file, because a dynamic change could "
+                "lock out every client and node",
                 name);
         return ERR_INVALID;
     }

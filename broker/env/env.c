@@ -46,9 +46,26 @@ struct uuid env_random_uuid(struct env *env)
     }
 }
 
-int env_open_files_max(const struct env *env)
+/* Segments get half of a small limit and a quarter of a large one. A segment can be closed and
+ * reopened when descriptors are scarce, whereas a connection cannot. */
+int env_segment_files_max(const struct env *env)
 {
-    return env->open_files_max;
+    enum { SMALL_LIMIT = 4096 };
+    int files = env->open_files_max;
+    return (files < SMALL_LIMIT ? files : SMALL_LIMIT) / 4 + files / 4;
+}
+
+int env_conns_max(const struct env *env)
+{
+    enum { WORKER_FILES = 16, CONNS_MIN = 4 };
+    int files = env->open_files_max;
+    int left = files - env_segment_files_max(env) - files / 16 - WORKER_FILES;
+    return files == 0 ? 0 : left > CONNS_MIN ? left : CONNS_MIN;
+}
+
+int env_conn_count(const struct env *env)
+{
+    return env->conn_count;
 }
 
 bool env_can_sync_all(const struct env *env)

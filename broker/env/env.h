@@ -43,8 +43,12 @@ void env_random_bytes(struct env *env, uint8_t *to, size_t size);
 struct uuid env_random_uuid(struct env *env);
 const struct logger *env_logger(const struct env *env);
 void env_set_log_level(struct env *env, enum logger_level level);
-/* Returns the process's file descriptor limit, or 0 if it is unknown. */
-int env_open_files_max(const struct env *env);
+/* The next two functions divide the process's file descriptor limit, so that idle clients cannot
+ * take the log directories offline. Both return 0 if the limit is unknown. */
+int env_segment_files_max(const struct env *env);
+int env_conns_max(const struct env *env);
+/* Returns the number of inbound and outbound connections that count towards env_conns_max(). */
+int env_conn_count(const struct env *env);
 /* Returns true if env_fs_sync_all() may be used. Returns false before Linux 5.8, where syncfs does
  * not report write errors. */
 bool env_can_sync_all(const struct env *env);
@@ -234,6 +238,11 @@ struct env_conn_events {
      * failed attempt calls `closed` instead. */
     void (*connected)(void *ctx, env_conn conn);
     void (*frame)(void *ctx, env_conn conn, struct buf *frame);
+    /* Optional. Reports each read that leaves a frame of `size` bytes incomplete. `received` is
+     * valid during the call. Return true to allocate the whole frame now; otherwise its buffer
+     * starts at 32 KiB and grows with the data, which pausing the connection prevents. The callback
+     * must not close the connection. */
+    bool (*partial_frame)(void *ctx, env_conn conn, const struct buf *received, uint32_t size);
     /* The output queue became empty after it had exceeded ENV_QUEUE_HIGH bytes. */
     void (*drained)(void *ctx, env_conn conn);
     /* The connection ended because of the peer, an I/O error or an invalid frame. This is the last
@@ -252,6 +261,9 @@ struct env_listener {
     /* Called for each accepted connection. Returns the `ctx` pointer to pass to that connection's
      * callbacks. */
     void *(*accepted)(void *listener_ctx, env_conn conn, const struct env_peer *peer);
+    /* Optional. While this returns false, new connections wait in the kernel's backlog. The
+     * simulator has no backlog and does not call it. */
+    bool (*can_accept)(void *listener_ctx);
     void *listener_ctx;
     uint16_t bound_port; /* set by env_listen(); useful when port 0 was requested */
     void *impl;          /* private to the env implementation */
@@ -325,6 +337,7 @@ struct env {
     struct heap timers;
     struct list posts;
     int open_files_max;
+    int conn_count;
     bool can_sync_all;
 };
 

@@ -11,7 +11,7 @@
 _Static_assert((int)NET_QUEUE_HIGH == (int)ENV_QUEUE_HIGH,
                "net and env must use the same output queue threshold");
 
-enum { SEND_BATCH = 16, RESERVED_FDS = 16, CONNS_MIN = 4 };
+enum { SEND_BATCH = 16 };
 
 struct os_listener {
     struct os *os;
@@ -31,7 +31,7 @@ static struct os_conn *slot_alloc(struct os *os)
     ASSERT(slot->conn == NULL && slot->generation != 0);
     os->free_slot = slot->next_free;
     slot->next_free = 0;
-    os->conn_count++;
+    os->env.conn_count++;
     slot->conn = mem_zalloc(sizeof *slot->conn);
     slot->conn->os = os;
     slot->conn->handle = (env_conn){.index = index, .generation = slot->generation};
@@ -42,8 +42,8 @@ static void slot_release(struct os *os, struct os_conn *conn)
 {
     struct os_slot *slot = &os->slots[conn->handle.index];
     ASSERT(slot->conn == conn && slot->generation == conn->handle.generation);
-    ASSERT(os->conn_count > 0);
-    os->conn_count--;
+    ASSERT(os->env.conn_count > 0);
+    os->env.conn_count--;
     slot->conn = NULL;
     slot->generation = slot->generation == UINT32_MAX ? 1 : slot->generation + 1;
     slot->next_free = os->free_slot;
@@ -93,6 +93,18 @@ static void on_frame(void *ctx, struct net_conn *net, struct buf *frame)
     conn->events->frame(conn->ctx, conn->handle, frame);
 }
 
+static bool on_partial_frame(void *ctx, struct net_conn *net, const struct buf *received,
+                             uint32_t size)
+{
+    struct os_conn *conn = ctx;
+    ASSERT(conn->net == net);
+    if (conn->events->partial_frame == NULL || conn->os->stopping) {
+        return false;
+    }
+    os_update_clock(conn->os);
+    return conn->events->partial_frame(conn->ctx, conn->handle, received, size);
+}
+
 static void on_drained(void *ctx, struct net_conn *net)
 {
     struct os_conn *conn = ctx;
@@ -114,17 +126,18 @@ static void on_closed(void *ctx, struct net_conn *net, enum err reason, const ch
     }
 }
 
-static const struct net_conn_events net_events = {
-    .connected = on_connected, .frame = on_frame, .drained = on_drained, .closed = on_closed};
+static const struct net_conn_events net_events = {.connected = on_connected,
+                                                  .frame = on_frame,
+                                                  .partial_frame = on_partial_frame,
+                                                  .drained = on_drained,
+                                                  .closed = on_closed};
 
-/* Limits the number of connections. Half of the file descriptors are reserved for segments, and
- * some for workers; otherwise idle clients alone could take the log directories offline. */
 static bool can_accept(void *ctx)
 {
-    const struct os *os = ((const struct os_listener *)ctx)->os;
-    int files = os->env.open_files_max;
-    int limit = files / 2 - files / 16 - RESERVED_FDS;
-    return files <= 0 || os->conn_count < (size_t)(limit > CONNS_MIN ? limit : CONNS_MIN);
+    const struct os_listener *l = ctx;
+    const struct env_listener *listener = l->listener;
+    return l->os->stopping || listener->can_accept == NULL ||
+           listener->can_accept(listener->listener_ctx);
 }
 
 static void *on_accepted(void *ctx, struct net_conn *net, const struct net_peer *peer)

@@ -99,7 +99,6 @@ struct os {
     struct os_slot *slots;
     size_t slot_count;
     size_t slot_capacity;
-    size_t conn_count;
     uint32_t free_slot; /* The index of the first free slot plus 1, or 0 if there is none. */
 };
 

@@ -61,6 +61,7 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     broker->callbacks = *callbacks;
     broker->node_id = settings->node_id;
     list_init(&broker->conns);
+    broker->request_memory = request_memory_new(broker);
     list_init(&broker->probes);
     list_init(&broker->producer_ids.waiting);
     env_post_init(&broker->step, on_step);
@@ -96,6 +97,7 @@ void broker_stop(struct broker *broker)
 void broker_free(struct broker *broker)
 {
     node_conns_free(broker);
+    request_memory_free(broker->request_memory);
     node_cancel_tasks(broker);
     if (broker->groups != NULL) {
         transactions_free(broker->transactions);

@@ -82,12 +82,24 @@ static void update_pause(struct conn *conn)
     bool pause = early || conn->held || env_timer_armed(&conn->throttle) ||
                  conn->request_count >= CONN_REQUESTS_MAX ||
                  conn->request_bytes >= CONN_INPUT_MAX || conn->response_bytes > CONN_OUTPUT_MAX ||
-                 env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX ||
-                 authentication_is_paused(conn);
+                 env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX;
+    /* A request with reserved memory is read to its end, so that it does not block others. */
+    pause = (pause && !request_memory_is_reserved(conn)) || request_memory_is_waiting(conn) ||
+            authentication_is_paused(conn);
     if (pause != conn->paused) {
         conn->paused = pause;
         env_conn_pause(conn->broker->env, conn->id, pause);
     }
+}
+
+void node_conn_update_pause(struct conn *conn)
+{
+    update_pause(conn);
+}
+
+void node_conn_close(struct conn *conn, enum logger_level level, const char *why)
+{
+    conn_close(conn, level, why, false);
 }
 
 static size_t response_size(const struct request *request)
@@ -133,6 +145,7 @@ static void flush_responses(struct conn *conn)
             return;
         }
     }
+    request_memory_release_finished(conn);
     update_pause(conn);
 }
 
@@ -251,6 +264,7 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
     ASSERT(env_conn_equal(conn->id, id));
     struct request *request = request_new(conn, frame);
     struct err_text why;
+    request_memory_on_frame(conn, frame);
     conn->depth++;
     mark_used(conn);
     if (!decode_request(conn, request, &why)) {
@@ -277,6 +291,14 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
         return;
     }
     update_pause(conn);
+}
+
+static bool on_partial_frame(void *ctx, env_conn id, const struct buf *received, uint32_t size)
+{
+    (void)id;
+    request_memory_on_partial_frame(ctx, received, size);
+    update_pause(ctx);
+    return request_memory_is_reserved(ctx);
 }
 
 static void on_tls_established(void *ctx, env_conn id)
@@ -313,32 +335,26 @@ static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
     conn_free(conn);
 }
 
-static const struct env_conn_events conn_events = {
-    .connected = on_tls_established, .frame = on_frame, .drained = on_drained, .closed = on_closed};
+static const struct env_conn_events conn_events = {.connected = on_tls_established,
+                                                   .frame = on_frame,
+                                                   .partial_frame = on_partial_frame,
+                                                   .drained = on_drained,
+                                                   .closed = on_closed};
 
-/* Returns true if the peer's address has reached max.connections.per.ip. As in Kafka, broker and
- * controller listeners are counted separately, so that clients cannot lock out the metadata
- * quorum. */
-static bool is_address_at_limit(const struct node_listener *listener, const struct env_peer *peer)
+static bool can_accept(void *listener_ctx)
 {
-    int32_t remaining = settings_int(listener->broker->settings->values, "max.connections.per.ip");
-    if (remaining == INT32_MAX) {
-        return false;
-    }
-    LIST_FOREACH(node, &listener->broker->conns) {
-        const struct conn *conn = CONTAINER_OF(node, struct conn, node);
-        remaining -=
-            conn->listener->kind == listener->kind && strcmp(conn->peer.host, peer->host) == 0;
-    }
-    return remaining <= 0;
+    struct node_listener *listener = listener_ctx;
+    /* TLS handshakes wait for the metadata, whose dynamic configs may change who is trusted. */
+    bool early = !listener->broker->serving && listener->kind == API_BROKER &&
+                 security_protocol_uses_tls(listener->protocol);
+    return !early && connection_limits_can_accept(listener);
 }
 
 static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer *peer)
 {
     struct node_listener *listener = listener_ctx;
-    const char *limit = "max.connections.per.ip";
-    int32_t delay_ms =
-        is_address_at_limit(listener, peer) ? -1 : connection_rate_admit(listener, peer, &limit);
+    const char *limit = connection_limits_check_address(listener, peer);
+    int32_t delay_ms = limit != NULL ? -1 : connection_rate_admit(listener, peer, &limit);
     if (delay_ms < 0) {
         logger_line(
             env_logger(listener->broker->env),
@@ -355,6 +371,8 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     conn->principal = principal_new_anonymous();
     conn->heartbeat_broker_id = -1;
     list_init(&conn->requests);
+    request_memory_attach(conn);
+    connection_limits_count(listener, peer, 1);
     list_init(&conn->node);
     conn->in_tls_handshake = security_protocol_uses_tls(listener->protocol);
     if (conn->in_tls_handshake) {
@@ -372,6 +390,8 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
 static void conn_free(struct conn *conn)
 {
     ASSERT(list_empty(&conn->requests) && conn->depth == 0);
+    request_memory_detach(conn);
+    connection_limits_count(conn->listener, &conn->peer, -1);
     list_remove(&conn->node);
     authentication_free(conn);
     principal_unref(conn->principal);
@@ -384,6 +404,7 @@ enum err node_listen(struct node_listener *listener, uint32_t max_frame_bytes,
 {
     listener->env.events = &conn_events;
     listener->env.accepted = on_accepted;
+    listener->env.can_accept = can_accept;
     listener->env.listener_ctx = listener;
     listener->env.max_frame_bytes = max_frame_bytes;
     return env_listen(listener->broker->env, &listener->env, listener->host, listener->port, text);

@@ -18,14 +18,6 @@ static struct token_bucket *refill(const struct broker *broker, struct token_buc
     return rate == INT32_MAX ? NULL : bucket;
 }
 
-/* Returns true if the listener carries replication and clients have another listener. */
-static bool is_reserved_for_brokers(const struct node_listener *listener)
-{
-    const struct broker_settings *settings = listener->broker->settings;
-    return settings->advertised.count > 1 &&
-           strcmp(listener->name, settings->inter_broker_listener) == 0;
-}
-
 int32_t connection_rate_admit(struct node_listener *listener, const struct env_peer *peer,
                               const char **limit)
 {
@@ -37,7 +29,7 @@ int32_t connection_rate_admit(struct node_listener *listener, const struct env_p
     if (strcmp(listener_key, RATE_SETTING) != 0) {
         buckets[0] = refill(broker, &listener->connection_rate, listener_key);
     }
-    if (listener->kind == API_BROKER && broker->serving && !is_reserved_for_brokers(listener)) {
+    if (broker->serving && !listener_is_reserved_for_nodes(listener)) {
         const char *names[IMAGE_QUOTA_TYPES] = {[IMAGE_QUOTA_IP] = peer->host};
         buckets[1] = refill(broker, &broker->connection_rate, RATE_SETTING);
         buckets[2] = client_quotas_bucket(broker->api.quotas, broker->image, QUOTA_CONNECTIONS,

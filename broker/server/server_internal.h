@@ -9,7 +9,9 @@
 #include "broker/controller/controller.h"
 #include "broker/security/client_quotas.h"
 #include "broker/server/broker.h"
+#include "broker/server/connection_limits.h"
 #include "broker/server/listener_tls.h"
+#include "broker/server/request_memory.h"
 #include "broker/quorum/quorum.h"
 
 enum { NODE_DIRS_MAX = 64, NODE_LISTENERS_MAX = 8, NODE_HOST_MAX = 256, NODE_FEATURES_MAX = 16 };
@@ -43,6 +45,8 @@ struct node_listener {
     uint16_t advertised_port;
     struct env_listener env;
     struct listener_tls tls;
+    int conn_count;
+    struct warning_limit full_warning;
     bool listening;
 };
 
@@ -57,6 +61,7 @@ struct conn {
     struct list node; /* Entry in broker->conns, which is ordered least recently used first. */
     int64_t used_ms;
     struct list requests; /* Pending requests, in order of arrival. */
+    struct conn_memory memory;
     int request_count;
     size_t request_bytes;     /* Total frame size of the pending requests. */
     size_t response_bytes;    /* Total size of the responses queued behind an unfinished request. */
@@ -227,6 +232,8 @@ struct broker {
     int listener_count;
     bool tls_loaded; /* Every TLS listener has its certificates. */
     struct list conns;
+    struct address_count *address_counts; /* Open connections, in a hash table keyed by address. */
+    struct request_memory *request_memory;
     struct env_timer idle_conns;
     bool serving;
     struct token_bucket connection_rate;
@@ -320,6 +327,10 @@ enum err node_listen(struct node_listener *listener, uint32_t max_frame_bytes,
                      struct err_text *text);
 void node_conns_serve(struct broker *broker);
 void node_conns_close(struct broker *broker);
+/* Pauses or resumes reading, according to the connection's current state. */
+void node_conn_update_pause(struct conn *conn);
+/* Logs `why`, closes the connection without flushing its output, and frees it. */
+void node_conn_close(struct conn *conn, enum logger_level level, const char *why);
 /* These three functions implement the connection callbacks of struct api_context. */
 void node_hold_connection(void *ctx, struct request *request, bool held);
 void node_throttle_connection(void *ctx, struct request *request, const char *quota);

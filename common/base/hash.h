@@ -1,8 +1,17 @@
-/* Includes uthash with the FNV hash, because its default hash causes fall-through warnings. */
+/* Includes uthash with a keyed hash (SipHash), so that a client cannot choose names or ids that
+ * all fall into one bucket. uthash iterates in insertion order, so the key affects only speed. */
 #ifndef COMMON_BASE_HASH_H
 #define COMMON_BASE_HASH_H
 
-#define HASH_FUNCTION HASH_FNV
+#include <stddef.h>
+#include <stdint.h>
+
+/* Sets the key for the whole process; it is zero until then. Call this before the first table is
+ * filled and before other threads start. */
+void hash_set_key(uint64_t high, uint64_t low);
+uint64_t hash_bytes(const void *data, size_t size);
+
+#define HASH_FUNCTION(data, size, hash) ((hash) = (unsigned)hash_bytes((data), (size_t)(size)))
 #include <uthash.h>
 
 #endif

@@ -113,6 +113,7 @@ void net_close(struct net_conn *c, bool flush_first)
     }
     c->closed_by_owner = true;
     c->paused = false;
+    framer_free(&c->framer);
     bytes_free(&c->leftover);
     if (c->state == NET_OPEN) {
         net_deadline_set(c->net, &c->deadline, NET_FLUSH_MS);
@@ -149,6 +150,10 @@ static size_t parse_frames(struct net_conn *c, const uint8_t *data, size_t size,
         if (frame != NULL) {
             deliver(c, frame, frames);
         }
+    }
+    if (c->framer.frame != NULL && is_reading(c) && c->events->partial_frame != NULL &&
+        c->events->partial_frame(c->ctx, c, c->framer.frame, c->framer.frame_size)) {
+        framer_allocate_all(&c->framer);
     }
     return at;
 }

@@ -31,7 +31,7 @@ static void resume_accepting(struct net_deadline *deadline)
     net_socket_poll(l->socket, UV_READABLE, on_acceptable);
 }
 
-static void pause_accepting(struct net_listener *l, int errnum)
+static void warn_accept_failed(struct net_listener *l, int errnum)
 {
     struct net *net = l->net;
     int64_t now = (int64_t)uv_now(net->loop);
@@ -44,8 +44,12 @@ static void pause_accepting(struct net_listener *l, int errnum)
             "If this persists, raise the open file limit (LimitNOFILE= in the systemd unit)",
             l->name, strerror(errnum));
     }
+}
+
+static void pause_accepting(struct net_listener *l)
+{
     net_socket_poll(l->socket, 0, NULL);
-    net_deadline_set(net, &l->retry, NET_ACCEPT_RETRY_MS);
+    net_deadline_set(l->net, &l->retry, NET_ACCEPT_RETRY_MS);
 }
 
 /* True for accept errors that affect only one incoming connection. */
@@ -97,7 +101,7 @@ static void on_acceptable(uv_poll_t *poll, int status, int events)
         struct sockaddr_storage from = {.ss_family = AF_UNSPEC};
         socklen_t size = sizeof from;
         if (l->service.can_accept != NULL && !l->service.can_accept(l->service.ctx)) {
-            pause_accepting(l, EMFILE);
+            pause_accepting(l);
             return;
         }
         int fd = net_sys_accept(s->fd, (struct sockaddr *)&from, &size);
@@ -106,7 +110,8 @@ static void on_acceptable(uv_poll_t *poll, int status, int events)
         } else if (errno == EAGAIN) {
             return;
         } else if (!is_transient_error(errno)) {
-            pause_accepting(l, errno);
+            warn_accept_failed(l, errno);
+            pause_accepting(l);
             return;
         }
     }

@@ -33,6 +33,10 @@ struct net_conn_events {
     void (*connected)(void *ctx, struct net_conn *conn);
     /* Delivers one frame without its length prefix. The receiver owns the reference. */
     void (*frame)(void *ctx, struct net_conn *conn, struct buf *frame);
+    /* Optional. Called after each read that leaves a frame of `size` bytes incomplete. `received`
+     * is valid during the call. Returning true allocates the whole frame at once. */
+    bool (*partial_frame)(void *ctx, struct net_conn *conn, const struct buf *received,
+                          uint32_t size);
     /* Called when the send queue becomes empty after having exceeded NET_QUEUE_HIGH bytes, so that
      * the owner can stop applying backpressure. May be NULL. */
     void (*drained)(void *ctx, struct net_conn *conn);

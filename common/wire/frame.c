@@ -5,7 +5,7 @@
 
 #include "common/base/assert.h"
 
-enum { FRAME_FIRST_BYTES = 64 << 10 };
+enum { FRAME_FIRST_BYTES = 32 << 10 };
 
 void framer_init(struct framer *f, uint32_t max_frame_bytes)
 {
@@ -20,18 +20,21 @@ void framer_free(struct framer *f)
     f->length_received = 0;
 }
 
-/* Doubles the buffer when it is full, up to the declared frame size. */
-static void grow_buffer(struct framer *f)
+/* Enlarges the buffer to `wanted` bytes, or to the declared frame size if that is less. */
+static void grow_buffer(struct framer *f, size_t wanted)
 {
-    if (f->frame->size < f->frame->capacity) {
-        return;
-    }
-    size_t wanted = f->frame->capacity * 2;
     struct buf *larger = buf_new(wanted < f->frame_size ? wanted : f->frame_size);
     memcpy(larger->data, f->frame->data, f->frame->size);
     larger->size = f->frame->size;
     buf_unref(f->frame);
     f->frame = larger;
+}
+
+void framer_allocate_all(struct framer *f)
+{
+    if (f->frame != NULL && f->frame->capacity < f->frame_size) {
+        grow_buffer(f, f->frame_size);
+    }
 }
 
 void framer_space(struct framer *f, uint8_t **at, size_t *size)
@@ -41,7 +44,9 @@ void framer_space(struct framer *f, uint8_t **at, size_t *size)
         *size = sizeof f->length_bytes - f->length_received;
         return;
     }
-    grow_buffer(f);
+    if (f->frame->size == f->frame->capacity) {
+        grow_buffer(f, f->frame->capacity * 2);
+    }
     *at = f->frame->data + f->frame->size;
     *size = f->frame->capacity - f->frame->size;
     ASSERT(*size > 0);

@@ -22,6 +22,9 @@ struct framer {
 void framer_init(struct framer *f, uint32_t max_frame_bytes);
 void framer_free(struct framer *f);
 
+/* Allocates the whole of the incomplete frame, if any, so that it is not copied as it grows. */
+void framer_allocate_all(struct framer *f);
+
 /* Returns the space, at least one byte, into which the next input should be read. Call
  * framer_advance afterwards. */
 void framer_space(struct framer *f, uint8_t **at, size_t *size);

@@ -173,7 +173,7 @@ static void check_documentation(const struct describe_configs_response_result *r
         flagged_count += flagged;
         assert_false(flagged && wire_str_is(result->configs.items[i].name, "retention.ms"));
         assert_true(flagged || !wire_str_is(result->configs.items[i].name, "preallocate"));
-        assert_true(flagged || !wire_str_is(result->configs.items[i].name, "max.connections"));
+        assert_true(flagged || !wire_str_is(result->configs.items[i].name, "ssl.provider"));
         assert_false(flagged && wire_str_is(result->configs.items[i].name, "log.cleaner.enable"));
     }
     assert_true(flagged_count > 3 && flagged_count < result->configs.count);

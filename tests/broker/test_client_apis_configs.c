@@ -190,7 +190,7 @@ void test_configs_validation(void **state)
     check_too_many_keys(c);
     assert_int_equal(alter(c, BROKER, "", "num.partitions", "3", "restart it"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(c, BROKER, "1", "max.connections", "3", "not supported"),
+    assert_int_equal(alter(c, BROKER, "1", "ssl.provider", "3", "not supported"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(c, BROKER, "", "log.retention.mss", "3", "did you mean"),
                      KAFKA_INVALID_REQUEST);
@@ -269,7 +269,7 @@ static void count_removal_hints(void *ctx, enum logger_level level, const char *
 void test_configs_stored_unsupported(void **state)
 {
     (void)state;
-    static const char limit[] = "listener.name.plaintext.max.connections";
+    static const char provider[] = "listener.name.plaintext.ssl.provider";
     static const char remote[] = "remote.storage.enable";
     struct one_broker *b = one_broker_new(49, NULL);
     struct raw_conn *c = raw_conn_new(b);
@@ -279,18 +279,18 @@ void test_configs_stored_unsupported(void **state)
     struct controller_config_hooks *hooks = &b->broker->controller->config.config_hooks;
     const struct controller_config_hooks original = *hooks;
     hooks->check = NULL;
-    assert_int_equal(alter(c, BROKER, "", limit, "5", NULL), 0);
+    assert_int_equal(alter(c, BROKER, "", provider, "5", NULL), 0);
     assert_int_equal(alter(c, TOPIC, "t", remote, "true", NULL), 0);
     assert_int_equal(alter(c, BROKER, "1", "plugin.option", "1", NULL), 0);
     *hooks = original;
     assert_int_equal(hints, 3);
-    expect_config(c, BROKER, "", limit, "5@3 5@3");
+    expect_config(c, BROKER, "", provider, "5@3 5@3");
     expect_config(c, TOPIC, "t", remote, "true@1 true@1");
     assert_int_equal(alter(c, TOPIC, "t", "flush.ms", "5", NULL), 0);
-    assert_int_equal(alter(c, BROKER, "", limit, NULL, NULL), 0);
+    assert_int_equal(alter(c, BROKER, "", provider, NULL, NULL), 0);
     assert_int_equal(alter(c, TOPIC, "t", remote, NULL, NULL), 0);
     assert_int_equal(alter(c, BROKER, "1", "plugin.option", NULL, NULL), 0);
-    expect_config(c, BROKER, "1", limit, "");
+    expect_config(c, BROKER, "1", provider, "");
     expect_config(c, TOPIC, "t", remote, "false@5");
     assert_int_equal(alter(c, TOPIC, "t", remote, "true", "not supported"), KAFKA_INVALID_CONFIG);
     raw_conn_free(c);

@@ -407,11 +407,18 @@ static void deliver_fire(struct sim_event *event)
     struct err_text text = {""};
     struct buf *frame = NULL;
     enum err e = ERR_NONE;
-    while (e == ERR_NONE && frame == NULL && end->in_used < end->in.size) {
+    while (e == ERR_NONE && frame == NULL && !end->paused && end->in_used < end->in.size) {
+        enum { READ_BYTES = 16 * 1024 };
+        size_t left = end->in.size - end->in_used;
         size_t used = 0;
-        e = framer_push(&end->framer, end->in.data + end->in_used, end->in.size - end->in_used,
-                        &used, &frame, &text);
+        e = framer_push(&end->framer, end->in.data + end->in_used,
+                        left < READ_BYTES ? left : READ_BYTES, &used, &frame, &text);
         end->in_used += used;
+        if (end->framer.frame != NULL && end->events->partial_frame != NULL &&
+            end->events->partial_frame(end->ctx, sim_handle(end), end->framer.frame,
+                                       end->framer.frame_size)) {
+            framer_allocate_all(&end->framer);
+        }
     }
     if (end->in_used == end->in.size) {
         end->in.size = 0;
@@ -427,7 +434,7 @@ static void deliver_fire(struct sim_event *event)
                    (int64_t)frame->size);
         sim_end_deliver(end);
         end->events->frame(end->ctx, sim_handle(end), frame);
-    } else if (end->ended) {
+    } else if (end->ended && !end->paused) {
         sim_end_close(end, ERR_CLOSED, end->ended_why);
     }
 }

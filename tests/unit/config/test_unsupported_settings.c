@@ -28,11 +28,8 @@ static void unsupported_values_are_rejected(void **state)
         {"delegation.token.secret.key", "hush"},
         {"listener.name.plaintext.ssl.provider", "Example"},
         {"listener.name.plaintext.plain.sasl.server.callback.handler.class", "hush"},
-        {"listener.name.plaintext.max.connections", "10"},
         {"create.topic.policy.class.name", "example.Policy"},
         {"alter.config.policy.class.name", "example.Policy"},
-        {"max.connections", "10"},
-        {"queued.max.request.bytes", "200000000"},
         {"cordoned.log.dirs", "*"},
         {"remote.log.storage.system.enable", "true"},
     };

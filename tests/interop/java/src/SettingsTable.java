@@ -28,6 +28,9 @@ public class SettingsTable {
         intend("default", "node.id", "process.roles", "listeners", "log.dir");
         // These defaults differ because Barnabas syncs each write to disk before acknowledging it.
         intend("default", "log.flush.interval.messages", "flush.messages");
+        // Barnabas limits the memory and the time for receiving requests by default.
+        intend("default", "queued.max.request.bytes");
+        intend("extra", "socket.request.receive.timeout.ms");
         // These settings are not dynamic in Barnabas, which binds its listeners only at startup.
         intend("mode", "listeners", "listener.security.protocol.map");
         // Barnabas cannot load Java classes, so it accepts only the built-in replica selectors.
@@ -38,7 +41,7 @@ public class SettingsTable {
             "controller.quorum.request.timeout.ms", "default.replication.factor", "group.initial.rebalance.delay.ms",
             "group.min.session.timeout.ms", "internal.segment.bytes", "log.cleaner.dedupe.buffer.size",
             "log.cleaner.threads", "log.flush.interval.ms", "log.flush.scheduler.interval.ms", "log.roll.jitter.ms",
-            "log.roll.ms", "max.connections.per.ip", "metadata.log.segment.ms", "offset.metadata.max.bytes",
+            "log.roll.ms", "metadata.log.segment.ms", "offset.metadata.max.bytes",
             "offsets.topic.segment.bytes", "replica.high.watermark.checkpoint.interval.ms", "replica.lag.time.max.ms",
             "replica.socket.timeout.ms");
     }

@@ -1,0 +1,129 @@
+#include "broker/server/connection_limits.h"
+
+#include <string.h>
+
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
+
+enum {
+    NODE_RESERVE_DIVISOR = 8, /* An eighth of the connections is reserved for other nodes. */
+    /* Without a configured limit, an address may hold this many times the connections that are
+     * still free. One address then never takes the last of them, and is otherwise unrestricted. */
+    ADDRESS_SHARE_FACTOR = 32,
+    ADDRESS_SHARE_MIN = 64
+};
+
+struct address_count {
+    UT_hash_handle hh; /* Entry in broker->address_counts. */
+    int counts[2];     /* Connections to broker listeners and to controller listeners. */
+    char host[];
+};
+
+bool listener_is_reserved_for_nodes(const struct node_listener *listener)
+{
+    const struct broker_settings *settings = listener->broker->settings;
+    return listener->kind == API_CONTROLLER ||
+           (settings->advertised.count > 1 &&
+            strcmp(listener->name, settings->inter_broker_listener) == 0);
+}
+
+/* The number of further connections that a listener may accept, and the limit that decides it. */
+struct capacity {
+    int free;
+    const char *limit;
+};
+
+static void restrict_capacity(struct capacity *capacity, int free, const char *limit)
+{
+    if (free < capacity->free) {
+        *capacity = (struct capacity){free, limit};
+    }
+}
+
+static struct capacity capacity_of(const struct node_listener *listener)
+{
+    static const char SETTING[] = "max.connections";
+    const struct broker *broker = listener->broker;
+    const struct settings *values = broker->settings->values;
+    struct capacity capacity = {INT32_MAX, SETTING};
+    int descriptors = env_conns_max(broker->env);
+    if (!listener_is_reserved_for_nodes(listener)) {
+        int count = 0;
+        for (int i = 0; i < broker->listener_count; i++) {
+            count += broker->listeners[i].kind == API_BROKER ? broker->listeners[i].conn_count : 0;
+        }
+        restrict_capacity(&capacity, settings_int(values, SETTING) - count, SETTING);
+        descriptors -= descriptors / NODE_RESERVE_DIVISOR;
+    } else if (listener->kind == API_BROKER) {
+        descriptors -= descriptors / NODE_RESERVE_DIVISOR / 2; /* Leave half to the controller. */
+    }
+    const char *key = listener_setting_key(broker->settings, listener->name, NULL, SETTING);
+    if (strcmp(key, SETTING) != 0) {
+        restrict_capacity(&capacity, settings_int(values, key) - listener->conn_count, key);
+    }
+    if (descriptors > 0) {
+        restrict_capacity(&capacity, descriptors - env_conn_count(broker->env),
+                          "the open file limit (LimitNOFILE= in the systemd unit)");
+    }
+    return capacity;
+}
+
+bool connection_limits_can_accept(struct node_listener *listener)
+{
+    struct capacity capacity = capacity_of(listener);
+    if (capacity.free <= 0) {
+        logger_line(env_logger(listener->broker->env),
+                    node_warning_level(listener->broker, &listener->full_warning, KAFKA_NONE),
+                    "listener %s is full with %d connections. New connections wait until others "
+                    "close. If this persists, raise %s",
+                    listener->name, listener->conn_count, capacity.limit);
+    }
+    return capacity.free > 0;
+}
+
+static struct address_count *find_address(const struct broker *broker, const struct env_peer *peer)
+{
+    struct address_count *address = NULL;
+    HASH_FIND_STR(broker->address_counts, peer->host, address);
+    return address;
+}
+
+const char *connection_limits_check_address(const struct node_listener *listener,
+                                            const struct env_peer *peer)
+{
+    static const char OVERRIDES[] = "max.connections.per.ip.overrides";
+    const struct settings *values = listener->broker->settings->values;
+    const struct address_count *address = find_address(listener->broker, peer);
+    int count = address != NULL ? address->counts[listener->kind == API_CONTROLLER] : 0;
+    int32_t limit = settings_int(values, "max.connections.per.ip");
+    if (address_limit_find(settings_string(values, OVERRIDES), peer->host, &limit) == ERR_NONE) {
+        return count >= limit ? OVERRIDES : NULL;
+    }
+    if (limit != INT32_MAX) {
+        return count >= limit ? "max.connections.per.ip" : NULL;
+    }
+    if (count >= ADDRESS_SHARE_MIN && count / ADDRESS_SHARE_FACTOR >= capacity_of(listener).free) {
+        return "one address's share of a nearly full listener (see max.connections.per.ip)";
+    }
+    return NULL;
+}
+
+void connection_limits_count(struct node_listener *listener, const struct env_peer *peer,
+                             int change)
+{
+    struct broker *broker = listener->broker;
+    struct address_count *address = find_address(broker, peer);
+    if (address == NULL) {
+        ASSERT(change > 0);
+        size_t size = strlen(peer->host) + 1;
+        address = mem_zalloc(sizeof *address + size);
+        memcpy(address->host, peer->host, size);
+        HASH_ADD_STR(broker->address_counts, host, address);
+    }
+    listener->conn_count += change;
+    address->counts[listener->kind == API_CONTROLLER] += change;
+    if (address->counts[0] == 0 && address->counts[1] == 0) {
+        HASH_DEL(broker->address_counts, address);
+        mem_free(address);
+    }
+}

@@ -1,0 +1,23 @@
+/* Limits the number of connections per node, listener and address (KIP-402; Kafka's
+ * ConnectionQuotas). As in Kafka, broker and controller listeners are counted separately. */
+#ifndef BROKER_SERVER_CONNECTION_LIMITS_H
+#define BROKER_SERVER_CONNECTION_LIMITS_H
+
+#include "broker/env/env.h"
+
+struct node_listener;
+
+/* Returns true for a controller listener, and for the inter-broker listener if clients have
+ * another one. Such a listener may use the connections and memory that are reserved for nodes. */
+bool listener_is_reserved_for_nodes(const struct node_listener *listener);
+
+/* Returns false, and logs a rate-limited warning, if new connections must wait in the backlog. */
+bool connection_limits_can_accept(struct node_listener *listener);
+/* Returns the name of the limit that a new connection from `peer` would exceed, or NULL. */
+const char *connection_limits_check_address(const struct node_listener *listener,
+                                            const struct env_peer *peer);
+/* Counts a connection that has opened (`change` is 1) or closed (-1). */
+void connection_limits_count(struct node_listener *listener, const struct env_peer *peer,
+                             int change);
+
+#endif
