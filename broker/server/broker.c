@@ -35,6 +35,23 @@ enum logger_level node_warning_level(struct broker *broker, struct warning_limit
     return LOGGER_WARN;
 }
 
+enum logger_level node_auth_failure_level(struct node_listener *listener)
+{
+    enum { LOGGED_PER_WINDOW = 50, WINDOW_MS = 10000 };
+    int64_t now_ms = env_now_ms(listener->broker->env);
+    if (now_ms >= listener->failure_window_end_ms) {
+        listener->failure_window_end_ms = now_ms + WINDOW_MS;
+        listener->failures = 0;
+    }
+    if (listener->failures++ == LOGGED_PER_WINDOW) {
+        logger_warn(env_logger(listener->broker->env),
+                    "listener %s: too many authentication failures; those of the next %lld ms are "
+                    "logged at DEBUG level",
+                    listener->name, (long long)(listener->failure_window_end_ms - now_ms));
+    }
+    return listener->failures <= LOGGED_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG;
+}
+
 void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
 {
     if (broker->why[0] == '\0') {

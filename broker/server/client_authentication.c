@@ -19,9 +19,7 @@
 enum {
     AUTHENTICATION_TIMEOUT_MS = 30000,
     /* The limit keeps an unauthenticated client from accumulating responses that it never reads. */
-    API_VERSIONS_MAX = 4,
-    FAILURES_LOGGED_PER_WINDOW = 50,
-    FAILURE_WINDOW_MS = 10000
+    API_VERSIONS_MAX = 4
 };
 
 enum authentication_state {
@@ -57,18 +55,6 @@ static void log_failure(const struct authentication *auth, const char *why)
 {
     const struct conn *conn = auth->conn;
     const struct logger *logger = env_logger(conn->broker->env);
-    struct listener_sasl *sasl = &conn->listener->sasl;
-    int64_t now_ms = env_now_ms(conn->broker->env);
-    if (now_ms >= sasl->failure_window_end_ms) {
-        sasl->failure_window_end_ms = now_ms + FAILURE_WINDOW_MS;
-        sasl->failures = 0;
-    }
-    if (sasl->failures++ == FAILURES_LOGGED_PER_WINDOW) {
-        logger_warn(logger,
-                    "listener %s: too many authentication failures; those of the next %lld ms are "
-                    "logged at DEBUG level",
-                    conn->listener->name, (long long)(sasl->failure_window_end_ms - now_ms));
-    }
     bool renewing = auth->session_mechanism != SASL_UNSUPPORTED;
     const char *user = renewing ? conn->principal->name : auth->exchange.user;
     struct err_text subject = {""};
@@ -76,7 +62,7 @@ static void log_failure(const struct authentication *auth, const char *why)
         err_set(&subject, " for user '%.100s'", user);
     }
     logger_line(
-        logger, sasl->failures <= FAILURES_LOGGED_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG,
+        logger, node_auth_failure_level(conn->listener),
         "%sauthentication failed%s from %s:%u on listener %s (mechanism %s): %s",
         renewing ? "re-" : "", subject.text, conn->peer.host, conn->peer.port, conn->listener->name,
         sasl_mechanism_name(renewing ? auth->session_mechanism : auth->exchange.mechanism), why);

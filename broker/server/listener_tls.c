@@ -5,8 +5,6 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 
-enum { LOG_WINDOW_MS = 30000, LOG_LINES_PER_WINDOW = 20 };
-
 static struct ssl_principal_mapper *compile_mapping_rules(const struct broker_settings *settings,
                                                           const char *listener,
                                                           struct err_text *text)
@@ -87,20 +85,21 @@ void broker_reload_certificates(struct broker *broker)
 void listener_tls_init(struct node_listener *listener)
 {
     if (listener->protocol == SECURITY_SSL) {
-        listener->tls.mapper =
+        listener->principal_mapper =
             compile_mapping_rules(listener->broker->settings, listener->name, NULL);
-        ASSERT(listener->tls.mapper != NULL); /* listener_tls_load_all() has checked the rules. */
+        ASSERT(listener->principal_mapper !=
+               NULL); /* listener_tls_load_all() has checked the rules. */
     }
 }
 
 void listener_tls_free(struct node_listener *listener)
 {
-    ssl_principal_mapper_free(listener->tls.mapper);
+    ssl_principal_mapper_free(listener->principal_mapper);
 }
 
 bool listener_tls_authenticate(struct conn *conn)
 {
-    const struct ssl_principal_mapper *mapper = conn->listener->tls.mapper;
+    const struct ssl_principal_mapper *mapper = conn->listener->principal_mapper;
     struct bytes subject = {0};
     if (mapper == NULL || !env_tls_peer_subject(conn->broker->env, conn->id, &subject)) {
         return true;
@@ -122,18 +121,7 @@ bool listener_tls_authenticate(struct conn *conn)
 
 void listener_tls_log_failure(const struct conn *conn, const char *why)
 {
-    struct listener_tls *tls = &conn->listener->tls;
-    int64_t now_ms = env_now_ms(conn->broker->env);
-    if (now_ms >= tls->log_window_end_ms) {
-        tls->log_window_end_ms = now_ms + LOG_WINDOW_MS;
-        tls->logged_count = 0;
-    }
-    tls->logged_count++;
-    logger_line(env_logger(conn->broker->env),
-                tls->logged_count <= LOG_LINES_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG,
-                "listener %s: TLS connection from %s:%u failed: %s%s", conn->listener->name,
-                conn->peer.host, conn->peer.port, why,
-                tls->logged_count == LOG_LINES_PER_WINDOW
-                    ? " (further failures are not logged for up to 30 s)"
-                    : "");
+    logger_line(env_logger(conn->broker->env), node_auth_failure_level(conn->listener),
+                "listener %s: TLS connection from %s:%u failed: %s", conn->listener->name,
+                conn->peer.host, conn->peer.port, why);
 }

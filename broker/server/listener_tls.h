@@ -9,12 +9,6 @@ struct broker;
 struct conn;
 struct node_listener;
 
-struct listener_tls {
-    struct ssl_principal_mapper *mapper; /* NULL unless the listener's protocol is SSL. */
-    int64_t log_window_end_ms;
-    int logged_count; /* The number of failed handshakes that were logged in this window. */
-};
-
 /* Loads the certificates at startup. Stops the node and returns false if they are unusable. */
 bool listener_tls_load_all(struct broker *broker);
 void listener_tls_init(struct node_listener *listener);

@@ -28,8 +28,6 @@ struct warning_limit {
 
 struct listener_sasl {
     struct jwks_cache *keys; /* The OAuth signing keys, or NULL if the listener has none. */
-    int64_t failure_window_end_ms;
-    int64_t failures; /* The failed authentications in the window, which limits their logging. */
 };
 
 struct node_listener {
@@ -44,7 +42,9 @@ struct node_listener {
     char advertised_host[NODE_HOST_MAX];
     uint16_t advertised_port;
     struct env_listener env;
-    struct listener_tls tls;
+    struct ssl_principal_mapper *principal_mapper; /* NULL unless the protocol is SSL. */
+    int64_t failure_window_end_ms;
+    int64_t failures; /* The failed authentications in the window, which limits their logging. */
     int conn_count;
     struct warning_limit full_warning;
     bool listening;
@@ -284,6 +284,9 @@ struct broker {
 /* Schedules `step`, the next stage of startup or shutdown, to run on the event loop. It replaces
  * any stage that is already scheduled. */
 void node_schedule_step(struct broker *broker, void (*step)(struct broker *broker));
+/* Counts a failed TLS handshake or SASL login. Returns WARN, or DEBUG if the listener has had many.
+ */
+enum logger_level node_auth_failure_level(struct node_listener *listener);
 /* Returns the log level for a recurring failure: WARN every 30 seconds and whenever the Kafka
  * error code changes, otherwise DEBUG. */
 enum logger_level node_warning_level(struct broker *broker, struct warning_limit *limit,

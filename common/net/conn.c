@@ -331,7 +331,7 @@ void net_conn_watch(struct net_conn *c)
     if (c->state == NET_CONNECTING) {
         events = UV_WRITABLE;
     } else if (c->state == NET_HANDSHAKING) {
-        events = c->layers.events;
+        events = c->paused ? 0 : c->layers.events;
     } else {
         bool wants_input =
             is_reading(c) || ((c->closed_by_owner || c->state == NET_LINGER) && !c->input_ended);
@@ -402,6 +402,8 @@ void net_conn_pause(struct net_conn *c, bool paused)
     c->paused = paused;
     if (c->state == NET_OPEN) {
         net_schedule(c);
+    } else if (c->state == NET_HANDSHAKING) {
+        net_conn_watch(c);
     }
 }
 

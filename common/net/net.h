@@ -124,7 +124,8 @@ void net_send(struct net_conn *conn, const struct net_piece *pieces, int count);
 void net_prefetch_done(struct net_wait *wait);
 /* Returns the number of queued bytes that have not been written to the socket. */
 size_t net_conn_queued(const struct net_conn *conn);
-/* Pauses or resumes reading from the connection. No frames are delivered while it is paused. */
+/* Pauses or resumes reading from the connection. While it is paused, no frames are delivered and a
+ * handshake does not advance. */
 void net_conn_pause(struct net_conn *conn, bool paused);
 /* Changes the size limit for frames whose length prefix has not been parsed yet. */
 void net_conn_set_max_frame(struct net_conn *conn, uint32_t max_frame_bytes);

@@ -85,6 +85,11 @@ class Tls(unittest.TestCase):
         old_client.maximum_version = ssl.TLSVersion.TLSv1_2
         self.assert_refused(self.start('ssl.enabled.protocols=TLSv1.3'), old_client, 'ssl.enabled.protocols')
 
+    def test_a_throttled_handshake_resumes(self):
+        broker = self.start('max.connection.creation.rate=3')
+        for _ in range(5):
+            self.assertEqual(self.served_certificate(broker), der(self.node))
+
     def test_check_config_reads_the_files(self):
         def file_with(name, content):
             with open(os.path.join(self.ca.folder, name), 'wb') as file:
