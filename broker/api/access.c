@@ -237,6 +237,9 @@ void *request_authorize(struct request *request)
 {
     const struct access_check *checks = request->row->access;
     ASSERT(checks[0].kind != ACCESS_UNDECLARED);
+    if (checks[0].kind == ACCESS_HANDLER && checks[1].kind == ACCESS_UNDECLARED) {
+        return NULL;
+    }
     request_reset_authorization(request);
     if (request->api->authorizer != NULL) {
         request->access = arena_alloc(&request->arena, sizeof *request->access);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/metadata/security_entries.h"
+#include "common/base/crc32c.h"
 #include "common/base/mem.h"
 
 /* In each window, the log gets one warning per distinct denial. The limit per principal keeps one
@@ -18,6 +19,17 @@ struct denial_log {
     uint64_t omitted;   /* The number of denials since the last warning. */
 };
 
+/* Producers and consumers repeat the same few actions, and searching thousands of ACLs costs
+ * several microseconds in cache misses. A colliding action replaces the slot's decision. */
+enum { CACHE_SLOTS = 2048, CACHE_KEY_MAX = 496 };
+
+struct cached_decision {
+    uint64_t version;
+    uint32_t key_size; /* 0 if the slot is unused. */
+    enum acl_outcome outcome;
+    char key[CACHE_KEY_MAX];
+};
+
 struct authorizer {
     struct acl_index *acls;
     uint64_t version;
@@ -25,6 +37,7 @@ struct authorizer {
     bool allows_if_no_acl_found;
     struct arena arena;
     struct denial_log denials;
+    struct cached_decision cache[CACHE_SLOTS];
 };
 
 struct authorizer *authorizer_new(const struct broker_settings *settings)
@@ -87,17 +100,43 @@ bool authorizer_is_super_user(const struct authorizer *authorizer, const char *p
     return false;
 }
 
-bool authorizer_allows(const struct authorizer *authorizer, const struct acl_action *action)
+static enum acl_outcome decide(struct authorizer *authorizer, const struct acl_action *action)
+{
+    size_t principal_size = strlen(action->principal) + 1;
+    size_t host_size = strlen(action->host) + 1;
+    size_t name_size = (size_t)action->resource_name.size;
+    size_t size = 2 + principal_size + host_size + name_size;
+    if (size > CACHE_KEY_MAX) {
+        return acl_index_decide(authorizer->acls, action).outcome;
+    }
+    char key[CACHE_KEY_MAX];
+    key[0] = (char)action->operation;
+    key[1] = (char)action->resource_type;
+    memcpy(key + 2, action->principal, principal_size);
+    memcpy(key + 2 + principal_size, action->host, host_size);
+    memcpy(key + size - name_size, action->resource_name.data, name_size);
+    struct cached_decision *slot = &authorizer->cache[crc32c(key, size) % CACHE_SLOTS];
+    if (slot->version != authorizer->version || slot->key_size != size ||
+        memcmp(slot->key, key, size) != 0) {
+        slot->version = authorizer->version;
+        slot->key_size = (uint32_t)size;
+        slot->outcome = acl_index_decide(authorizer->acls, action).outcome;
+        memcpy(slot->key, key, size);
+    }
+    return slot->outcome;
+}
+
+bool authorizer_allows(struct authorizer *authorizer, const struct acl_action *action)
 {
     if (authorizer_is_super_user(authorizer, action->principal)) {
         return true;
     }
-    enum acl_outcome outcome = acl_index_decide(authorizer->acls, action).outcome;
+    enum acl_outcome outcome = decide(authorizer, action);
     return outcome == ACL_ALLOWED ||
            (outcome == ACL_NO_ACL_FOUND && authorizer->allows_if_no_acl_found);
 }
 
-bool authorizer_allows_any(const struct authorizer *authorizer, const struct acl_action *action)
+bool authorizer_allows_any(struct authorizer *authorizer, const struct acl_action *action)
 {
     /* The empty name stands for the resources that only a wildcard ACL covers. */
     struct acl_action unnamed = *action;

@@ -21,9 +21,9 @@ const struct acl_index *authorizer_acls(const struct authorizer *authorizer);
 uint64_t authorizer_version(const struct authorizer *authorizer);
 
 bool authorizer_is_super_user(const struct authorizer *authorizer, const char *principal);
-bool authorizer_allows(const struct authorizer *authorizer, const struct acl_action *action);
+bool authorizer_allows(struct authorizer *authorizer, const struct acl_action *action);
 /* Returns true if the operation is allowed on at least one resource of the action's type. */
-bool authorizer_allows_any(const struct authorizer *authorizer, const struct acl_action *action);
+bool authorizer_allows_any(struct authorizer *authorizer, const struct acl_action *action);
 
 /* Logs a denied action with its cause. Repeated and very frequent denials are logged at DEBUG
  * level, and counted in the next warning. `now_ms` is monotonic time. */

@@ -269,6 +269,23 @@ static void test_restart_with_outdated_acls(void **state)
     three_brokers_free(t);
 }
 
+/* There are more actions than slots in the authorizer's cache of decisions. */
+static void test_cached_decisions(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(7, (const char *[]){AUTHORIZER, SUPER_USERS, NULL});
+    create_acl(b, ACL_ALLOW, ACL_READ);
+    for (int i = 0; i < 32 * 600; i++) {
+        struct acl_action action = {i & 1 ? "User:alicf" : "User:alice",
+                                    i & 2 ? "10.0.0.3" : "10.0.0.2", i & 4 ? ACL_WRITE : ACL_READ,
+                                    i & 8 ? ACL_GROUP : ACL_TOPIC,
+                                    wire_str(arena_printf(&arena, "%c%0*d", i & 16 ? 'u' : 't',
+                                                          i < 32 ? 1000 : 3, i / 32))};
+        assert_int_equal(authorizer_allows(b->broker->api.authorizer, &action), i % 32 == 0);
+    }
+    one_broker_free(b);
+}
+
 static void keep_line(void *ctx, enum logger_level level, const char *line)
 {
     (void)level;
@@ -312,6 +329,7 @@ int main(void)
         cmocka_unit_test(test_fetch_sessions_and_delayed_fetches),
         cmocka_unit_test(test_forwarding),
         cmocka_unit_test(test_restart_with_outdated_acls),
+        cmocka_unit_test(test_cached_decisions),
         cmocka_unit_test(test_denial_log),
     };
     int failures = cmocka_run_group_tests(tests, NULL, NULL);
