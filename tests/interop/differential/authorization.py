@@ -5,6 +5,7 @@ rights, the minimal rights, all but one of those, and all rights except for a De
 difference, an advertised API version without a case, or a listed right that makes no difference to Kafka.
 """
 import argparse
+import itertools
 import signal
 import sys
 import types
@@ -20,6 +21,8 @@ from .scenario import Exchange
 
 LISTENERS = ('broker', 'controller')
 ALL_RIGHTS = ['All Topic *', 'All Group *', 'All TransactionalId *', 'All Cluster']
+CONNECTIONS = {}
+MARKERS = itertools.count()
 
 
 def add_user_listeners(process):
@@ -35,22 +38,39 @@ def add_user_listeners(process):
         'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS']
 
 
-def call_as_user(node, listener, api, version, body):
+def log_in(node, listener):
     connection = Connection(node, node.process.user_ports[listener])
-    with connection.socket:
-        for step, fields in (('SaslHandshake', dict(Mechanism='PLAIN')), ('SaslAuthenticate', dict(AuthBytes=b'\0%s\0secret' % USER.encode()))):
-            connection.send(step, 1, fields)
-            if (response := connection.receive()).get('ErrorCode') != 0:
-                raise NodeError('%s: %s failed: %s' % (node.name, step, response))
-        connection.send(api, version, body)
-        return connection.receive()
+    for step, fields in (('SaslHandshake', dict(Mechanism='PLAIN')), ('SaslAuthenticate', dict(AuthBytes=b'\0%s\0secret' % USER.encode()))):
+        connection.send(step, 1, fields)
+        if (response := connection.receive()).get('ErrorCode') != 0:
+            raise NodeError('%s: %s failed: %s' % (node.name, step, response))
+    return connection
 
 
-def set_rights(node, rights):
-    node.call('DeleteAcls', 3, Filters=[acl_filter()])
-    if outcomes(node.call('CreateAcls', 3, Creations=[acl(right) for right in rights])) - {0}:
-        raise NodeError('%s rejected the ACLs %s' % (node.name, rights))
-    node.await_metadata()
+def call_as_user(node, listener, api, version, body):
+    """Reuses the user's connection, so that changes of ACLs are seen to affect open connections."""
+    connection = CONNECTIONS.pop((node, listener), None) or log_in(node, listener)
+    connection.send(api, version, body)
+    response = connection.receive()
+    if 'Failure' in response or api.startswith('Sasl'):
+        connection.socket.close()
+    else:
+        CONNECTIONS[node, listener] = connection
+    return response
+
+
+def set_rights(nodes, rights):
+    """Replaces all ACLs. A last, unique ACL shows when the broker's and the controller's authorizers have them."""
+    marker = 'marker-%d' % next(MARKERS)
+    for node in nodes:
+        node.call('DeleteAcls', 3, Filters=[acl_filter()])
+        if outcomes(node.call('CreateAcls', 3, Creations=[acl(right) for right in rights + ['Describe User ' + marker]])) != {0}:
+            raise NodeError('%s rejected the ACLs %s' % (node.name, rights))
+        for connection in (node.control, CONNECTIONS[node, 'super user']):
+            def has_marker():
+                connection.send('DescribeAcls', 3, acl_filter(ResourceNameFilter=marker))
+                return connection.receive().get('Resources')
+            node.wait('the ACLs', has_marker)
 
 
 def restore_resources(node):
@@ -91,8 +111,7 @@ def send(nodes, report, case, rights, listener, version):
 def run_case(nodes, report, case, targets):
     """Returns the rights of the case without which Kafka responds the same."""
     def responses_with(rights):
-        for node in nodes:
-            set_rights(node, rights)
+        set_rights(nodes, rights)
         return [send(nodes, report, case, rights, *target) for target in targets]
 
     insufficient = {right: responses_with([other for other in case.rights if other != right]) for right in case.rights}
@@ -120,6 +139,7 @@ def main():
     uncovered = {(api, listener, version) for listener in LISTENERS for api, versions in advertised[listener].items() for version in versions}
     report, failures = Report(arguments.verbose), []
     for node in nodes:
+        CONNECTIONS[node, 'super user'] = Connection(node, node.controller_port)
         restore_resources(node)
         begin_transactions(node)
     for number, case in enumerate(CASES, 1):
@@ -128,8 +148,12 @@ def main():
         uncovered -= {(case.api, *target) for target in targets}
         if arguments.quick:
             targets = [target for target in targets if target[1] in (targets[0][1], targets[-1][1])]
-        if case.api in (arguments.scenario or [case.api]):
-            failures += ['%s does not need %s' % (case.api, right) for right in run_case(nodes, report, case, targets)]
+        try:
+            if case.api in (arguments.scenario or [case.api]):
+                failures += ['%s does not need %s' % (case.api, right) for right in run_case(nodes, report, case, targets)]
+        except (NodeError, ConnectionError) as error:
+            report.print_differences()
+            sys.exit('%s\n%s: %s' % (nodes[1].process.log()[-4000:], case.api, error))
         if number % 20 == 0:
             print('%d of %d cases' % (number, len(CASES)), flush=True)
     failures += ['No case for %s on the %s listener in version %d' % target for target in sorted(uncovered)]
