@@ -1,5 +1,7 @@
 /* DescribeCluster (KIP-700, KIP-919, KIP-1073) lists the brokers on a broker listener, and the
  * controllers on a controller listener. */
+#include <strings.h>
+
 #include "broker/api/handlers.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, CONTROLLERS_MAX = 64 };
@@ -38,8 +40,12 @@ static bool add_controller(void *ctx, const struct image_controller *controller)
     if (fill->response->brokers.count == CONTROLLERS_MAX) {
         return false;
     }
-    if (controller->endpoint_count > 0) {
-        add(fill, controller->id, &controller->endpoints[0], NULL, false);
+    for (int32_t i = 0; i < controller->endpoint_count; i++) {
+        if (strcasecmp(controller->endpoints[i].listener, fill->request->context.listener_name) ==
+            0) {
+            add(fill, controller->id, &controller->endpoints[i], NULL, false);
+            break;
+        }
     }
     return true;
 }
@@ -75,15 +81,16 @@ void api_describe_cluster(struct request *request)
         request->header.api_version >= 1 ? body->endpoint_type : ENDPOINT_BROKERS;
     int8_t listener_type =
         request->context.listener == API_CONTROLLER ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
-    response->endpoint_type = listener_type;
     if (requested_type != listener_type) {
-        response->error_code =
-            requested_type == ENDPOINT_BROKERS || requested_type == ENDPOINT_CONTROLLERS
-                ? KAFKA_MISMATCHED_ENDPOINT_TYPE
-                : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
+        bool is_known =
+            requested_type == ENDPOINT_BROKERS || requested_type == ENDPOINT_CONTROLLERS;
+        response->error_code = request->header.api_version == 0 ? KAFKA_INVALID_REQUEST
+                               : is_known                       ? KAFKA_MISMATCHED_ENDPOINT_TYPE
+                                                                : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
         request_respond(request, response);
         return;
     }
+    response->endpoint_type = listener_type;
     response->cluster_id = wire_str(request->api->cluster_id);
     response->cluster_authorized_operations = api_authorized_operations(
         request, body->include_cluster_authorized_operations, ACL_CLUSTER, ACL_CLUSTER_NAME);

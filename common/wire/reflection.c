@@ -145,10 +145,15 @@ void wire_value_reject(struct wire_value result, struct wire_value requested, in
     wire_struct_defaults(result.type, result.at);
     for (int i = 0; i < field_count(result); i++) {
         struct wire_value to = field_at(result, i);
-        if (to.at == NULL || to.is_array) {
+        if (to.at == NULL) {
             continue;
         }
-        if (strcmp(to.field->name, "error_code") == 0) {
+        if (to.is_array) {
+            /* Only DescribeClientQuotas reports an error with a null array. */
+            bool is_null = strcmp(to.field->name, "entries") == 0 &&
+                           wire_field_is_nullable(to.field, to.version);
+            ((struct wire_array *)to.at)->count = is_null ? -1 : 0;
+        } else if (strcmp(to.field->name, "error_code") == 0) {
             *(int16_t *)to.at = error;
             has_error_code = true;
         } else if (strcmp(to.field->name, "error_message") == 0) {

@@ -76,20 +76,12 @@ static void test_every_api_declares_its_rule(void **state)
     }
 }
 
-/* A client without ACLs gets a response to every version of every API, and changes nothing. */
-static void test_no_rights(void **state)
+static void send_all_versions(struct one_broker *b, const char *user)
 {
-    (void)state;
-    struct one_broker *b = one_broker_new(
-        1, (const char *[]){AUTHORIZER, SUPER_USERS, "metadata.max.idle.interval.ms=0",
-                            "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
-                            "controller.listener.names=CONTROLLER",
-                            "controller.quorum.voters=1@10.0.0.1:9093", NULL});
-    int64_t offset = image_offset(b->broker->image);
     int count = 0;
     const struct api_row *rows = api_table(&count);
     for (int listener = API_BROKER; listener <= API_CONTROLLER; listener++) {
-        struct raw_conn *c = connect_as(b, listener == API_BROKER ? 9092 : 9093, "mallory");
+        struct raw_conn *c = connect_as(b, listener == API_BROKER ? 9092 : 9093, user);
         for (const struct api_row *row = rows; row < rows + count; row++) {
             const struct wire_api *api = wire_api_of(row->key);
             for (int16_t version = wire_message_min(api->request);
@@ -102,10 +94,25 @@ static void test_no_rights(void **state)
         }
         raw_conn_free(c);
     }
+}
+
+/* A client without ACLs gets a response to every version of every API, and changes nothing. */
+static void test_no_rights(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(
+        1, (const char *[]){AUTHORIZER, SUPER_USERS, "metadata.max.idle.interval.ms=0",
+                            "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
+                            "controller.listener.names=CONTROLLER",
+                            "controller.quorum.voters=1@10.0.0.1:9093", NULL});
+    int64_t offset = image_offset(b->broker->image);
+    send_all_versions(b, "mallory");
     assert_int_equal(image_offset(b->broker->image), offset);
     const struct image_topic *offsets = image_topic_by_name(b->broker->image, "__consumer_offsets");
     assert_int_equal(log_end(replica_log(replicas_find(b->broker->replicas, &offsets->id, 0))), 0);
     assert_int_equal(log_end(replica_log(replicas_find(b->broker->replicas, &b->topic_id, 0))), 0);
+    send_all_versions(b, "ANONYMOUS"); /* The same requests do change the metadata if allowed. */
+    assert_true(image_offset(b->broker->image) > offset);
     one_broker_free(b);
 }
 

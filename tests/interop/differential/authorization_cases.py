@@ -190,7 +190,7 @@ CASES = [
     Case('AlterUserScramCredentials', ['Alter Cluster'], dict(Deletions=[dict(Name='bob', Mechanism=1)])),
 
     Case('DescribeCluster', ['Describe Cluster'], dict(IncludeClusterAuthorizedOperations=True), listener='broker', also=[['Create Cluster']]),
-    Case('DescribeCluster', ['Alter Cluster'], dict(EndpointType=2), listener='controller', verdict_only=True),
+    Case('DescribeCluster', ['Alter Cluster'], dict(EndpointType=2), listener='controller'),
     Case('DescribeLogDirs', ['Describe Cluster'], dict(Topics=[])),
     Case('AlterReplicaLogDirs', ['Alter Cluster'], dict(Dirs=[dict(Path=LOG_DIR, Topics=[dict(Name='mine', Partitions=[0])])])),
     Case('ElectLeaders', ['Alter Cluster'], dict(TopicPartitions=named('Topic', Partitions=[0]))),
