@@ -186,7 +186,10 @@ class TransactionalOffsets:
 
 def size_of(broker, topic):
     path = os.path.join(broker.data, topic + '-0')
-    return sum(os.path.getsize(os.path.join(path, name)) for name in os.listdir(path) if name.endswith('.log'))
+    try:
+        return sum(os.path.getsize(os.path.join(path, name)) for name in os.listdir(path) if name.endswith('.log'))
+    except FileNotFoundError:  # Compaction removed a segment after it was listed.
+        return size_of(broker, topic)
 
 
 def wait_for_compaction(broker, size):
