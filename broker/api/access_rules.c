@@ -96,6 +96,43 @@ void access_group_operations(struct request *request, void *message)
     }
 }
 
+static bool
+may_describe_topics(const struct request *request,
+                    const struct consumer_group_describe_response_assignment *assignment)
+{
+    for (int32_t i = 0; i < assignment->topic_partitions.count; i++) {
+        if (api_authorize(request, ACL_DESCRIBE, ACL_TOPIC,
+                          assignment->topic_partitions.items[i].topic_name) != KAFKA_NONE) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A group is hidden as a whole if the client may not describe one of its assigned topics. */
+void access_hide_consumer_groups(struct request *request, void *message)
+{
+    struct consumer_group_describe_response *response = message;
+    for (int32_t i = 0; i < response->groups.count; i++) {
+        struct consumer_group_describe_response_group *group = &response->groups.items[i];
+        bool allowed = true;
+        for (int32_t j = 0; allowed && j < group->members.count; j++) {
+            allowed = may_describe_topics(request, &group->members.items[j].assignment) &&
+                      may_describe_topics(request, &group->members.items[j].target_assignment);
+        }
+        if (!allowed) {
+            *group = (struct consumer_group_describe_response_group){
+                .error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                .error_message = wire_str("describing this group requires the Describe permission "
+                                          "on all of its assigned topics"),
+                .group_id = group->group_id,
+                .authorized_operations = INT32_MIN};
+        }
+        group->authorized_operations = api_authorized_operations(
+            request, group->authorized_operations != INT32_MIN, ACL_GROUP, group->group_id);
+    }
+}
+
 /* Hides one group's offsets for the topics that the client may not describe. Such a topic gets an
  * error if the request names it, and is omitted from a listing of all topics. */
 static void hide_group_offsets(struct request *request, struct wire_value group,

@@ -8,16 +8,18 @@
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };
 /* The limit on requested keys per resource; it exceeds the number of known settings. */
 enum { CONFIGS_MAX = 512 };
+enum { GROUPS_MAX = 50000 };
 
-struct topic_override {
+struct resource_override {
     const struct image *image;
-    const char *topic;
+    enum image_resource type;
+    const char *resource;
 };
 
 static const char *override_of(void *ctx, const char *name)
 {
-    const struct topic_override *from = ctx;
-    return image_config_value(from->image, IMAGE_RESOURCE_TOPIC, from->topic, name);
+    const struct resource_override *from = ctx;
+    return image_config_value(from->image, from->type, from->resource, name);
 }
 
 static bool is_requested(const struct describe_configs_request_resource *requested,
@@ -108,8 +110,24 @@ static void describe_topic(struct request *request, struct api_seen **seen,
         return;
     }
     *plain = is_plain ? result : *plain;
-    struct topic_override from = {request->api->image, topic->name};
+    struct resource_override from = {request->api->image, IMAGE_RESOURCE_TOPIC, topic->name};
     topic_configs_describe(request->api->settings, override_of, &from, visitor);
+}
+
+/* A group has configs even if it does not exist, so their number is limited instead. */
+static void describe_group(struct request *request, int32_t index,
+                           struct describe_configs_response_result *result,
+                           const struct config_visitor *visitor)
+{
+    if (result->resource_name.size <= 0 || index >= GROUPS_MAX) {
+        result->error_code = KAFKA_INVALID_REQUEST;
+        result->error_message = wire_str(index >= GROUPS_MAX ? "the request lists too many groups"
+                                                             : "the group name must not be empty");
+        return;
+    }
+    struct resource_override from = {request->api->image, IMAGE_RESOURCE_GROUP,
+                                     wire_str_dup(&request->arena, result->resource_name)};
+    group_configs_describe(request->api->settings, override_of, &from, visitor);
 }
 
 static bool reject_other_node(struct request *request, struct wire_str name, const char *or_empty,
@@ -191,6 +209,8 @@ void api_describe_configs(struct request *request)
             describe_topic(request, &seen, &body->resources.items[i], result, &plain, &visitor);
         } else if (result->resource_type == RESOURCE_BROKER) {
             describe_broker(request, &seen, &body->resources.items[i], result, &visitor);
+        } else if (result->resource_type == IMAGE_RESOURCE_GROUP) {
+            describe_group(request, i, result, &visitor);
         } else if (result->resource_type == API_BROKER_LOGGER) {
             describe_logger(request, &seen, &body->resources.items[i], result, &visitor);
         } else {

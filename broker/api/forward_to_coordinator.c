@@ -12,6 +12,11 @@ static void on_cancel(struct request *request)
     coordinator_call_cancel(request->state);
 }
 
+static bool may_describe_topic(struct coordinator_call *call, struct wire_str topic)
+{
+    return api_is_allowed(call->ctx, ACL_DESCRIBE, ACL_TOPIC, topic);
+}
+
 struct coordinator_call *api_coordinator_call(struct request *request)
 {
     struct coordinator_call *call = arena_alloc(&request->arena, sizeof *call);
@@ -22,6 +27,7 @@ struct coordinator_call *api_coordinator_call(struct request *request)
     call->arena = &request->arena;
     call->client_id = request->header.client_id;
     call->client_host = request->context.peer.host;
+    call->may_describe_topic = may_describe_topic;
     call->done = on_done;
     call->ctx = request;
     request->state = call;

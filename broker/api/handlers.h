@@ -102,6 +102,7 @@ void access_hide_topic_configs(struct request *request, void *message);
 void access_hide_transaction_topics(struct request *request, void *message);
 void access_hide_offsets(struct request *request, void *message);
 void access_group_operations(struct request *request, void *message);
+void access_hide_consumer_groups(struct request *request, void *message);
 
 void api_api_versions(struct request *request);
 void api_metadata(struct request *request);
@@ -118,7 +119,6 @@ void api_group_call(struct request *request);
 void api_authenticate(struct request *request);
 void api_describe_user_scram_credentials(struct request *request);
 void api_describe_acls(struct request *request);
-void api_consumer_group_heartbeat(struct request *request);
 void api_find_coordinator(struct request *request);
 void api_produce(struct request *request);
 void api_fetch(struct request *request);

@@ -1,5 +1,6 @@
-/* ListConfigResources (KIP-1142) lists topics, brokers and broker loggers. Group and client metrics
- * configs are not supported, so version 0, which covers only client metrics, lists nothing. */
+/* ListConfigResources (KIP-1142) lists topics, brokers, broker loggers and groups with configs.
+ * Client metrics configs are not supported, so version 0, which covers only client metrics, lists
+ * nothing. */
 #include "broker/api/handlers.h"
 
 enum {
@@ -38,6 +39,21 @@ static bool add_broker(void *ctx, const struct image_broker *broker)
     return true;
 }
 
+static bool count_group(void *ctx, const struct image_configs *configs)
+{
+    *(size_t *)ctx += configs->type == IMAGE_RESOURCE_GROUP;
+    return true;
+}
+
+static bool add_group(void *ctx, const struct image_configs *configs)
+{
+    struct fill *fill = ctx;
+    if (configs->type == IMAGE_RESOURCE_GROUP) {
+        add(fill, arena_strdup(&fill->request->arena, configs->name));
+    }
+    return true;
+}
+
 /* Returns the requested resource types as a bit mask, or 0 if any type is unknown. */
 static int requested_types(const struct list_config_resources_request *body)
 {
@@ -63,9 +79,15 @@ void api_list_config_resources(struct request *request)
         request_respond(request, response);
         return;
     }
+    size_t group_count = 0;
+    image_each_configs(image, count_group, &group_count);
     API_ARRAY(request, response->config_resources,
-              2 * image_broker_count(image) + image_topic_count(image));
+              group_count + 2 * image_broker_count(image) + image_topic_count(image));
     response->config_resources.count = 0;
+    if (types & GROUP) {
+        fill.type = GROUP;
+        image_each_configs(image, add_group, &fill);
+    }
     for (fill.type = BROKER_LOGGER; fill.type >= BROKER; fill.type /= 2) {
         if (types & fill.type) {
             image_each_broker(image, add_broker, &fill);

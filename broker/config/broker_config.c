@@ -13,6 +13,7 @@ static const struct setting_def *const BROKER_PARTS[] = {
     table_cluster, table_group, table_log, table_remote, table_security, table_server,
 };
 static const struct setting_def *const TOPIC_PARTS[] = {table_topic};
+static const struct setting_def *const GROUP_PARTS[] = {table_per_group};
 
 struct broker_settings *broker_settings_new(void)
 {
@@ -21,6 +22,7 @@ struct broker_settings *broker_settings_new(void)
         settings_table_new(BROKER_PARTS, sizeof BROKER_PARTS / sizeof BROKER_PARTS[0]);
     settings_table_scope(bs->broker_table, "listener.name.");
     bs->topic_table = settings_table_new(TOPIC_PARTS, sizeof TOPIC_PARTS / sizeof TOPIC_PARTS[0]);
+    bs->group_table = settings_table_new(GROUP_PARTS, sizeof GROUP_PARTS / sizeof GROUP_PARTS[0]);
     bs->values = settings_new(bs->broker_table);
     bs->inter_broker_listener = "";
     bs->cluster_id = "";
@@ -40,6 +42,7 @@ void broker_settings_free(struct broker_settings *bs)
     voters_free(&bs->voters);
     endpoints_free(&bs->bootstrap_servers);
     settings_free(bs->values);
+    settings_table_free(bs->group_table);
     settings_table_free(bs->topic_table);
     settings_table_free(bs->broker_table);
     mem_free(bs);

@@ -21,6 +21,14 @@ enum err broker_settings_check_values(const struct broker_settings *bs, struct e
 const char *broker_settings_check_authorizer(const struct broker_settings *bs,
                                              struct err_text *text);
 
+/* Returns the name of an invalid group.consumer.* setting, with a message in `text`, or else NULL.
+ */
+const char *broker_settings_check_groups(const struct broker_settings *bs, struct err_text *text);
+/* Checks a group's or broker's setting against its group.consumer.min.* and max.* limits, if any.
+ */
+enum err group_timing_check(const struct broker_settings *bs, const char *name, const char *value,
+                            struct err_text *text);
+
 /* Returns the config value `text` in normalized form, allocated from `arena`. Returns `text`
  * unchanged if it cannot be parsed. */
 const char *setting_canonical(const struct setting_def *def, const char *text, struct arena *arena);

@@ -149,7 +149,7 @@ static void visit_if_listed(struct config_view *view, const struct config_visito
     if (is_set && is_public && view->value != NULL) {
         view->value = setting_canonical(view->def, view->value, visitor->arena);
     }
-    if (view->source == CONFIG_SOURCE_TOPIC) {
+    if (view->source == CONFIG_SOURCE_TOPIC || view->source == CONFIG_SOURCE_GROUP) {
         view->synonyms[0].value = view->value;
     }
     if (is_set || is_public) {
@@ -191,6 +191,25 @@ void topic_configs_describe(const struct broker_settings *bs, config_override_of
         if (synonyms != NULL) {
             trim_synonyms(&view, synonyms[0].name);
         }
+        visit_if_listed(&view, visitor);
+    }
+}
+
+void group_configs_describe(const struct broker_settings *bs, config_override_of override_of,
+                            void *ctx, const struct config_visitor *visitor)
+{
+    for (size_t i = 0; i < settings_table_count(bs->group_table); i++) {
+        const struct setting_def *def = settings_table_at(bs->group_table, i);
+        const struct topic_synonym defaults[] = {
+            {arena_printf(visitor->arena, "group.%s", def->name), 1}, {NULL, 0}};
+        const char *override = override_of(ctx, def->name);
+        struct config_view view = {.def = def, .name = def->name, .type = kafka_type(def->type)};
+        if (override != NULL) {
+            add_synonym(&view, def->name, override, CONFIG_SOURCE_GROUP);
+        }
+        add_broker_synonyms(bs, defaults, CONFIG_SOURCE_DYNAMIC_BROKER, CONFIG_SOURCE_DEFAULT,
+                            &view);
+        view.value = view.synonyms[0].value;
         visit_if_listed(&view, visitor);
     }
 }

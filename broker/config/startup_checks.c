@@ -517,6 +517,7 @@ enum err broker_settings_check(struct broker_settings *bs, struct err_text *text
     }
     if (error == ERR_NONE) {
         const char *invalid = broker_settings_check_authorizer(bs, text);
+        invalid = invalid != NULL ? invalid : broker_settings_check_groups(bs, text);
         error = invalid != NULL ? at(bs, invalid, text) : ERR_NONE;
     }
     if (error == ERR_NONE) {

@@ -42,6 +42,16 @@ static bool includes_classic(const struct setting_value *value)
     return false;
 }
 
+static bool is_assignor_list(const struct setting_value *value)
+{
+    for (size_t i = 0; i < value->list.count; i++) {
+        if (group_assignor_name(value->list.items[i]) == NULL) {
+            return false;
+        }
+    }
+    return value->list.count == 1 || value->list.count == 2;
+}
+
 static bool is_nonzero(const struct setting_value *value)
 {
     return value->number != 0;
@@ -66,6 +76,8 @@ static const struct {
     const char *expected;
 } CONSTRAINTS[] = {
     {"follower.replication.throttled.replicas", is_replica_list, "PARTITION:BROKER,... or *"},
+    {"group.consumer.assignors", is_assignor_list,
+     "uniform, range or both; Java plug-ins cannot be loaded"},
     {"group.coordinator.rebalance.protocols", includes_classic,
      "a list of protocols that includes 'classic'"},
     {"leader.replication.throttled.replicas", is_replica_list, "PARTITION:BROKER,... or *"},
@@ -146,6 +158,22 @@ enum err topic_setting_check(const struct broker_settings *bs, const char *name,
     return check_in_table(bs->topic_table, "topic", name, value, text);
 }
 
+enum err group_setting_check(const struct broker_settings *bs, const char *name, const char *value,
+                             struct err_text *text)
+{
+    static const char *const OTHER_TYPES[] = {"share.", "streams.", "errors.deadletterqueue."};
+    for (size_t i = 0; i < sizeof OTHER_TYPES / sizeof OTHER_TYPES[0]; i++) {
+        if (strncmp(name, OTHER_TYPES[i], strlen(OTHER_TYPES[i])) == 0) {
+            err_set(text,
+                    "%.100s is not supported, because Barnabas has no share or streams groups",
+                    name);
+            return ERR_UNSUPPORTED;
+        }
+    }
+    enum err error = check_in_table(bs->group_table, "group", name, value, text);
+    return error != ERR_NONE ? error : group_timing_check(bs, name, value, text);
+}
+
 enum err broker_settings_override_check(const struct broker_settings *bs, const char *name,
                                         enum setting_layer layer, const char *value,
                                         struct err_text *text)
@@ -174,7 +202,7 @@ enum err broker_settings_override_check(const struct broker_settings *bs, const 
         err_set(text, "%.150s cannot be set cluster-wide: specify a broker id", name);
         return ERR_INVALID;
     }
-    return ERR_NONE;
+    return group_timing_check(bs, name, value, text);
 }
 
 enum err broker_settings_check_values(const struct broker_settings *bs, struct err_text *text)

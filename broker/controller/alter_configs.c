@@ -42,15 +42,16 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
     return hooks->check(hooks->ctx, type, name, key, value, text);
 }
 
-int16_t configs_check_topic(const struct controller *controller, const char *topic,
-                            const struct record_list *records, size_t from, struct err_text *text)
+int16_t configs_check_combination(const struct controller *controller, enum image_resource type,
+                                  const char *name, const struct record_list *records, size_t from,
+                                  struct err_text *text)
 {
     const struct controller_config_hooks *hooks = &controller->config.config_hooks;
-    if (hooks->check_topic == NULL || records->count == from) {
+    if (hooks->check_combination == NULL || records->count == from) {
         return 0;
     }
     struct image *next_image = controller_image_with(controller, records, from);
-    int16_t error = hooks->check_topic(hooks->ctx, next_image, topic, text);
+    int16_t error = hooks->check_combination(hooks->ctx, next_image, type, name, text);
     image_free(next_image);
     return error;
 }
@@ -117,8 +118,8 @@ static int16_t check_resource(struct change *change, const struct name_set *repe
         err_set(&change->text, "the request contains this resource more than once");
         return KAFKA_INVALID_REQUEST;
     }
-    if (change->type == IMAGE_RESOURCE_TOPIC) {
-        return 0; /* The topic name is validated later, so that errors have Kafka's precedence. */
+    if (change->type == IMAGE_RESOURCE_TOPIC || change->type == IMAGE_RESOURCE_GROUP) {
+        return 0; /* The name is validated later, so that errors have Kafka's precedence. */
     }
     if (change->type == IMAGE_RESOURCE_BROKER) {
         return change->name[0] == '\0' ? 0 : check_broker(change);
@@ -247,8 +248,12 @@ static int16_t apply_entry(struct change *change, struct wire_str key, enum oper
     return 0;
 }
 
-static int16_t check_topic_name(struct change *change)
+static int16_t check_resource_name(struct change *change)
 {
+    if (change->type == IMAGE_RESOURCE_GROUP && change->resource.size <= 0) {
+        err_set(&change->text, "the group name must not be empty");
+        return KAFKA_INVALID_REQUEST;
+    }
     if (change->type != IMAGE_RESOURCE_TOPIC || topic_name_valid(change->resource, &change->text)) {
         return 0;
     }
@@ -284,7 +289,7 @@ static int16_t apply_entries(struct change *change, const struct name_set *repea
     for (int32_t i = 0; i < count && error == 0; i++) {
         error = check_list_operation(change, &entries[i]);
     }
-    error = error != 0 ? error : check_topic_name(change);
+    error = error != 0 ? error : check_resource_name(change);
     for (int32_t i = 0; i < count && error == 0; i++) {
         /* Skip a DELETE with an empty config name: no such config can exist, so it is a no-op. */
         if (entries[i].key.size > 0 || entries[i].operation != DELETE) {
@@ -296,12 +301,13 @@ static int16_t apply_entries(struct change *change, const struct name_set *repea
 
 static int16_t check_combination(struct change *change)
 {
-    if (change->type != IMAGE_RESOURCE_TOPIC) {
+    if (change->type == IMAGE_RESOURCE_BROKER) {
         return 0;
     }
-    int16_t error = configs_check_topic(change->controller, change->name, change->records,
-                                        change->first_record, &change->text);
-    if (error == 0 && image_topic_by_name(change->controller->image, change->name) == NULL) {
+    int16_t error = configs_check_combination(change->controller, change->type, change->name,
+                                              change->records, change->first_record, &change->text);
+    if (error == 0 && change->type == IMAGE_RESOURCE_TOPIC &&
+        image_topic_by_name(change->controller->image, change->name) == NULL) {
         err_set(&change->text, "topic %s does not exist", change->name);
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
@@ -313,6 +319,7 @@ static void log_result(const struct change *change, int16_t error, size_t change
 {
     const char *kind = change->type == IMAGE_RESOURCE_TOPIC    ? "topic"
                        : change->type == IMAGE_RESOURCE_BROKER ? "broker"
+                       : change->type == IMAGE_RESOURCE_GROUP  ? "group"
                                                                : "resource";
     if (error != 0) {
         logger_info(controller_logger(change->controller),

@@ -5,9 +5,8 @@
 #include "broker/controller/controller_internal.h"
 
 /* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
- * eligible leader replicas (KIP-966) and cordoned directories. Kafka's other features (KIP-848
- * groups, share groups and streams groups) are not implemented, so they are not
- * advertised. */
+ * eligible leader replicas (KIP-966) and cordoned directories. Kafka's other features (share groups
+ * and streams groups) are not implemented, so they are not advertised. */
 static const struct controller_feature default_features[] = {
     {"metadata.version", METADATA_VERSION_3_7_IV2, METADATA_VERSION_4_4_IV2,
      METADATA_VERSION_4_4_IV2, 0},
@@ -15,6 +14,7 @@ static const struct controller_feature default_features[] = {
     /* The quorum stores the level of kraft.version (KIP-853); it has no FeatureLevelRecord. */
     {"kraft.version", 0, 1, 0, 0},
     /* The remaining features affect only brokers. */
+    {"group.version", 0, 1, 1, 0},
     {"transaction.version", 0, 2, 2, 0},
 };
 

@@ -77,10 +77,10 @@ struct controller_config_hooks {
      * message in `text`. */
     int16_t (*check)(void *ctx, enum image_resource type, const char *name, const char *key,
                      const char *value, struct err_text *text);
-    /* Validates the combination of all configs of `topic`. `image` includes the proposed
+    /* Validates the combination of all configs of a topic or group. `image` includes the proposed
      * changes. */
-    int16_t (*check_topic)(void *ctx, const struct image *image, const char *topic,
-                           struct err_text *text);
+    int16_t (*check_combination)(void *ctx, const struct image *image, enum image_resource type,
+                                 const char *name, struct err_text *text);
     /* Returns true if the config is a list, and so supports APPEND and SUBTRACT. */
     bool (*is_list)(void *ctx, enum image_resource type, const char *key);
     /* Returns the default value of `key`, or NULL if it has none. */

@@ -321,10 +321,11 @@ void add_config_record(struct record_list *records, enum image_resource type, st
                        struct wire_str key, struct wire_str value);
 /* Returns 0, or INVALID_CONFIG with a message in `text` if the config name is empty. */
 int16_t config_check_name(struct wire_str key, struct err_text *text);
-/* Checks that the topic's configs would be consistent with each other after applying `records` from
- * index `from` onwards. Returns 0, or a Kafka error code with a message in `text`. */
-int16_t configs_check_topic(const struct controller *controller, const char *topic,
-                            const struct record_list *records, size_t from, struct err_text *text);
+/* Checks that a resource's configs would be consistent with each other after applying `records`
+ * from index `from` onwards. Returns 0, or a Kafka error code with a message in `text`. */
+int16_t configs_check_combination(const struct controller *controller, enum image_resource type,
+                                  const char *name, const struct record_list *records, size_t from,
+                                  struct err_text *text);
 /* Validates one config; a NULL `value` deletes it. Returns 0, or a Kafka error code with a message
  * in `text`. */
 int16_t config_check(const struct controller *controller, enum image_resource type,

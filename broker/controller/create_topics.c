@@ -148,8 +148,9 @@ static int16_t add_configs(struct creation *creation)
     }
     return creation->requested->configs.count == 0
                ? 0
-               : configs_check_topic(creation->controller, creation->name, creation->records,
-                                     creation->first_record, &creation->text);
+               : configs_check_combination(creation->controller, IMAGE_RESOURCE_TOPIC,
+                                           creation->name, creation->records,
+                                           creation->first_record, &creation->text);
 }
 
 /* Returns the default topic configs and their sources. They are computed once and shared by all

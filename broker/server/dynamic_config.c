@@ -18,17 +18,24 @@ static void warn_not_applied(const struct broker *broker, const struct image_con
     logger_warn(env_logger(broker->env),
                 "settings: cannot apply a dynamic config: %s. To remove it, run: kafka-configs "
                 "--alter --entity-type %s --entity-%s%s --delete-config %s",
-                text->text, configs->type == IMAGE_RESOURCE_TOPIC ? "topics" : "brokers",
+                text->text,
+                configs->type == IMAGE_RESOURCE_TOPIC   ? "topics"
+                : configs->type == IMAGE_RESOURCE_GROUP ? "groups"
+                                                        : "brokers",
                 configs->name[0] == '\0' ? "default" : "name ", configs->name, key);
 }
 
-static void check_topic_overrides(const struct broker *broker, const char *topic)
+static void check_overrides(const struct broker *broker, enum image_resource type, const char *name)
 {
-    const struct image_configs *configs = image_configs(broker->image, IMAGE_RESOURCE_TOPIC, topic);
+    const struct image_configs *configs = image_configs(broker->image, type, name);
     for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
         const struct image_config *config = &configs->items[i];
         struct err_text text = {""};
-        if (topic_setting_check(broker->settings, config->key, config->value, &text) != ERR_NONE) {
+        enum err error =
+            type == IMAGE_RESOURCE_TOPIC
+                ? topic_setting_check(broker->settings, config->key, config->value, &text)
+                : group_setting_check(broker->settings, config->key, config->value, &text);
+        if (error != ERR_NONE) {
             warn_not_applied(broker, configs, config->key, &text);
         }
     }
@@ -106,8 +113,8 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
     for (size_t i = 0; i < delta->configs_count; i++) {
         const char *name = delta->configs[i]->name;
         enum image_resource type = delta->configs[i]->type;
-        if (type == IMAGE_RESOURCE_TOPIC) {
-            check_topic_overrides(broker, name);
+        if (type == IMAGE_RESOURCE_TOPIC || type == IMAGE_RESOURCE_GROUP) {
+            check_overrides(broker, type, name);
         } else if (type == IMAGE_RESOURCE_BROKER && (name[0] == '\0' || strcmp(name, id) == 0)) {
             apply_layer(broker, name,
                         name[0] == '\0' ? SETTING_LAYER_CLUSTER : SETTING_LAYER_BROKER);

@@ -11,7 +11,7 @@
 
 static void publish_to_groups(struct broker *broker, const struct image_delta *delta)
 {
-    groups_set_image(broker->groups, broker->image);
+    groups_set_image(broker->groups, broker->image, delta);
     const char **deleted = mem_array(delta->topic_count, sizeof *deleted);
     int count = 0;
     for (size_t i = 0; i < delta->topic_count; i++) {

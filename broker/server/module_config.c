@@ -5,13 +5,14 @@
 
 struct override {
     const struct image *image;
-    const char *topic;
+    enum image_resource type;
+    const char *resource;
 };
 
 static const char *override_of(void *ctx, const char *name)
 {
     const struct override *from = ctx;
-    return image_config_value(from->image, IMAGE_RESOURCE_TOPIC, from->topic, name);
+    return image_config_value(from->image, from->type, from->resource, name);
 }
 
 static void set_compression(const struct topic_settings *topic, struct log_config *log)
@@ -30,7 +31,7 @@ static void set_compression(const struct topic_settings *topic, struct log_confi
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out)
 {
     struct broker *broker = ctx;
-    struct override from = {broker->image, topic};
+    struct override from = {broker->image, IMAGE_RESOURCE_TOPIC, topic};
     struct topic_settings topic_settings =
         topic_settings_resolve(broker->settings, override_of, &from);
     out->min_insync_replicas = topic_settings.min_insync_replicas;
@@ -126,7 +127,41 @@ struct transactions_config node_transactions_config(struct broker *broker)
     };
 }
 
-struct groups_config node_groups_config(const struct broker *broker)
+static struct consumer_timing consumer_timing_of(void *ctx, const char *group_id)
+{
+    const struct broker *broker = ctx;
+    struct override from = {broker->image, IMAGE_RESOURCE_GROUP, group_id};
+    struct group_settings group = group_settings_resolve(broker->settings, override_of, &from);
+    return (struct consumer_timing){.session_timeout_ms = group.session_timeout_ms,
+                                    .heartbeat_interval_ms = group.heartbeat_interval_ms,
+                                    .assignment_interval_ms = group.assignment_interval_ms};
+}
+
+static struct consumer_groups_config consumer_groups_config(struct broker *broker)
+{
+    const struct settings *values = broker->settings->values;
+    const char *policy = settings_string(values, "group.consumer.migration.policy");
+    bool bidirectional = strcasecmp(policy, "bidirectional") == 0;
+    struct consumer_groups_config config = {
+        .allows_upgrade = bidirectional || strcasecmp(policy, "upgrade") == 0,
+        .allows_downgrade = bidirectional || strcasecmp(policy, "downgrade") == 0,
+        .max_size = settings_int(values, "group.consumer.max.size"),
+        .regex_refresh_interval_ms =
+            settings_int(values, "group.consumer.regex.refresh.interval.ms"),
+        .timing_of = consumer_timing_of,
+        .ctx = broker};
+    struct setting_list protocols = settings_list(values, "group.coordinator.rebalance.protocols");
+    for (size_t i = 0; i < protocols.count; i++) {
+        config.enabled |= strcmp(protocols.items[i], "consumer") == 0;
+    }
+    struct setting_list assignors = settings_list(values, "group.consumer.assignors");
+    for (size_t i = 0; i < assignors.count && i < CONSUMER_ASSIGNORS_MAX; i++) {
+        config.assignors[i] = group_assignor_name(assignors.items[i]);
+    }
+    return config;
+}
+
+struct groups_config node_groups_config(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     struct groups_config config = groups_config_default();
@@ -140,6 +175,7 @@ struct groups_config node_groups_config(const struct broker *broker)
     config.offsets_check_interval_ms = settings_long(values, "offsets.retention.check.interval.ms");
     config.commit_timeout_ms = settings_int(values, "offsets.commit.timeout.ms");
     config.load_buffer_bytes = settings_int(values, "offsets.load.buffer.size");
+    config.consumer = consumer_groups_config(broker);
     return config;
 }
 
@@ -156,6 +192,11 @@ static int16_t check_config(void *ctx, enum image_resource type, const char *nam
                    ? KAFKA_NONE
                    : KAFKA_INVALID_REQUEST;
     }
+    if (type == IMAGE_RESOURCE_GROUP) {
+        return group_setting_check(broker->settings, key, value, text) == ERR_NONE
+                   ? KAFKA_NONE
+                   : KAFKA_INVALID_CONFIG;
+    }
     if (topic_setting_check(broker->settings, key, value, text) != ERR_NONE) {
         return KAFKA_INVALID_CONFIG;
     }
@@ -166,11 +207,15 @@ static int16_t check_config(void *ctx, enum image_resource type, const char *nam
     return KAFKA_NONE;
 }
 
-static int16_t check_topic(void *ctx, const struct image *image, const char *topic,
-                           struct err_text *text)
+static int16_t check_combination(void *ctx, const struct image *image, enum image_resource type,
+                                 const char *name, struct err_text *text)
 {
     const struct broker *broker = ctx;
-    struct override from = {image, topic};
+    struct override from = {image, type, name};
+    if (type == IMAGE_RESOURCE_GROUP) {
+        struct group_settings group = group_settings_resolve(broker->settings, override_of, &from);
+        return group_settings_check(&group, text) == ERR_NONE ? KAFKA_NONE : KAFKA_INVALID_CONFIG;
+    }
     struct topic_settings resolved = topic_settings_resolve(broker->settings, override_of, &from);
     return topic_settings_check(&resolved, text) == ERR_NONE ? KAFKA_NONE : KAFKA_INVALID_CONFIG;
 }
@@ -222,7 +267,7 @@ struct controller_config node_controller_config(struct broker *broker)
                                           : balance_s < INT64_MAX / 1000 ? 1000 * balance_s
                                                                          : INT64_MAX / 2;
     config.config_hooks = (struct controller_config_hooks){.check = check_config,
-                                                           .check_topic = check_topic,
+                                                           .check_combination = check_combination,
                                                            .is_list = is_list,
                                                            .default_value = default_value,
                                                            .topic_default_at = topic_default_at,

@@ -437,7 +437,7 @@ struct log_cleaner_config node_cleaner_settings(const struct broker *broker);
  * treat 0 as "use the default". */
 int32_t node_setting_at_least_one(const struct settings *values, const char *name);
 struct replication_settings node_replication_settings(const struct broker *broker);
-struct groups_config node_groups_config(const struct broker *broker);
+struct groups_config node_groups_config(struct broker *broker);
 struct transactions_config node_transactions_config(struct broker *broker);
 struct controller_config node_controller_config(struct broker *broker);
 

@@ -167,11 +167,11 @@ static void get_field(struct decoder *d, const struct wire_field *f, void *at)
         get_array(d, f, at);
     } else if (f->flags & WIRE_POINTER) {
         void **target = at;
-        int8_t presence = wire_get_i8(d->in);
+        bool present = wire_get_i8(d->in) >= (wire_field_is_tagged(f, d->version) ? 1 : 0);
         *target = NULL;
-        if (presence < 0 && !wire_field_is_nullable(f, d->version)) {
+        if (!present && !wire_field_is_nullable(f, d->version)) {
             fail(d, ERR_CORRUPT);
-        } else if (presence >= 0 && d->in->error == ERR_NONE) {
+        } else if (present && d->in->error == ERR_NONE) {
             *target = get_memory(d, 1, f->type->size_bytes);
             if (*target != NULL) {
                 get_struct(d, f->type, *target);

@@ -143,7 +143,8 @@ static void put_field(struct encoder *e, const struct wire_field *f, const void 
             fail_unsupported(e);
             return;
         }
-        wire_put_i8(e->out, target == NULL ? -1 : 1);
+        /* Kafka marks a null struct with -1, but with 0 inside a tagged field. */
+        wire_put_i8(e->out, target != NULL ? 1 : wire_field_is_tagged(f, e->version) ? 0 : -1);
         if (target != NULL) {
             put_struct(e, f->type, target);
         }
@@ -181,7 +182,8 @@ static bool is_default(const struct wire_field *f, const uint8_t *at)
         return ((const struct wire_array *)(const void *)at)->count == (null ? -1 : 0);
     }
     if (f->flags & WIRE_POINTER) {
-        return *(const void *const *)(const void *)at == NULL;
+        /* Unless the default is null, Kafka reads an omitted tag as a struct of default values. */
+        return (null || f->tag < 0) && *(const void *const *)(const void *)at == NULL;
     }
     switch ((enum wire_kind)f->kind) {
     case WIRE_KIND_UUID:

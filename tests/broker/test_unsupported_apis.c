@@ -29,33 +29,6 @@ static void test_share_coordinator(void **state)
     one_broker_free(b);
 }
 
-/* ConsumerGroupHeartbeat is advertised and rejected, because some clients report no error when the
- * API is missing. */
-static void test_consumer_protocol(void **state)
-{
-    (void)state;
-    struct one_broker *b = one_broker_new(1, NULL);
-    struct raw_conn *c = raw_conn_new(b);
-    struct arena arena = {0};
-    struct consumer_group_heartbeat_request *r = request_new(WIRE_CONSUMER_GROUP_HEARTBEAT, &arena);
-    for (int16_t version = 0; version <= 1; version++) {
-        const struct consumer_group_heartbeat_response *out =
-            raw_conn_call(c, WIRE_CONSUMER_GROUP_HEARTBEAT, version, r, &arena);
-        assert_int_equal(out->error_code, KAFKA_UNSUPPORTED_VERSION);
-        assert_non_null(strstr(wire_str_dup(&arena, out->error_message), "group.protocol=classic"));
-    }
-    const struct api_versions_response *versions =
-        raw_conn_call(c, WIRE_API_VERSIONS, 2, request_new(WIRE_API_VERSIONS, &arena), &arena);
-    bool advertised = false;
-    for (int32_t i = 0; i < versions->api_keys.count; i++) {
-        advertised |= versions->api_keys.items[i].api_key == WIRE_CONSUMER_GROUP_HEARTBEAT;
-    }
-    assert_true(advertised);
-    arena_free(&arena);
-    raw_conn_free(c);
-    one_broker_free(b);
-}
-
 static void test_sasl(void **state)
 {
     (void)state;
@@ -96,7 +69,7 @@ static void test_acls(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_share_coordinator),
-                                       cmocka_unit_test(test_consumer_protocol),
+
                                        cmocka_unit_test(test_sasl), cmocka_unit_test(test_acls)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

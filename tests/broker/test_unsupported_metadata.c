@@ -17,8 +17,8 @@
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
     }
 
-static const struct wire_bytes group_on = RECORD("\1\14\0\16group.version\0\1\0");
-static const struct wire_bytes group_off = RECORD("\1\14\0\16group.version\0\0\0");
+static const struct wire_bytes share_on = RECORD("\1\14\0\16share.version\0\1\0");
+static const struct wire_bytes share_off = RECORD("\1\14\0\16share.version\0\0\0");
 static const struct wire_bytes level_25 = RECORD("\1\14\0\21metadata.version\0\31\0");
 static const struct wire_bytes level_34 = RECORD("\1\14\0\21metadata.version\0\42\0");
 static const struct wire_bytes delegation_token = RECORD("\1\12\0");
@@ -31,7 +31,7 @@ static const struct {
     const struct wire_bytes *record;
     const char *message;
 } cases[] = {
-    {&group_on, "group.version=1 (supported: 0)"},
+    {&share_on, "share.version=1 (supported: 0)"},
     {&level_34, "metadata.version=34 (supported: 17 to 33)"},
     {&delegation_token, "record type 10 (DelegationTokenRecord)"},
     {&topic_v9, "TopicRecord version 9"},
@@ -157,11 +157,11 @@ static void only_the_final_state_counts(void **state)
     (void)state;
     struct three_brokers *t = killed_node();
     struct one_broker *b = brokers_get(t, 1);
-    write_snapshot(b, ZERO_SNAPSHOT, group_on);
-    append_to_log(b, group_on);
+    write_snapshot(b, ZERO_SNAPSHOT, share_on);
+    append_to_log(b, share_on);
     /* Add enough no-op records that the broker cannot replay the log in a single step. */
     append_batch(b, SEGMENT, NOT_CONTROL, no_op, 10000);
-    append_to_log(b, group_off);
+    append_to_log(b, share_off);
     append_to_log(b, begin_transaction);
     append_to_log(b, level_34);
     append_to_log(b, abort_transaction);
@@ -238,12 +238,12 @@ static void a_node_rejoins_after_the_cluster_disabled_the_feature(void **state)
     brokers_run(t, 2000);
     for (int32_t id = 1; id <= 3; id++) {
         brokers_kill(t, id);
-        append_to_log(brokers_get(t, id), group_on);
+        append_to_log(brokers_get(t, id), share_on);
     }
     assert_start_rejected(t, 3, "while the controllers are reachable");
     for (int32_t id = 1; id <= 2; id++) {
         append_batch(brokers_get(t, id), SEGMENT, NOT_CONTROL, no_op, 10000);
-        append_to_log(brokers_get(t, id), group_off);
+        append_to_log(brokers_get(t, id), share_off);
         brokers_start_async(t, id);
     }
     brokers_run(t, 10000);

@@ -1,6 +1,6 @@
-"""Tests the console with a KIP-848 consumer group on Apache Kafka: members, assignments and offset reset.
+"""Tests the console with a KIP-848 consumer group: members, assignments and offset reset.
 
-APACHE_KAFKA_JARS must be set.
+The test runs on Apache Kafka and on Barnabas. APACHE_KAFKA_JARS must be set.
 """
 import json
 import os
@@ -15,14 +15,13 @@ TOPIC, GROUP, PARTITIONS = 'orders', 'modern', 4
 
 
 class Groups(unittest.TestCase):
+    cluster_type = apache_kafka_fixture.ApacheCluster
+
     def setUp(self):
-        broker, controller = cluster_fixture.free_ports(2)
-        self.address = '127.0.0.1:%d' % broker
-        self.broker = apache_kafka_fixture.ApacheBroker(
-            'node.id=1', 'process.roles=broker,controller', 'listeners=PLAINTEXT://%s,CONTROLLER://127.0.0.1:%d' % (self.address, controller),
-            'controller.quorum.voters=1@127.0.0.1:%d' % controller, 'offsets.topic.replication.factor=1')
+        self.broker, = self.cluster_type(1, 'offsets.topic.replication.factor=1', 'group.consumer.heartbeat.interval.ms=500',
+                                         'group.consumer.min.heartbeat.interval.ms=500').start().brokers
+        self.address = self.broker.address
         self.consumers = []
-        self.broker.start()
 
     def tearDown(self):
         for consumer in self.consumers:
@@ -74,6 +73,10 @@ class Groups(unittest.TestCase):
         self.assertEqual(sum(o['committed'] for o in self.group()['offsets']), 0)
         self.barnabas('undo', 'last')
         self.assertEqual(sum(o['committed'] for o in self.group()['offsets']), 400)
+
+
+class GroupsOnBarnabas(Groups):
+    cluster_type = cluster_fixture.Cluster
 
 
 if __name__ == '__main__':

@@ -102,7 +102,7 @@ def main():
     tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--feature', 'metadata.version=33')
     tools('select supported features with --feature', *features, 'upgrade', '--release-version', '4.4-IV2', code=1)
     tools('might lose', *features, 'downgrade', '--metadata', '4.2', code=1)
-    tools('does not support the feature', *features, 'upgrade', '--feature', 'group.version=1', code=1)
+    tools('does not support the feature', *features, 'upgrade', '--feature', 'share.version=1', code=1)
     tools('is not registered', 'ClusterTool', 'unregister', *at, '--id', '9', code=1)
     servers.broker(4).kill9()
     tools('Broker 4 is no longer registered', 'ClusterTool', 'unregister', *at, '--id', '4')

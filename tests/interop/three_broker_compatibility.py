@@ -475,7 +475,7 @@ def test_barnabas_joins_kafka():
     tools = Tools()
     controller = '127.0.0.1:%d' % cluster_fixture.free_ports(1)[0]
     cluster_id = 'MkU3OEVBNTcwNTJENDM2Qg'
-    lowered = ['group.version', 'share.version', 'streams.version']
+    lowered = ['share.version', 'streams.version']
     apache = Apache(1, cluster_id, tools, 'process.roles=broker,controller', 'listeners=LISTENER,CONTROLLER://' + controller,
                     'controller.quorum.voters=1@' + controller, 'offsets.topic.replication.factor=2', 'broker.session.timeout.ms=4000',
                     features=['metadata.version=33'] + [name + '=0' for name in lowered])

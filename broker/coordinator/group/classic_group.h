@@ -93,6 +93,8 @@ struct classic_group *classic_group_create(struct group_shard *shard, struct wir
 /* Frees a group that is empty and has no record in __consumer_offsets. Such a group is left behind
  * by a client that never finishes joining. */
 void classic_group_free_if_unused(struct classic_group *group);
+void classic_record_add(struct coordinator_batch *batch, struct wire_str group_id,
+                        const struct group_metadata_value *value);
 bool classic_record_replay(struct group_shard *shard, struct coordinator_record *record);
 
 /* A write of a group's metadata record that is not committed yet. */
@@ -139,6 +141,8 @@ void group_leave(struct groups *service, struct coordinator_call *call);
 /* Starts a rebalance and logs `reason`. If one is in progress, tries to complete its join phase. */
 void group_rebalance(struct classic_group *group, const char *reason);
 void group_try_complete_join(struct classic_group *group);
+void group_fill_join_error(struct coordinator_call *call, int16_t error, const char *member_id);
+void group_fill_sync_error(struct coordinator_call *call, int16_t error);
 void group_respond_join(struct member *member, int16_t error);
 void group_respond_sync(struct member *member, int16_t error);
 /* Removes the member and rebalances the group. */

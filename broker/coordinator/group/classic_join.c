@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/coordinator/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -33,7 +34,7 @@ void group_set_state(struct classic_group *group, enum group_state state)
     group->state_timestamp_ms = env_wall_ms(group->shard->service->env);
 }
 
-static void fill_join_error(struct coordinator_call *call, int16_t error, const char *member_id)
+void group_fill_join_error(struct coordinator_call *call, int16_t error, const char *member_id)
 {
     struct join_group_response *response = call->response;
     wire_defaults(&wire_join_group_response, response);
@@ -48,7 +49,7 @@ static void fill_join_error(struct coordinator_call *call, int16_t error, const 
 static void reject_join(struct coordinator_call *call, int16_t error)
 {
     const struct join_group_request *request = call->request;
-    fill_join_error(call, error, wire_str_dup(call->arena, request->member_id));
+    group_fill_join_error(call, error, wire_str_dup(call->arena, request->member_id));
     coordinator_call_done(call);
 }
 
@@ -96,7 +97,7 @@ void group_respond_join(struct member *member, int16_t error)
         return;
     }
     if (error != KAFKA_NONE) {
-        fill_join_error(call, error, error == KAFKA_UNKNOWN_MEMBER_ID ? "" : member->id);
+        group_fill_join_error(call, error, error == KAFKA_UNKNOWN_MEMBER_ID ? "" : member->id);
     } else {
         fill_join(member, call);
     }
@@ -443,7 +444,7 @@ static void join_new(struct groups *service, struct classic_group *group,
     /* From v4, a new member must rejoin with the member ID that it is given here (KIP-394). */
     if (call->api_version >= 4) {
         pending_add(group, member_id, request->session_timeout_ms);
-        fill_join_error(call, KAFKA_MEMBER_ID_REQUIRED, member_id);
+        group_fill_join_error(call, KAFKA_MEMBER_ID_REQUIRED, member_id);
         coordinator_call_done(call);
         return;
     }
@@ -507,7 +508,7 @@ static void reject_from_full_group(struct classic_group *group, struct coordinat
         pending_free(pending);
         group_try_complete_join(group);
     }
-    fill_join_error(call, KAFKA_GROUP_MAX_SIZE_REACHED, "");
+    group_fill_join_error(call, KAFKA_GROUP_MAX_SIZE_REACHED, "");
     coordinator_call_done(call);
 }
 
@@ -519,6 +520,11 @@ void group_join(struct groups *service, struct coordinator_call *call)
         error == KAFKA_NONE ? groups_find_shard(service, request->group_id, &error) : NULL;
     if (shard == NULL) {
         reject_join(call, error);
+        return;
+    }
+    struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
+    if (consumers != NULL && consumers->members != NULL) {
+        consumer_group_classic_join(consumers, call);
         return;
     }
     struct classic_group *group = classic_group_find(shard, request->group_id);
@@ -536,6 +542,15 @@ void group_join(struct groups *service, struct coordinator_call *call)
         (group != NULL && !group_supports_protocols(group, request))) {
         reject_join(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
+    }
+    if (consumers != NULL) { /* An empty group changes its type under any migration policy. */
+        struct coordinator_batch batch = coordinator_batch_of(&shard->base);
+        consumer_write_group_tombstones(consumers->base, &batch);
+        error = coordinator_append(&batch);
+        if (error != KAFKA_NONE) {
+            reject_join(call, error);
+            return;
+        }
     }
     if (group == NULL) {
         group = classic_group_create(shard, request->group_id);

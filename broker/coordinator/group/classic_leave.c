@@ -1,6 +1,7 @@
 /* LeaveGroup and member removal. From version 3, a request can remove several members (KIP-345). */
 #include <string.h>
 
+#include "broker/coordinator/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -76,6 +77,11 @@ void group_leave(struct groups *service, struct coordinator_call *call)
     if (shard == NULL) {
         response->error_code = error;
         coordinator_call_done(call);
+        return;
+    }
+    struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
+    if (consumers != NULL) {
+        consumer_group_classic_leave(consumers, call);
         return;
     }
     struct classic_group *group = classic_group_find(shard, request->group_id);

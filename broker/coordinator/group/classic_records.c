@@ -20,6 +20,14 @@ static void fill_member(struct group_metadata_value_member *out, const struct cl
     out->assignment.size = member->assignment_size;
 }
 
+void classic_record_add(struct coordinator_batch *batch, struct wire_str group_id,
+                        const struct group_metadata_value *value)
+{
+    struct group_metadata_key key = {.group = group_id};
+    coordinator_batch_add(batch, RECORD_GROUP_METADATA, &wire_group_metadata_key, &key,
+                          &wire_group_metadata_value, GROUP_VALUE_VERSION, value);
+}
+
 static void add_group_record(const struct classic_group *group, struct coordinator_batch *batch)
 {
     struct group_metadata_value value;
@@ -35,9 +43,7 @@ static void add_group_record(const struct classic_group *group, struct coordinat
     LIST_FOREACH(node, &group->members) {
         fill_member(&value.members.items[i++], group, CONTAINER_OF(node, struct member, node));
     }
-    struct group_metadata_key key = {.group = wire_str(group->id)};
-    coordinator_batch_add(batch, RECORD_GROUP_METADATA, &wire_group_metadata_key, &key,
-                          &wire_group_metadata_value, GROUP_VALUE_VERSION, &value);
+    classic_record_add(batch, wire_str(group->id), &value);
     mem_free(value.members.items);
 }
 

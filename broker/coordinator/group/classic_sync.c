@@ -6,18 +6,24 @@
  * Failure modes: if the write fails, all waiting members get the error and the group rebalances. */
 #include <string.h>
 
+#include "broker/coordinator/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
 enum { EXTRA_ASSIGNMENTS_MAX = 1000 };
 
-static void reject_sync(struct coordinator_call *call, int16_t error)
+void group_fill_sync_error(struct coordinator_call *call, int16_t error)
 {
     struct sync_group_response *response = call->response;
     wire_defaults(&wire_sync_group_response, response);
     response->error_code = error;
     response->assignment.size = 0;
+}
+
+static void reject_sync(struct coordinator_call *call, int16_t error)
+{
+    group_fill_sync_error(call, error);
     coordinator_call_done(call);
 }
 
@@ -130,6 +136,11 @@ void group_sync(struct groups *service, struct coordinator_call *call)
                                                                       : error);
         return;
     }
+    struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
+    if (consumers != NULL) {
+        consumer_group_classic_sync(consumers, call);
+        return;
+    }
     struct classic_group *group = classic_group_find(shard, request->group_id);
     struct member *member = NULL;
     error = group == NULL ? KAFKA_UNKNOWN_MEMBER_ID : check_sync(group, request, &member);
@@ -169,6 +180,11 @@ void group_heartbeat(struct groups *service, struct coordinator_call *call)
         /* A loading coordinator cannot check the member yet, so the heartbeat succeeds. */
         response->error_code = error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ? KAFKA_NONE : error;
         coordinator_call_done(call);
+        return;
+    }
+    struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
+    if (consumers != NULL) {
+        consumer_group_classic_heartbeat(consumers, call);
         return;
     }
     struct classic_group *group = classic_group_find(shard, request->group_id);

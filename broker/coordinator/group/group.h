@@ -3,8 +3,9 @@
  * This broker coordinates the groups that hash to the __consumer_offsets partitions it leads.
  * Event-loop thread only.
  *
- * Source: the classic rebalance protocol (KIP-62, 345, 394, 429, 559, 800, 814), offset expiry
- * (KIP-211), RequireStable (KIP-447), listing and deleting groups (KIP-222, 229, 518, 848). */
+ * Source: the classic rebalance protocol (KIP-62, 345, 394, 429, 559, 800, 814), the consumer
+ * protocol (KIP-848), offset expiry (KIP-211), RequireStable (KIP-447), listing and deleting groups
+ * (KIP-222, 229, 518, 848). */
 #ifndef BROKER_COORDINATOR_GROUP_GROUP_H
 #define BROKER_COORDINATOR_GROUP_GROUP_H
 
@@ -16,6 +17,28 @@
 
 struct groups;
 
+struct consumer_timing {
+    int32_t session_timeout_ms;
+    int32_t heartbeat_interval_ms;
+    int32_t assignment_interval_ms;
+};
+
+enum { CONSUMER_ASSIGNORS_MAX = 2 };
+
+/* The group.consumer.* settings (KIP-848). */
+struct consumer_groups_config {
+    bool enabled; /* group.coordinator.rebalance.protocols includes "consumer". */
+    bool allows_upgrade;
+    bool allows_downgrade;
+    int32_t max_size;
+    int32_t regex_refresh_interval_ms;
+    /* Static strings "uniform" or "range", followed by NULL. The first is the default. */
+    const char *assignors[CONSUMER_ASSIGNORS_MAX + 1];
+    /* Returns the settings that can change at run time and for each group. */
+    struct consumer_timing (*timing_of)(void *ctx, const char *group_id);
+    void *ctx;
+};
+
 struct groups_config {
     int32_t min_session_timeout_ms;     /* group.min.session.timeout.ms */
     int32_t max_session_timeout_ms;     /* group.max.session.timeout.ms */
@@ -26,6 +49,7 @@ struct groups_config {
     int64_t offsets_check_interval_ms;  /* offsets.retention.check.interval.ms */
     int32_t commit_timeout_ms;          /* offsets.commit.timeout.ms */
     int32_t load_buffer_bytes;          /* offsets.load.buffer.size */
+    struct consumer_groups_config consumer;
 };
 
 struct groups_config groups_config_default(void);
@@ -41,8 +65,9 @@ struct coordinator *groups_coordinator(struct groups *groups);
  * which are not kept. */
 void groups_topics_deleted(struct groups *groups, const char *const *topics, int count);
 /* Sets the metadata image used to resolve topic names and IDs. The caller keeps it alive until the
- * next call. */
-void groups_set_image(struct groups *groups, const struct image *image);
+ * next call. `delta` holds the changes since the previous call. */
+void groups_set_image(struct groups *groups, const struct image *image,
+                      const struct image_delta *delta);
 
 /* Handles a group or offset request. `done` runs once, possibly before this function returns. All
  * errors are reported as Kafka error codes in the response. */

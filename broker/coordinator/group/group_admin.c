@@ -109,6 +109,17 @@ static void describe_members(const struct classic_group *group, struct coordinat
     }
 }
 
+struct wire_str group_not_found_message(struct coordinator_call *call, struct group_shard *shard,
+                                        struct wire_str id, const char *type_name)
+{
+    int shown = (int)utf8_prefix_size(id.data, (size_t)id.size, GROUP_ID_SHOWN_MAX);
+    if (group_find(shard, id) == NULL) {
+        return wire_str(arena_printf(call->arena, "Group %.*s not found.", shown, id.data));
+    }
+    return wire_str(
+        arena_printf(call->arena, "Group %.*s is not a %s group.", shown, id.data, type_name));
+}
+
 static void describe_one(struct groups *service, struct coordinator_call *call, uint64_t serial,
                          int32_t index)
 {
@@ -127,13 +138,11 @@ static void describe_one(struct groups *service, struct coordinator_call *call, 
         return;
     }
     struct group *group = group_find(shard, id);
-    if (group == NULL) {
+    if (group == NULL || strcmp(group->type->name, "classic") != 0) {
         out->group_state = wire_str("Dead");
         if (call->api_version >= 6) { /* From v6, an unknown group is an error (KIP-1043). */
             out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
-            int shown = (int)utf8_prefix_size(id.data, (size_t)id.size, GROUP_ID_SHOWN_MAX);
-            out->error_message =
-                wire_str(arena_printf(call->arena, "Group %.*s not found.", shown, id.data));
+            out->error_message = group_not_found_message(call, shard, id, "classic");
         }
         return;
     }

@@ -1,6 +1,15 @@
 /* The group coordinator's state machine: routes requests and records to their handlers. */
+#include "broker/coordinator/consumer/consumer_group.h"
 #include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
+
+static struct consumer_timing default_timing(void *ctx, const char *group_id)
+{
+    (void)ctx;
+    (void)group_id;
+    return (struct consumer_timing){
+        .session_timeout_ms = 45000, .heartbeat_interval_ms = 5000, .assignment_interval_ms = 1000};
+}
 
 struct groups_config groups_config_default(void)
 {
@@ -12,7 +21,14 @@ struct groups_config groups_config_default(void)
                                   .offsets_retention_ms = INT64_C(10080) * 60000,
                                   .offsets_check_interval_ms = 600000,
                                   .commit_timeout_ms = 5000,
-                                  .load_buffer_bytes = 5242880};
+                                  .load_buffer_bytes = 5242880,
+                                  .consumer = {.enabled = true,
+                                               .allows_upgrade = true,
+                                               .allows_downgrade = true,
+                                               .max_size = INT32_MAX,
+                                               .regex_refresh_interval_ms = 600000,
+                                               .assignors = {"uniform", "range"},
+                                               .timing_of = default_timing}};
 }
 
 static bool on_expiry(struct coordinator_timer *timer)
@@ -41,7 +57,7 @@ static bool replay(struct coordinator_shard *base, struct coordinator_record *re
     case RECORD_GROUP_METADATA:
         return classic_record_replay(group_shard_of(base), record);
     default:
-        return true; /* The record belongs to a group type that only Apache Kafka supports. */
+        return consumer_record_replay(group_shard_of(base), record);
     }
 }
 
@@ -89,6 +105,7 @@ struct groups *groups_new(struct env *env, const struct groups_config *config)
     struct groups *groups = mem_zalloc(sizeof *groups);
     groups->env = env;
     groups->config = *config;
+    groups->topics_version = 1;
     groups->coordinator = (struct coordinator){.env = env,
                                                .machine = &machine,
                                                .ctx = groups,
@@ -108,11 +125,20 @@ struct coordinator *groups_coordinator(struct groups *groups)
     return &groups->coordinator;
 }
 
-void groups_set_image(struct groups *groups, const struct image *image)
+void groups_set_image(struct groups *groups, const struct image *image,
+                      const struct image_delta *delta)
 {
     const struct image_topic *topic = image_topic_by_name(image, machine.topic);
     groups->image = image;
     groups->coordinator.partition_count = topic != NULL ? topic->partition_count : 0;
+    groups->topics_version += delta->topic_count > 0;
+    bool visibility_changed = delta->entry_count > 0; /* The entries include the ACLs. */
+    for (size_t i = 0; i < delta->topic_count; i++) {
+        visibility_changed |= delta->topics[i]->created;
+    }
+    if (visibility_changed) {
+        groups->visible_topics_offset = image_offset(image);
+    }
 }
 
 void groups_submit(struct groups *groups, struct coordinator_call *call)
@@ -125,6 +151,8 @@ void groups_submit(struct groups *groups, struct coordinator_call *call)
         {WIRE_SYNC_GROUP, group_sync},
         {WIRE_HEARTBEAT, group_heartbeat},
         {WIRE_LEAVE_GROUP, group_leave},
+        {WIRE_CONSUMER_GROUP_HEARTBEAT, consumer_group_heartbeat},
+        {WIRE_CONSUMER_GROUP_DESCRIBE, consumer_group_describe},
         {WIRE_OFFSET_COMMIT, group_offset_commit},
         {WIRE_TXN_OFFSET_COMMIT, group_txn_offset_commit},
         {WIRE_OFFSET_FETCH, group_offset_fetch},

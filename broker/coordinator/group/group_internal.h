@@ -15,6 +15,13 @@ enum group_record_type {
     RECORD_LEGACY_OFFSET_COMMIT = 0, /* Used before Kafka 0.9, with the same key layout. */
     RECORD_OFFSET_COMMIT = 1,
     RECORD_GROUP_METADATA = 2,
+    RECORD_CONSUMER_GROUP = 3,
+    RECORD_CONSUMER_PARTITION_METADATA = 4, /* Written before Kafka 4.1, and only deleted here. */
+    RECORD_CONSUMER_MEMBER = 5,
+    RECORD_CONSUMER_ASSIGNMENT_EPOCH = 6,
+    RECORD_CONSUMER_TARGET = 7,
+    RECORD_CONSUMER_CURRENT = 8,
+    RECORD_CONSUMER_REGEX = 16,
 };
 
 struct groups {
@@ -22,6 +29,10 @@ struct groups {
     struct env *env;
     struct groups_config config;
     const struct image *image;
+    uint64_t topics_version; /* Starts at 1, and rises with every change to a topic. */
+    /* The metadata offset of the last change that can alter the matches of a regular expression. */
+    int64_t visible_topics_offset;
+    int64_t next_size_warning_ms;
     uint64_t last_serial; /* See mark_visited. */
 };
 
@@ -147,6 +158,10 @@ int16_t group_remove(struct group *group);
 void group_remove_stale_offsets(struct group *group);
 /* Expires offsets and empty groups that are past retention (KIP-211). */
 void group_shard_expire(struct group_shard *shard);
+
+/* Explains GROUP_ID_NOT_FOUND for a group that is missing or whose type is not `type_name`. */
+struct wire_str group_not_found_message(struct coordinator_call *call, struct group_shard *shard,
+                                        struct wire_str id, const char *type_name);
 
 void group_offset_commit(struct groups *service, struct coordinator_call *call);
 void group_txn_offset_commit(struct groups *service, struct coordinator_call *call);

@@ -173,6 +173,8 @@ struct coordinator_call {
     struct arena *arena;
     struct wire_str client_id;
     const char *client_host; /* An IP address, without Kafka's leading "/". */
+    /* Authorizes the client for a topic that its request does not name. */
+    bool (*may_describe_topic)(struct coordinator_call *call, struct wire_str topic);
     void (*done)(struct coordinator_call *call);
     void *ctx;
     /* For TxnOffsetCommit and AddPartitionsToTxn, an error from the caller's own checks. The

@@ -89,6 +89,13 @@ def begin_transactions(node):
                   V3AndBelowTopics=[dict(Name=topic, Partitions=[0]) for topic in TOPICS])
 
 
+def start_consumer_group(node):
+    node.call('CreateTopics', 7, Topics=[dict(Name='consumed', NumPartitions=1, ReplicationFactor=1)], TimeoutMs=TIMEOUT_MS)
+    node.await_metadata()
+    node.call('ConsumerGroupHeartbeat', 1, GroupId='consumers', MemberId='member', RebalanceTimeoutMs=TIMEOUT_MS,
+              SubscribedTopicNames=['consumed'], TopicPartitions=[])
+
+
 def send(nodes, report, case, rights, listener, version):
     """Compares the responses to one request, and returns Kafka's."""
     exchange = Exchange('%s  # %s listener, %s' % (case.api, listener, rights), case.api, version, None, case.label, False)
@@ -142,6 +149,7 @@ def main():
         CONNECTIONS[node, 'super user'] = Connection(node, node.controller_port)
         restore_resources(node)
         begin_transactions(node)
+        start_consumer_group(node)
     for number, case in enumerate(CASES, 1):
         targets = [(listener, version) for listener in LISTENERS if case.listener in (None, listener)
                    for version in advertised[listener].get(case.api, ()) if case.since <= version <= case.until]

@@ -79,6 +79,8 @@ class Aliases:
             return None
         if name == 'Records':
             value = decode_batches(value)
+        if api.startswith('ConsumerGroup') and name in ('Partitions', 'SubscribedTopicNames'):
+            value = sorted(value)
         if name == 'TransactionStates':  # Producer ids must get their aliases in the same order on both brokers.
             value = sorted(value, key=lambda state: state['TransactionalId'])
         if api == 'DescribeTransactions' and name == 'Partitions':

@@ -5,9 +5,10 @@
 
 enum { UPDATE_FEATURES = 57, INCREMENTAL = 44 };
 
-static int16_t accept_topic_configs(void *ctx, const struct image *image, const char *topic,
-                                    struct err_text *text)
+static int16_t accept_topic_configs(void *ctx, const struct image *image, enum image_resource type,
+                                    const char *topic, struct err_text *text)
 {
+    (void)type;
     (void)ctx;
     (void)text;
     assert_non_null(image_topic_by_name(image, topic));
@@ -28,7 +29,7 @@ static void resource_name_with_nul_is_rejected(void **state)
     struct controller_config config = controller_config_default();
     config.node_id = 100;
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
-    config.config_hooks.check_topic = accept_topic_configs;
+    config.config_hooks.check_combination = accept_topic_configs;
     struct fixture fixture;
     fixture_start(&fixture, &config, true);
     fixture_add_broker(&fixture, 1, NULL);

@@ -143,7 +143,7 @@ void fixture_free(struct fixture *f)
 static void publish_metadata(struct fixture *f, const struct image_delta *delta)
 {
     if (f->groups != NULL) {
-        groups_set_image(f->groups, f->image);
+        groups_set_image(f->groups, f->image, delta);
         for (size_t i = 0; i < delta->topic_count; i++) {
             const char *name = delta->topics[i]->name;
             if (delta->topics[i]->deleted) {

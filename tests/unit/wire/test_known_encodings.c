@@ -235,13 +235,29 @@ static void test_records(void **state)
     check(&wire_end_txn_marker, 0, &marker, "00000006");
 }
 
+/* The bytes come from ConsumerGroupMemberMetadataValue in Kafka 4.4.0. If the null were omitted,
+ * Kafka would take the member for a classic one. */
+static void test_tagged_nullable_struct(void **state)
+{
+    (void)state;
+    const struct wire_message *schema = &wire_consumer_group_member_metadata_value;
+    struct consumer_group_member_metadata_value value;
+    wire_defaults(schema, &value);
+    check(schema, 0, &value, "010101010101 ffffffff 01 01 00 01 00");
+    struct consumer_group_member_metadata_value_classic_member_metadata classic = {
+        .session_timeout_ms = 7};
+    value.classic_member_metadata = &classic;
+    check(schema, 0, &value, "010101010101 ffffffff 01 01 00 07 01 00000007 01 00");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_api_versions),      cmocka_unit_test(test_metadata_request),
-        cmocka_unit_test(test_metadata_response), cmocka_unit_test(test_fetch_request),
-        cmocka_unit_test(test_fetch_response),    cmocka_unit_test(test_produce),
-        cmocka_unit_test(test_nullable_struct),   cmocka_unit_test(test_records),
+        cmocka_unit_test(test_api_versions),           cmocka_unit_test(test_metadata_request),
+        cmocka_unit_test(test_metadata_response),      cmocka_unit_test(test_fetch_request),
+        cmocka_unit_test(test_fetch_response),         cmocka_unit_test(test_produce),
+        cmocka_unit_test(test_nullable_struct),        cmocka_unit_test(test_records),
+        cmocka_unit_test(test_tagged_nullable_struct),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

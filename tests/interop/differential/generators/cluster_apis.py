@@ -61,7 +61,7 @@ def alter_replica_log_dirs(s):
 
 @generator('UpdateFeatures', admin=2)
 def update_features(s):
-    unchanged = [('metadata.version', 33), ('eligible.leader.replicas.version', 1), ('kraft.version', 0), ('group.version', 0)]
+    unchanged = [('metadata.version', 33), ('eligible.leader.replicas.version', 1), ('kraft.version', 0), ('group.version', 1)]
     mistaken = [('metadata.version', 0), ('metadata.version', 7), ('metadata.version', 1000), ('eligible.leader.replicas.version', 2),
                 ('eligible.leader.replicas.version', -1), ('kraft.version', 2), ('unknown', 1), ('', 1)]
     changing = [('eligible.leader.replicas.version', 0), ('metadata.version', 32), ('unknown', 0)]

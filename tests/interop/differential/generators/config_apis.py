@@ -1,11 +1,11 @@
-"""Generates requests that describe and alter topic and broker configs. These scenarios write no records, so
+"""Generates requests that describe and alter topic, broker and group configs. These scenarios write no records, so
 changing retention or compaction has no side effects.
 """
 from ..broker_fixtures import NODE_ID
 from ..scenario import Changes, family, generator
 from .random_values import INT32_MAX, INT64_MAX, create_topic, maybe_repeat, pick_topic
 
-TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS = 2, 4, 8, 16
+TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP = 2, 4, 8, 16, 32
 SET, DELETE, APPEND, SUBTRACT = range(4)
 # Maps each topic config to two lists of test values: ordinary ones, and boundary or invalid ones.
 TOPIC_CONFIGS = {
@@ -29,6 +29,11 @@ TOPIC_CONFIGS = {
     'unclean.leader.election.enable': (['true', 'false'], ['TRUE', 1, 'yes']),
     'leader.replication.throttled.replicas': (['*', '0:1', '0:1,1:1'], ['0', '*,0:1']),
 }
+GROUP_CONFIGS = {
+    'consumer.session.timeout.ms': ([45000, 600000], [44999, 600001, ' 50000']),
+    'consumer.heartbeat.interval.ms': ([5000, 15000], [4999, 15001]),
+    'consumer.assignment.interval.ms': ([0, 15000], [-1, 15001]),
+}
 BROKER_CONFIGS = {
     'log.retention.bytes': ([-1, 10 ** 12], ['1g']),
     'message.max.bytes': ([100000, 2000000], [-1]),
@@ -45,6 +50,7 @@ def configs(s):
         dict(ResourceType=BROKER, ResourceName=broker, Configs=[
             dict(Name=name, ConfigOperation=DELETE, Value=None) for name in BROKER_CONFIGS if name != 'auto.create.topics.enable'])
         for broker in ('', str(NODE_ID))]))
+    s.cleanups.append(lambda node: node.call('AlterConfigs', 2, Resources=[dict(ResourceType=GROUP, ResourceName=s.prefix + 'g')]))
     create_topic(s, 'a', 1)
     create_topic(s, 'b', 1, {'cleanup.policy': 'compact'})
 
@@ -61,8 +67,10 @@ def pick_configs(s, table):
 
 
 def pick_resources(s):
-    """Picks random config resources. Returns a list of (resource, TOPIC_CONFIGS or BROKER_CONFIGS)."""
+    """Picks random config resources. Returns a list of (resource, its table of test values)."""
     def resource():
+        if s.chance(0.2):
+            return dict(ResourceType=GROUP, ResourceName=s.usually(s.prefix + 'g', '')), GROUP_CONFIGS
         if s.chance(0.7):
             return dict(ResourceType=TOPIC, ResourceName=pick_topic(s).name), TOPIC_CONFIGS
         return dict(ResourceType=BROKER, ResourceName=s.usually(s.pick('', str(NODE_ID)), '7', 'abc')), BROKER_CONFIGS
@@ -77,7 +85,7 @@ def describe_configs(s):
         # plug-ins, which differ between Kafka and Barnabas.
         if table is TOPIC_CONFIGS and s.chance(0.3):
             return s.pick(None, [])
-        return s.sample(list(table), 5) + s.usually([], ['unknown'], ['compression.type\0'])
+        return s.sample(list(table), min(5, len(table))) + s.usually([], ['unknown'], ['compression.type\0'])
 
     s.send(Resources=[dict(resource, ConfigurationKeys=keys(table)) for resource, table in pick_resources(s)],
            IncludeSynonyms=s.chance(0.5), IncludeDocumentation=s.chance(0.2))
@@ -102,4 +110,4 @@ def incremental_alter_configs(s):
 
 @generator('ListConfigResources', configs=1)
 def list_config_resources(s):
-    s.send(ResourceTypes=s.some(lambda: s.usually(s.pick(TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS), 0, 3)))
+    s.send(ResourceTypes=s.some(lambda: s.usually(s.pick(TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP), 0, 3)))

@@ -239,8 +239,3 @@ def delete_groups(s):
 def find_coordinator(s):
     key_type, case = (0, None) if s.version == 0 or s.chance(0.8) else s.pick((1, None), (2, 'share groups'))
     s.send(case, Key=pick_group(s).id, KeyType=key_type, CoordinatorKeys=pick_group_ids(s))
-
-
-@generator('ConsumerGroupHeartbeat', groups=0.2)
-def consumer_group_heartbeat(s):
-    s.send(GroupId=pick_group(s).id, MemberId='member', RebalanceTimeoutMs=60000, SubscribedTopicNames=[s.prefix + 'a'], TopicPartitions=[])

@@ -1,0 +1,126 @@
+/* Subscriptions and assignments of the classic protocol type "consumer". Each starts with an int16
+ * version. Later versions only append fields, so an unknown one is read as the newest known one. */
+#include "broker/coordinator/consumer/migration.h"
+
+#include "common/base/assert.h"
+
+static int16_t read_version(const struct wire_message *schema, struct wire_in *in)
+{
+    int16_t version = wire_get_i16(in);
+    return version < wire_message_max(schema) ? version : wire_message_max(schema);
+}
+
+static bool decode(const struct wire_message *schema, struct wire_bytes bytes, struct arena *arena,
+                   void *out)
+{
+    if (bytes.size < 2) {
+        return false;
+    }
+    struct wire_in in = wire_in_of(bytes.data, (size_t)bytes.size);
+    int16_t version = read_version(schema, &in);
+    return version >= 0 && wire_decode(schema, version, &in, out, arena) == ERR_NONE;
+}
+
+static void add_existing(const struct image_topic *topic, const int32_t *partitions, int32_t count,
+                         struct partition_set *set)
+{
+    for (int32_t i = 0; topic != NULL && i < count; i++) {
+        if (partitions[i] >= 0 && partitions[i] < topic->partition_count) {
+            partition_set_add(set, (struct partition_id){topic->id, partitions[i]}, 0);
+        }
+    }
+}
+
+bool embedded_subscription_decode(const struct groups *service, struct wire_bytes bytes,
+                                  struct arena *arena, member_metadata *metadata,
+                                  struct partition_set *owned)
+{
+    struct consumer_protocol_subscription in;
+    if (!decode(&wire_consumer_protocol_subscription, bytes, arena, &in)) {
+        return false;
+    }
+    metadata->subscribed_topic_names.items = in.topics.items;
+    metadata->subscribed_topic_names.count = topic_names_sort(in.topics.items, in.topics.count);
+    metadata->subscribed_topic_regex = wire_str("");
+    metadata->rack_id = in.rack_id.size > 0 ? in.rack_id : metadata->rack_id;
+    for (int32_t i = 0; i < in.owned_partitions.count; i++) {
+        const struct consumer_protocol_subscription_owned_partition *t =
+            &in.owned_partitions.items[i];
+        add_existing(groups_find_topic(service, t->topic), t->partitions.items, t->partitions.count,
+                     owned);
+    }
+    partition_set_sort(owned);
+    return true;
+}
+
+bool embedded_assignment_decode(const struct groups *service, struct wire_bytes bytes,
+                                struct arena *arena, struct partition_set *assigned)
+{
+    struct consumer_protocol_assignment in = {0};
+    if (bytes.size > 0 &&
+        (!decode(&wire_consumer_protocol_assignment, bytes, arena, &in) || in.user_data.size > 0)) {
+        return false;
+    }
+    for (int32_t i = 0; i < in.assigned_partitions.count; i++) {
+        const struct consumer_protocol_assignment_assigned_partition *t =
+            &in.assigned_partitions.items[i];
+        add_existing(groups_find_topic(service, t->topic), t->partitions.items, t->partitions.count,
+                     assigned);
+    }
+    partition_set_sort(assigned);
+    return true;
+}
+
+struct wire_bytes embedded_assignment_encode(const struct consumer_member *member,
+                                             struct arena *arena)
+{
+    struct consumer_protocol_assignment value = {.user_data.size = -1};
+    struct topic_slice *slices;
+    int32_t count = partition_set_by_topic(&member->current.assigned, arena, &slices);
+    value.assigned_partitions.items =
+        arena_array(arena, (size_t)count, sizeof *value.assigned_partitions.items);
+    for (int32_t i = 0; i < count; i++) {
+        const struct image_topic *topic =
+            image_topic_by_id(member->group->service->image, &slices[i].topic_id);
+        if (topic != NULL) {
+            value.assigned_partitions.items[value.assigned_partitions.count++] =
+                (struct consumer_protocol_assignment_assigned_partition){
+                    wire_str(topic->name), {slices[i].partitions, slices[i].count}};
+        }
+    }
+    struct wire_bytes subscription =
+        member->metadata.classic_member_metadata->supported_protocols.items[0].metadata;
+    struct wire_in in = wire_in_of(subscription.data, (size_t)subscription.size);
+    int16_t version = read_version(&wire_consumer_protocol_assignment, &in);
+    version = version > 0 ? version : 0;
+    struct wire_out out = {0};
+    wire_put_i16(&out, version);
+    enum err error = wire_encode(&wire_consumer_protocol_assignment, version, &value, &out);
+    ASSERT(error == ERR_NONE);
+    struct wire_bytes bytes = {arena_dup(arena, out.bytes.data, out.bytes.size),
+                               (int32_t)out.bytes.size};
+    wire_out_free(&out);
+    return bytes;
+}
+
+const struct wire_bytes *embedded_subscription_for(const struct consumer_member *member,
+                                                   struct wire_str protocol)
+{
+    const classic_metadata *classic = member->metadata.classic_member_metadata;
+    for (int32_t i = 0; i < classic->supported_protocols.count; i++) {
+        if (wire_str_equal(classic->supported_protocols.items[i].name, protocol)) {
+            return &classic->supported_protocols.items[i].metadata;
+        }
+    }
+    return NULL;
+}
+
+bool embedded_protocol_is_shared(const struct consumer_group *group, struct wire_str protocol)
+{
+    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+        if (consumer_member_is_classic(m) && embedded_subscription_for(m, protocol) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}

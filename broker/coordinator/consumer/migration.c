@@ -1,0 +1,257 @@
+/* Converts a group between the classic and consumer types. One batch deletes the old membership and
+ * writes the new one. The generation and the group epoch continue each other. */
+#include "broker/coordinator/consumer/migration.h"
+
+#include "broker/coordinator/group/classic_group.h"
+
+struct converted_member {
+    const char *id;
+    member_metadata metadata;
+    struct partition_set reported; /* What the member owned when it last joined. */
+    struct current_assignment current;
+};
+
+struct upgrade {
+    const struct classic_group *group;
+    struct arena arena;
+    struct converted_member *members;
+    int32_t count;
+    struct multiset *held;
+};
+
+/* Returns false if the member's subscription or assignment has no equivalent in a consumer group.
+ */
+static bool convert_member(struct upgrade *u, const struct member *from)
+{
+    classic_metadata *classic = arena_alloc(&u->arena, sizeof *classic);
+    classic->session_timeout_ms = from->session_timeout_ms;
+    ALLOC_ITEMS(&u->arena, classic->supported_protocols, from->protocol_count);
+    struct wire_bytes subscription = {0};
+    for (int32_t i = 0; i < from->protocol_count; i++) {
+        struct wire_str name = wire_str(from->protocols[i].name);
+        struct wire_bytes bytes = {from->protocols[i].metadata, from->protocols[i].metadata_size};
+        classic->supported_protocols.items[i].name = name;
+        classic->supported_protocols.items[i].metadata = bytes;
+        if (i == 0 || wire_str_equal(name, wire_str(u->group->protocol_name))) {
+            subscription = bytes;
+        }
+    }
+    struct converted_member *to = &u->members[u->count++];
+    to->id = from->id;
+    to->metadata = (member_metadata){.instance_id = wire_str(from->instance_id),
+                                     .rack_id = WIRE_STR_NULL,
+                                     .client_id = wire_str(from->client_id),
+                                     .client_host = wire_str(from->client_host),
+                                     .rebalance_timeout_ms = from->rebalance_timeout_ms,
+                                     .server_assignor = WIRE_STR_NULL,
+                                     .classic_member_metadata = classic};
+    to->current.epoch = to->current.previous_epoch = u->group->generation;
+    const struct groups *service = u->group->shard->service;
+    struct wire_bytes assignment = {from->assignment, from->assignment_size};
+    bool valid = embedded_subscription_decode(service, subscription, &u->arena, &to->metadata,
+                                              &to->reported) &&
+                 embedded_assignment_decode(service, assignment, &u->arena, &to->current.assigned);
+    for (size_t i = 0; valid && i < to->current.assigned.count; i++) {
+        struct partition_entry *entry = &to->current.assigned.items[i];
+        entry->epoch = to->current.epoch;
+        valid = multiset_adjust(&u->held, &entry->id, sizeof entry->id, 1);
+    }
+    return valid;
+}
+
+/* During a cooperative rebalance (KIP-429), a member still consumes partitions that are in no
+ * assignment. They must not be given to another member before it has rejoined. */
+static void reserve_reported(struct upgrade *u, struct converted_member *member)
+{
+    for (size_t i = 0; i < member->reported.count; i++) {
+        struct partition_id id = member->reported.items[i].id;
+        if (multiset_adjust(&u->held, &id, sizeof id, 1)) {
+            partition_set_add(&member->current.revoking, id, member->current.epoch);
+            member->current.state = MEMBER_REVOKING;
+        }
+    }
+}
+
+static bool write_converted(const struct classic_group *group, struct consumer_batch *batch)
+{
+    struct upgrade u = {.group = group};
+    u.members = arena_array(&u.arena, (size_t)group->member_count, sizeof *u.members);
+    bool valid = true;
+    LIST_FOREACH(node, &group->members) {
+        valid = valid && convert_member(&u, CONTAINER_OF(node, struct member, node));
+    }
+    /* Unless the caller replaces it, the hash of 0 leads to a new assignment. */
+    int32_t epoch = group->generation > EPOCH_INITIAL ? group->generation : EPOCH_INITIAL;
+    consumer_write_epoch(batch, epoch, 0);
+    consumer_write_assignment_epoch(batch, epoch, 0);
+    for (int32_t i = 0; i < u.count; i++) {
+        struct converted_member *member = &u.members[i];
+        if (valid) {
+            reserve_reported(&u, member);
+            consumer_write_metadata(batch, member->id, &member->metadata);
+            consumer_write_target(batch, member->id, &member->current.assigned);
+            consumer_write_current(batch, member->id, &member->current);
+        }
+        current_assignment_free(&member->current);
+        partition_set_free(&member->reported);
+    }
+    multiset_free(&u.held);
+    arena_free(&u.arena);
+    return valid;
+}
+
+/* Returns NULL, or the reason why the group cannot be converted. */
+static const char *write_upgrade(const struct classic_group *group, struct consumer_batch *batch)
+{
+    const struct consumer_groups_config *config = &group->shard->service->config.consumer;
+    if (!config->allows_upgrade) {
+        return "the group has classic members, and group.consumer.migration.policy does not allow "
+               "an online upgrade; stop those members first";
+    }
+    if (!wire_str_is(wire_str(group->protocol_type), "consumer")) {
+        return "the group's members are not consumers; use another group.id";
+    }
+    if (group->member_count > config->max_size) {
+        return "the classic group has more members than group.consumer.max.size allows";
+    }
+    if (!write_converted(group, batch)) {
+        return "the classic group cannot be upgraded online, because its assignments have user "
+               "data, overlap or are malformed; switch its members to a standard assignor, or stop "
+               "them first";
+    }
+    return NULL;
+}
+
+int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_id,
+                               const char **message)
+{
+    const struct classic_group *classic = classic_group_find(shard, group_id);
+    if (classic == NULL) {
+        return KAFKA_NONE;
+    }
+    bool was_stable = classic->state == GROUP_STABLE;
+    struct consumer_batch batch = {coordinator_batch_of(&shard->base), group_id};
+    group_add_metadata_tombstone(classic->base, &batch.records);
+    *message = classic->member_count > 0 ? write_upgrade(classic, &batch) : NULL;
+    if (*message != NULL) {
+        coordinator_batch_discard(&batch.records);
+        return KAFKA_GROUP_ID_NOT_FOUND;
+    }
+    int16_t error = consumer_append(&batch);
+    struct consumer_group *group = consumer_group_find(shard, group_id);
+    if (group == NULL) {
+        return error;
+    }
+    logger_info(env_logger(shard->service->env),
+                "group %s: upgraded to the consumer protocol at epoch %d", group->base->id,
+                group->epoch);
+    consumer_group_type.loaded(group->base);
+    /* A stable group's assignment is complete, so a static member can take its place unnoticed. */
+    return was_stable ? consumer_group_check_topics(group, true) : KAFKA_NONE;
+}
+
+/* Returns the first assignor of `leader` that all classic members support, or a null string. */
+static struct wire_str choose_protocol(const struct consumer_member *leader)
+{
+    const classic_metadata *classic = leader->metadata.classic_member_metadata;
+    for (int32_t i = 0; i < classic->supported_protocols.count; i++) {
+        if (embedded_protocol_is_shared(leader->group,
+                                        classic->supported_protocols.items[i].name)) {
+            return classic->supported_protocols.items[i].name;
+        }
+    }
+    return WIRE_STR_NULL;
+}
+
+/* Returns false if the remaining members cannot form a classic group. */
+static bool fill_classic_members(const struct consumer_group *group,
+                                 const struct string_set *leaving, struct arena *arena,
+                                 struct group_metadata_value *value)
+{
+    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+        if (!consumer_member_is_classic(m) && !string_set_contains(leaving, wire_str(m->id))) {
+            return false;
+        }
+    }
+    value->members.items =
+        arena_array(arena, HASH_COUNT(group->members) + 1, sizeof *value->members.items);
+    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+        if (string_set_contains(leaving, wire_str(m->id))) {
+            continue;
+        }
+        if (value->members.count == 0) {
+            value->leader = wire_str(m->id);
+            value->protocol = choose_protocol(m);
+        }
+        if (value->protocol.size < 0) {
+            return false;
+        }
+        value->members.items[value->members.count++] = (struct group_metadata_value_member){
+            .member_id = wire_str(m->id),
+            .group_instance_id = m->metadata.instance_id,
+            .client_id = m->metadata.client_id,
+            .client_host = m->metadata.client_host,
+            .rebalance_timeout = m->metadata.rebalance_timeout_ms,
+            .session_timeout = m->metadata.classic_member_metadata->session_timeout_ms,
+            .subscription = *embedded_subscription_for(m, value->protocol),
+            .assignment = embedded_assignment_encode(m, arena)};
+    }
+    return value->members.count > 0 && value->members.count <= group->service->config.max_size;
+}
+
+/* A classic group's record cannot say that a rebalance is due. As after any departure, the member
+ * stays in the record until the rebalance completes, so a new coordinator would expire it and
+ * rebalance too. Otherwise a failover could leave its partitions without an owner. */
+static void add_departed_member(struct group_metadata_value *value, const char *id)
+{
+    struct group_metadata_value_member departed = value->members.items[0];
+    departed.member_id = wire_str(id);
+    departed.group_instance_id = WIRE_STR_NULL;
+    departed.client_id = departed.client_host = wire_str("");
+    departed.assignment.size = 0;
+    value->members.items[value->members.count++] = departed;
+}
+
+static void start_classic_group(struct classic_group *group, const char *departed_id)
+{
+    logger_info(env_logger(group->shard->service->env),
+                "group %s: downgraded to the classic protocol at generation %d", group->id,
+                group->generation);
+    LIST_FOREACH(node, &group->members) {
+        CONTAINER_OF(node, struct member, node)->unconfirmed = false;
+    }
+    classic_group_type.loaded(group->base);
+    struct member *departed = member_find(group, wire_str(departed_id));
+    if (departed != NULL) {
+        group_remove_member(group, departed, "the last member of the consumer protocol left");
+    }
+}
+
+bool consumer_group_try_downgrade(struct consumer_group *group, const struct string_set *leaving,
+                                  const char *departed_id)
+{
+    struct group_shard *shard = group->base->shard;
+    struct arena arena = {0};
+    struct group_metadata_value value = {.protocol_type = wire_str("consumer"),
+                                         .generation = group->epoch,
+                                         .current_state_timestamp =
+                                             env_wall_ms(shard->service->env)};
+    bool converted = false;
+    if (shard->service->config.consumer.allows_downgrade &&
+        fill_classic_members(group, leaving, &arena, &value)) {
+        struct wire_str id = wire_str(arena_strdup(&arena, group->base->id));
+        struct consumer_batch batch = consumer_batch_of(group);
+        if (departed_id != NULL) {
+            add_departed_member(&value, departed_id);
+        }
+        consumer_write_group_tombstones(group->base, &batch.records);
+        classic_record_add(&batch.records, id, &value);
+        converted = consumer_append(&batch) == KAFKA_NONE;
+        struct classic_group *classic = classic_group_find(shard, id);
+        if (classic != NULL) {
+            start_classic_group(classic, departed_id);
+        }
+    }
+    arena_free(&arena);
+    return converted;
+}

@@ -1,0 +1,45 @@
+#include "broker/coordinator/consumer/multiset.h"
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+int32_t multiset_count(const struct multiset *set, const void *key, size_t size)
+{
+    const struct multiset *entry = NULL;
+    key = size > 0 ? key : "";
+    HASH_FIND(hh, set, key, (unsigned)size, entry);
+    return entry != NULL ? entry->count : 0;
+}
+
+bool multiset_adjust(struct multiset **set, const void *key, size_t size, int delta)
+{
+    struct multiset *entry = NULL;
+    key = size > 0 ? key : "";
+    HASH_FIND(hh, *set, key, (unsigned)size, entry);
+    if (entry == NULL) {
+        ASSERT(delta == 1);
+        entry = mem_zalloc(sizeof *entry + size + 1);
+        entry->count = 1;
+        memcpy(entry->key, key, size);
+        HASH_ADD_KEYPTR(hh, *set, entry->key, (unsigned)size, entry);
+        return true;
+    }
+    entry->count += delta;
+    if (entry->count > 0) {
+        return false;
+    }
+    HASH_DEL(*set, entry);
+    mem_free(entry);
+    return true;
+}
+
+void multiset_free(struct multiset **set)
+{
+    struct multiset *entry = *set;
+    HASH_CLEAR(hh, *set);
+    while (entry != NULL) {
+        struct multiset *next = entry->hh.next;
+        mem_free(entry);
+        entry = next;
+    }
+}

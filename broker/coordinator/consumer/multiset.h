@@ -1,0 +1,22 @@
+/* A set of byte strings that counts how often each was added. A NULL pointer is the empty set. */
+#ifndef BROKER_COORDINATOR_CONSUMER_MULTISET_H
+#define BROKER_COORDINATOR_CONSUMER_MULTISET_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/hash.h"
+
+struct multiset {
+    UT_hash_handle hh; /* Iterate with hh.next. */
+    int32_t count;
+    char key[]; /* A copy, followed by a NUL. */
+};
+
+int32_t multiset_count(const struct multiset *set, const void *key, size_t size);
+/* Adds the key if `delta` is 1, or removes one occurrence if it is -1. Returns true if that was the
+ * key's first or last occurrence. */
+bool multiset_adjust(struct multiset **set, const void *key, size_t size, int delta);
+void multiset_free(struct multiset **set);
+
+#endif

@@ -1,0 +1,87 @@
+#include "broker/coordinator/consumer/partition_set.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static int compare(const void *left, const void *right)
+{
+    const struct partition_id *a = left;
+    const struct partition_id *b = right;
+    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
+    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+void partition_set_add(struct partition_set *set, struct partition_id id, int32_t epoch)
+{
+    *MEM_PUSH(set->items, set->count, set->capacity) = (struct partition_entry){id, epoch};
+}
+
+void partition_set_sort(struct partition_set *set)
+{
+    if (set->count == 0) {
+        return;
+    }
+    qsort(set->items, set->count, sizeof *set->items, compare);
+    size_t kept = 1;
+    for (size_t i = 1; i < set->count; i++) {
+        if (compare(&set->items[kept - 1], &set->items[i]) != 0) {
+            set->items[kept++] = set->items[i];
+        }
+    }
+    set->count = kept;
+}
+
+void partition_set_free(struct partition_set *set)
+{
+    mem_free(set->items);
+    *set = (struct partition_set){0};
+}
+
+const struct partition_entry *partition_set_find(const struct partition_set *set,
+                                                 struct partition_id id)
+{
+    return set->count > 0 ? bsearch(&id, set->items, set->count, sizeof *set->items, compare)
+                          : NULL;
+}
+
+size_t partition_set_overlap(const struct partition_set *a, const struct partition_set *b)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < a->count; i++) {
+        count += partition_set_find(b, a->items[i].id) != NULL;
+    }
+    return count;
+}
+
+bool partition_set_equal(const struct partition_set *a, const struct partition_set *b)
+{
+    return a->count == b->count && partition_set_overlap(a, b) == a->count;
+}
+
+static bool starts_topic(const struct partition_set *set, size_t i)
+{
+    return i == 0 || !uuid_equal(&set->items[i - 1].id.topic_id, &set->items[i].id.topic_id);
+}
+
+int32_t partition_set_by_topic(const struct partition_set *set, struct arena *arena,
+                               struct topic_slice **slices)
+{
+    size_t topic_count = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        topic_count += starts_topic(set, i);
+    }
+    *slices = arena_array(arena, topic_count, sizeof **slices);
+    int32_t *partitions = arena_array(arena, set->count, sizeof *partitions);
+    int32_t *epochs = arena_array(arena, set->count, sizeof *epochs);
+    int32_t count = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        if (starts_topic(set, i)) {
+            (*slices)[count++] =
+                (struct topic_slice){set->items[i].id.topic_id, &partitions[i], &epochs[i], 0};
+        }
+        partitions[i] = set->items[i].id.partition;
+        epochs[i] = set->items[i].epoch;
+        (*slices)[count - 1].count++;
+    }
+    return count;
+}

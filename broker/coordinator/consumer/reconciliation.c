@@ -1,0 +1,123 @@
+/* Moves a member from its current assignment to its target, so that no partition ever has two
+ * owners. The member first revokes what it must not keep, at its old epoch. It then enters the
+ * assignment epoch, and receives each new partition once the previous owner has released it. */
+#include "broker/coordinator/consumer/consumer_group.h"
+
+void current_assignment_free(struct current_assignment *current)
+{
+    partition_set_free(&current->assigned);
+    partition_set_free(&current->revoking);
+}
+
+static bool is_held_by_other(const struct consumer_member *member, struct partition_id id)
+{
+    return multiset_count(member->group->held, &id, sizeof id) > 0 &&
+           partition_set_find(&member->current.assigned, id) == NULL &&
+           partition_set_find(&member->current.revoking, id) == NULL;
+}
+
+bool consumer_member_is_blocked(const struct consumer_member *member)
+{
+    for (size_t i = 0; i < member->target.count; i++) {
+        if (is_held_by_other(member, member->target.items[i].id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A member that reports nothing still owns what it was given. */
+static bool may_own_any(const struct partition_set *owned, const struct partition_set *partitions)
+{
+    return partitions->count > 0 && (owned == NULL || partition_set_overlap(partitions, owned) > 0);
+}
+
+/* Divides the assigned partitions into those that the member keeps and those that it must revoke.
+ */
+static void split_assigned(const struct consumer_member *member, const struct partition_set *keep,
+                           struct current_assignment *next)
+{
+    for (size_t i = 0; i < member->current.assigned.count; i++) {
+        struct partition_entry entry = member->current.assigned.items[i];
+        bool keeps = partition_set_find(keep, entry.id) != NULL &&
+                     consumer_member_subscribes_to(member, &entry.id.topic_id);
+        partition_set_add(keeps ? &next->assigned : &next->revoking, entry.id, entry.epoch);
+    }
+}
+
+/* During a revocation a newer target has to wait, but unsubscribed topics are withdrawn at once. */
+static void extend_revocation(const struct consumer_member *member, struct current_assignment *next)
+{
+    const struct partition_set *revoking = &member->current.revoking;
+    split_assigned(member, &member->current.assigned, next);
+    for (size_t i = 0; i < revoking->count; i++) {
+        partition_set_add(&next->revoking, revoking->items[i].id, revoking->items[i].epoch);
+    }
+    partition_set_sort(&next->revoking);
+}
+
+static void enter_assignment_epoch(const struct consumer_member *member,
+                                   struct current_assignment *next)
+{
+    partition_set_free(&next->revoking);
+    next->epoch = member->group->assignment_epoch;
+    next->state = MEMBER_STABLE;
+    for (size_t i = 0; i < member->target.count; i++) {
+        struct partition_id id = member->target.items[i].id;
+        if (partition_set_find(&member->current.assigned, id) != NULL ||
+            !consumer_member_subscribes_to(member, &id.topic_id)) {
+            continue;
+        }
+        if (is_held_by_other(member, id)) {
+            next->state = MEMBER_AWAITING_RELEASE;
+        } else {
+            partition_set_add(&next->assigned, id, next->epoch);
+        }
+    }
+    partition_set_sort(&next->assigned);
+}
+
+static int16_t store(struct consumer_member *member, const struct current_assignment *next)
+{
+    struct consumer_batch batch = consumer_batch_of(member->group);
+    consumer_write_current(&batch, member->id, next);
+    int16_t error = consumer_append(&batch);
+    if (error == KAFKA_NONE && next->state == MEMBER_REVOKING) {
+        consumer_member_start_rebalance_timer(member);
+    } else if (error == KAFKA_NONE) {
+        coordinator_timer_cancel(&member->rebalance);
+    }
+    return error;
+}
+
+int16_t consumer_member_reconcile(struct consumer_member *member, const struct partition_set *owned,
+                                  bool *changed)
+{
+    const struct current_assignment *current = &member->current;
+    bool still_revoking = may_own_any(owned, &current->revoking);
+    bool reconciled =
+        current->state == MEMBER_STABLE && current->epoch == member->group->assignment_epoch;
+    *changed = false;
+    if ((reconciled || still_revoking) && !member->subscription_changed) {
+        return KAFKA_NONE;
+    }
+    struct current_assignment next = {
+        .epoch = current->epoch, .previous_epoch = current->epoch, .state = MEMBER_REVOKING};
+    if (still_revoking) {
+        extend_revocation(member, &next);
+    } else {
+        split_assigned(member, &member->target, &next);
+        if (!may_own_any(owned, &next.revoking)) {
+            enter_assignment_epoch(member, &next);
+        }
+    }
+    *changed = !partition_set_equal(&next.assigned, &current->assigned);
+    bool progressed = *changed || next.epoch != current->epoch || next.state != current->state;
+    /* As in Kafka, the previous epoch lapses while a member waits for partitions. */
+    progressed |=
+        next.state == MEMBER_AWAITING_RELEASE && next.previous_epoch != current->previous_epoch;
+    int16_t error = progressed ? store(member, &next) : KAFKA_NONE;
+    member->subscription_changed &= error != KAFKA_NONE;
+    current_assignment_free(&next);
+    return error;
+}

@@ -1,0 +1,244 @@
+/* Subscribed topics: resolves regular expressions, and detects changes to the topics. */
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/regex/regex.h"
+
+enum { REGEX_REFRESH_MIN_MS = 10000 };
+
+int topic_names_compare(const void *left, const void *right)
+{
+    const struct wire_str *a = left;
+    const struct wire_str *b = right;
+    int32_t common = a->size < b->size ? a->size : b->size;
+    int order = common > 0 ? memcmp(a->data, b->data, (size_t)common) : 0;
+    return order != 0 ? order : a->size - b->size;
+}
+
+int32_t topic_names_sort(struct wire_str *names, int32_t count)
+{
+    if (count <= 0) {
+        return 0;
+    }
+    qsort(names, (size_t)count, sizeof *names, topic_names_compare);
+    int32_t kept = 1;
+    for (int32_t i = 1; i < count; i++) {
+        if (!wire_str_equal(names[kept - 1], names[i])) {
+            names[kept++] = names[i];
+        }
+    }
+    return kept;
+}
+
+bool topic_names_equal(const struct wire_str *a, int32_t a_count, const struct wire_str *b,
+                       int32_t b_count)
+{
+    bool equal = a_count == b_count;
+    for (int32_t i = 0; equal && a != b && i < a_count; i++) {
+        equal = wire_str_equal(a[i], b[i]);
+    }
+    return equal;
+}
+
+static bool contains(const struct wire_str *names, int32_t count, struct wire_str name)
+{
+    return count > 0 &&
+           bsearch(&name, names, (size_t)count, sizeof name, topic_names_compare) != NULL;
+}
+
+struct resolved_regex *consumer_regex_find(const struct consumer_group *group,
+                                           struct wire_str pattern)
+{
+    struct resolved_regex *regex = NULL;
+    if (group != NULL && pattern.size > 0) {
+        HASH_FIND(hh, group->regexes, pattern.data, (unsigned)pattern.size, regex);
+    }
+    return regex;
+}
+
+bool consumer_member_subscribes_to(const struct consumer_member *member,
+                                   const struct uuid *topic_id)
+{
+    const struct image_topic *topic = image_topic_by_id(member->group->service->image, topic_id);
+    if (topic == NULL) {
+        return false;
+    }
+    const member_metadata *metadata = &member->metadata;
+    const struct resolved_regex *regex =
+        consumer_regex_find(member->group, metadata->subscribed_topic_regex);
+    struct wire_str name = wire_str(topic->name);
+    return contains(metadata->subscribed_topic_names.items, metadata->subscribed_topic_names.count,
+                    name) ||
+           (regex != NULL && contains(regex->value.topics.items, regex->value.topics.count, name));
+}
+
+int32_t consumer_group_existing_topics(const struct consumer_group *group, struct arena *arena,
+                                       struct wire_str **names)
+{
+    int32_t count = 0;
+    *names = arena_array(arena, HASH_COUNT(group->topics), sizeof **names);
+    for (const struct multiset *entry = group->topics; entry != NULL; entry = entry->hh.next) {
+        const struct image_topic *topic = groups_find_topic(group->service, wire_str(entry->key));
+        if (topic != NULL) {
+            (*names)[count++] = wire_str(topic->name);
+        }
+    }
+    return topic_names_sort(*names, count);
+}
+
+/* The metadata hash (KIP-1101) equals Kafka's, so that a group does not rebalance when it moves
+ * between the two kinds of coordinator. Numbers are little-endian. */
+static void put_number(struct wire_out *out, uint64_t value, size_t size)
+{
+    uint8_t bytes[8];
+    for (size_t i = 0; i < size; i++) {
+        bytes[i] = (uint8_t)(value >> (8 * i));
+    }
+    wire_put_raw(out, bytes, size);
+}
+
+/* Kafka hashes UTF-16. A rack name outside ASCII hashes differently here, which costs one epoch. */
+static void put_text(struct wire_out *out, struct wire_str text)
+{
+    for (int32_t i = 0; i < text.size; i++) {
+        put_number(out, (uint8_t)text.data[i], 2);
+    }
+    put_number(out, (uint64_t)text.size, 4);
+}
+
+static void put_racks(struct wire_out *out, const struct image *image, struct image_ids replicas)
+{
+    struct wire_str *racks = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    for (int32_t i = 0; i < replicas.count; i++) {
+        const struct image_broker *broker = image_broker(image, replicas.ids[i]);
+        if (broker != NULL && broker->rack != NULL) {
+            *MEM_PUSH(racks, count, capacity) = wire_str(broker->rack);
+        }
+    }
+    if (count > 1) {
+        qsort(racks, count, sizeof *racks, topic_names_compare);
+    }
+    for (size_t i = 0; i < count; i++) {
+        put_number(out, (uint64_t)racks[i].size, 4);
+        put_text(out, racks[i]);
+    }
+    mem_free(racks);
+}
+
+static uint64_t hash_topic(const struct image *image, const struct image_topic *topic)
+{
+    struct wire_out out = {0};
+    struct wire_in id = wire_in_of(topic->id.bytes, sizeof topic->id.bytes);
+    put_number(&out, 0, 1); /* The version of the hash. */
+    put_number(&out, (uint64_t)wire_get_i64(&id), 8);
+    put_number(&out, (uint64_t)wire_get_i64(&id), 8);
+    put_text(&out, wire_str(topic->name));
+    put_number(&out, (uint64_t)topic->partition_count, 4);
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        put_number(&out, (uint64_t)i, 4);
+        if (topic->partitions[i] != NULL) {
+            put_racks(&out, image, topic->partitions[i]->replicas);
+        }
+    }
+    uint64_t hash = XXH3_64bits(out.bytes.data, out.bytes.size);
+    wire_out_free(&out);
+    return hash;
+}
+
+static int64_t hash_topics(const struct consumer_group *group)
+{
+    struct arena arena = {0};
+    struct wire_out out = {0};
+    struct wire_str *names;
+    int32_t count = consumer_group_existing_topics(group, &arena, &names);
+    for (int32_t i = 0; i < count; i++) {
+        put_number(&out,
+                   hash_topic(group->service->image, groups_find_topic(group->service, names[i])),
+                   8);
+    }
+    uint64_t hash = count > 0 ? XXH3_64bits(out.bytes.data, out.bytes.size) : 0;
+    wire_out_free(&out);
+    arena_free(&arena);
+    return (int64_t)hash;
+}
+
+int16_t consumer_group_check_topics(struct consumer_group *group, bool epoch_raised)
+{
+    if (group->hashed_version == group->service->topics_version) {
+        return KAFKA_NONE;
+    }
+    struct consumer_batch batch = consumer_batch_of(group);
+    int64_t hash = hash_topics(group);
+    if (hash != group->metadata_hash) {
+        consumer_write_epoch(&batch, epoch_raised ? group->epoch : group->epoch + 1, hash);
+    }
+    int16_t error = consumer_append(&batch);
+    if (error == KAFKA_NONE) {
+        group->hashed_version = group->service->topics_version;
+    }
+    return error;
+}
+
+struct resolution {
+    struct regex *regex;
+    struct coordinator_call *call;
+    struct wire_str *names;
+    size_t count;
+    size_t capacity;
+};
+
+static bool add_if_matching(void *ctx, const struct image_topic *topic)
+{
+    struct resolution *r = ctx;
+    struct wire_str name = wire_str(topic->name);
+    if (regex_matches(r->regex, name.data, (size_t)name.size) &&
+        r->call->may_describe_topic(r->call, name)) {
+        *MEM_PUSH(r->names, r->count, r->capacity) = name;
+    }
+    return true;
+}
+
+static bool is_outdated(const struct groups *service, const struct resolved_regex *regex)
+{
+    /* A timestamp in the future comes from a coordinator whose clock was ahead. */
+    int64_t now_ms = env_wall_ms(service->env);
+    int64_t interval_ms = regex->value.version < service->visible_topics_offset
+                              ? REGEX_REFRESH_MIN_MS
+                              : service->config.consumer.regex_refresh_interval_ms;
+    return regex->value.timestamp < now_ms - interval_ms || regex->value.timestamp > now_ms;
+}
+
+int16_t consumer_member_resolve_regex(struct consumer_member *member, struct coordinator_call *call)
+{
+    struct consumer_group *group = member->group;
+    const struct groups *service = group->service;
+    struct wire_str pattern = member->metadata.subscribed_topic_regex;
+    const struct resolved_regex *old = consumer_regex_find(group, pattern);
+    if (pattern.size <= 0 || (old != NULL && !is_outdated(service, old))) {
+        return KAFKA_NONE;
+    }
+    struct resolution r = {.regex = regex_compile(pattern.data, (size_t)pattern.size, NULL, 0),
+                           .call = call};
+    if (r.regex == NULL) {
+        return KAFKA_INVALID_REGULAR_EXPRESSION; /* A coordinator with other limits accepted it. */
+    }
+    image_each_topic(service->image, add_if_matching, &r);
+    regex_free(r.regex);
+    struct consumer_group_regular_expression_value value = {
+        {r.names, (int32_t)r.count}, image_offset(service->image), env_wall_ms(service->env)};
+    bool changed = old == NULL
+                       ? r.count > 0
+                       : !topic_names_equal(old->value.topics.items, old->value.topics.count,
+                                            r.names, value.topics.count);
+    struct consumer_batch batch = consumer_batch_of(group);
+    consumer_write_regex(&batch, pattern, &value);
+    mem_free(r.names);
+    if (changed) {
+        consumer_write_epoch(&batch, group->epoch + 1, group->metadata_hash);
+    }
+    int16_t error = consumer_append(&batch);
+    return error != KAFKA_NONE ? error : consumer_group_check_topics(group, changed);
+}

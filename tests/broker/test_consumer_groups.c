@@ -1,0 +1,342 @@
+/* The consumer rebalance protocol (KIP-848). Epochs and error codes are those observed on Apache
+ * Kafka 4.4.0. Timeouts and expiry follow the GroupMetadataManager of Kafka 4.3.1. */
+#include "tests/broker/consumer_group_fixture.h"
+
+/* Member a has been told to give partitions 2 and 3 to member b. */
+static struct group_fixture *begin_handover(void)
+{
+    struct group_fixture *f = group_fixture_new(NULL);
+    EXPECT(JOIN(f, "a"), 2, 0xf);
+    wait_ms(f, 1000);
+    EXPECT(JOIN(f, "b"), 3, 0);
+    EXPECT(heartbeat(f, "a", 2, 0xf), 2, 0x3);
+    return f;
+}
+
+static void test_first_member(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    assert_int_equal(heartbeat(f, "a", 1, 0).error, KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(JOIN(f, "a", .assignor = "other").error, KAFKA_UNSUPPORTED_ASSIGNOR);
+    assert_string_equal(listed(f), "");
+    struct outcome first = JOIN(f, "a", .assignor = "uniform");
+    EXPECT(first, 2, 0xf);
+    assert_int_equal(first.interval_ms, 5000);
+    EXPECT(heartbeat(f, "a", 2, 0xf), 2, NO_LIST);
+    EXPECT(JOIN(f, "a", .assignor = "uniform"), 2, 0xf);
+    assert_int_equal(heartbeat(f, "b", 2, 0).error, KAFKA_UNKNOWN_MEMBER_ID);
+    struct wire_str id = wire_str("g");
+    struct describe_groups_request r = {.groups = {&id, 1}};
+    for (int16_t version = 5; version <= 6; version++) {
+        const struct describe_groups_response *out = call(f, WIRE_DESCRIBE_GROUPS, version, &r);
+        assert_true(wire_str_is(out->groups.items->group_state, "Dead"));
+        assert_int_equal(out->groups.items->error_code,
+                         version == 5 ? KAFKA_NONE : KAFKA_GROUP_ID_NOT_FOUND);
+    }
+    group_fixture_free(f);
+}
+
+static void test_assignment_interval(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    EXPECT(JOIN(f, "a"), 2, 0xf);
+    EXPECT(JOIN(f, "b"), 2, 0);
+    wait_ms(f, 3000);
+    assert_int_equal(describe(f)->group_epoch, 3);
+    assert_string_equal(listed(f), "consumer Assigning");
+    EXPECT(heartbeat(f, "b", 2, NO_LIST), 3, NO_LIST);
+    assert_string_equal(listed(f), "consumer Reconciling");
+    group_fixture_free(f);
+}
+
+static void test_handover(void **state)
+{
+    (void)state;
+    struct group_fixture *f = begin_handover();
+    reload(f);
+    EXPECT(heartbeat(f, "a", 2, NO_LIST), 2, NO_LIST);
+    EXPECT(heartbeat(f, "a", 2, 0x7), 2, NO_LIST);
+    EXPECT(heartbeat(f, "b", 3, 0), 3, NO_LIST);
+    EXPECT(heartbeat(f, "a", 2, 0x3), 3, NO_LIST);
+    EXPECT(heartbeat(f, "b", 3, NO_LIST), 3, 0xc);
+    assert_string_equal(listed(f), "consumer Stable");
+    /* The previous epoch is valid only together with partitions that are still assigned. */
+    EXPECT(heartbeat(f, "a", 2, 0x3), 3, NO_LIST);
+    assert_int_equal(heartbeat(f, "a", 2, NO_LIST).error, KAFKA_FENCED_MEMBER_EPOCH);
+    assert_int_equal(heartbeat(f, "a", 2, 0xf).error, KAFKA_FENCED_MEMBER_EPOCH);
+    assert_int_equal(heartbeat(f, "a", 4, 0x3).error, KAFKA_FENCED_MEMBER_EPOCH);
+    group_fixture_free(f);
+}
+
+static void test_timeouts(void **state)
+{
+    (void)state;
+    for (int reloads = 0; reloads <= 1; reloads++) {
+        struct group_fixture *f = begin_handover();
+        if (reloads) {
+            reload(f);
+        }
+        wait_ms(f, REBALANCE_TIMEOUT_MS - 1000);
+        EXPECT(heartbeat(f, "a", 2, 0xf), 2, NO_LIST);
+        wait_ms(f, 2000);
+        assert_int_equal(heartbeat(f, "a", 2, 0x3).error, KAFKA_UNKNOWN_MEMBER_ID);
+        EXPECT(heartbeat(f, "b", 3, 0), 4, 0xf);
+        wait_ms(f, 44000);
+        assert_string_equal(listed(f), "consumer Stable");
+        wait_ms(f, 2000);
+        assert_string_equal(listed(f), "consumer Empty");
+        group_fixture_free(f);
+    }
+}
+
+static int16_t commit_in_transaction(struct group_fixture *f, int16_t version, int32_t epoch,
+                                     int32_t partition)
+{
+    struct init_producer_id_request init = {
+        .transactional_id = wire_str(arena_printf(&f->arena, "x%d", f->conn->next_id)),
+        .transaction_timeout_ms = 60000,
+        .producer_id = -1,
+        .producer_epoch = -1};
+    const struct init_producer_id_response *producer = call(f, WIRE_INIT_PRODUCER_ID, 5, &init);
+    struct txn_offset_commit_request_partition offset = {.partition_index = partition};
+    struct txn_offset_commit_request_topic topic = {
+        .name = wire_str("orders"), .topic_id = f->orders, .partitions = {&offset, 1}};
+    struct txn_offset_commit_request r = {.transactional_id = init.transactional_id,
+                                          .group_id = wire_str("g"),
+                                          .producer_id = producer->producer_id,
+                                          .generation_id_or_member_epoch = epoch,
+                                          .member_id = wire_str("a"),
+                                          .group_instance_id = WIRE_STR_NULL,
+                                          .topics = {&topic, 1}};
+    const struct txn_offset_commit_response *out = call(f, WIRE_TXN_OFFSET_COMMIT, version, &r);
+    return out->topics.items->partitions.items->error_code;
+}
+
+static void test_offset_fencing(void **state)
+{
+    (void)state;
+    struct group_fixture *f = begin_handover();
+    EXPECT(heartbeat(f, "a", 2, 0x3), 3, NO_LIST);
+    EXPECT(heartbeat(f, "b", 3, 0), 3, 0xc);
+    reload(f);
+    assert_int_equal(commit(f, 9, "a", 2, 0x5), KAFKA_STALE_MEMBER_EPOCH); /* Given up. */
+    assert_int_equal(commit(f, 9, "b", 2, 0x4), KAFKA_STALE_MEMBER_EPOCH); /* Received later. */
+    assert_int_equal(commit(f, 9, "a", 4, 0x1), KAFKA_STALE_MEMBER_EPOCH);
+    assert_int_equal(commit(f, 9, "", -1, 0x1), KAFKA_UNKNOWN_MEMBER_ID);
+    assert_int_equal(commit(f, 8, "a", 3, 0x1), KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(fetch_offset(f, NULL, -1), -1);
+    assert_int_equal(commit(f, 9, "a", 3, 0xc), KAFKA_NONE);
+    assert_int_equal(commit(f, 9, "a", 2, 0x3), KAFKA_NONE);
+    assert_int_equal(fetch_offset(f, "a", 3), 7);
+    assert_int_equal(fetch_offset(f, "a", 2), -KAFKA_STALE_MEMBER_EPOCH);
+    create_topic(f, "__transaction_state", 1);
+    assert_int_equal(commit_in_transaction(f, 5, 2, 0), KAFKA_NONE);
+    assert_int_equal(commit_in_transaction(f, 5, 2, 2), KAFKA_ILLEGAL_GENERATION);
+    assert_int_equal(commit_in_transaction(f, 6, 2, 2), KAFKA_STALE_MEMBER_EPOCH);
+    group_fixture_free(f);
+}
+
+static struct outcome change_regex(struct group_fixture *f, int32_t epoch, int owned,
+                                   const char *regex)
+{
+    struct consumer_group_heartbeat_request *r = heartbeat_request(f, "a", epoch, owned);
+    r->subscribed_topic_regex = wire_str(regex);
+    wait_ms(f, 1000);
+    return send_heartbeat(f, r);
+}
+
+static void test_regex(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new("group.consumer.assignors=range");
+    assert_int_equal(JOIN(f, "a", .regex = "(?=o)orders").error, KAFKA_INVALID_REGULAR_EXPRESSION);
+    EXPECT(JOIN(f, "a", .regex = "order"), 1, 0);
+    EXPECT(heartbeat(f, "a", 1, 0), 1, NO_LIST); /* The whole name must match. */
+    EXPECT(JOIN(f, "a", .regex = "o.*"), 1, 0);
+    EXPECT(heartbeat(f, "a", 1, 0), 2, 0xf);
+    create_topic(f, "offers", 1);
+    reload(f);
+    EXPECT(heartbeat(f, "a", 2, 0xf), 2, NO_LIST);
+    assert_int_equal(describe(f)->group_epoch, 2);
+    wait_ms(f, 10000);
+    EXPECT(heartbeat(f, "a", 2, 0xf), 2, NO_LIST);
+    EXPECT(heartbeat(f, "a", 2, 0xf), 3, OTHER_TOPIC | 0xf);
+    /* Unlike in Kafka, a member keeps the partitions that its new pattern still matches. */
+    EXPECT(change_regex(f, 3, 0xf, "ord.*"), 5, 0xf);
+    EXPECT(change_regex(f, 5, 0, "__.*"), 7, OTHER_TOPIC); /* Internal topics match too. */
+    group_fixture_free(f);
+}
+
+static void test_regex_is_authorized(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    create_topic(f, "offers", 1);
+    EXPECT(JOIN(f, "a", .regex = "o.*", .assignor = "uniform"), 1, 0);
+    EXPECT(heartbeat(f, "a", 1, 0), 2, OTHER_TOPIC | 0xf);
+    /* This ACL allows everything on the topic to another user only. */
+    struct create_acls_request_creation acl = {.resource_type = ACL_TOPIC,
+                                               .resource_name = wire_str("offers"),
+                                               .resource_pattern_type = 3,
+                                               .principal = wire_str("User:bob"),
+                                               .host = wire_str("*"),
+                                               .operation = 2,
+                                               .permission_type = 3};
+    call(f, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}});
+    wait_ms(f, 11000);
+    assert_int_equal(describe(f)->error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    assert_int_equal(describe(f)->members.count, 0);
+    EXPECT(heartbeat(f, "a", 2, NO_LIST), 2, NO_LIST);
+    EXPECT(heartbeat(f, "a", 2, 0xf), 3, 0xf);
+    assert_int_equal(describe(f)->members.count, 1);
+    group_fixture_free(f);
+}
+
+static void test_static_member(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new("group.consumer.max.size=1");
+    EXPECT(JOIN(f, "a", .instance = "i"), 2, 0xf);
+    EXPECT(JOIN(f, "a", .instance = "i"), 2, 0xf);
+    assert_int_equal(JOIN(f, "b").error, KAFKA_GROUP_MAX_SIZE_REACHED);
+    assert_int_equal(JOIN(f, "b", .instance = "i").error, KAFKA_UNRELEASED_INSTANCE_ID);
+    struct consumer_group_heartbeat_request *r = heartbeat_request(f, "a", -2, NO_LIST);
+    r->instance_id = wire_str("i");
+    EXPECT(send_heartbeat(f, r), -2, NO_LIST);
+    reload(f);
+    assert_int_equal(describe(f)->members.items->member_epoch, -2);
+    assert_string_equal(listed(f), "consumer Reconciling");
+    EXPECT(JOIN(f, "b", .instance = "i"), 2, 0xf);
+    r->member_epoch = 2;
+    assert_int_equal(send_heartbeat(f, r).error, KAFKA_FENCED_INSTANCE_ID);
+    group_fixture_free(f);
+}
+
+static void test_topic_changes(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    struct wire_str name = wire_str("orders");
+    EXPECT(JOIN(f, "a"), 2, 0xf);
+    struct create_partitions_request_topic grown = {
+        .name = name, .count = 6, .assignments.count = -1};
+    call(f, WIRE_CREATE_PARTITIONS, 3,
+         &(struct create_partitions_request){.topics = {&grown, 1}, .timeout_ms = 5000});
+    wait_ms(f, 1000);
+    EXPECT(heartbeat(f, "a", 2, 0xf), 3, 0x3f);
+    call(f, WIRE_DELETE_TOPICS, 5,
+         &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 5000});
+    create_topic(f, "orders", 6);
+    reload(f);
+    EXPECT(heartbeat(f, "a", 3, 0x3f), 3, 0);
+    EXPECT(heartbeat(f, "a", 3, 0), 4, 0x3f * OTHER_TOPIC);
+    group_fixture_free(f);
+}
+
+static int16_t delete_group(struct group_fixture *f)
+{
+    struct wire_str id = wire_str("g");
+    const struct delete_groups_response *out =
+        call(f, WIRE_DELETE_GROUPS, 2, &(struct delete_groups_request){{&id, 1}});
+    return out->results.items->error_code;
+}
+
+static void test_deletion_and_expiry(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    EXPECT(JOIN(f, "a"), 2, 0xf);
+    assert_int_equal(delete_group(f), KAFKA_NON_EMPTY_GROUP);
+    EXPECT(heartbeat(f, "a", -1, NO_LIST), -1, NO_LIST);
+    assert_int_equal(describe(f)->assignment_epoch, 3);
+    assert_int_equal(delete_group(f), KAFKA_NONE);
+    reload(f);
+    EXPECT(JOIN(f, "a"), 2, 0xf);
+    assert_int_equal(commit(f, 9, "a", 2, 0x1), KAFKA_NONE);
+    for (int i = 0; i < 6; i++) {
+        wait_ms(f, 40000);
+        EXPECT(heartbeat(f, "a", 2, NO_LIST), 2, NO_LIST);
+    }
+    assert_int_equal(fetch_offset(f, NULL, -1),
+                     7); /* A subscribed topic's offsets do not expire. */
+    wait_ms(f, 120000);
+    reload(f);
+    assert_string_equal(listed(f), "");
+    group_fixture_free(f);
+}
+
+static int16_t set_config(struct group_fixture *f, const char *name, const char *value)
+{
+    struct incremental_alter_configs_request_config config = {.name = wire_str(name),
+                                                              .value = wire_str(value)};
+    struct incremental_alter_configs_request_resource group = {
+        IMAGE_RESOURCE_GROUP, wire_str("g"), {&config, 1}};
+    struct incremental_alter_configs_request r = {.resources = {&group, 1}};
+    const struct incremental_alter_configs_response *out =
+        call(f, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, &r);
+    wait_ms(f, 100);
+    return out->responses.items->error_code;
+}
+
+static void test_group_configs(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new("group.consumer.min.session.timeout.ms=6000");
+    assert_int_equal(set_config(f, "consumer.session.timeout.ms", "5999"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(set_config(f, "consumer.session.timeout.ms", "8000"), KAFKA_NONE);
+    assert_int_equal(set_config(f, "consumer.heartbeat.interval.ms", "8000"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(set_config(f, "consumer.heartbeat.interval.ms", "7000"), KAFKA_NONE);
+    assert_int_equal(set_config(f, "consumer.assignment.interval.ms", "0"), KAFKA_NONE);
+    assert_int_equal(set_config(f, "share.auto.offset.reset", "earliest"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(set_config(f, "streams.num.standby.replicas", "1"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(JOIN(f, "a").interval_ms, 7000);
+    EXPECT(JOIN(f, "b"), 3, 0);
+    wait_ms(f, 9000);
+    assert_string_equal(listed(f), "consumer Empty");
+    group_fixture_free(f);
+}
+
+static void test_enabling_the_protocol(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new("group.coordinator.rebalance.protocols=classic");
+    assert_int_equal(JOIN(f, "a").error, KAFKA_UNSUPPORTED_VERSION);
+    group_fixture_free(f);
+    f = group_fixture_new(NULL);
+    for (int16_t level = 0; level <= 1; level++) {
+        struct update_features_request_feature_update update = {.feature =
+                                                                    wire_str("group.version"),
+                                                                .max_version_level = level,
+                                                                .upgrade_type = level > 0 ? 1 : 2};
+        call(
+            f, WIRE_UPDATE_FEATURES, 2,
+            &(struct update_features_request){.timeout_ms = 5000, .feature_updates = {&update, 1}});
+        wait_ms(f, 1000);
+        int16_t expected = level > 0 ? KAFKA_NONE : KAFKA_UNSUPPORTED_VERSION;
+        assert_int_equal(JOIN(f, "a").error, expected);
+        assert_int_equal(describe(f)->error_code, expected);
+    }
+    group_fixture_free(f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_first_member),
+        cmocka_unit_test(test_assignment_interval),
+        cmocka_unit_test(test_handover),
+        cmocka_unit_test(test_timeouts),
+        cmocka_unit_test(test_offset_fencing),
+        cmocka_unit_test(test_regex),
+        cmocka_unit_test(test_regex_is_authorized),
+        cmocka_unit_test(test_static_member),
+        cmocka_unit_test(test_topic_changes),
+        cmocka_unit_test(test_deletion_and_expiry),
+        cmocka_unit_test(test_group_configs),
+        cmocka_unit_test(test_enabling_the_protocol),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
