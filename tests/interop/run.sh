@@ -127,7 +127,7 @@ HAVE_JAVA=
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log schemas differential sasl-with-kafka cluster-tools reassignment replication-throttle kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
+        for name in java-client kafka-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
         return
     fi
     java_jars || { FAILED=$((FAILED + 1)); return; }
@@ -147,6 +147,14 @@ differential() {
     "$CACHE/python/bin/pip" install -q -r $HERE/differential/requirements.txt &&
         timeout 300 "$CACHE/python/bin/python" -B -m tests.interop.differential --requests 2500 &&
         timeout 300 "$CACHE/python/bin/python" -B -m tests.interop.differential.authorization --quick
+}
+
+secure_clients() {
+    local clients=(java)
+    [ ! -x "$CACHE/python/bin/python" ] || clients+=(librdkafka kafka-python)
+    ! have go || clients+=(franz-go)
+    ! have npm || clients+=(kafkajs)
+    try secure-clients python3 -B $HERE/secure_clients.py "${clients[@]}"
 }
 
 # Runs the tests that start their own clusters.
@@ -257,6 +265,7 @@ fi
 [ -z "$HAVE_JAVA" ] || try kafka-dump-log dump_logs
 [ -z "$HAVE_JAVA" ] || try differential differential
 [ -z "$HAVE_JAVA" ] || try sasl-with-kafka "$CACHE/python/bin/python" -B -m tests.interop.differential.sasl
+[ -z "$HAVE_JAVA" ] || secure_clients
 cluster_tests
 if [ "${#SKIPPED[@]}" -gt 0 ]; then
     printf 'skipped: %s\n' "${SKIPPED[*]}"
