@@ -77,6 +77,7 @@ void api_quorum_call(struct request *request)
 {
     struct api_call *call = prepare_call(request, cancel_quorum_call);
     ASSERT(request->api->quorum != NULL && call->done != NULL);
+    call->listener = request->context.listener_name;
     quorum_submit(request->api->quorum, call);
 }
 

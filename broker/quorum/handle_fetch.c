@@ -41,7 +41,7 @@ static void respond(struct quorum_pending *pending, int16_t error)
      * a bootstrap server. */
     if (pending->call->version >= 17) {
         struct fetch_response *response = pending->call->response;
-        QUORUM_PUT_LEADER_ENDPOINT(quorum, response->node_endpoints, pending->call->arena);
+        QUORUM_PUT_LEADER_ENDPOINT(quorum, response->node_endpoints, pending->call);
         for (int32_t i = 0; i < response->node_endpoints.count; i++) {
             response->node_endpoints.items[i].rack = WIRE_STR_NULL;
         }

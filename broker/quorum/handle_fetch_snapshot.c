@@ -46,7 +46,7 @@ static void respond(struct quorum_pending *pending, int16_t error)
     partition->current_leader.leader_epoch = quorum->election.epoch;
     if (pending->call->version >= 1 && error != KAFKA_NONE) {
         struct fetch_snapshot_response *response = pending->call->response;
-        QUORUM_PUT_LEADER_ENDPOINT(quorum, response->node_endpoints, pending->call->arena);
+        QUORUM_PUT_LEADER_ENDPOINT(quorum, response->node_endpoints, pending->call);
     }
     quorum_respond(pending);
 }

@@ -24,7 +24,7 @@
         partition_->leader_id = (quorum)->election.leader_id;                                      \
         partition_->leader_epoch = (quorum)->election.epoch;                                       \
         if ((call)->version >= 1) {                                                                \
-            QUORUM_PUT_LEADER_ENDPOINT(quorum, (response)->node_endpoints, (call)->arena);         \
+            QUORUM_PUT_LEADER_ENDPOINT(quorum, (response)->node_endpoints, (call));                \
         }                                                                                          \
     } while (0)
 

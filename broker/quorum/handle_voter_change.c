@@ -325,7 +325,7 @@ void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pe
         err_set(&why,
                 voter == NULL ? "node %" PRId32 " is not a voter"
                               : "voter %" PRId32 " cannot be removed: its directory ID does not "
-                                                 "match the request, or it is the only voter",
+                                "match the request, or it is the only voter",
                 request->voter_id);
         error = KAFKA_VOTER_NOT_FOUND;
     }
@@ -422,7 +422,7 @@ void quorum_handle_update_voter(struct quorum *quorum, struct quorum_pending *pe
     struct quorum_endpoint at;
     response->current_leader.leader_id = quorum->election.leader_id;
     response->current_leader.leader_epoch = quorum->election.epoch;
-    if (quorum_leader_endpoint(quorum, &at)) {
+    if (quorum_leader_endpoint(quorum, pending->call->listener, &at)) {
         response->current_leader.host = wire_str(arena_strdup(pending->call->arena, at.host));
         response->current_leader.port = at.port;
     }

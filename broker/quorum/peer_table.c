@@ -2,6 +2,7 @@
  * peer stays valid while the peer is in use. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "broker/quorum/quorum_internal.h"
 
@@ -217,22 +218,41 @@ void quorum_peers_init(struct quorum *quorum)
     }
 }
 
-bool quorum_leader_endpoint(const struct quorum *quorum, struct quorum_endpoint *out)
+static bool find_endpoint(const struct quorum_endpoint *endpoints, int32_t count,
+                          const char *listener, struct quorum_endpoint *out)
 {
+    for (int32_t i = 0; i < count; i++) {
+        if (strcasecmp(endpoints[i].name, listener) == 0) {
+            *out = endpoints[i];
+            return true;
+        }
+    }
+    return false;
+}
+
+bool quorum_leader_endpoint(const struct quorum *quorum, const char *listener,
+                            struct quorum_endpoint *out)
+{
+    const struct quorum_config *config = &quorum->config;
     int32_t id = quorum->election.leader_id;
+    listener = listener != NULL ? listener : config->listener;
     *out = (struct quorum_endpoint){0};
-    if (id >= 0 && id == quorum->config.node_id && quorum->config.endpoint_count > 0) {
-        *out = quorum->config.endpoints[0];
+    if (id == config->node_id &&
+        find_endpoint(config->endpoints, config->endpoint_count, listener, out)) {
         return true;
     }
     FOR_EACH_PEER(quorum, i) {
         const struct quorum_voter *voter = &quorum->peers[i].voter;
-        if (id >= 0 && voter->id == id && voter->port != 0) {
-            snprintf(out->name, sizeof out->name, "%s", quorum->config.listener);
-            memcpy(out->host, voter->host, sizeof out->host);
-            out->port = voter->port;
-            return true;
+        if (id < 0 || voter->id != id || voter->port == 0) {
+            continue;
         }
+        if (strcasecmp(listener, config->listener) != 0) {
+            return find_endpoint(voter->endpoints, voter->endpoint_count, listener, out);
+        }
+        snprintf(out->name, sizeof out->name, "%s", config->listener);
+        memcpy(out->host, voter->host, sizeof out->host);
+        out->port = voter->port;
+        return true;
     }
     return false;
 }

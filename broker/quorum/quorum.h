@@ -317,8 +317,11 @@ struct log *quorum_log(const struct quorum *quorum);
  * or is not a voter. */
 int64_t quorum_last_response_ms(const struct quorum *quorum, int32_t id);
 
-/* Gets the leader's controller listener. Returns false if the leader or its address is unknown. */
-bool quorum_leader_endpoint(const struct quorum *quorum, struct quorum_endpoint *out);
+/* Gets the leader's endpoint for a controller listener; NULL means the listener that this node
+ * connects to. Returns false if the leader or that endpoint is unknown. Listeners can differ in
+ * security protocol, so a response must name the one that received the request (KIP-853). */
+bool quorum_leader_endpoint(const struct quorum *quorum, const char *listener,
+                            struct quorum_endpoint *out);
 /* These return the latest kraft.version and voter set, which may be uncommitted. The set is
  * borrowed; do not keep it across event-loop callbacks. */
 int16_t quorum_kraft_version(const struct quorum *quorum);

@@ -167,14 +167,14 @@ bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32
         found_;                                                                                    \
     })
 /* Fills a response's NodeEndpoints array with the current leader, if known. */
-#define QUORUM_PUT_LEADER_ENDPOINT(quorum, array, arena)                                           \
+#define QUORUM_PUT_LEADER_ENDPOINT(quorum, array, call)                                            \
     do {                                                                                           \
         struct quorum_endpoint endpoint_;                                                          \
-        if (quorum_leader_endpoint((quorum), &endpoint_)) {                                        \
-            (array).items = arena_array((arena), 1, sizeof *(array).items);                        \
+        if (quorum_leader_endpoint((quorum), (call)->listener, &endpoint_)) {                      \
+            (array).items = arena_array((call)->arena, 1, sizeof *(array).items);                  \
             (array).count = 1;                                                                     \
             (array).items[0].node_id = (quorum)->election.leader_id;                               \
-            (array).items[0].host = wire_str(arena_strdup((arena), endpoint_.host));               \
+            (array).items[0].host = wire_str(arena_strdup((call)->arena, endpoint_.host));         \
             (array).items[0].port = endpoint_.port;                                                \
         }                                                                                          \
     } while (0)

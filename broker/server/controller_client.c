@@ -254,7 +254,7 @@ static void on_remote(void *ctx, const struct client_result *reply)
 static struct node_client *client_for_leader(struct broker *broker, int32_t leader)
 {
     struct quorum_endpoint at;
-    if (!quorum_leader_endpoint(broker->quorum, &at)) {
+    if (!quorum_leader_endpoint(broker->quorum, NULL, &at)) {
         return NULL;
     }
     for (size_t i = 0; i < broker->controller_conn_count; i++) {

@@ -22,6 +22,7 @@ struct api_call {
     void *response;        /* The API's response struct, which is filled in before `done` runs. */
     struct arena *arena;   /* Holds the memory that the response points to. */
     const char *principal; /* Identifies the client in log messages. May be NULL. */
+    const char *listener;  /* The listener that received the request. May be NULL. */
     /* The client request to forward in an Envelope, or NULL if the broker created the request. */
     struct request *client;
     /* Charges partitions that are created or deleted to the quota of `client`, and returns false if
