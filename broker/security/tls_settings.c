@@ -87,6 +87,13 @@ static bool ignores_client_auth(const struct channel_config *listener)
            strcmp(key_of(listener, "ssl.client.auth"), "ssl.client.auth") == 0;
 }
 
+const char *tls_settings_client_auth(const struct channel_config *listener)
+{
+    return ignores_client_auth(listener)
+               ? "none"
+               : settings_string(listener->settings->values, key_of(listener, "ssl.client.auth"));
+}
+
 static void read_versions_and_ciphers(const struct channel_config *listener, struct arena *arena,
                                       struct env_tls_config *out)
 {
@@ -111,10 +118,7 @@ enum err tls_settings_read(const struct channel_config *listener, struct arena *
                            struct env_tls_config *out, struct err_text *text)
 {
     const struct broker_settings *bs = listener->settings;
-    const char *client_auth =
-        ignores_client_auth(listener)
-            ? "none"
-            : settings_string(bs->values, key_of(listener, "ssl.client.auth"));
+    const char *client_auth = tls_settings_client_auth(listener);
     *out = (struct env_tls_config){
         .listener = listener->listener,
         .request_client_certificate = strcmp(client_auth, "none") != 0,

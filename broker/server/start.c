@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/security/jwks_cache.h"
+#include "broker/security/tls_settings.h"
 #include "broker/server/client_authentication.h"
 #include "broker/server/cluster_id.h"
 #include "broker/server/server_internal.h"
@@ -259,6 +260,34 @@ static const char *listen_error_hint(enum err error)
                                       : "";
 }
 
+/* Host names other than localhost are not resolved, and count as reachable from the network. */
+static bool is_loopback(const char *host)
+{
+    bool is_ipv4 = host[strspn(host, "0123456789.")] == '\0';
+    return is_ipv4 ? strncmp(host, "127.", 4) == 0
+                   : strcmp(host, "::1") == 0 || strcasecmp(host, "localhost") == 0;
+}
+
+static void warn_if_unauthenticated(const struct node_listener *listener)
+{
+    const struct broker *broker = listener->broker;
+    struct channel_config channel =
+        channel_config_of(broker->settings, listener->name, listener->protocol);
+    if (is_loopback(listener->host) || security_protocol_uses_sasl(listener->protocol) ||
+        (listener->protocol == SECURITY_SSL &&
+         strcmp(tls_settings_client_auth(&channel), "required") == 0)) {
+        return;
+    }
+    logger_warn(
+        env_logger(broker->env),
+        "listener %s does not require authentication: anyone who can reach port %u on %s has %s. "
+        "Use SASL_SSL, or SSL with ssl.client.auth=required, or listen on 127.0.0.1",
+        listener->name, listener->env.bound_port,
+        listener->host[0] != '\0' ? listener->host : "any interface",
+        broker_settings_has_authorizer(broker->settings) ? "the rights of User:ANONYMOUS"
+                                                         : "full access");
+}
+
 static bool listen_all(struct broker *broker)
 {
     const struct endpoint_list *configured = &broker->settings->listeners;
@@ -288,6 +317,7 @@ static bool listen_all(struct broker *broker)
             listener->sasl.keys = jwks_cache_new(broker->env, broker->settings, listener->name);
         }
         set_advertised(broker, listener);
+        warn_if_unauthenticated(listener);
     }
     return true;
 }

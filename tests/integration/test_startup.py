@@ -1,5 +1,6 @@
 """Tests barnabasd's arguments, startup output, exit codes and handling of malformed requests."""
 import os
+import re
 import shutil
 import signal
 import socket
@@ -9,6 +10,7 @@ import time
 import unittest
 
 import cluster_fixture
+from certificates import Authority
 from cluster_fixture import BARNABASD, Broker
 
 
@@ -104,6 +106,21 @@ class Lifecycle(unittest.TestCase):
             self.assertNotRegex(self.broker.log(), ' (WARN|ERROR) ')
         self.broker.start().kill9()
         self.assertIn('WARN unclean shutdown', self.broker.start().log())
+
+    def test_warns_about_unauthenticated_listeners(self):
+        unshare = ['unshare', '--net', '--map-root-user', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh']
+        if subprocess.run(unshare + ['true']).returncode != 0:
+            self.skipTest('cannot create a network namespace')
+        authority = Authority()
+        self.broker.settings += [
+            'listeners=PLAINTEXT://127.0.0.2:9001,OPEN://:9002,TLS://0.0.0.0:9003,OPTIONAL://:9004,MTLS://:9005,SASL://:9006',
+            'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OPEN:PLAINTEXT,TLS:SSL,OPTIONAL:SSL,MTLS:SSL,SASL:SASL_SSL',
+            'advertised.listeners=PLAINTEXT://127.0.0.2:9001', 'sasl.enabled.mechanisms=SCRAM-SHA-512', *authority.settings(authority.issue()),
+            'listener.name.optional.ssl.client.auth=requested', 'listener.name.mtls.ssl.client.auth=required']
+        command = unshare + self.broker.arguments()
+        self.broker.arguments = lambda: command
+        warned = re.findall(r'WARN listener (\w+) does not require authentication.*full access', self.broker.start().log())
+        self.assertEqual(warned, ['OPEN', 'TLS', 'OPTIONAL'])
 
     def test_keeps_its_identity(self):
         first = self.broker.start().out().splitlines()[1]
