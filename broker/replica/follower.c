@@ -62,10 +62,7 @@ static void back_off(struct replica *replica, const char *reason)
     int64_t now_ms = env_now_ms(replica->manager->env);
     following->retry_at_ms = now_ms + wait_ms;
     bool warn = following->failures >= WARN_AFTER_FAILURES &&
-                now_ms >= replica->manager->next_fetch_warning_ms;
-    if (warn) {
-        replica->manager->next_fetch_warning_ms = now_ms + WARN_INTERVAL_MS;
-    }
+                logger_limit_is_first(&replica->manager->fetch_warning, now_ms, WARN_INTERVAL_MS);
     logger_line(env_logger(replica->manager->env), warn ? LOGGER_WARN : LOGGER_DEBUG,
                 "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
                 replica->key.partition, replica->leader_id, reason, (long long)wait_ms);

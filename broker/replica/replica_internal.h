@@ -6,6 +6,7 @@
 
 #include "broker/replica/replica.h"
 #include "broker/replica/replication.h"
+#include "common/base/logger_limit.h"
 
 enum replica_state { REPLICA_OPENING, REPLICA_ONLINE, REPLICA_FAILED, REPLICA_CLOSING };
 
@@ -129,7 +130,7 @@ struct replica_manager {
     /* The latest metadata image; NULL if replication is disabled (config.transport is NULL). */
     struct image *image;
     struct list fetchers;
-    int64_t next_fetch_warning_ms; /* Rate limit for per-partition fetch warnings. */
+    struct logger_limit fetch_warning; /* Rate limit for per-partition fetch warnings. */
     struct isr_sender isr_sender;
     struct handoff handoff;
     struct replica_throttle leader_throttle;

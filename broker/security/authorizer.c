@@ -5,6 +5,7 @@
 
 #include "broker/metadata/security_entries.h"
 #include "common/base/crc32c.h"
+#include "common/base/logger_limit.h"
 #include "common/base/mem.h"
 
 /* In each window, the log gets one warning per distinct denial. The limit per principal keeps one
@@ -12,7 +13,7 @@
 enum { WINDOW_MS = 30000, WARNINGS_MAX = 128, WARNINGS_PER_PRINCIPAL_MAX = 32, SHOWN_MAX = 255 };
 
 struct denial_log {
-    int64_t window_end_ms;
+    struct logger_limit window;
     struct acl_action warned[WARNINGS_MAX];
     int count;
     struct arena arena; /* Holds the strings of `warned`. */
@@ -148,9 +149,9 @@ bool authorizer_allows_any(struct authorizer *authorizer, const struct acl_actio
 /* Returns true, and remembers the denial, if it is new in this window and within the limits. */
 static bool admit_warning(struct denial_log *log, struct acl_action action, int64_t now_ms)
 {
-    if (now_ms >= log->window_end_ms) {
+    if (logger_limit_is_first(&log->window, now_ms, WINDOW_MS)) {
         arena_free(&log->arena);
-        *log = (struct denial_log){.window_end_ms = now_ms + WINDOW_MS, .omitted = log->omitted};
+        *log = (struct denial_log){.window = log->window, .omitted = log->omitted};
     }
     if (log->count == WARNINGS_MAX) {
         return false;

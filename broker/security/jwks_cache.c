@@ -1,5 +1,6 @@
 #include "broker/security/jwks_cache.h"
 
+#include "common/base/logger_limit.h"
 #include "common/base/mem.h"
 
 enum {
@@ -20,7 +21,7 @@ struct jwks_cache {
     struct env_timer timer;
     int64_t due_ms;
     int64_t next_early_ms; /* the earliest time of a load that a client requests */
-    int64_t next_error_ms;
+    struct logger_limit error_limit;
     int64_t backoff_ms;        /* 0 unless the most recent load failed */
     struct list awaiting_next; /* callbacks (struct env_post) for the next load */
     struct list awaiting_current;
@@ -89,7 +90,7 @@ static void install_keys(struct jwks_cache *cache)
     cache->keys = cache->loaded;
     cache->loaded = NULL;
     cache->backoff_ms = 0;
-    cache->next_error_ms = 0;
+    cache->error_limit = (struct logger_limit){0};
 }
 
 static void record_failure(struct jwks_cache *cache)
@@ -100,8 +101,7 @@ static void record_failure(struct jwks_cache *cache)
                              : env_deadline_ms(cache->backoff_ms, cache->backoff_ms);
     backoff_ms = backoff_ms < config->backoff_max_ms ? backoff_ms : config->backoff_max_ms;
     cache->backoff_ms = backoff_ms > MIN_DELAY_MS ? backoff_ms : MIN_DELAY_MS;
-    if (env_now_ms(cache->env) >= cache->next_error_ms) {
-        cache->next_error_ms = env_now_ms(cache->env) + ERROR_INTERVAL_MS;
+    if (logger_limit_is_first(&cache->error_limit, env_now_ms(cache->env), ERROR_INTERVAL_MS)) {
         logger_error(env_logger(cache->env),
                      "listener %s: cannot load the OAuth signing keys from "
                      "sasl.oauthbearer.jwks.endpoint.url: %s; %s until a retry succeeds",

@@ -27,29 +27,25 @@ enum logger_level node_warning_level(struct broker *broker, struct warning_limit
                                      int16_t error)
 {
     enum { INTERVAL_MS = 30000 };
-    int64_t now_ms = env_now_ms(broker->env);
-    if (now_ms < limit->next_ms && error == limit->error) {
-        return LOGGER_DEBUG;
+    if (error != limit->error) {
+        *limit = (struct warning_limit){.error = error};
     }
-    *limit = (struct warning_limit){now_ms + INTERVAL_MS, error};
-    return LOGGER_WARN;
+    bool is_first = logger_limit_is_first(&limit->rate, env_now_ms(broker->env), INTERVAL_MS);
+    return is_first ? LOGGER_WARN : LOGGER_DEBUG;
 }
 
 enum logger_level node_auth_failure_level(struct node_listener *listener)
 {
     enum { LOGGED_PER_WINDOW = 50, WINDOW_MS = 10000 };
     int64_t now_ms = env_now_ms(listener->broker->env);
-    if (now_ms >= listener->failure_window_end_ms) {
-        listener->failure_window_end_ms = now_ms + WINDOW_MS;
-        listener->failures = 0;
-    }
-    if (listener->failures++ == LOGGED_PER_WINDOW) {
+    (void)logger_limit_is_first(&listener->failures, now_ms, WINDOW_MS);
+    if (listener->failures.count == LOGGED_PER_WINDOW + 1) {
         logger_warn(env_logger(listener->broker->env),
                     "listener %s: too many authentication failures; those of the next %lld ms are "
                     "logged at DEBUG level",
-                    listener->name, (long long)(listener->failure_window_end_ms - now_ms));
+                    listener->name, (long long)(listener->failures.window_end_ms - now_ms));
     }
-    return listener->failures <= LOGGED_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG;
+    return listener->failures.count <= LOGGED_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG;
 }
 
 void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)

@@ -30,7 +30,7 @@ enum voter_state {
 struct voter_report {
     enum voter_state state;
     char cluster_id[64]; /* Empty unless the voter is formatted or registered. */
-    int64_t next_warning_ms;
+    struct logger_limit warning;
 };
 
 struct cluster_id_resolver {
@@ -41,7 +41,7 @@ struct cluster_id_resolver {
     struct voter_query *query;
     struct env_timer retry;
     int64_t retry_ms;
-    int64_t next_warning_ms;
+    struct logger_limit warning;
     struct voter_report reports[]; /* One report per entry of settings->voters. */
 };
 
@@ -178,7 +178,7 @@ static bool on_response(void *ctx, const struct voter *voter, const struct clien
                               ? reply->error_message
                               : read_response(voters, voter->id, reply->response, report);
     if (problem != NULL) {
-        quorum_client_warn_unreachable(resolver->broker->env, &report->next_warning_ms, voter->id,
+        quorum_client_warn_unreachable(resolver->broker->env, &report->warning, voter->id,
                                        voter->host, voter->port, problem);
     }
     return existing_cluster_id(resolver) != NULL;
@@ -188,10 +188,9 @@ static void warn_waiting(struct cluster_id_resolver *resolver)
 {
     struct env *env = resolver->broker->env;
     const struct voter_list *voters = &resolver->broker->settings->voters;
-    if (env_now_ms(env) < resolver->next_warning_ms) {
+    if (!logger_limit_is_first(&resolver->warning, env_now_ms(env), PEERS_WARNING_INTERVAL_MS)) {
         return;
     }
-    resolver->next_warning_ms = env_now_ms(env) + PEERS_WARNING_INTERVAL_MS;
     char list[600] = "";
     for (size_t i = 0; i < voters->count; i++) {
         const struct voter_report *report = &resolver->reports[i];
@@ -259,7 +258,7 @@ static void query_voters(struct broker *broker, void (*then)(struct broker *brok
     resolver->request.endpoint_type = ENDPOINT_CONTROLLERS;
     resolver->retry.fire = begin_round;
     resolver->retry_ms = RETRY_MIN_MS;
-    resolver->next_warning_ms = env_now_ms(broker->env) + FIRST_WARNING_MS;
+    resolver->warning.window_end_ms = env_now_ms(broker->env) + FIRST_WARNING_MS;
     broker->cluster_id_resolver = resolver;
     begin_round(&resolver->retry);
 }

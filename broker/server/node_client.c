@@ -9,6 +9,7 @@
 #include "broker/env/tls.h"
 #include "broker/config/sasl_config.h"
 #include "common/base/assert.h"
+#include "common/base/logger_limit.h"
 #include "common/base/mem.h"
 #include "common/client/sasl_client.h"
 
@@ -39,7 +40,7 @@ struct node_client {
     struct env_post post;   /* A deferred callback that sends the queued requests. */
     int64_t reconnect_at_ms;
     struct client_credentials *credentials; /* NULL until the first SASL login. */
-    int64_t next_login_warning_ms;
+    struct logger_limit login_warning;
 };
 
 static void arm_timer(struct node_client *client);
@@ -158,8 +159,8 @@ static enum err update_credentials(struct node_client *client, struct err_text *
 
 static void warn_of_login_failure(struct node_client *client, const char *why)
 {
-    if (env_now_ms(client->env) >= client->next_login_warning_ms) {
-        client->next_login_warning_ms = env_now_ms(client->env) + LOGIN_WARNING_INTERVAL_MS;
+    if (logger_limit_is_first(&client->login_warning, env_now_ms(client->env),
+                              LOGIN_WARNING_INTERVAL_MS)) {
         logger_warn(env_logger(client->env),
                     "cannot log in to another node: %s; check the SASL settings of listener %s on "
                     "both nodes",

@@ -25,8 +25,8 @@ struct peer {
     uint16_t port;
     struct node_client *client; /* NULL if the slot is free. */
     uint64_t used;
-    int64_t next_unreachable_warning_ms;
-    int64_t next_mismatch_error_ms;
+    struct logger_limit unreachable_warning;
+    struct logger_limit mismatch_error;
     /* The request that fetches the peer's cluster id after an INCONSISTENT_CLUSTER_ID error. The
      * address of this field also serves as the callback context. */
     struct describe_cluster_request describe;
@@ -75,19 +75,10 @@ static const char *setting_of(int32_t id)
     return id >= 0 ? "controller.quorum.voters" : "controller.quorum.bootstrap.servers";
 }
 
-static bool may_log(struct env *env, int64_t *next_ms)
-{
-    if (env_now_ms(env) < *next_ms) {
-        return false;
-    }
-    *next_ms = env_now_ms(env) + PEERS_WARNING_INTERVAL_MS;
-    return true;
-}
-
-void quorum_client_warn_unreachable(struct env *env, int64_t *next_warning_ms, int32_t id,
+void quorum_client_warn_unreachable(struct env *env, struct logger_limit *limit, int32_t id,
                                     const char *host, uint16_t port, const char *cause)
 {
-    if (may_log(env, next_warning_ms)) {
+    if (logger_limit_is_first(limit, env_now_ms(env), PEERS_WARNING_INTERVAL_MS)) {
         struct err_text name = name_of(id, host, port);
         size_t length = strlen(name.text);
         if (strncmp(cause, name.text, length) == 0 && strncmp(cause + length, ": ", 2) == 0) {
@@ -140,10 +131,11 @@ static void log_failure(struct peer *peer, const struct client_result *reply)
         return;
     }
     if (reply->error != ERR_NONE) {
-        quorum_client_warn_unreachable(env, &peer->next_unreachable_warning_ms, peer->id,
-                                       peer->host, peer->port, reply->error_message);
+        quorum_client_warn_unreachable(env, &peer->unreachable_warning, peer->id, peer->host,
+                                       peer->port, reply->error_message);
     } else if (is_mismatch(peer->api_key, reply->response) &&
-               may_log(env, &peer->next_mismatch_error_ms)) {
+               logger_limit_is_first(&peer->mismatch_error, env_now_ms(env),
+                                     PEERS_WARNING_INTERVAL_MS)) {
         /* The error response does not contain the other node's cluster id, so fetch it with
          * DescribeCluster for the log message. */
         peer->describe.endpoint_type = ENDPOINT_CONTROLLERS;
@@ -229,8 +221,8 @@ static struct peer *connect_peer(struct quorum_client *peers,
     if (!same_address) {
         struct err_text name = name_of(send->to, send->host, send->port);
         disconnect_peer(peer);
-        peer->next_unreachable_warning_ms = 0;
-        peer->next_mismatch_error_ms = 0;
+        peer->unreachable_warning = (struct logger_limit){0};
+        peer->mismatch_error = (struct logger_limit){0};
         snprintf(peer->host, sizeof peer->host, "%s", send->host);
         peer->peers = peers;
         peer->id = send->to;

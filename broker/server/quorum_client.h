@@ -5,6 +5,7 @@
 
 #include "broker/config/broker_config.h"
 #include "broker/quorum/quorum.h"
+#include "common/base/logger_limit.h"
 
 struct quorum_client;
 
@@ -15,10 +16,9 @@ enum { PEERS_WARNING_INTERVAL_MS = 30000 };
  * outlive the client. */
 struct quorum_client *quorum_client_new(struct env *env, const struct channel_config *channel,
                                         const char *cluster_id);
-/* Logs a rate-limited warning that a voter is unreachable. *next_warning_ms holds the earliest
- * monotonic time for the next warning; initialize it to 0. A negative `id` denotes a bootstrap
+/* Logs a rate-limited warning that a voter is unreachable. A negative `id` denotes a bootstrap
  * server. */
-void quorum_client_warn_unreachable(struct env *env, int64_t *next_warning_ms, int32_t id,
+void quorum_client_warn_unreachable(struct env *env, struct logger_limit *limit, int32_t id,
                                     const char *host, uint16_t port, const char *cause);
 /* Returns the transport to store in quorum_config.peers. */
 struct quorum_transport quorum_client_sender(struct quorum_client *peers);

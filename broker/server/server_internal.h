@@ -13,6 +13,7 @@
 #include "broker/server/listener_tls.h"
 #include "broker/server/request_memory.h"
 #include "broker/quorum/quorum.h"
+#include "common/base/logger_limit.h"
 
 enum { NODE_DIRS_MAX = 64, NODE_LISTENERS_MAX = 8, NODE_HOST_MAX = 256, NODE_FEATURES_MAX = 16 };
 _Static_assert((int)BROKER_LISTENERS_MAX <= (int)NODE_LISTENERS_MAX &&
@@ -22,7 +23,7 @@ _Static_assert((int)BROKER_LISTENERS_MAX <= (int)NODE_LISTENERS_MAX &&
 
 /* Rate-limits one recurring warning; see node_warning_level(). */
 struct warning_limit {
-    int64_t next_ms;
+    struct logger_limit rate;
     int16_t error;
 };
 
@@ -43,8 +44,8 @@ struct node_listener {
     uint16_t advertised_port;
     struct env_listener env;
     struct ssl_principal_mapper *principal_mapper; /* NULL unless the protocol is SSL. */
-    int64_t failure_window_end_ms;
-    int64_t failures; /* The failed authentications in the window, which limits their logging. */
+    struct logger_limit
+        failures; /* The failed authentications in the window, which limits their logging. */
     int conn_count;
     struct warning_limit full_warning;
     bool listening;

@@ -8,6 +8,7 @@
 
 #include "broker/coordinator/transaction/broker_channel.h"
 #include "broker/coordinator/transaction/transaction.h"
+#include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
 
 /* The values of TransactionLogValue.TransactionStatus. */
@@ -37,7 +38,7 @@ struct transactions {
     bool verify_partitions;
     struct broker_channels channels;
     struct env_post producer_ids_ready;
-    int64_t next_warning_ms;
+    struct logger_limit warning;
     uint64_t last_describe_serial;
 };
 

@@ -223,11 +223,9 @@ const struct image_topic *txn_find_topic(const struct transactions *service, str
 
 enum logger_level txn_warning_level(struct transactions *service)
 {
-    if (env_now_ms(service->env) < service->next_warning_ms) {
-        return LOGGER_DEBUG;
-    }
-    service->next_warning_ms = env_now_ms(service->env) + WARNING_INTERVAL_MS;
-    return LOGGER_WARN;
+    bool is_first =
+        logger_limit_is_first(&service->warning, env_now_ms(service->env), WARNING_INTERVAL_MS);
+    return is_first ? LOGGER_WARN : LOGGER_DEBUG;
 }
 
 struct call_retry {
