@@ -322,7 +322,8 @@ static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
     struct conn *conn = ctx;
     (void)id;
     conn->closed = true;
-    if (reason != ERR_CLOSED && conn->in_tls_handshake) {
+    bool sent_tls_to_plaintext = reason == ERR_UNSUPPORTED;
+    if (sent_tls_to_plaintext || (reason != ERR_CLOSED && conn->in_tls_handshake)) {
         listener_tls_log_failure(conn, why);
     } else if (reason != ERR_CLOSED) {
         log_closed(conn, LOGGER_INFO, why);

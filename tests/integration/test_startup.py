@@ -218,6 +218,9 @@ class BadInput(unittest.TestCase):
     def test_huge_array_count(self):
         self.closes_with(self.request(1, 4, struct.pack('>iiiibi', -1, 0, 0, 0, 0, 0x7ffffff0)), ['Fetch'])
 
+    def test_tls_client(self):
+        self.closes_with(b'\x16\x03\x01\x02\x00', ['WARN listener PLAINTEXT', 'check security.protocol'])
+
     def test_http_request(self):
         self.closes_with(b'GET / HTTP/1.1\r\n\r\n', ['exceeds the limit'])
 
