@@ -60,6 +60,48 @@ END
         perl /run/mincore.pl "$number"
 }
 
+secure_logged() { journalctl -q -u barnabasd@secure | grep -E "$1" >/dev/null; }
+
+issue_certificate() {
+    openssl req -x509 -key /run/key.pem -subj /CN=localhost -addext subjectAltName=DNS:login.test,IP:127.0.0.1 -days 90 \
+        -out /etc/barnabas/ca.pem &&
+        cat /run/key.pem /etc/barnabas/ca.pem | install -m 640 -g barnabas /dev/stdin /etc/barnabas/node.pem
+}
+
+serves_certificate() { openssl s_client -connect 127.0.0.1:9094 -CAfile /etc/barnabas/ca.pem -verify_return_error </dev/null >/dev/null 2>&1; }
+
+# The sandbox must let the broker read a keystore, resolve and download a JWKS URL, and reload its certificate.
+check_security_features() {
+    local modulus provider
+    openssl genrsa -out /run/key.pem 2048 && issue_certificate || fail 'cannot generate a certificate'
+    modulus=$(openssl rsa -in /run/key.pem -noout -modulus | cut -d = -f 2 | basenc -d --base16 | basenc -w 0 --base64url)
+    printf '{"keys": [{"kid": "1", "kty": "RSA", "e": "AQAB", "n": "%s"}]}' "${modulus//=/}" >/run/keys.json
+    env -C /run openssl s_server -quiet -WWW -accept 127.0.0.1:8443 -key key.pem -cert /etc/barnabas/ca.pem &
+    provider=$!
+    cat >/etc/barnabas/secure.ini <<'END'
+[broker]
+listeners = SSL://127.0.0.1:9094,SASL_SSL://127.0.0.1:9095
+inter.broker.listener.name = SSL
+ssl.keystore.location = /etc/barnabas/node.pem
+sasl.enabled.mechanisms = OAUTHBEARER
+sasl.oauthbearer.jwks.endpoint.url = https://login.test:8443/keys.json
+sasl.oauthbearer.expected.issuer = https://login.test
+sasl.oauthbearer.expected.audience = kafka
+listener.name.sasl_ssl.oauthbearer.sasl.jaas.config = org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required
+    ssl.truststore.location="/etc/barnabas/ca.pem";
+ssl.truststore.location = /etc/barnabas/ca.pem
+END
+    echo '127.0.0.1 login.test' >>/etc/hosts
+    systemctl start barnabasd@secure || fail 'the service with TLS did not start'
+    until_true serves_certificate
+    until_true secure_logged 'loaded 1 '
+    issue_certificate && systemctl reload barnabasd@secure || fail 'systemctl reload'
+    until_true serves_certificate
+    systemctl stop barnabasd@secure
+    kill "$provider"
+    log 'the sandbox permits keystores, a JWKS URL and reloading'
+}
+
 restarted() { [ "$(property 2 NRestarts)" = 1 ] && all_active; }
 
 stop_in_order() {
@@ -94,6 +136,7 @@ systemctl start barnabasd@wrong 2>/dev/null && fail 'the service started with an
     fail 'an invalid config must give exit code 2 and no restart'
 log 'the service with an invalid config was not restarted'
 
+check_security_features
 stop_in_order
 start_all
 log 'left running for the power-off'
