@@ -153,6 +153,8 @@ class Broker:
 class Cluster:
     """A cluster of combined broker/controller nodes on loopback. `brokers` is ordered by node id."""
     broker_type = Broker
+    client_settings = ()  # KEY=VALUE settings for kcat and other librdkafka clients.
+    console_options = ()
 
     def __init__(self, count, *settings):
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
@@ -184,18 +186,27 @@ class Cluster:
         return '\n'.join('broker %d:\n%s' % (b.node_id, b.log()[-3000:]) for b in self.brokers if b.starts > 0)
 
     def kcat(self, *args, data=None, seconds=120):
-        done = subprocess.run(['kcat', '-b', self.bootstrap] + list(args), input=data, capture_output=True, timeout=seconds)
+        settings = ['-X' + setting for setting in self.client_settings]
+        done = subprocess.run(['kcat', '-b', self.bootstrap, *settings, *args], input=data, capture_output=True, timeout=seconds)
         if done.returncode != 0:
             raise AssertionError('kcat %s: %s\n%s' % (' '.join(args), done.stderr.decode(errors='replace'), self.logs()))
         return done.stdout
 
     def console(self, view, *args):
         """Returns the JSON output of `barnabas --once VIEW`, or None if the cluster is unreachable."""
-        done = subprocess.run([BARNABAS, '-b', self.bootstrap, '--once', view, '--format', 'json'] + list(args),
+        done = subprocess.run([BARNABAS, '-b', self.bootstrap, *self.console_options, '--once', view, '--format', 'json'] + list(args),
                               capture_output=True, timeout=60)
         if done.returncode not in (0, 3):
             raise AssertionError('barnabas --once %s: %s' % (view, done.stderr.decode()))
         return json.loads(done.stdout) if done.returncode == 0 else None
+
+    def command(self, *args, data=''):
+        """Runs a console command, which must succeed, and returns its output."""
+        done = subprocess.run([BARNABAS, '-b', self.bootstrap, *self.console_options, *args], input=data, capture_output=True,
+                              text=True, timeout=120, env=dict(os.environ, XDG_STATE_HOME=self.root))
+        if done.returncode != 0:
+            raise AssertionError('barnabas %s: %s%s\n%s' % (' '.join(args), done.stdout, done.stderr, self.logs()))
+        return done.stdout
 
     def until(self, description, condition, seconds=60):
         """Polls until the condition returns a true value, and returns that value."""

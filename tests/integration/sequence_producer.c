@@ -1,7 +1,7 @@
 /* An idempotent acks=all producer (librdkafka) that sends the numbers 0 to COUNT-1, one per record.
  * Number N goes to partition N modulo PARTITIONS (default 1).
  *
- *   sequence_producer BROKERS TOPIC COUNT PER_SECOND [PARTITIONS]
+ *   sequence_producer BROKERS TOPIC COUNT PER_SECOND [PARTITIONS [KEY=VALUE...]]
  *
  * It prints each number once it is acknowledged, retries across broker restarts, and exits with 1
  * if a delivery fails. On SIGTERM it flushes outstanding records and exits. */
@@ -63,12 +63,13 @@ static void poll_for(rd_kafka_t *rk, long ms)
 
 int main(int argc, char **argv)
 {
-    if (argc != 5 && argc != 6) {
-        fprintf(stderr, "usage: sequence_producer BROKERS TOPIC COUNT PER_SECOND [PARTITIONS]\n");
+    if (argc < 5) {
+        fprintf(stderr, "usage: sequence_producer BROKERS TOPIC COUNT PER_SECOND [PARTITIONS "
+                        "[KEY=VALUE...]]\n");
         return 2;
     }
     signal(SIGTERM, on_term);
-    int partitions = argc == 6 ? atoi(argv[5]) : 1;
+    int partitions = argc > 5 ? atoi(argv[5]) : 1;
     long count = atol(argv[3]);
     long per_second = atol(argv[4]);
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
@@ -77,6 +78,11 @@ int main(int argc, char **argv)
     set(conf, "linger.ms", "1");
     set(conf, "reconnect.backoff.max.ms", "200");
     set(conf, "message.timeout.ms", "120000");
+    for (int i = 6; i < argc; i++) {
+        char *value = argv[i];
+        const char *name = strsep(&value, "=");
+        set(conf, name, value);
+    }
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     char reason[256];
     rd_kafka_t *rk = rd_kafka_new(RD_KAFKA_PRODUCER, conf, reason, sizeof reason);

@@ -11,6 +11,7 @@ import unittest
 
 import cluster_fixture
 from cluster_fixture import Cluster
+from secure_cluster_fixture import SecureCluster
 
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 ROUNDS = int(os.environ.get('ROUNDS', '1'))
@@ -22,10 +23,11 @@ class Load:
     """A sequence_producer process that runs until end() is called."""
 
     def __init__(self, servers, topic, root):
+        self.servers, self.topic = servers, topic
         self.path = os.path.join(root, 'acked-' + topic)
         with open(self.path, 'w') as out, open(self.path + '.stderr', 'w') as stderr:
-            self.process = subprocess.Popen([SEQUENCE_PRODUCER, servers.bootstrap, topic, '1000000000', str(PER_SECOND), str(PARTITIONS)],
-                                            stdout=out, stderr=stderr)
+            self.process = subprocess.Popen([SEQUENCE_PRODUCER, servers.bootstrap, topic, '1000000000', str(PER_SECOND), str(PARTITIONS),
+                                             *servers.client_settings], stdout=out, stderr=stderr)
 
     def acked(self):
         return [int(line) for line in cluster_fixture.read(self.path).split('\n')[:-1]]
@@ -52,6 +54,15 @@ class Load:
         assert self.process.wait(150) == 0, self.stderr()
         return self.acked()
 
+    def verify(self):
+        """Stops the producer and compares the topic with the acknowledged records."""
+        acked = self.end()
+        assert sorted(acked) == list(range(len(acked))), 'each record must be acknowledged once'
+        for partition in range(PARTITIONS):
+            stored = self.servers.kcat('-C', '-t', self.topic, '-p', str(partition), '-o', 'beginning', '-e', '-q').split()
+            unittest.TestCase().assertEqual([int(line) for line in stored], list(range(partition, len(acked), PARTITIONS)),
+                                            'records must be stored once and in order')
+
     def stderr(self):
         return cluster_fixture.read(self.path + '.stderr')[-3000:]
 
@@ -62,8 +73,11 @@ class Load:
 
 
 class Failover(unittest.TestCase):
+    def start_cluster(self, *settings):
+        return Cluster(3, *settings).start()
+
     def setUp(self):
-        self.servers = Cluster(3, 'num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'min.insync.replicas=2').start()
+        self.servers = self.start_cluster('num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'min.insync.replicas=2')
         self.load = Load(self.servers, 'n', self.servers.root)
         self.load.wait_more()
         self.servers.wait_in_sync('n', PARTITIONS)
@@ -89,12 +103,7 @@ class Failover(unittest.TestCase):
               (','.join(str(b.node_id) for b in brokers), blocked, back), flush=True)
 
     def verify(self):
-        acked = self.load.end()
-        self.assertEqual(sorted(acked), list(range(len(acked))), 'each record must be acknowledged once')
-        for partition in range(PARTITIONS):
-            stored = self.servers.kcat('-C', '-t', 'n', '-p', str(partition), '-o', 'beginning', '-e', '-q').split()
-            self.assertEqual([int(line) for line in stored], list(range(partition, len(acked), PARTITIONS)),
-                             'records must be stored once and in order')
+        self.load.verify()
         for broker in self.servers.brokers:
             self.assertEqual(broker.stop(), 0, broker.log()[-3000:])
 
@@ -117,6 +126,15 @@ class Failover(unittest.TestCase):
         self.verify()
 
 
+class SecuredFailover(Failover):
+    """Runs the same tests with TLS, SCRAM and ACLs on every listener."""
+
+    def start_cluster(self, *settings):
+        servers = SecureCluster(3, *settings).start()
+        servers.allow('n')
+        return servers
+
+
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    cluster_fixture.need('kcat', 'openssl')
     unittest.main()

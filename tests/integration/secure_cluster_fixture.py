@@ -1,0 +1,56 @@
+"""Clusters with TLS, SCRAM and ACLs. Every user has the password PASSWORD."""
+import os
+import struct
+import subprocess
+
+from certificates import Authority
+from cluster_fixture import Cluster
+from kafka_client import text
+from sasl_clients import SCRAM_MODULE, SaslConn, scram_final
+
+MECHANISM, PASSWORD = 'SCRAM-SHA-512', 'secret'
+AUTHORIZER = 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
+
+
+def jaas(user):
+    return '%s username="%s" password="%s";' % (SCRAM_MODULE, user, PASSWORD)
+
+
+def format_node(node, *options):
+    done = subprocess.run(node.arguments() + ['format', '--cluster-id', '5L6g3nShT-eMCtK--X86sw', *options], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+
+
+def log_in(cluster, authority, user):
+    """Makes the cluster's librdkafka clients log in as `user`, and its console as "admin"."""
+    common = ['security.protocol=SASL_SSL', 'sasl.mechanism=' + MECHANISM]
+    cluster.client_settings = common + ['ssl.ca.location=' + authority.certificate, 'sasl.username=' + user, 'sasl.password=' + PASSWORD]
+    path = os.path.join(cluster.root, 'admin.properties')
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), 'w') as file:
+        file.write('\n'.join(common + authority.settings() + ['sasl.jaas.config=' + jaas('admin')]))
+    cluster.console_options = ['--command-config', path]
+
+
+def allow_topic(conn, user, topic):
+    acl = b'\2' + text(topic) + b'\3' + text('User:' + user) + text('*') + b'\2\3'
+    assert conn.request(30, 1, struct.pack('>i', 1) + acl).take('iih')[2] == 0
+
+
+class SecureCluster(Cluster):
+    """Every listener uses SASL_SSL. Clients log in as "app", which has no rights until allow() is called."""
+
+    def __init__(self, count, *settings):
+        self.authority = Authority()
+        super().__init__(
+            count, 'listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL', 'inter.broker.listener.name=PLAINTEXT',
+            *self.authority.settings(self.authority.issue()), AUTHORIZER, 'super.users=User:node;User:admin',
+            *('sasl.%s=%s' % (key, MECHANISM) for key in ('enabled.mechanisms', 'mechanism.controller.protocol', 'mechanism.inter.broker.protocol')),
+            *('listener.name.%s.scram-sha-512.sasl.jaas.config=%s' % (name, jaas('node')) for name in ('plaintext', 'controller')), *settings)
+        for broker in self.brokers:
+            format_node(broker, *('--add-scram=%s=[name=%s,password=%s]' % (MECHANISM, user, PASSWORD) for user in ('node', 'admin', 'app')))
+        log_in(self, self.authority, 'app')
+
+    def allow(self, topic):
+        with SaslConn(self.brokers[0].address, MECHANISM, tls=self.authority.context()) as conn:
+            conn.authenticate(scram_final(b'n=admin,r=abc', conn.authenticate(b'n,,n=admin,r=abc'), PASSWORD, digest='sha512')[0])
+            allow_topic(conn, 'app', topic)

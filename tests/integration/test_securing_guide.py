@@ -1,0 +1,118 @@
+"""Follows broker/docs/securing-a-cluster.md under traffic, with the settings that it reads from that page.
+
+Writes must continue while each node is down, and every record must be stored once and in order.
+"""
+import re
+import unittest
+from pathlib import Path
+
+from certificates import Authority
+from cluster_fixture import Cluster, free_ports, need
+from kafka_client import Conn
+from secure_cluster_fixture import format_node, log_in, allow_topic
+from test_failover import PARTITIONS, Load
+
+GUIDE = (Path(__file__).resolve().parents[2] / 'broker/docs/securing-a-cluster.md').read_text()
+USERS = ['--add-scram=SCRAM-SHA-512=[name=%s,password=secret]' % user for user in ('admin', 'billing')]
+
+
+def blocks(language):
+    return re.findall(r'(?ms)^```%s\n(.*?)^```' % language, GUIDE)
+
+
+class StaticQuorum(unittest.TestCase):
+    def setUp(self):
+        self.authority = Authority()
+        self.keystore = self.authority.issue('/CN=node').keystore
+        self.cluster = Cluster(3, 'num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'min.insync.replicas=2')
+        self.addCleanup(self.cluster.close)
+        self.prepare_quorum()
+        self.cluster.start()
+        ports = free_ports(9)
+        # These addresses replace the guide's ports 9092 to 9096.
+        self.addresses = {node.node_id: [node.address, node.controller_address] + ['127.0.0.1:%d' % ports.pop() for _ in range(3)]
+                          for node in self.cluster.brokers}
+
+    def prepare_quorum(self):
+        for node in self.cluster.brokers:
+            format_node(node, *USERS)
+
+    def wait_for_endpoints(self):
+        """A static quorum takes its endpoints from the settings."""
+
+    def localize(self, text, node_id=1):
+        text = re.sub(r'//(host1)?:', '//host%d:' % node_id, text)
+        text = re.sub(r'host(\d):(\d+)', lambda found: self.addresses[int(found[1])][int(found[2]) - 9092], text)
+        return text.replace('/etc/barnabas/node.pem', self.keystore).replace('/etc/barnabas/ca.pem', self.authority.certificate)
+
+    def start_load(self, topic):
+        load = Load(self.cluster, topic, self.cluster.root)
+        self.addCleanup(load.close)
+        load.wait_more()
+        self.cluster.wait_in_sync(topic, PARTITIONS)
+        return load
+
+    def roll(self, settings, load):
+        for node in self.cluster.brokers:
+            node.settings += self.localize(settings.replace(' = ', '='), node.node_id).splitlines()
+            self.assertEqual(node.stop(), 0, node.log()[-3000:])
+            self.assert_no_security_failure(node)
+            load.wait_more()
+            node.start()
+            self.cluster.command('--wait-healthy', '--timeout', '60', '--sample', '0')
+
+    def assert_no_security_failure(self, node):
+        self.assertNotRegex(node.log(), 'denied|authentication failed|not TLS|plaintext|ERROR')
+
+    def test_guide(self):
+        open_listeners, move_nodes, close_listeners = blocks('ini')
+        old_client = self.start_load('orders-old')
+        self.roll(open_listeners, old_client)
+        self.wait_for_endpoints()
+        self.roll(move_nodes, old_client)
+
+        with Conn(self.cluster.broker(1).address) as conn:
+            allow_topic(conn, 'billing', 'orders')
+        self.cluster.bootstrap = self.localize(re.search('(?m)^bootstrap.servers=(.*)', GUIDE)[1])
+        log_in(self.cluster, self.authority, 'billing')
+        new_client = self.start_load('orders')
+        old_client.end()
+        self.roll(close_listeners, new_client)
+
+        new_client.verify()
+        for node in self.cluster.brokers:
+            self.assert_no_security_failure(node)
+            self.assertRaises(ConnectionError, Conn, node.address)
+            self.assertRaises(ConnectionError, Conn, node.controller_address)
+        self.assertRaisesRegex(AssertionError, 'Topic authorization failed', old_client.verify)
+        log_in(self.cluster, self.authority, 'admin')
+        old_client.verify()
+
+
+def with_bootstrap_servers(settings):
+    return re.sub(r'\d@', '', settings).replace('quorum.voters', 'quorum.bootstrap.servers')
+
+
+class DynamicQuorum(StaticQuorum):
+    """The nodes learn each other's endpoints from the metadata log and from responses (KIP-853)."""
+
+    def prepare_quorum(self):
+        voters = ','.join('%d@%s:%sA' % (node.node_id, node.controller_address, str(node.node_id) * 21) for node in self.cluster.brokers)
+        for node in self.cluster.brokers:
+            node.settings = [with_bootstrap_servers(setting) for setting in node.settings]
+            format_node(node, '--initial-controllers', voters, *USERS)
+
+    def wait_for_endpoints(self):
+        def every_voter_has_endpoint():
+            with Conn(self.cluster.broker(1).address) as conn:
+                describe_quorum = b'\0\2\x13__cluster_metadata\2' + bytes(7)
+                return conn.request(55, 2, describe_quorum).data.count(b'QUORUM') == 3
+        self.cluster.until('every voter has a QUORUM endpoint', every_voter_has_endpoint)
+
+    def localize(self, text, node_id=1):
+        return super().localize(with_bootstrap_servers(text), node_id)
+
+
+if __name__ == '__main__':
+    need('kcat', 'openssl')
+    unittest.main()
