@@ -7,25 +7,25 @@ set(cluster cluster_fixture.c cluster_fixture_listener.c cluster_fixture_snapsho
   ${PROJECT_SOURCE_DIR}/broker/server/node_client.c)
 unit_test(test_quorum_multi_voter
   SOURCES test_quorum_multi_voter.c ${cluster}
-  USES quorum client log simenv env wire base)
+  USES quorum sasl_client client log config simenv env sasl wire base)
 unit_test(test_quorum_handlers
   SOURCES test_quorum_handlers.c ${cluster}
-  USES quorum client log simenv env wire base)
+  USES quorum sasl_client client log config simenv env sasl wire base)
 unit_test(test_quorum_random_faults
   SOURCES test_quorum_random_faults.c ${cluster}
-  USES quorum client log simenv env wire base)
+  USES quorum sasl_client client log config simenv env sasl wire base)
 unit_test(test_quorum_wiped_disk
   SOURCES test_quorum_wiped_disk.c ${cluster}
-  USES quorum client log simenv env wire base)
+  USES quorum sasl_client client log config simenv env sasl wire base)
 unit_test(test_quorum_snapshot
   SOURCES test_quorum_snapshot.c ${cluster}
-  USES quorum client log simenv env wire base)
+  USES quorum sasl_client client log config simenv env sasl wire base)
 unit_test(test_quorum_voter_changes
   SOURCES test_quorum_voter_changes.c ${cluster}
-  USES quorum client log simenv env wire base)
+  USES quorum sasl_client client log config simenv env sasl wire base)
 unit_test(test_quorum_random_voter_changes
   SOURCES test_quorum_random_voter_changes.c ${cluster}
-  USES quorum client log simenv env wire base)
+  USES quorum sasl_client client log config simenv env sasl wire base)
 unit_test(test_quorum_random_messages
   SOURCES test_quorum_random_messages.c fake_peers.c
   USES quorum log simenv env wire base)
