@@ -33,6 +33,12 @@ static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)
             add_topic(ui, id->name, scope);
         }
     }
+    for (size_t i = first; v->ops->lagging_group != NULL && i < first + (size_t)rows; i++) {
+        const struct model_group *g = v->ops->lagging_group(v, i);
+        if (g != NULL) {
+            poll_scope_add_group(scope, g->group);
+        }
+    }
 }
 
 void poll_scope_add_entry(const struct journal_entry *r, struct poll_scope *scope)
@@ -76,6 +82,11 @@ struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
     struct poll_scope scope = {.parts = v->ops->parts | MODEL_HEALTH_PARTS};
     bool scoped = v->scope.topic != NULL || v->scope.broker != MODEL_NO_BROKER;
     scope.restart_safety = v->id == VIEW_BROKERS;
+    /* In a small cluster, it costs little to keep the overview's graphs free of gaps. */
+    if (ui->model != NULL && ui->model->topic_count <= MAX_PARTITIONS &&
+        model_count(ui->model).partitions <= MAX_PARTITIONS) {
+        scope.parts |= 1u << MODEL_OFFSETS;
+    }
     add_rows(ui, rows, &scope);
     if (v->scope.group != NULL) {
         poll_scope_add_group(&scope, v->scope.group);

@@ -2,7 +2,7 @@
 """Renders every screen and the main dialogs of the console in colour, at each terminal size.
 
 The script starts four brokers with traffic, tours the console in tmux, kills a broker and tours it again. It takes about
-five minutes and needs tmux and kcat. It writes SVG files, which a browser shows and rsvg-convert turns into PNG.
+three minutes and needs tmux and kcat. It writes SVG files, which a browser shows and rsvg-convert turns into PNG.
 """
 import argparse
 import contextlib
@@ -30,15 +30,17 @@ TOPICS = {'clicks': (8, 500, 20), 'orders': (6, 240, 60), 'payments': (4, 90, 40
 GROUPS = {'analytics': 'clicks', 'billing': 'payments', 'fulfilment': 'orders', 'indexer': 'search-index', 'tracking': 'shipments'}
 # Each scene is the name of a picture, followed by tmux key names or text to type.
 HEALTHY = [
-    ('overview-healthy', '1'), ('brokers', '2'), ('topics', '3', 'j'), ('topic-configs', 'd'),
+    ('brokers', '2'), ('topics', '3', 'j'), ('topic-configs', 'd'),
     ('partitions-healthy', 'Escape', 'Enter'), ('leader-picker', 'L'), ('leader-preview', 'Enter'),
-    ('messages', 'Escape', 'Enter'), ('message', 'Enter'), ('groups', '5'), ('group', 'Enter'), ('reset-prompt', 'o', 'Tab'),
+    ('messages', 'Escape', 'Enter'), ('message', 'Enter'), ('produce', 'Escape', 'R', 'Enter'),
+    ('search', 'Escape', '3', 't', '/key=customer-42', 'Enter'), ('groups', '5'), ('group', 'Enter'), ('reset-prompt', 'o', 'Tab'),
     ('reset-preview', 'Enter'), ('quorum', 'Escape', '6'), ('configs', '9'), ('log-dirs', '0'), ('help', '?'),
     ('contexts', ':contexts', 'Enter'), ('command-prompt', '2', ':'), ('drain-preview', 'drain 4', 'Enter'),
     ('evacuate-preview', 'Escape', 'E'), ('delete-preview', 'Escape', ':topic delete users', 'Enter'),
 ]
 BROKER_DOWN = [('overview', '1'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7'), ('playback', '1', '[')]
-PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'leader-picker-80x24', 'drain-preview-132x38']
+PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24',
+             'search-132x38']
 
 
 def free_ports(count):
@@ -70,7 +72,8 @@ class Demo:
 
     def start_broker(self, node, ports):
         listeners = 'PLAINTEXT://127.0.0.1:%d' % ports[node - 1]
-        settings = {'node.id': node, 'broker.rack': 'rack-%d' % node, 'offsets.topic.num.partitions': 4,
+        settings = {'replica.fetch.max.bytes': 65536,  # Small fetches make a reassignment's progress visible.
+                    'node.id': node, 'broker.rack': 'rack-%d' % node, 'offsets.topic.num.partitions': 4,
                     'min.insync.replicas': 2, 'process.roles': 'broker,controller' if node < 4 else 'broker',
                     'listeners': listeners + (',CONTROLLER://127.0.0.1:%d' % ports[node + 3] if node < 4 else ''),
                     'controller.quorum.voters': ','.join('%d@127.0.0.1:%d' % (n, ports[n + 3]) for n in (1, 2, 3))}
@@ -118,10 +121,10 @@ class Demo:
 def produce(pipe, rate, size):
     """Writes JSON records at a rate that swings around `rate`, until the producer exits."""
     numbers = itertools.count(1000)
-    period = random.uniform(4, 9)
+    period = random.uniform(6, 8)
     with contextlib.suppress(BrokenPipeError):
         while True:
-            count = math.ceil(rate / 3 * (1 + 0.6 * math.sin(time.monotonic() / period)))
+            count = math.ceil(rate / 3 * (1 + 0.9 * math.sin(time.monotonic() / period)))
             pipe.write(''.join('customer-%d|%s\n' % (n % 997, json.dumps(
                 {'id': n, 'total': random.randrange(20000) / 100, 'currency': 'EUR', 'trace': random.randbytes(size // 2).hex()}))
                 for n in itertools.islice(numbers, count)).encode())
@@ -132,15 +135,16 @@ def capture(demo):
     consumers = demo.start_traffic()
     demo.start_consoles()
     print('collecting data for the graphs', flush=True)
-    time.sleep(demo.options.warm_up)
+    time.sleep(15)
     consumers['analytics'].terminate()
     demo.tour(HEALTHY)
     demo.press('Escape', '1')
-    time.sleep(demo.options.warm_up)
+    time.sleep(15)
+    demo.tour([('overview-healthy',)])
     demo.brokers[2].kill()
     time.sleep(15)
     demo.tour(BROKER_DOWN)
-    demo.command('throttle', '50KB')
+    demo.command('throttle', '200KB')
     demo.spawn(demo.options.barnabas, '-c', 'shop', 'drain', '2')
     demo.press('Escape', '8')
     time.sleep(8)
@@ -156,7 +160,6 @@ def main():
     parser.add_argument('folder', type=Path, help='where to write the pictures')
     parser.add_argument('--barnabas', default='build/release/console/barnabas')
     parser.add_argument('--barnabasd', default='build/release/broker/barnabasd')
-    parser.add_argument('--warm-up', type=float, default=50, metavar='SECONDS', help='time for the graphs to fill')
     parser.add_argument('--publish', action='store_true', help='replace the pictures in the README and the guide')
     options = parser.parse_args()
     options.folder.mkdir(parents=True, exist_ok=True)

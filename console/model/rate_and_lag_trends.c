@@ -296,7 +296,13 @@ static void update_topics(struct trends *h, struct model *draft)
     }
     struct model_throughput sum = model_broker_throughput(draft, MODEL_NO_BROKER);
     draft->rate_milli = sum.rate_milli;
-    if (!model_known(sum.rate_milli) || draft->taken_ms - h->spark_ms < SPARK_EVERY_MS) {
+    /* While no offsets are polled, the graphs get a gap instead of repeating the last rate. */
+    int64_t read_ms = draft->parts[MODEL_OFFSETS].read_ms;
+    if (read_ms != 0 && draft->taken_ms - read_ms > MODEL_UNRESPONSIVE_MS) {
+        sum.rate_milli = sum.bytes_per_s = MODEL_UNKNOWN;
+    }
+    bool started = draft->spark_count > 0 || model_known(sum.rate_milli);
+    if (!started || draft->taken_ms - h->spark_ms < SPARK_EVERY_MS) {
         return;
     }
     if (draft->spark_count == MODEL_SPARK_POINTS) {

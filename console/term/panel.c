@@ -90,7 +90,7 @@ int panel_draw_text(struct screen *s, struct area area, enum style style, const 
  * the graph the same between frames, which matters on a slow connection. */
 static int64_t round_scale(int64_t peak, int unit)
 {
-    static const int steps[] = {1, 2, 4, 6, 10, 20, 40, 60, 100, 200, 400, 600};
+    static const int steps[] = {1, 2, 3, 5, 10, 15, 20, 30, 50, 75, 100, 150, 200, 300, 500, 750};
     for (int64_t base = unit; base < INT64_MAX / unit; base *= unit) {
         for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
             if (base * steps[i] >= peak) {

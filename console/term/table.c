@@ -11,6 +11,8 @@
 #include "console/term/column_layout.h"
 #include "console/term/screen.h"
 
+enum { METER_STRETCH_CELLS = 8 }; /* How far a meter may exceed max_cells to use spare space. */
+
 void table_init(struct table *t, const struct column *columns, int column_count)
 {
     ASSERT(column_count > 0 && column_count <= TABLE_MAX_COLUMNS);
@@ -50,6 +52,7 @@ static void get_cell(const struct table *t, int column, const struct row *row, s
     cell->plain = false;
     cell->milli = false;
     cell->meter_total = 0;
+    cell->brief_bytes = 0;
     cell->style = STYLE_NORMAL;
     t->columns[column].value(row, cell);
 }
@@ -412,7 +415,8 @@ static void measure(struct table *t, size_t first, size_t count)
         widest = widest > t->widest[c] ? widest : t->widest[c];
         for (size_t i = first; i < t->shown_count && i - first < count; i++) {
             get_cell(t, c, &t->rows[t->shown[i]], &cell);
-            int cells = cell.meter_total > 0 ? t->columns[c].max_cells : text_cells(cell.text);
+            int cells = cell.meter_total > 0 ? t->columns[c].max_cells + METER_STRETCH_CELLS
+                                             : text_cells(cell.text);
             widest = cells > widest ? cells : widest;
         }
         t->widest[c] = widest;
@@ -459,6 +463,8 @@ static void draw_row(struct table *t, struct screen *s, int y, int left, size_t 
         get_cell(t, c, &t->rows[t->shown[index]], &cell);
         if (cell.meter_total > 0) {
             meter_text(cell.number, cell.meter_total, t->widths[c], cell.text);
+        } else if (cell.brief_bytes > 0 && text_cells(cell.text) > t->widths[c]) {
+            cell.text[cell.brief_bytes] = '\0';
         }
         bool healthy = cell.style == STYLE_NORMAL || cell.style == STYLE_GOOD;
         screen_put(s, y, x, t->stale && healthy ? STYLE_DIM : cell.style,
@@ -493,7 +499,7 @@ void table_draw_in(struct table *t, struct screen *s, struct area area, unsigned
     /* Reserve a cell for a sort arrow after the last column. */
     int arrow_cells = t->sort_column >= 0;
     layout_columns(t, area.columns - gutter(t) - arrow_cells);
-    if (title_rows > 0) {
+    if (title_rows > 0 && t->column_count > 1) {
         draw_titles(t, s, area, (parts & TABLE_TITLES) != 0 ? STYLE_HEADING : STYLE_DIM);
     }
     for (size_t i = t->top; i < t->shown_count && i - t->top < page; i++) {

@@ -41,6 +41,7 @@ struct cell {
     bool milli; /* `number` is in thousandths. */
     /* If positive, the cell is a meter of `number` out of this total, as wide as its column. */
     int64_t meter_total;
+    size_t brief_bytes; /* If not 0, text that does not fit is cut to this length instead. */
     enum style style;
 };
 
@@ -149,7 +150,7 @@ void cell_number(struct cell *c, int64_t number);
 void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id. */
 void cell_size(struct cell *c, int64_t bytes);
 void cell_rate(struct cell *c, int64_t rate_milli);
-/* Makes the cell a meter, between min_cells and max_cells of its column wide. */
+/* Makes the cell a meter, whose preferred width is its column's max_cells. */
 void cell_meter(struct cell *c, int64_t value, int64_t total);
 /* Formats an estimated duration, such as "~12s". */
 void cell_estimate(struct cell *c, int64_t time_ms);

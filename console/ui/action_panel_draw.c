@@ -71,6 +71,26 @@ static void panel_change(struct panel *p, const char *text)
     }
 }
 
+/* Returns the width of the name that starts a preview line, or 0 if it has none. */
+static int name_cells(const char *text)
+{
+    const char *rest = strstr(text, "  ");
+    return rest == NULL ? 0 : text_cells(text) - text_cells(rest);
+}
+
+/* Pads the name in a preview line to `width`, unless the line would then exceed `cells`. */
+static char *align_change(char text[TEXT_MAX], int width, int cells)
+{
+    char *rest = strstr(text, "  ");
+    int pad = width - name_cells(text);
+    if (rest != NULL && pad > 0 && text_cells(text) + pad <= cells &&
+        strlen(text) + (size_t)pad < TEXT_MAX) {
+        memmove(rest + pad, rest, strlen(rest) + 1);
+        memset(rest, ' ', (size_t)pad);
+    }
+    return text;
+}
+
 /* Draws up to `available` entries of the list of planned changes, and a scroll hint if there are
  * more. */
 static void panel_changes(struct panel *p, const struct action *a, int available)
@@ -78,16 +98,22 @@ static void panel_changes(struct panel *p, const struct action *a, int available
     char text[TEXT_MAX];
     char fitted[TEXT_MAX];
     int count = action_row_count(a);
+    int first = p->wrap ? 0 : a->row_top;
+    int width = 0;
+    for (int i = first; p->s != NULL && i < first + available && i < count; i++) {
+        int cells = name_cells(action_row_text(a, i, text));
+        width = cells > width ? cells : width;
+    }
     for (int i = 0; i < available; i++) {
         int row = a->row_top + i;
         /* Long entries are wrapped only if the whole list fits on screen, so the scroll position
          * can be ignored here. */
         if (p->wrap) {
-            panel_change(p, action_row_text(a, i, text));
+            panel_change(p, align_change(action_row_text(a, i, text), width, p->columns - 2));
             continue;
         }
         if (p->s != NULL && row < count) {
-            action_row_text(a, row, text);
+            align_change(action_row_text(a, row, text), width, p->columns - 2);
             screen_put(p->s, p->row, 2, STYLE_NORMAL, fit_change(text, p->columns - 2, fitted));
         }
         p->row++;

@@ -1,4 +1,5 @@
 /* The pane below a table, which shows the details of the selected row. */
+#include <ctype.h>
 #include <sys/param.h>
 
 #include "common/base/mem.h"
@@ -44,6 +45,7 @@ static int draw_preview(const struct view *v, const struct view_target *to, stru
         text_add(note, "first %d of %zu", visible, preview->table.row_count);
     }
     struct panel_frame frame = {view_title(preview, title), note, STYLE_DIM, boxed};
+    title[0] = (char)toupper(title[0]);
     table_draw_in(&preview->table, s, panel_draw(s, bottom_rows(body, rows), frame),
                   TABLE_PLAIN_TITLES);
     view_free(preview);
@@ -75,6 +77,22 @@ static int draw_record(const struct view *v, const struct message *m, struct scr
     return rows;
 }
 
+/* Shows the selected help text or config value in full if its row is truncated. */
+static int draw_full_value(const struct table *t, struct screen *s, struct area body)
+{
+    enum { ROWS = 5 };
+    const struct row *row = table_selected(t);
+    struct cell value = {0};
+    t->columns[1].value(row, &value);
+    if (t->widths[1] == 0 || text_cells(value.text) <= t->widths[1] ||
+        body.rows < ROWS + MIN_TABLE_ROWS) {
+        return 0;
+    }
+    struct panel_frame frame = {.title = row->id.name};
+    panel_draw_text(s, panel_draw(s, bottom_rows(body, ROWS), frame), STYLE_NORMAL, value.text);
+    return ROWS;
+}
+
 int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
 {
     const struct view *v = ui_view(ui);
@@ -88,6 +106,10 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     if (v->id == VIEW_MESSAGES && row != NULL) {
         return draw_record(v, row->item, s, body);
     }
+
+    if (v->id == VIEW_HELP || v->id == VIEW_CONFIGS) {
+        return draw_full_value(&v->table, s, body);
+    }
     if (!picking && v->id != VIEW_PARTITIONS) {
         return preview_target(v, row, &to) ? draw_preview(v, &to, s, body) : 0;
     }
@@ -97,6 +119,7 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     if (!picking && body.rows - rows < MIN_TABLE_ROWS) {
         return 0;
     }
+    rows = MAX(rows, body.rows - (int)v->table.row_count - 2);
     replicas_draw(v->model, p, picking ? ui->picker.broker : MODEL_NO_BROKER, s,
                   bottom_rows(body, rows), boxed);
     return rows;

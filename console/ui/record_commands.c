@@ -230,8 +230,13 @@ static void prompt_for_destination(struct ui *ui, bool republishing)
                                                  : ANY_PARTITION;
     text_add(line, "%s %s", republishing ? "republish" : "produce", topic);
     if (partition != ANY_PARTITION) {
-        /* Unlike a dash, a colon cannot be part of another topic's name. */
-        text_add(line, ":%d", (int)partition);
+        size_t separator = strlen(line);
+        text_add(line, "-%d", (int)partition);
+        /* If another topic has this name, a colon removes the ambiguity. */
+        if (ui->model == NULL || model_find_topic(ui->model, strchr(line, ' ') + 1) != NULL) {
+            line[separator] = '\0';
+            text_add(line, ":%d", (int)partition);
+        }
     }
     text_add(line, "%s", republishing ? "" : " ");
     command_open_prompt(ui, line);

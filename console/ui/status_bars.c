@@ -47,29 +47,46 @@ static int draw_playback_position(const struct ui *ui, struct screen *s, int row
     return screen_put(s, row, at + 1, STYLE_WARNING, text);
 }
 
-/* Draws the age of the oldest data on the screen, and whether any is missing. */
+/* Draws the age of the oldest data on the screen, and whether any is missing. A large cluster's
+ * sizes and configs are read less often, so their age is given separately. */
 static int draw_data_age(const struct ui *ui, struct screen *s, int row, int at, int64_t now_ms)
 {
+    const unsigned slow = 1u << MODEL_LOG_DIRS | 1u << MODEL_CONFIGS;
+    const struct model *m = ui->model;
     char text[TEXT_MAX] = "";
     char age[TEXT_MAX];
-    struct model_freshness f = model_freshness_of(ui->model, ui_view(ui)->ops->parts);
-    int64_t read_ms = f.read_ms == 0 ? ui->model->taken_ms : f.read_ms;
-    text_add(text, "data %s old%s", text_age(now_ms - read_ms, age),
-             f.complete ? "" : ", incomplete");
+    unsigned parts = ui_view(ui)->ops->parts;
+    struct model_freshness all = model_freshness_of(m, parts);
+    int64_t read_ms = model_freshness_of(m, parts & ~slow).read_ms;
+    read_ms = read_ms == 0 ? m->taken_ms : read_ms;
+    text_add(text, "data %s old", text_age(now_ms - read_ms, age));
+    if (!all.complete) {
+        text_add(text, ", incomplete");
+    } else if (all.read_ms != 0 && read_ms - all.read_ms > MODEL_UNRESPONSIVE_MS) {
+        text_add(text, " (sizes, configs %s)", text_age(now_ms - all.read_ms, age));
+    }
     at = screen_put(s, row, at + 1, STYLE_NORMAL, glyph(GLYPH_DOT));
-    return screen_put(s, row, at + 1, f.complete && !ui->paused ? STYLE_NORMAL : STYLE_WARNING,
+    return screen_put(s, row, at + 1, all.complete && !ui->paused ? STYLE_NORMAL : STYLE_WARNING,
                       text);
 }
 
-/* Shows the load that the console puts on the cluster, if it fits to the right of column `used`. */
-static void draw_request_rate(const struct model *m, struct screen *s, int row, int used)
+/* Names the worst problem, or else the load that the console puts on the cluster, if the text fits
+ * to the right of column `used`. */
+static void draw_status_note(const struct ui *ui, struct screen *s, int row, int used)
 {
     char text[TEXT_MAX] = "";
     char rate[TEXT_MAX];
-    text_add(text, "console sends %s requests/s", text_rate(m->request_rate_milli, rate));
+    enum style style = STYLE_DIM;
+    if (ui->worst_cause[0] != '\0' && ui_view(ui)->id != VIEW_OVERVIEW) {
+        text_add(text, "%s", ui->worst_cause);
+        style = view_severity_style(model_evaluate_health(ui->model));
+    } else if (model_known(ui->model->request_rate_milli)) {
+        text_add(text, "console sends %s requests/s",
+                 text_rate(ui->model->request_rate_milli, rate));
+    }
     int start = screen_columns(s) - text_cells(text);
-    if (model_known(m->request_rate_milli) && start >= used + 2) {
-        screen_put(s, row, start, STYLE_DIM, text);
+    if (start >= used + 2) {
+        screen_put(s, row, start, style, text);
     }
 }
 
@@ -109,7 +126,7 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
         at = screen_put(s, row, at, STYLE_KEY, text);
     }
     if (ui->recorded == NULL && shown != NULL) {
-        draw_request_rate(shown, s, row, at);
+        draw_status_note(ui, s, row, at);
     }
 }
 
@@ -308,7 +325,6 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
 {
     struct view *v = ui_view(ui);
     struct cell line = {.style = STYLE_NORMAL};
-    char safe[TEXT_MAX];
     if (v->ops->draw != NULL) {
         v->ops->draw(v, s, (struct area){top, 0, bottom - top, screen_columns(s)});
         return;
@@ -319,7 +335,8 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
             top += panel_draw_text(s, (struct area){top, 0, bottom - top, screen_columns(s)},
                                    line.style, line.text);
         } else {
-            screen_put(s, top++, 0, line.style, text_sanitize(line.text, safe));
+            struct area lines = {top, 0, bottom - top > 1 ? 2 : 1, screen_columns(s)};
+            top += line.text[0] == '\0' ? 1 : panel_draw_text(s, lines, line.style, line.text);
         }
         line.text[0] = '\0';
         line.style = STYLE_NORMAL;

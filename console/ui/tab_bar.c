@@ -45,35 +45,32 @@ bool tab_bar_handle_key(struct ui *ui, enum input input)
     return false;
 }
 
-/* Chooses the tabs that show their label; the others show only their key. The labels furthest from
- * the active tab are dropped first. Returns the number of unused cells. */
-static int fit_labels(int active, int columns, int *first, int *last)
+/* Sets *last to the last tab that shows its label. The tabs after it show only their key, unless
+ * they are active. Returns the number of unused cells. */
+static int fit_labels(int active, int columns, int *last)
 {
     int spare = columns - 1;
     for (int i = 0; i < TAB_COUNT; i++) {
         spare -= text_cells(tabs[i].label) + 3;
     }
-    *first = 0;
-    *last = TAB_COUNT - 1;
-    while (spare < 0 && *first < *last) {
-        int dropped = *last - active >= active - *first ? (*last)-- : (*first)++;
-        spare += text_cells(tabs[dropped].label) + 1;
+    for (*last = TAB_COUNT - 1; spare < 0 && *last >= 0; (*last)--) {
+        spare += *last == active ? 0 : text_cells(tabs[*last].label) + 1;
     }
     return spare;
 }
 
 void tab_bar_draw(const struct ui *ui, struct screen *s, int row)
 {
-    int active = active_tab(ui);
-    int first = 0;
+    enum view_id id = ui_view(ui)->id;
+    int active = id == VIEW_HELP || id == VIEW_CONTEXTS ? -1 : active_tab(ui);
     int last = 0;
-    int spare = fit_labels(active, screen_columns(s), &first, &last);
-    int gap = spare >= 2 * TAB_COUNT ? 3 : spare >= TAB_COUNT ? 2 : 1;
+    int spare = fit_labels(active, screen_columns(s), &last);
+    int gap = last < TAB_COUNT - 1 ? 1 : spare >= 2 * TAB_COUNT ? 3 : spare >= TAB_COUNT ? 2 : 1;
     for (int i = 0, at = 1; i < TAB_COUNT; i++, at += gap) {
         char key[16];
         int start = at;
         at = screen_put(s, row, at, STYLE_KEY, keys_name(keys_first(tabs[i].input), key));
-        if (i >= first && i <= last) {
+        if (i <= last || i == active) {
             at = screen_put(s, row, at + 1, STYLE_NORMAL, tabs[i].label);
         }
         if (i == active) {

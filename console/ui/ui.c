@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
-#include "console/model/text_format.h"
+#include "console/model/causes.h"
 #include "console/ui/action_dialog.h"
 #include "console/ui/record_commands.h"
 #include "console/ui/ui_internal.h"
@@ -94,10 +94,19 @@ void ui_deliver_response(struct ui *ui, const struct action_response *response)
     ui->refresh = true;
 }
 
+static void find_worst_cause(struct ui *ui)
+{
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    bool found =
+        model_evaluate_health(ui->model) > MODEL_HEALTH_OK && model_causes(ui->model, causes) > 0;
+    text_sanitize(found ? causes[0].what : "", ui->worst_cause);
+}
+
 void ui_show(struct ui *ui, const struct model *m)
 {
     const struct model *before = ui->model;
     ui->model = model_ref(m);
+    find_worst_cause(ui);
     if (before != NULL && before->parts[MODEL_CLUSTER].read_ms != 0 &&
         model_evaluate_health(m) > MODEL_HEALTH_OK &&
         model_evaluate_health(m) > model_evaluate_health(before)) {

@@ -66,6 +66,7 @@ struct ui {
     const struct view_contexts *contexts;
     /* When `quit` is set, the name of the cluster to connect to next, or "" to exit the program. */
     char switch_to[64];
+    char worst_cause[TEXT_MAX]; /* Why `model` is unhealthy, or "". Sanitized. */
     struct prompt prompt;
     struct leader_picker picker;
     struct action action;

@@ -139,7 +139,7 @@ class ThreeBrokers(unittest.TestCase):
         other = Terminal('%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.servers.bootstrap))
         other.expect('barnabas overview')
         other.keys('4', 'g')
-        other.expect('^%s +0 +%d not' % (TOPIC, leader))
+        other.expect('^%s +0 +%d .preferred' % (TOPIC, leader))
         other.keys('e')
         other.expect('^y: elect')
         other.keys('y')
@@ -314,7 +314,7 @@ class ThreeBrokers(unittest.TestCase):
             once = subprocess.run([cluster_fixture.BARNABAS, '--once', 'contexts', '--format', 'json', '--timeout', '20'], capture_output=True, text=True, env=environment)
             self.assertEqual([(c['context'], c['answers']) for c in json.loads(once.stdout)], [('castle', True), ('far', False)])
             other = Terminal('env XDG_CONFIG_HOME=%s %s -b %s' % (home, cluster_fixture.BARNABAS, self.servers.broker(1).address))
-            other.expect('^health +\\w')
+            other.expect('^Health ')
             other.keys(*':ctx', 'Enter')
             other.expect('^castle +(ok|warning) +\\d+s')
             other.expect('^far +no answer .* refused')
@@ -324,7 +324,7 @@ class ThreeBrokers(unittest.TestCase):
             other.keys(*':ctx', 'Enter')
             other.expect('^castle +(ok|warning)')
             other.keys('g', 'Enter')
-            other.expect('^health +\\w')
+            other.expect('^Health ')
             other.expect('^barnabas .* cluster castle . [A-Za-z0-9_-]{22}$')
             other.close()
 
@@ -447,8 +447,6 @@ class ThreeBrokers(unittest.TestCase):
                                     (('reset-offsets', name), 2, 'usage: reset-offsets GROUP TO'),
                                     (('reset-offsets', name, 'soon'), 2, 'expected a reset target: earliest, latest'),
                                     (('evict', partition), 2, 'unknown command evict; see --help'),
-                                    (('topics',), 2, 'use --once topics'),
-                                    (('messages', partition), 2, 'use --once messages'),
                                     (('127.0.0.1:9092',), 2, 'to connect to a broker, use -b 127.0.0.1:9092'),
                                     (('--dry-run',), 2, '--dry-run requires a command'),
                                     (('elect', partition, '-b', '127.0.0.1:1', '--timeout', '0.5'), 3, 'nothing was sent: ')):

@@ -1,4 +1,5 @@
 /* The log-dirs view: size, free space and state of each broker's log directories. */
+#include "console/model/meter.h"
 #include "console/ui/views/view.h"
 
 static void broker_value(const struct row *row, struct cell *c)
@@ -42,27 +43,33 @@ static void used_value(const struct row *row, struct cell *c)
     const struct model_dir *d = row->item;
     int64_t percent = model_dir_used_percent(d);
     cell_number(c, percent);
-    text_add(c->text, "%s", model_known(percent) ? "%" : "");
+    meter_with_percent(percent, 100, 10, c->text);
     c->style = model_reason_of_dir(MODEL_REASON_DIR_FULL, d) ? STYLE_CRITICAL : STYLE_NORMAL;
 }
 
 static void state_value(const struct row *row, struct cell *c)
 {
     const struct model_dir *d = row->item;
+    const struct model_broker *b = row->owner;
     bool full = d->usable_bytes == 0;
+    if (!b->alive || b->unresponsive_since_ms != 0) {
+        cell_text(c, "stale");
+        c->style = STYLE_WARNING;
+        return;
+    }
     cell_text(c, d->error != NULL ? d->error : full ? "full" : "ok");
     c->style = d->error == NULL && !full ? STYLE_GOOD : STYLE_CRITICAL;
 }
 
 static const struct column columns[] = {
     {"broker", 6, 0, TEXT_RIGHT, 0, broker_value},
-    {"directory", 16, 60, TEXT_LEFT, 0, path_value},
+    {"directory", 16, 60, TEXT_NAME, 0, path_value},
     {"replicas", 8, 0, TEXT_RIGHT, 0, replicas_value},
-    {"moving in", 9, 0, TEXT_RIGHT, 3, future_value},
+    {"moving in", 9, 0, TEXT_RIGHT, 5, future_value},
     {"size", 9, 0, TEXT_RIGHT, 0, size_value},
     {"disk free", 9, 0, TEXT_RIGHT, 1, free_value},
     {"used", 5, 0, TEXT_RIGHT, 2, used_value},
-    {"state", 19, 24, TEXT_LEFT, 0, state_value},
+    {"state", 5, 24, TEXT_LEFT, 0, state_value},
 };
 
 static void load(struct view *v)

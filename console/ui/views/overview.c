@@ -199,6 +199,12 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     return index == 0;
 }
 
+static const struct model_group *lagging_group(const struct view *v, size_t index)
+{
+    const struct overview *o = v->extra;
+    return o != NULL && index < (size_t)o->groups.count ? o->groups.top[index].item : NULL;
+}
+
 const struct view_ops view_overview = {
     .name = "overview",
     .columns = columns,
@@ -206,6 +212,7 @@ const struct view_ops view_overview = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_GROUPS | 1u << MODEL_QUORUM |
              1u << MODEL_OFFSETS | 1u << MODEL_MEMBERS | 1u << MODEL_LOG_DIRS,
     .elects = VIEW_ELECTS_ALL,
+    .lagging_group = lagging_group,
     .load = load,
     .has_problem = has_problem,
     .open = open_row,

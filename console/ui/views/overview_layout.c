@@ -4,7 +4,7 @@
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"
 
-enum { SEVERITY_CELLS = 10, SINCE_CELLS = 6, MAX_CAUSE_ROWS = 3 };
+enum { SEVERITY_CELLS = 12, SINCE_CELLS = 6, MAX_CAUSE_ROWS = 3 };
 
 static const struct model_cause *shown_cause(const struct table *t, size_t index)
 {
@@ -25,8 +25,11 @@ static int draw_cause(const struct table *t, size_t index, struct screen *s, str
     int rows = panel_draw_text(s, right, STYLE_NORMAL, model_cause_text(c, text));
     if (s != NULL) {
         enum style style = view_severity_style(c->severity);
-        screen_put(s, area.row, area.column, index == t->selected ? STYLE_SELECTED : style,
-                   model_severity_name(c->severity));
+        /* A highlighted row would hide the colour of the severity, so the cursor is an arrow. */
+        if (index == t->selected) {
+            screen_put(s, area.row, area.column, STYLE_KEY, text_is_utf8() ? "\u25b8" : ">");
+        }
+        screen_put(s, area.row, area.column + 2, style, model_severity_name(c->severity));
         screen_restyle(s, area.row, right.column, MIN(text_cells(c->what), right.columns), style);
         overview_since_value(&t->rows[t->shown[index]], &since);
         screen_put(s, area.row, right.column + right.columns, STYLE_DIM,
@@ -37,7 +40,7 @@ static int draw_cause(const struct table *t, size_t index, struct screen *s, str
         text_add(text, "%s %s", text_is_utf8() ? "\u2192" : "->", c->remedy);
         right = (struct area){area.row + rows, right.column, area.rows - rows,
                               right.columns + SINCE_CELLS};
-        rows += panel_draw_text(s, right, STYLE_DIM, text);
+        rows += panel_draw_text(s, right, index == t->selected ? STYLE_GOOD : STYLE_DIM, text);
     }
     return rows;
 }
@@ -154,10 +157,13 @@ void overview_draw(struct view *v, struct screen *s, struct area area)
     int table = frame + boxed; /* Only a boxed table has column titles. */
     int causes = draw_causes(&v->table, 0, NULL, panel_inside(area, boxed), boxed).rows;
     int health = frame + MAX(causes, 1) + 1;
+    /* In an outage, the problems matter more than the panels at the bottom. */
+    int health_share = model_evaluate_health(v->model) == MODEL_HEALTH_CRITICAL ? area.rows / 2 + 1
+                                                                                : area.rows / 3;
     int brokers = table + MAX(o->brokers.count, 1);
     int ranked = MAX(o->topics.count, o->groups.count);
     struct band bands[BAND_COUNT] = {
-        [HEALTH] = {draw_health, NULL, MIN(health, MAX(area.rows / 3, 6)), health, 0},
+        [HEALTH] = {draw_health, NULL, MIN(health, MAX(health_share, 6)), health, 0},
         [BROKERS] = {overview_draw_brokers, NULL, MIN(brokers, table + OVERVIEW_MIN_BROKERS),
                      brokers, 0},
         [GRAPHS] = {overview_draw_record_rate, overview_draw_byte_rate, frame + 2,

@@ -1,6 +1,5 @@
 /* The overview's broker, graph, topic, group and event panels. In their tables, a row's owner is
  * the snapshot, and its id.number is the value that fills its meter. */
-#include <string.h>
 #include <sys/param.h>
 
 #include "console/model/freshness.h"
@@ -96,9 +95,9 @@ static void disk_value(const struct row *row, struct cell *c)
 void overview_draw_brokers(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
     const struct overview *o = v->extra;
-    int meter_cells = area.columns / 7;
+    int meter_cells = MAX((area.columns - 140) / 3, 11);
     const struct column columns[] = {
-        {"broker", 8, 0, TEXT_LEFT, 0, broker_value},
+        {"id", 8, 0, TEXT_LEFT, 0, broker_value},
         view_column(&view_brokers, "state", 0),
         view_column(&view_brokers, "address", 9),
         view_column(&view_brokers, "rack", 8),
@@ -161,7 +160,7 @@ void overview_draw_topics(const struct view *v, struct screen *s, struct area ar
     const struct column columns[] = {
         view_column(&view_topics, "topic", 0),
         view_column(&view_topics, "rec/s", 0),
-        {"", 5, area.columns / 3, TEXT_LEFT, 0, topic_meter},
+        {"", 5, MAX(area.columns - 56, 14), TEXT_LEFT, 0, topic_meter},
         view_column(&view_topics, "bytes/s", 5),
         view_column(&view_topics, "size", 6),
     };
@@ -191,7 +190,7 @@ void overview_draw_groups(const struct view *v, struct screen *s, struct area ar
     const struct column columns[] = {
         view_column(&view_groups, "group", 0),
         view_column(&view_groups, "lag", 0),
-        {"", 4, area.columns / 3, TEXT_LEFT, 2, group_meter},
+        {"", 4, MAX(area.columns - 50, 14), TEXT_LEFT, 2, group_meter},
         view_column(&view_groups, "behind", 5),
         view_column(&view_groups, "status", 1),
     };

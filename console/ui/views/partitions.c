@@ -25,6 +25,7 @@ static void leader_value(const struct row *row, struct cell *c)
         c->style = STYLE_CRITICAL;
     } else if (!model_leader_is_preferred(p)) {
         if (p->replica_count > 0) {
+            c->brief_bytes = strlen(c->text);
             text_add(c->text, " (preferred %d)", (int)p->replicas[0].broker);
         }
         c->style = STYLE_WARNING;
@@ -163,11 +164,12 @@ static void state_value(const struct row *row, struct cell *c)
         char status[TEXT_MAX];
         cell_text(c, model_offset_status(blocked, status));
         c->style = STYLE_WARNING;
-    } else if (model_is_reassigning(p)) {
+    } else if (model_is_reassigning(p) && fault == MODEL_HEALTHY && !silent) {
         cell_text(c, "moving");
-        text_add(c->text, "%s%s", fault == MODEL_HEALTHY ? "" : ", ",
-                 fault == MODEL_HEALTHY ? "" : view_fault_name(fault));
-        c->style = fault == MODEL_HEALTHY ? STYLE_WARNING : c->style;
+        c->style = STYLE_WARNING;
+    } else if (model_is_reassigning(p)) {
+        c->brief_bytes = strlen(c->text);
+        text_add(c->text, ", moving");
     }
 }
 

@@ -3,6 +3,9 @@
 #include "console/model/freshness.h"
 #include "console/term/panel.h"
 
+/* An in-sync follower with less time lag than this may only have a batch in flight. */
+enum { IN_FLIGHT_MS = 2500 };
+
 /* The owner of each row of the panel. */
 struct subject {
     const struct model *m;
@@ -89,7 +92,9 @@ void replicas_summarize_lag(const struct model *m, const struct model_partition 
     c->style = level >= OUT_OF_SYNC       ? STYLE_WARNING
                : model_known(lag.records) ? STYLE_NORMAL
                                           : STYLE_DIM;
-    if (level == FAILED || (level == OUT_OF_SYNC && !model_known(lag.records))) {
+    if (troubled > 1) {
+        text_add(c->text, "%d followers behind", troubled);
+    } else if (level == FAILED || (level == OUT_OF_SYNC && !model_known(lag.records))) {
         text_add(c->text, "broker %d %s", (int)worst->broker,
                  level == FAILED ? failure_of(m, worst) : "not in sync");
     } else {
@@ -100,9 +105,6 @@ void replicas_summarize_lag(const struct model *m, const struct model_partition 
         if (model_known(lag.records)) {
             view_add_age(c, level == CAUGHT_UP ? oldest_ms : lag.taken_ms, m);
         }
-    }
-    if (troubled > 1) {
-        text_add(c->text, ", %d more", troubled - 1);
     }
 }
 
@@ -188,6 +190,7 @@ static void trend_value(const struct row *row, struct cell *c)
     const struct model_replica *r = row->item;
     enum concern concern = concern_of(of->m, of->p, r);
     enum model_trend trend = model_replica_progress_of(r)->lag_trend;
+    int64_t lag_ms = model_replica_progress_of(r)->lag_ms;
     char age[TEXT_MAX];
     if (concern == FAILED) {
         text_add(c->text, "broker %s", failure_of(of->m, r));
@@ -197,6 +200,8 @@ static void trend_value(const struct row *row, struct cell *c)
         c->style = STYLE_WARNING;
     } else if (!model_known(model_lag_of(of->p, r).records)) {
         cell_number(c, MODEL_UNKNOWN);
+    } else if (concern == BEHIND && model_known(lag_ms) && lag_ms < IN_FLIGHT_MS) {
+        cell_text(c, "keeping up");
     } else if (r->broker != of->p->leader) {
         cell_text(c, concern == CAUGHT_UP ? "caught up" : trends[trend]);
         c->style = concern != CAUGHT_UP && trend == MODEL_GROWING ? STYLE_WARNING : STYLE_NORMAL;

@@ -165,7 +165,7 @@ static const struct column columns[] = {
     {"consumer lag", 12, 0, TEXT_RIGHT, 1, consumer_lag_value},
     {"slowest group", 13, 32, TEXT_NAME, 7, groups_value},
     {"state", 8, 32, TEXT_LEFT, 0, state_value},
-    {"overrides", 9, 80, TEXT_LEFT, 10, overrides_value},
+    {"overrides", 9, 24, TEXT_LEFT, 10, overrides_value},
 };
 
 /* Adds the group to each topic that it reads. A group's offsets are sorted by topic. */
@@ -228,6 +228,13 @@ static bool has_problem(const struct row *row)
     return worst_fault(t, &faulty) != MODEL_HEALTHY || t->error != NULL;
 }
 
+static const struct model_group *lagging_group(const struct view *v, size_t index)
+{
+    const struct table *t = &v->table;
+    const struct consumers *of = index < t->shown_count ? t->rows[t->shown[index]].owner : NULL;
+    return of == NULL ? NULL : of->slowest;
+}
+
 const struct view_ops view_topics = {
     .name = "topics",
     .columns = columns,
@@ -237,6 +244,7 @@ const struct view_ops view_topics = {
     .elects = VIEW_ELECTS_TOPIC,
     .has_settings = true,
     .deletes = true,
+    .lagging_group = lagging_group,
     .load = load,
     .has_problem = has_problem,
     .open = view_open_topic,

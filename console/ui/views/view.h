@@ -137,6 +137,9 @@ struct view_ops {
     /* Writes line number `index` of the text above the table to `line`, or returns false if there
      * is no such line. This callback may be NULL. */
     bool (*head)(const struct view *v, int index, struct cell *line);
+    /* Returns the group whose lag appears at position `index` of a view that does not list groups,
+     * or NULL, so that the group is polled. This callback may be NULL. */
+    const struct model_group *(*lagging_group)(const struct view *v, size_t index);
     /* Draws the view in `area`, in place of the header lines and the table. May be NULL. */
     void (*draw)(struct view *v, struct screen *s, struct area area);
 };

@@ -51,7 +51,7 @@ static void test_tab_bar_reaches_every_screen(void **state)
     keys("9");
     press(KEY_CODE_BACKTAB);
     assert_int_equal(ui_view(&ui)->id, VIEW_REASSIGNMENTS);
-    assert_line("8 Reassignments +9 Configs");
+    assert_line("8 Reassignments +9");
 }
 
 static void test_overview_has_every_panel(void **state)
@@ -60,10 +60,33 @@ static void test_overview_has_every_panel(void **state)
     ui_show(&ui, model);
     assert_line("critical +broker 3 is down: 1 partition offline");
     assert_line("broker 1 .*leads +2 .*disk +(99|100)%");
+    keys("/down\n"); /* In a small window, the other problems would displace the last panels. */
     assert_line("Records/s.*Bytes/s");
     assert_line("Busiest topics.*Consumer lag");
     assert_line("workers +>=40");
     assert_line("Recent events");
+}
+
+static void test_status_line_names_cause_and_age(void **state)
+{
+    (void)state;
+    struct model *m = model_copy(model);
+    ui_show(&ui, model);
+    keys("4");
+    assert_line("^critical .* data 1s old .* broker 3 is down$");
+    m->parts[MODEL_LOG_DIRS].read_ms -= 20000;
+    show(m);
+    assert_line("data 1s old \\(sizes, configs 21s\\)");
+}
+
+static void test_log_dirs_of_a_dead_broker_are_stale(void **state)
+{
+    (void)state;
+    struct model *m = model_copy(model);
+    m->brokers[0].alive = false;
+    show(m);
+    keys("0");
+    assert_line("^ +1 .*/a .* stale$");
 }
 
 static void test_screens_keep_cursor_and_filter(void **state)
@@ -102,7 +125,7 @@ static void test_follower_lag_is_in_words(void **state)
     r[1].end_offset = 70;
     assert_lag(m, "30 on broker 2");
     r[1].in_sync = r[2].in_sync = false;
-    assert_lag(m, "30 on broker 2, 1 more");
+    assert_lag(m, "2 followers behind");
     model_unref(m);
     keys("?/legend\n");
     assert_line("12s ago.*the console last read");
@@ -224,6 +247,8 @@ static int run(const char *name)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_tab_bar_reaches_every_screen, start, stop),
         cmocka_unit_test_setup_teardown(test_overview_has_every_panel, start, stop),
+        cmocka_unit_test_setup_teardown(test_status_line_names_cause_and_age, start, stop),
+        cmocka_unit_test_setup_teardown(test_log_dirs_of_a_dead_broker_are_stale, start, stop),
         cmocka_unit_test_setup_teardown(test_screens_keep_cursor_and_filter, start, stop),
         cmocka_unit_test_setup_teardown(test_follower_lag_is_in_words, start, stop),
         cmocka_unit_test_setup_teardown(test_pane_has_a_row_per_replica, start, stop),
