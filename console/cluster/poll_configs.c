@@ -53,7 +53,9 @@ static uint64_t scaled_interval_ms(const struct poll *p, enum model_part_id part
     uint64_t interval_ms = limit_ms * (uint64_t)poll_partition_count(p) / POLL_LARGE_PARTITIONS;
     /* After a failure, retry soon so that the error does not outlive its cause. */
     limit_ms = p->draft->parts[part].state == MODEL_FAILED ? POLL_CLUSTER_MS : limit_ms;
-    return interval_ms < limit_ms ? interval_ms : limit_ms;
+    /* A small cluster is read in every poll, so that scripted runs do not depend on real time. */
+    enum { NEGLIGIBLE_MS = 250 };
+    return interval_ms < NEGLIGIBLE_MS ? 0 : interval_ms < limit_ms ? interval_ms : limit_ms;
 }
 
 void poll_request_configs(struct poll *p)
