@@ -197,8 +197,14 @@ void node_throttle_connection(void *ctx, struct request *request, const char *qu
 
 void node_drop_connection(void *ctx, struct request *request, const char *why)
 {
-    (void)ctx;
-    conn_close(request->conn, LOGGER_WARN, why, false);
+    struct broker *broker = ctx;
+    /* Unlike log_closed(), this warns before the node is formatted: a voter that is missing from
+     * super.users is rejected at that stage. */
+    if (node_warning_level(broker, &broker->dropped_warning, KAFKA_NONE) == LOGGER_WARN) {
+        logger_warn(env_logger(broker->env), "connection from %s:%u closed: %s",
+                    request->context.peer.host, request->context.peer.port, why);
+    }
+    conn_close(request->conn, LOGGER_DEBUG, why, false);
 }
 
 static struct request *request_new(struct conn *conn, struct buf *frame)

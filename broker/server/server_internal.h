@@ -241,6 +241,7 @@ struct broker {
     struct warning_limit quota_warning;
     struct warning_limit redirect_warning;
     struct warning_limit conn_limit_warning;
+    struct warning_limit dropped_warning;
     struct warning_limit fenced_warning;
     struct warning_limit auto_create_warning;
 
