@@ -19,9 +19,6 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_subdirectory(common)
 if(BARNABAS_BROKER)
-  # The RE2 library has only a C++ interface (broker/regex). Programs are still linked as C.
-  enable_language(CXX)
-  set(CMAKE_CXX_LINKER_PREFERENCE_PROPAGATES OFF)
   add_subdirectory(broker)
 endif()
 add_subdirectory(console)

@@ -1,5 +1,3 @@
-pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
+pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 
-module(regex SOURCES regex.cc LINKS PkgConfig::RE2)
-# This is the only C++ file. It is compiled without the C compiler's warning and sanitizer flags.
-set_target_properties(regex PROPERTIES LINK_LIBRARIES PkgConfig::RE2 INCLUDE_DIRECTORIES ${PROJECT_SOURCE_DIR})
+module(regex USES base LINKS PkgConfig::PCRE2)

@@ -8,7 +8,7 @@
 
 struct regex;
 
-/* Returns a regex that the caller frees. If the pattern is invalid or needs more than 1 MiB,
+/* Returns a regex that the caller frees. If the pattern is invalid or too large,
  * returns NULL and writes the reason to `error`, unless `error_size` is 0. */
 struct regex *regex_compile(const char *pattern, size_t size, char *error, size_t error_size);
 /* Returns true if the whole text matches. */

@@ -1,0 +1,1 @@
+unit_test(test_regex SOURCES test_regex.c USES regex)
