@@ -5,11 +5,12 @@ pkg_check_modules(AVRO REQUIRED IMPORTED_TARGET GLOBAL avro-c)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
 
 # Each module depends only on those listed before it.
-module(console_model FOLDERS model USES base)
+module(console_model FOLDERS model USES acl sasl base)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_mock FOLDERS mock USES console_model net wire LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
-module(console_config FOLDERS cluster/config USES sasl_client client net_layers net)
+module(console_config FOLDERS cluster/config USES sasl_client client net_layers net
+  LINKS PkgConfig::CURL PkgConfig::JANSSON)
 module(console_responses FOLDERS cluster/responses USES console_model wire)
 module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV)
 module(console_records FOLDERS records USES console_cluster

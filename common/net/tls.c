@@ -21,8 +21,9 @@ struct tls_layer {
     bool is_server;
     bool is_open;
     bool broken;
-    bool needs_input;              /* OpenSSL has no complete record in its buffer */
-    struct err_text *verify_error; /* during a handshake step, receives a certificate error */
+    bool needs_input;                   /* OpenSSL has no complete record in its buffer */
+    struct err_text *verify_error;      /* during a handshake step, receives a certificate error */
+    struct net_tls_expiry *peer_expiry; /* may be NULL */
     char host[];
 };
 
@@ -120,6 +121,10 @@ static enum net_step tls_open(struct net_layer *l, int fd, enum err *reason, str
     t->verify_error = NULL;
     if (n == 1) {
         t->is_open = true;
+        const X509 *peer = SSL_get0_peer_certificate(t->ssl);
+        if (t->peer_expiry != NULL && peer != NULL) {
+            net_tls_find_expiry(peer, SSL_get0_verified_chain(t->ssl), t->peer_expiry);
+        }
         return NET_STEP_OPEN;
     }
     int error = SSL_get_error(t->ssl, n);
@@ -244,4 +249,9 @@ bool net_tls_peer_subject(struct net_layer *layer, struct bytes *out)
         net_tls_append_subject(X509_get_subject_name(certificate), out);
     }
     return certificate != NULL;
+}
+
+void net_tls_watch_peer(struct net_layer *layer, struct net_tls_expiry *out)
+{
+    tls_layer_of(layer)->peer_expiry = out;
 }

@@ -61,6 +61,21 @@ struct net_tls_validity {
 /* Describes the validity period of the keystore's certificate. Returns false if there is none. */
 bool net_tls_validity(const struct net_tls *tls, struct net_tls_validity *out);
 
+/* The certificate of a chain that expires first. */
+struct net_tls_expiry {
+    int64_t expires_ms; /* Unix time, or 0 if there is no certificate. */
+    bool is_issuer;     /* It is the certificate of a CA. */
+    char subject[128];  /* The common name. */
+};
+
+/* Makes a layer describe its peer's verified chain in `out` when its handshake succeeds. `out` must
+ * outlive the layer. */
+void net_tls_watch_peer(struct net_layer *layer, struct net_tls_expiry *out);
+/* Describes the keystore's chain, and appends its subject as net_tls_peer_subject does. Returns
+ * false if there is no keystore. */
+bool net_tls_describe_own(const struct net_tls *tls, struct net_tls_expiry *out,
+                          struct bytes *subject);
+
 /* The ways in which a new keystore and truststore may differ from those that they replace. */
 struct net_tls_allowed_changes {
     bool subject;

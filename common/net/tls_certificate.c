@@ -118,6 +118,35 @@ bool net_tls_validity(const struct net_tls *tls, struct net_tls_validity *out)
     return true;
 }
 
+void net_tls_find_expiry(const X509 *leaf, const STACK_OF(X509) * chain, struct net_tls_expiry *out)
+{
+    const X509 *first = leaf;
+    struct tm end;
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        const X509 *other = sk_X509_value(chain, i);
+        if (ASN1_TIME_compare(X509_get0_notAfter(other), X509_get0_notAfter(first)) == -1) {
+            first = other;
+        }
+    }
+    out->expires_ms =
+        ASN1_TIME_to_tm(X509_get0_notAfter(first), &end) == 1 ? (int64_t)timegm(&end) * 1000 : 0;
+    out->is_issuer = first != leaf;
+    net_tls_format_name(X509_get_subject_name(first), out->subject);
+}
+
+bool net_tls_describe_own(const struct net_tls *tls, struct net_tls_expiry *out,
+                          struct bytes *subject)
+{
+    const X509 *certificate = SSL_CTX_get0_certificate(tls->ctx);
+    STACK_OF(X509) *chain = NULL;
+    if (certificate != NULL) {
+        SSL_CTX_get_extra_chain_certs(tls->ctx, &chain);
+        net_tls_find_expiry(certificate, chain, out);
+        net_tls_append_subject(X509_get_subject_name(certificate), subject);
+    }
+    return certificate != NULL;
+}
+
 static bool keeps_alt_names(const X509 *current, const X509 *next)
 {
     GENERAL_NAMES *before = X509_get_ext_d2i(current, NID_subject_alt_name, NULL, NULL);

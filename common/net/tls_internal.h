@@ -30,6 +30,9 @@ enum err net_tls_describe_error(unsigned long error, bool has_client_cert, struc
 /* Like net_tls_describe_error, for the server side of a connection. */
 enum err net_tls_describe_server_error(unsigned long error, struct err_text *why);
 
+/* `chain` may be NULL, and may include `leaf`. */
+void net_tls_find_expiry(const X509 *leaf, const STACK_OF(X509) * chain,
+                         struct net_tls_expiry *out);
 /* Formats the common name, or the full distinguished name if there is no common name. */
 void net_tls_format_name(const X509_NAME *name, char out[128]);
 void net_tls_format_date(const ASN1_TIME *when, char out[32]);

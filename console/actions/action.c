@@ -35,6 +35,7 @@ const struct action_ops *action_ops_of(const struct action *a)
         [ACTION_TOPIC_GROW] = &action_topic_grow,
         [ACTION_TOPIC_DELETE] = &action_topic_delete,
         [ACTION_CONFIG] = &action_config,
+        [ACTION_SECURITY] = &action_security,
         [ACTION_GROUP_DELETE] = &action_group_delete,
         [ACTION_UNREGISTER] = &action_unregister,
         [ACTION_DRAIN] = &action_drain,
@@ -49,7 +50,7 @@ const struct action_ops *action_ops_of(const struct action *a)
     return table[a->spec.id];
 }
 
-static bool same_text(const char *a, const char *b)
+bool action_same_text(const char *a, const char *b)
 {
     return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
 }
@@ -62,10 +63,11 @@ static bool same_rows(const struct action_plan *a, const struct action_plan *b)
         const struct action_row *y = &b->rows[i];
         same = strcmp(x->topic, y->topic) == 0 && x->partition == y->partition &&
                x->before == y->before && x->after == y->after &&
-               uuid_equal(&x->topic_id, &y->topic_id) && same_text(x->from_text, y->from_text) &&
-               same_text(x->to_text, y->to_text) &&
-               same_text(x->from_inherited, y->from_inherited) &&
-               same_text(x->to_inherited, y->to_inherited) &&
+               uuid_equal(&x->topic_id, &y->topic_id) &&
+               action_same_text(x->from_text, y->from_text) &&
+               action_same_text(x->to_text, y->to_text) &&
+               action_same_text(x->from_inherited, y->from_inherited) &&
+               action_same_text(x->to_inherited, y->to_inherited) &&
                action_brokers_equal(x->replicas, y->replicas) &&
                action_brokers_equal(x->to_replicas, y->to_replicas) &&
                x->cancel_first == y->cancel_first &&
@@ -95,7 +97,7 @@ bool action_reversible(const struct action *a)
 {
     /* Cancelling a reassignment discards its target, so the cancellation cannot be undone. */
     bool cancels = a->spec.id == ACTION_REASSIGN && a->spec.replica_count == 0;
-    return action_ops_of(a)->reversible && !cancels;
+    return action_ops_of(a)->reversible && !cancels && !a->plan.irreversible;
 }
 
 /* Returns true if the cluster appears to have an active controller; without one, brokers serve
@@ -176,6 +178,10 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         plan->notice[0] = '\0';
         text_add(plan->notice, "Waiting for an active controller; without one, leader and replica "
                                "metadata may be stale.");
+    }
+    if (m->security.restricted && (a->spec.id == ACTION_DRAIN || a->spec.id == ACTION_EVACUATE)) {
+        text_add(plan->notice, "%sThe plan omits any topics that ACLs hide from this user.",
+                 plan->notice[0] == '\0' ? "" : " ");
     }
     await_first_poll(a, plan, m);
     return exists;
@@ -283,6 +289,7 @@ bool action_wants_snapshot(const struct action *a, int64_t now_ms)
 static void set_outcome(struct action *a, enum action_result result)
 {
     a->state = ACTION_OUTCOME;
+    action_erase_password(a);
     a->result = result;
     a->headline[0] = '\0';
     a->advice[0] = '\0';
@@ -574,7 +581,7 @@ static void refresh_plan(struct action *a, const struct model *m)
         }
         return;
     }
-    if (a->state != ACTION_PREVIEW && a->state != ACTION_TYPING && a->state != ACTION_CHECKING) {
+    if (a->state < ACTION_PREVIEW || a->state > ACTION_CHECKING) {
         return;
     }
     bool exists = build_plan(a, &now, m, &a->plan, &error);
@@ -650,6 +657,9 @@ static void advance_confirmation(struct action *a, int64_t now_ms)
     if (action_required_name(a) != NULL) {
         a->state = ACTION_TYPING;
         a->typed[0] = '\0';
+    } else if (a->spec.needs_password && a->password[0] == '\0') {
+        a->state = ACTION_PASSWORD;
+        a->typed[0] = '\0';
     } else {
         a->state = ACTION_CHECKING;
         a->confirmed_ms = now_ms;
@@ -673,6 +683,28 @@ bool action_submit_name(struct action *a, const char *name, int64_t now_ms)
     a->typed_count += !a->mistyped;
     advance_confirmation(a, now_ms);
     return !a->mistyped;
+}
+
+void action_erase_password(struct action *a)
+{
+    explicit_bzero(a->password, sizeof a->password);
+    explicit_bzero(a->typed, sizeof a->typed);
+}
+
+void action_submit_password(struct action *a, int64_t now_ms)
+{
+    ASSERT(a->state == ACTION_PASSWORD && strlen(a->typed) < sizeof a->password);
+    bool repeated = a->password[0] != '\0';
+    a->mistyped = a->password_invalid || (repeated && strcmp(a->password, a->typed) != 0);
+    a->password_invalid = false;
+    if (a->mistyped) {
+        action_erase_password(a);
+    } else if (repeated) {
+        advance_confirmation(a, now_ms);
+    } else {
+        memcpy(a->password, a->typed, sizeof a->password);
+    }
+    explicit_bzero(a->typed, sizeof a->typed);
 }
 
 const char *action_awaited_node(const struct action *a)

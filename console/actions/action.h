@@ -48,6 +48,7 @@ enum {
      * longer than this, the UI shows which node it is waiting for. */
     ACTION_LATE_MS = 3000,
     ACTION_CONFIGS_BYTES = 1024,
+    ACTION_PASSWORD_BYTES = 512,
     ACTION_CLUSTER_BYTES = 64,
     ACTION_ENTRY_ID_BYTES = 32
 };
@@ -67,6 +68,7 @@ enum action_id {
     ACTION_TOPIC_GROW,
     ACTION_TOPIC_DELETE,
     ACTION_CONFIG,
+    ACTION_SECURITY,
     ACTION_GROUP_DELETE,
     ACTION_UNREGISTER,
     ACTION_DRAIN,
@@ -122,8 +124,11 @@ struct action_spec {
     int32_t count;
     /* The replication factor of a new topic, or -1 for the cluster's default. */
     int32_t replication_factor;
-    /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. */
+    /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. For
+     * ACTION_SECURITY, the command in the syntax of security_syntax.h. */
     char configs[ACTION_CONFIGS_BYTES];
+    enum security_kind security_kind;
+    bool needs_password;
     bool validate_only; /* The broker checks the request without applying it. */
 };
 
@@ -150,6 +155,9 @@ enum err action_spec_reassign(struct action_spec *spec, const char *topic, int32
 enum err action_spec_reset(struct action_spec *spec, const char *group, const char *words,
                            int64_t now_ms, struct err_text *text);
 
+/* Parses a user, acl or quota command. */
+enum err action_spec_security(struct action_spec *spec, const char *const words[], int count,
+                              struct err_text *text);
 /* Parses a topic, config, group or unregister command. */
 enum err action_spec_resource(struct action_spec *spec, const char *const words[], int count,
                               struct err_text *text);
@@ -181,6 +189,7 @@ enum action_state {
     ACTION_RESUME_PROMPT, /* Prompting to resume, undo or forget an interrupted action. */
     ACTION_PREVIEW,
     ACTION_TYPING, /* Waiting for the operator to confirm by typing the cluster or resource name. */
+    ACTION_PASSWORD, /* Waiting for the operator to type a new password, twice. */
     /* The operator has confirmed. Waiting for fresh metadata to check that the plan is still
      * valid. */
     ACTION_CHECKING,
@@ -244,7 +253,8 @@ struct action_row {
     const char *from_inherited;
     const char *to_inherited;
     struct uuid topic_id;
-    struct action_brokers replicas;    /* The partition's current replica assignment. */
+    const struct security_entry *security; /* The entry that `topic` names, or NULL. */
+    struct action_brokers replicas;        /* The partition's current replica assignment. */
     struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
     bool cancel_first;                 /* An ongoing reassignment must be cancelled first. */
     enum action_row_state state;
@@ -258,7 +268,8 @@ struct action_plan {
     /* The action can never be resumed or undone, because its partitions have since been deleted or
      * reassigned. */
     bool obsolete;
-    bool pending; /* The plan needs cluster data that is still being fetched. */
+    bool irreversible; /* This plan cannot be undone, although others of its type can. */
+    bool pending;      /* The plan needs cluster data that is still being fetched. */
     char title[TEXT_MAX];
     struct action_detail details[ACTION_MAX_DETAILS];
     int detail_count;
@@ -416,6 +427,9 @@ struct action {
     const char *protected_name;
     /* The text that the operator has typed so far at the "type the name to confirm" prompt. */
     char typed[ACTION_GROUP_BYTES + 1];
+    /* The password to set. Only the request builder reads it, and it is erased afterwards. */
+    char password[ACTION_PASSWORD_BYTES];
+    bool password_invalid; /* A typed character could not be stored. */
     /* How many of the required names (cluster, then resource) the operator has typed correctly. */
     int typed_count;
     bool mistyped; /* The operator typed the wrong name at the confirmation prompt. */
@@ -459,6 +473,9 @@ const char *action_required_name(const struct action *a);
 /* Checks the cluster or resource name that the operator typed as confirmation, and returns false if
  * it is wrong. The state must be ACTION_TYPING. */
 bool action_submit_name(struct action *a, const char *name, int64_t now_ms);
+/* Accepts a->typed as the new password or as its repetition. The state must be ACTION_PASSWORD. */
+void action_submit_password(struct action *a, int64_t now_ms);
+void action_erase_password(struct action *a);
 /* Plans the action `spec` against cluster state `m` and opens its preview. `a` must be zeroed
  * before its first use. Returns ERR_BUSY if another action is open, or ERR_NOT_FOUND if the target
  * does not exist, with an error message in `text`. */

@@ -48,6 +48,7 @@ extern const struct action_ops action_topic_create;
 extern const struct action_ops action_topic_grow;
 extern const struct action_ops action_topic_delete;
 extern const struct action_ops action_config;
+extern const struct action_ops action_security;
 extern const struct action_ops action_group_delete;
 extern const struct action_ops action_unregister;
 extern const struct action_ops action_drain;
@@ -62,6 +63,10 @@ const struct action_ops *action_ops_of(const struct action *a);
 /* Returns the name to display for the node that the action is waiting on, such as "the active
  * controller". */
 const char *action_awaited_node(const struct action *a);
+/* Compares two strings, either of which may be NULL. */
+bool action_same_text(const char *a, const char *b);
+/* Makes `spec`, which already refers to `entry`, restore users, ACLs or quotas. */
+void action_spec_undo_security(struct action_spec *spec, const struct journal_entry *entry);
 /* Adds a labelled line to the preview and returns its empty text buffer. */
 char *action_add_detail(struct action_plan *plan, const char *label);
 /* Formats a broker as "3@host:9092", sanitized for display. */

@@ -5,6 +5,7 @@
 
 #include "console/actions/action_type_interface.h"
 #include "console/model/time_format.h"
+#include "console/model/security_syntax.h"
 
 void action_add_shell_word(char out[TEXT_MAX], const char *word)
 {
@@ -147,7 +148,8 @@ static void add_settings(char out[TEXT_MAX], const struct action *a, bool set, c
         const struct action_row *row = &a->plan.rows[i];
         if (row->skip_reason == NULL && (row->to_text != NULL) == set) {
             bool list = set && strchr(row->to_text, ',') != NULL;
-            text_add(all, "%s%s", all[0] == '\0' ? "" : ",", row->topic);
+            text_add(all, "%s%s", all[0] == '\0' ? "" : ",",
+                     row->security != NULL ? row->security->quota : row->topic);
             text_add(all, "%s%s%s%s", set ? "=" : "", list ? "[" : "", set ? row->to_text : "",
                      list ? "]" : "");
         }
@@ -184,6 +186,85 @@ static void add_unregister(char out[TEXT_MAX], const struct action *a)
 {
     char safe[TEXT_MAX];
     text_add(out, "kafka-cluster.sh unregister %s --id %d", server(a, safe), (int)a->spec.broker);
+}
+
+static void add_credential(char out[TEXT_MAX], const struct action *a, const struct action_row *row)
+{
+    char safe[TEXT_MAX];
+    const char *mechanism = sasl_mechanism_name(row->security->mechanism);
+    text_add(out, "kafka-configs.sh %s --alter --user ", server(a, safe));
+    action_add_shell_word(out, security_user_name(row->security->principal));
+    if (row->to_text == NULL) {
+        text_add(out, " --delete-config %s", mechanism);
+    } else {
+        text_add(out, " --add-config \"%s=[iterations=%s,password=$PASSWORD]\"", mechanism,
+                 row->to_text);
+    }
+}
+
+/* Appends a kafka-acls.sh command without its operations. */
+static void add_acl(char out[TEXT_MAX], const struct action *a, const struct action_row *row)
+{
+    char safe[TEXT_MAX];
+    const struct acl *acl = &row->security->acl;
+    const char *permission = acl->permission_type == ACL_ALLOW ? "allow" : "deny";
+    text_add(out, "kafka-acls.sh %s %s --%s-principal ", server(a, safe),
+             row->to_text == NULL ? "--remove --force" : "--add", permission);
+    action_add_shell_word(out, acl->principal);
+    if (strcmp(acl->host, "*") != 0) {
+        text_add(out, " --%s-host ", permission);
+        action_add_shell_word(out, acl->host);
+    }
+    text_add(out, " --%s", security_resource_type_word(acl->resource_type));
+    if (acl->resource_type != ACL_CLUSTER) {
+        text_add(out, " ");
+        action_add_shell_word(out, acl->resource_name);
+    }
+    text_add(out, "%s",
+             acl->pattern_type == ACL_PREFIXED ? " --resource-pattern-type prefixed" : "");
+}
+
+static void add_quotas(char out[TEXT_MAX], const struct action *a, const struct action_row *row)
+{
+    char safe[TEXT_MAX];
+    struct arena arena = {0};
+    text_add(out, "kafka-configs.sh %s --alter", server(a, safe));
+    for (int i = 0; i < QUOTA_ENTITIES; i++) {
+        const char *name = row->security->entity[i];
+        if (action_same_text(name, "*")) {
+            text_add(out, " --entity-type %s --entity-default", quota_entities[i].cli_type);
+        } else if (name != NULL) {
+            text_add(out, " --entity-type %s --entity-name ", quota_entities[i].cli_type);
+            action_add_shell_word(out, security_unescape(&arena, name));
+        }
+    }
+    arena_free(&arena);
+    add_settings(out, a, true, " --add-config ");
+    add_settings(out, a, false, " --delete-config ");
+}
+
+/* Adjacent rows that yield the same command share it. */
+static void add_security(char out[TEXT_MAX], const struct action *a)
+{
+    static void (*const formatters[SECURITY_KINDS])(
+        char[TEXT_MAX], const struct action *, const struct action_row *) = {add_credential,
+                                                                             add_acl, add_quotas};
+    char last[TEXT_MAX] = "";
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        char command[TEXT_MAX] = "";
+        if (row->skip_reason != NULL) {
+            continue;
+        }
+        formatters[row->security->kind](command, a, row);
+        if (strcmp(command, last) != 0) {
+            text_add(out, "%s%s", last[0] == '\0' ? "" : "; ", command);
+            memcpy(last, command, sizeof last);
+        }
+        if (row->security->kind == SECURITY_ACL) {
+            text_add(out, " --operation %s", acl_operation_name(row->security->acl.operation));
+        }
+    }
 }
 
 static void add_command(char out[TEXT_MAX], const struct action *a)
@@ -225,6 +306,9 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
         break;
     case ACTION_CONFIG:
         add_config(out, a);
+        break;
+    case ACTION_SECURITY:
+        add_security(out, a);
         break;
     case ACTION_GROUP_DELETE:
         add_group(out, a);

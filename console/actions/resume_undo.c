@@ -58,6 +58,9 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
         spec->undo = true;
         return e;
     }
+    if (undo && strcmp(entry->kind, action_security.name) == 0) {
+        action_spec_undo_security(spec, entry);
+    }
     if (!undo && is_one_request(entry)) {
         err_set(text,
                 "action %s was a single request and cannot be resumed; check its result and rerun "

@@ -105,6 +105,8 @@ int health_check_run(const struct options *o)
     struct poll_scope scope = {.everything = o->check_group == NULL,
                                .parts = MODEL_HEALTH_PARTS,
                                .restart_safety = of_broker};
+    /* A rolling restart that replaces certificates must not wait for their warning to end. */
+    scope.ignore_certificates = o->wait_healthy;
     if (o->check_group != NULL) {
         poll_scope_add_group(&scope, o->check_group);
     }

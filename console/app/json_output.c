@@ -68,6 +68,21 @@ static json_t *causes_of(const struct model *m)
     return list;
 }
 
+static json_t *certificates(const struct model *m, const struct view_target *target)
+{
+    (void)target;
+    json_t *list = json_array();
+    for (int i = 0; i < m->security.certificate_count; i++) {
+        const struct model_certificate *c = &m->security.certificates[i];
+        json_t *o = json_object();
+        set(o, "broker", broker_of(c->broker));
+        set(o, "subject", json_text_encode(c->subject));
+        set(o, "expires_ms", time_of(c->expires_ms));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
 static json_t *overview(const struct model *m, const struct view_target *target)
 {
     (void)target;
@@ -454,12 +469,22 @@ json_t *json_document(const struct model *m, const struct view_target *target)
 {
     static json_t *(*const builders[VIEW_COUNT])(const struct model *,
                                                  const struct view_target *) = {
-        [VIEW_OVERVIEW] = overview, [VIEW_BROKERS] = brokers,
-        [VIEW_TOPICS] = topics,     [VIEW_PARTITIONS] = partitions,
-        [VIEW_GROUPS] = groups,     [VIEW_QUORUM] = quorum,
-        [VIEW_EVENTS] = events,     [VIEW_REASSIGNMENTS] = reassignments,
-        [VIEW_CONFIGS] = configs,   [VIEW_LOG_DIRS] = log_dirs,
+        [VIEW_OVERVIEW] = overview,
+        [VIEW_BROKERS] = brokers,
+        [VIEW_TOPICS] = topics,
+        [VIEW_PARTITIONS] = partitions,
+        [VIEW_GROUPS] = groups,
+        [VIEW_QUORUM] = quorum,
+        [VIEW_EVENTS] = events,
+        [VIEW_REASSIGNMENTS] = reassignments,
+        [VIEW_CONFIGS] = configs,
+        [VIEW_LOG_DIRS] = log_dirs,
         [VIEW_GROUP] = groups,
+        [VIEW_USERS] = json_security_document,
+        [VIEW_ACLS] = json_security_document,
+        [VIEW_QUOTAS] = json_security_document,
+        [VIEW_EXPLAIN] = json_security_document,
+        [VIEW_CERTIFICATES] = certificates,
     };
     ASSERT(target->id < VIEW_COUNT && builders[target->id] != NULL);
     return builders[target->id](m, target);

@@ -25,4 +25,7 @@ void json_print_check(const struct model *m, enum model_health health, const cha
  * 3). `ending` is the message to print if the action did not run to an outcome, as in a dry run. */
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to);
 
+/* The part of json_document() for the views of the Security tab. */
+struct json_t *json_security_document(const struct model *m, const struct view_target *target);
+
 #endif

@@ -26,7 +26,8 @@ static const char *parse_once(struct options *o, const char *value)
     return view_by_name(value, &o->view) || view_extra_by_name(value, &o->view)
                ? NULL
                : "overview, brokers, topics, partitions, groups, quorum, events, reassignments, "
-                 "configs, log-dirs, group, messages or contexts";
+                 "configs, log-dirs, users, acls, quotas, certificates, group, messages or "
+                 "contexts";
 }
 
 static const char *parse_wait_healthy(struct options *o, const char *value)
@@ -141,7 +142,8 @@ static const struct option_row rows[] = {
     {"read-only", 0, NULL, "reject all changes to the cluster", FIELD(target.read_only)},
     {"once", 0, "VIEW",
      "print one view and exit: overview, brokers, topics, partitions [TOPIC], groups, quorum, "
-     "events, reassignments, configs [TOPIC|BROKER], log-dirs, contexts, group NAME, messages "
+     "events, reassignments, configs [TOPIC|BROKER], log-dirs, users, acls, quotas, certificates, "
+     "contexts, group NAME, messages "
      "TOPIC[-PARTITION] [earliest|latest|OFFSET|-N|TIME]",
      .parse = parse_once},
     {"replay", 0, "FILE|last",
@@ -175,7 +177,8 @@ static const struct option_row rows[] = {
      "15; 0 does not wait)",
      .parse = parse_sample},
     {"dry-run", 0, NULL,
-     "preview a change without making it; the broker validates new topics, partitions and settings",
+     "preview a change without making it; the broker validates new topics, partitions, settings "
+     "and quotas",
      FIELD(dry_run)},
     {"confirm", 0, "NAME",
      "confirm a destructive command by repeating the name of its topic, group or broker. If "
@@ -198,6 +201,8 @@ static const struct option_row rows[] = {
      FIELD(new_topic.replicas), .commands = "topic create"},
     {"config", 0, "KEY=VALUE", "a topic setting; may be repeated", .parse = parse_config,
      .commands = "topic create"},
+    {"new-password-file", 0, "FILE", "read the password to set from the first line of FILE",
+     FIELD(new_password_file), .commands = "user create|user password"},
     {"from", 0, "FROM", "where to start in each partition (default: earliest): " POSITION_USAGE,
      FIELD(records.from), .commands = "topic consume"},
     {"to", 0, "END", "the last offset or time to include (default: latest)", FIELD(records.to),

@@ -46,6 +46,7 @@ struct options {
         int config_count;
     } new_topic;
     struct record_options records;
+    const char *new_password_file; /* May be NULL. */
     bool dry_run;
     struct target target;
     const char *confirm[OPTIONS_MAX_CONFIRM]; /* Values of --confirm; unused entries are NULL. */

@@ -13,6 +13,7 @@
 #include "console/model/text_format.h"
 #include "console/app/json_output.h"
 #include "console/model/freshness.h"
+#include "console/ui/views/security.h"
 
 struct once {
     const struct options *options;
@@ -58,6 +59,10 @@ static void print_errors(const struct model *m, unsigned parts, FILE *out)
             fprintf(out, "barnabas: %s\n", text_sanitize(m->parts[i].error, safe));
             why = why == m->parts[i].error ? NULL : why;
         }
+    }
+    char hidden[TEXT_MAX];
+    if (security_hidden(m, parts, hidden) != NULL) {
+        fprintf(out, "barnabas: %s\n", text_sanitize(hidden, safe));
     }
     if (why != NULL) {
         fprintf(out, "barnabas: the output is incomplete: %s\n", why);
@@ -273,11 +278,19 @@ static int load_last_snapshot(const struct options *options, const struct model 
 
 /* Parses the arguments after the view name. Returns false with a message in `text` if they are
  * invalid. */
-static bool parse_target(const struct options *o, struct view_target *target, struct err_text *text)
+static bool parse_target(const struct options *o, struct view_target *target,
+                         char command[SECURITY_LINE_BYTES], struct err_text *text)
 {
     const char *word = o->word_count > 0 ? o->words[0] : NULL;
     char *end = NULL;
     *target = (struct view_target){.id = o->view, .broker = MODEL_NO_BROKER};
+    if (o->view == VIEW_ACLS || o->view == VIEW_QUOTAS || o->view == VIEW_EXPLAIN) {
+        const char *words[OPTIONS_MAX_WORDS + 2] = {o->view == VIEW_QUOTAS ? "quota" : "acl",
+                                                    o->view == VIEW_EXPLAIN ? "explain" : "list"};
+        memcpy(words + 2, o->words, sizeof o->words);
+        target->command = command;
+        return security_view_command(words, o->word_count + 2, command, text);
+    }
     if (o->view == VIEW_GROUP) {
         err_set(text, "usage: --once group NAME");
         target->group = word;
@@ -318,6 +331,18 @@ static bool target_exists(const struct model *m, const struct view_target *targe
     return true;
 }
 
+/* An empty list must not pass for "none exist" when the list could not be read. */
+static int security_status(const struct model *m, const struct view_target *target)
+{
+    struct view *v = view_new(target);
+    view_show(v, m);
+    int status = m->parts[v->ops->rows_from].state != MODEL_READ
+                     ? 3
+                     : v->id == VIEW_EXPLAIN && !security_view_explanation(v)->allowed;
+    view_free(v);
+    return status;
+}
+
 static int print_snapshot(const struct options *o, const struct model *m,
                           struct view_target *target)
 {
@@ -328,7 +353,7 @@ static int print_snapshot(const struct options *o, const struct model *m,
         return 3;
     }
     print_model(m, target, o, stdout);
-    return fflush(stdout) == 0 ? 0 : 1;
+    return fflush(stdout) != 0 ? 1 : security_is_view(target->id) ? security_status(m, target) : 0;
 }
 
 struct context_poll {
@@ -388,11 +413,12 @@ int print_snapshot_run(const struct options *options)
     }
     const struct model *m = NULL;
     char why[ONCE_ERROR_BYTES];
+    char command[SECURITY_LINE_BYTES];
     struct view_target target;
     struct err_text text;
     unsigned parts =
         view_ops_of(options->view)->parts | (describes_topic(options) ? 1u << MODEL_SETTINGS : 0);
-    if (!parse_target(options, &target, &text)) {
+    if (!parse_target(options, &target, command, &text)) {
         fprintf(stderr, "barnabas: %s\n", text.text);
         return 2;
     }

@@ -23,6 +23,7 @@
 #include "console/app/select_data_to_poll.h"
 #include "console/app/print_action.h"
 #include "console/actions/replication_throttle.h"
+#include "console/cluster/config/password_source.h"
 
 struct action_run {
     const struct options *options;
@@ -38,6 +39,7 @@ struct action_run {
     struct executor executor;
     struct action action;
     struct action_spec spec;
+    char *password; /* The password to set, or NULL. */
     struct progress_printer progress;
     const struct model *model; /* The cluster state from the latest poll. */
     /* The reason to print on a timeout: the last poll error, or which cluster data is missing. */
@@ -83,6 +85,8 @@ static void build_poll_scope(const struct action_run *p, struct poll_scope *want
     } else if (spec->id == ACTION_THROTTLE) {
         want->parts |= 1u << MODEL_SETTINGS;
         want->broker_settings = true;
+    } else if (spec->id == ACTION_SECURITY) {
+        want->parts |= MODEL_SECURITY_PARTS;
     } else if (spec->id == ACTION_CONFIG) {
         want->parts |= 1u << MODEL_SETTINGS;
         poll_scope_add_settings(want, spec->topic, spec->broker);
@@ -243,6 +247,8 @@ static void open_action(struct action_run *p)
         finish(p);
         return;
     }
+    snprintf(p->action.password, sizeof p->action.password, "%s",
+             p->password == NULL ? "" : p->password);
     /* On the command line there is no "press y" prompt, so confirm the plan automatically. */
     action_confirm(&p->action, clock_ms());
     if (!submit_names(p)) {
@@ -286,6 +292,7 @@ static void advance(struct action_run *p)
         break;
     case ACTION_RESUME_PROMPT:
     case ACTION_TYPING:
+    case ACTION_PASSWORD:
     case ACTION_CHECKING:
     case ACTION_IN_FLIGHT:
     case ACTION_CLOSED:
@@ -493,6 +500,22 @@ static void run_loop(struct action_run *p)
     uv_run(&p->loop, UV_RUN_DEFAULT);
 }
 
+/* Reads the password before connecting, so that typing it does not count against the timeout. */
+static bool read_password(struct action_run *p, struct err_text *text)
+{
+    if (!p->spec.needs_password || p->options->dry_run) {
+        return true;
+    }
+    if (password_get_new(p->options->new_password_file, &p->password, text) != ERR_NONE) {
+        return false;
+    }
+    err_set(text,
+            "the new password must have 1 to %d bytes; type it at the prompt, or pass it on "
+            "standard input or with --new-password-file",
+            ACTION_PASSWORD_BYTES - 1);
+    return p->password[0] != '\0' && strlen(p->password) < ACTION_PASSWORD_BYTES;
+}
+
 static int run(struct action_run *p)
 {
     static const struct poll_events events = {on_snapshot, on_poll_end};
@@ -503,7 +526,7 @@ static int run(struct action_run *p)
                               "this console is read-only (--read-only, or read.only in "
                               "console.ini); use --dry-run to preview the action");
     }
-    if (parse_spec(o, &p->spec, &text) != ERR_NONE) {
+    if (parse_spec(o, &p->spec, &text) != ERR_NONE || !read_password(p, &text)) {
         return report_failure(o, RUN_ACTION_USAGE, text.text);
     }
     if (takes_entry_id(o->command) && load_entry(p, &text) != ERR_NONE) {
@@ -545,6 +568,7 @@ int run_action(const struct options *o)
     p.journal = journal_new();
     bool offline = o->command == COMMAND_PLANS || o->command == COMMAND_FORGET;
     int status = offline ? run_journal_command(o, p.journal) : run(&p);
+    password_free(p.password);
     journal_free(p.journal);
     return status;
 }

@@ -29,6 +29,7 @@ struct admin_client {
     uv_timer_t rejection_timer;
     /* Requests rejected by read-only mode whose error callbacks have not run yet. */
     struct list rejections;
+    struct list probes;
     int open_handles;
 };
 
@@ -156,6 +157,7 @@ enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
     a->rejection_timer.data = a;
     a->open_handles = 2;
     list_init(&a->rejections);
+    list_init(&a->probes);
     *out = a;
     return ERR_NONE;
 }
@@ -175,6 +177,7 @@ void admin_client_free(struct admin_client *a)
         cluster_free(a->forwarded);
     }
     mem_free(a->bootstrap);
+    admin_client_close_probes(a);
     net_free(a->net);
     LIST_FOREACH(node, &a->rejections) {
         mem_free(CONTAINER_OF(node, struct rejection, link));
@@ -201,6 +204,8 @@ static bool only_validates(const struct client_request *request)
         return ((const struct create_topics_request *)body)->validate_only;
     case WIRE_CREATE_PARTITIONS:
         return ((const struct create_partitions_request *)body)->validate_only;
+    case WIRE_ALTER_CLIENT_QUOTAS:
+        return ((const struct alter_client_quotas_request *)body)->validate_only;
     case WIRE_INCREMENTAL_ALTER_CONFIGS:
         return ((const struct incremental_alter_configs_request *)body)->validate_only;
     default:
@@ -225,6 +230,9 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_PRODUCERS,
         WIRE_LIST_TRANSACTIONS,
         WIRE_DESCRIBE_CONFIGS,
+        WIRE_DESCRIBE_ACLS,
+        WIRE_DESCRIBE_CLIENT_QUOTAS,
+        WIRE_DESCRIBE_USER_SCRAM_CREDENTIALS,
         WIRE_DESCRIBE_LOG_DIRS,
         WIRE_DESCRIBE_CLUSTER,
         WIRE_DESCRIBE_QUORUM,
@@ -338,4 +346,47 @@ bool admin_client_is_unreachable(const struct admin_client *a, struct err_text *
 bool admin_client_auth_failed(const struct admin_client *a)
 {
     return cluster_auth_failed(a->cluster);
+}
+
+struct probe {
+    struct list link;
+    struct net_conn *conn;
+};
+
+static void on_probe_closed(void *ctx, struct net_conn *conn, enum err reason, const char *why)
+{
+    struct probe *probe = ctx;
+    (void)conn, (void)reason, (void)why;
+    list_remove(&probe->link);
+    mem_free(probe);
+}
+
+static void close_probe(void *ctx, struct net_conn *conn)
+{
+    net_close(conn, false);
+    on_probe_closed(ctx, NULL, ERR_NONE, "");
+}
+
+static void on_probe_frame(void *ctx, struct net_conn *conn, struct buf *frame)
+{
+    (void)ctx, (void)conn, (void)frame;
+    UNREACHABLE("a probe is closed as soon as it is connected");
+}
+
+void admin_client_probe(struct admin_client *a, const char *host, uint16_t port)
+{
+    static const struct net_conn_events events = {
+        .connected = close_probe, .frame = on_probe_frame, .closed = on_probe_closed};
+    struct probe *probe = mem_zalloc(sizeof *probe);
+    list_push(&a->probes, &probe->link);
+    probe->conn = connection_options_connect(a->connection, a->net, host, port,
+                                             a->max_response_bytes, &events, probe);
+}
+
+void admin_client_close_probes(struct admin_client *a)
+{
+    LIST_FOREACH(node, &a->probes) {
+        struct probe *probe = CONTAINER_OF(node, struct probe, link);
+        close_probe(probe, probe->conn);
+    }
 }

@@ -40,4 +40,9 @@ bool admin_client_is_unreachable(const struct admin_client *a, struct err_text *
 /* Returns true if SASL or TLS authentication failed at every address. */
 bool admin_client_auth_failed(const struct admin_client *a);
 
+/* Opens a connection only for its TLS handshake; see connection_options_certificate(). */
+void admin_client_probe(struct admin_client *a, const char *host, uint16_t port);
+/* Abandons the probes that have not finished. */
+void admin_client_close_probes(struct admin_client *a);
+
 #endif

@@ -9,6 +9,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
+#include "common/wire/acl_operations.h"
 
 enum { GROUPS_PER_REQUEST = 100 };
 /* Special values of the ReplicaId field in a ListOffsets request. */
@@ -37,7 +38,11 @@ static void on_metadata(struct call *c, const void *response)
 
 static void on_cluster(struct call *c, const void *response)
 {
-    apply_fenced_brokers(c->poll->draft, response);
+    const struct describe_cluster_response *r = response;
+    int32_t allowed = r->cluster_authorized_operations; /* Negative if it is not reported. */
+    c->poll->draft->security.restricted =
+        allowed >= 0 && (~allowed & KAFKA_CLUSTER_OPERATIONS) != 0;
+    apply_fenced_brokers(c->poll->draft, r);
 }
 
 void poll_request_controllers(struct poll *p)
@@ -70,6 +75,7 @@ static void request_fenced(struct poll *p)
     struct call *c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CLUSTER, MODEL_CLUSTER, on_cluster);
     struct describe_cluster_request *r = c->request;
     r->include_fenced_brokers = true;
+    r->include_cluster_authorized_operations = true;
     c->optional = true;
     poll_call_send(c, 2);
 }
@@ -519,6 +525,7 @@ static void begin_followers(struct poll *p)
         request_fenced(p);
     }
     poll_request_from_controller(p);
+    poll_request_security(p);
     if (poll_part_in_scope(p, MODEL_OFFSETS)) {
         request_followers(p);
         poll_request_eligible(p);

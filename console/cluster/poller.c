@@ -260,6 +260,7 @@ static void publish(struct poll *p)
     if (p->stage == STAGE_COUNT) {
         poll_detect_quorum_loss(p);
     }
+    poll_read_identities(p);
     model_derive(done);
     if (p->stage == STAGE_COUNT) {
         trends_update(p->trends, done);
@@ -572,6 +573,7 @@ enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
     admin_client_set_read_only(client); /* Polling must never modify the cluster. */
     p->loop = loop;
     p->client = client;
+    p->connection = connection;
     p->events = events;
     p->ctx = ctx;
     p->stage_ms = stage_ms;

@@ -86,6 +86,7 @@ struct poll_scope {
     bool topic_settings;  /* Poll the configs of every topic. */
     /* The result decides whether a broker may restart, so poll_now() rereads all of its inputs. */
     bool restart_safety;
+    bool ignore_certificates; /* Their expiry does not affect the health. */
 };
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);
 void poll_scope_add_group(struct poll_scope *w, const char *group);

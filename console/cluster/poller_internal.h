@@ -28,6 +28,7 @@ struct poll {
     uv_timer_t stage_timer;
     int open_handles; /* Timers not yet closed. The last close callback frees the poller. */
     struct admin_client *client;
+    const struct connection_options *connection; /* May be NULL. */
     const struct poll_events *events;
     void *ctx;
     struct poll_scope scope;
@@ -79,6 +80,7 @@ struct poll {
     uint64_t configs_read_ms;
     uint64_t log_dirs_read_ms;
     uint64_t settings_read_ms;
+    uint64_t probed_ms; /* When expiring certificates were last read again. */
     /* The first error of the current poll for each category of data (offsets, groups, ...), or
      * NULL. */
     char *part_errors[MODEL_PART_COUNT];
@@ -127,6 +129,9 @@ void poll_request_eligible(struct poll *p);
 void poll_request_reassignment_sizes(struct poll *p);
 /* Reads controller.quorum.voters, for a console that starts when the quorum is already lost. */
 void poll_request_static_voters(struct poll *p, int32_t broker);
+/* See poll_security.c. */
+void poll_request_security(struct poll *p);
+void poll_read_identities(struct poll *p);
 /* See poll_backlog.c and poll_controller.c. */
 void poll_request_backlogs(struct poll *p);
 void poll_request_from_controller(struct poll *p);

@@ -28,6 +28,10 @@ TERMINALS = [('80x24', 80, 24, []), ('132x38', 132, 38, []), ('200x50', 200, 50,
 TOPICS = {'clicks': (8, 500, 20), 'orders': (6, 240, 60), 'payments': (4, 90, 40), 'search-index': (3, 30, 2500),
           'shipments': (3, 25, 80), 'users': (2, 4, 100)}
 GROUPS = {'analytics': 'clicks', 'billing': 'payments', 'fulfilment': 'orders', 'indexer': 'search-index', 'tracking': 'shipments'}
+SECURITY = ['user create analytics', 'user create billing', 'user create shop scram-sha-512', 'acl allow * describe topic:*',
+            'acl allow analytics consumer topic:* group:analytics', 'acl deny analytics read topic:payments',
+            'acl allow billing consumer topic:payments group:billing*', 'acl allow shop producer topic:orders host=10.1.0.0/16',
+            'quota set user=analytics fetch=20MB request=50%', 'quota set user=* produce=100MB', 'quota set ip=10.1.4.2 connections=20']
 # Each scene is the name of a picture, followed by tmux key names or text to type.
 HEALTHY = [
     ('brokers', '2'), ('topics', '3', 'j'), ('topic-configs', 'd'),
@@ -37,6 +41,8 @@ HEALTHY = [
     ('reset-preview', 'Enter'), ('quorum', 'Escape', '6'), ('configs', '9'), ('log-dirs', '0'), ('help', '?'),
     ('contexts', ':contexts', 'Enter'), ('command-prompt', '2', ':'), ('drain-preview', 'drain 4', 'Enter'),
     ('evacuate-preview', 'Escape', 'E'), ('delete-preview', 'Escape', ':topic delete users', 'Enter'),
+    ('users', 'Escape', 'u', 'j'), ('acls', 'u'), ('quotas', 'u'), ('acl-explain', ':acl explain analytics read topic:payments', 'Enter'),
+    ('acl-preview', '+', 'audit consumer topic:orders group:audit-*', 'Enter'),
 ]
 BROKER_DOWN = [('overview', '1'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7'), ('playback', '1', '[')]
 PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24',
@@ -74,14 +80,15 @@ class Demo:
         listeners = 'PLAINTEXT://127.0.0.1:%d' % ports[node - 1]
         settings = {'replica.fetch.max.bytes': 65536,  # Small fetches make a reassignment's progress visible.
                     'node.id': node, 'broker.rack': 'rack-%d' % node, 'offsets.topic.num.partitions': 4,
+                    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users': 'User:ANONYMOUS',
                     'min.insync.replicas': 2, 'process.roles': 'broker,controller' if node < 4 else 'broker',
                     'listeners': listeners + (',CONTROLLER://127.0.0.1:%d' % ports[node + 3] if node < 4 else ''),
                     'controller.quorum.voters': ','.join('%d@127.0.0.1:%d' % (n, ports[n + 3]) for n in (1, 2, 3))}
         return self.spawn(self.options.barnabasd, '--data-dir', self.work / ('data-%d' % node),
                           *('--set=%s=%s' % setting for setting in settings.items()), stdout=subprocess.PIPE)
 
-    def command(self, *words):
-        subprocess.run([self.options.barnabas, '-c', 'shop', *words], check=True, stdout=subprocess.DEVNULL)
+    def command(self, *words, stdin=b''):
+        subprocess.run([self.options.barnabas, '-c', 'shop', *words], input=stdin, check=True, stdout=subprocess.DEVNULL)
 
     def start_traffic(self):
         """Returns the consumer process of each group."""
@@ -133,6 +140,8 @@ def produce(pipe, rate, size):
 
 def capture(demo):
     consumers = demo.start_traffic()
+    for line in SECURITY:
+        demo.command(*line.split(), stdin=os.urandom(16).hex().encode())
     demo.start_consoles()
     print('collecting data for the graphs', flush=True)
     time.sleep(15)

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "console/model/freshness.h"
+#include "console/model/security.h"
 
 /* Broker faults, the most basic first. */
 enum fault { DOWN, UNRESPONSIVE, DIR_FAILED, DISK_FULL, LAGGING, EVACUATED, EMPTY, NO_FAULT };
@@ -229,6 +230,36 @@ static void add_group_causes(struct diagnosis *d, const struct model_reason *r)
     }
 }
 
+static void add_certificate_cause(struct diagnosis *d, const struct model_reason *r)
+{
+    const struct model_certificate *first = security_first_expiry(d->m);
+    struct model_cause *c = add_cause(d, r->id, r->severity, r->advice);
+    security_describe_expiry(d->m, first, c->what);
+    text_add(c->symptoms, "issued to %s", first->subject);
+    if (r->count > 1) {
+        text_add(c->symptoms, ", %lld more expiring", (long long)(r->count - 1));
+    }
+}
+
+/* Returns true if the condition is a request that failed for lack of rights. */
+static bool is_hidden(const struct model *m, const struct model_reason *r)
+{
+    for (int i = 0; m->security.restricted && i < MODEL_PART_COUNT; i++) {
+        if (m->parts[i].state == MODEL_UNAUTHORIZED && m->parts[i].error == r->what) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_hidden_cause(struct diagnosis *d)
+{
+    struct model_cause *c =
+        add_cause(d, MODEL_REASON_UNREAD, MODEL_HEALTH_UNKNOWN,
+                  "allow Describe and DescribeConfigs on the cluster, topics and groups");
+    security_hidden(d->m, ~(unsigned)MODEL_SECURITY_PARTS, c->what);
+}
+
 /* Returns true if the condition is a symptom of a broker fault or of a lost quorum. */
 static bool is_symptom(const struct model *m, const struct model_reason *r)
 {
@@ -257,6 +288,7 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
     struct diagnosis d = {.m = m, .causes = out};
     struct model_reason reasons[MODEL_MAX_REASONS];
     int count = model_reasons(m, reasons);
+    bool any_hidden = false;
     if (m->unreachable_ms != 0) {
         count = 1; /* All other conditions come from data that predates the outage. */
     } else if (count > 0) {
@@ -269,6 +301,10 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
         const struct model_reason *r = &reasons[i];
         if (r->id == MODEL_REASON_GROUP_BEHIND) {
             add_group_causes(&d, r);
+        } else if (r->id == MODEL_REASON_CERTIFICATE) {
+            add_certificate_cause(&d, r);
+        } else if (is_hidden(m, r)) {
+            any_hidden = true;
         } else if (!is_symptom(m, r)) {
             struct model_cause *c = add_cause(&d, r->id, r->severity, r->advice);
             c->since_ms = r->since_ms;
@@ -279,6 +315,9 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
             }
             text_add(c->symptoms, "%s", r->cause);
         }
+    }
+    if (any_hidden) {
+        add_hidden_cause(&d);
     }
     /* The sort must be stable, so that the most basic cause of each severity stays first. */
     for (int i = 1; i < d.count; i++) {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "console/model/text_format.h"
+#include "console/model/security.h"
 
 void completion_offer(const struct completion *c, const char *word)
 {
@@ -48,20 +49,44 @@ static void offer_brokers(const struct completion *c, const struct model *m)
     }
 }
 
+static void offer_users(const struct completion *c, const struct model *m)
+{
+    for (const char *name = ""; (name = security_next_principal(m, name)) != NULL;) {
+        completion_offer(c, security_user_name(name));
+    }
+}
+
+static void offer_resources(const struct completion *c, const struct model *m)
+{
+    char word[TEXT_MAX];
+    for (int i = 0; i < m->topic_count + m->group_count; i++) {
+        bool is_topic = i < m->topic_count;
+        snprintf(word, sizeof word, is_topic ? "topic:%s" : "group:%s",
+                 is_topic ? m->topics[i].name : m->groups[i - m->topic_count].group);
+        completion_offer(c, word);
+    }
+    completion_offer(c, "cluster");
+}
+
 static void offer_placeholder(const struct completion *c, const char *name)
 {
     static const struct {
         const char *name;
         void (*offer)(const struct completion *c, const struct model *m);
-    } sources[] = {{"TOPIC", offer_topics},
-                   {"TOPIC-PARTITION", offer_partitions},
-                   {"GROUP", offer_groups},
+    } sources[] = {{"TOPIC", offer_topics},       {"TOPIC-PARTITION", offer_partitions},
+                   {"GROUP", offer_groups},       {"USER", offer_users},
+                   {"RESOURCE", offer_resources}, {"RESOURCE...", offer_resources},
                    {"BROKER", offer_brokers}};
     if (name[0] >= 'a' && name[0] <= 'z') {
         completion_offer(c, name);
     } else if (strcmp(name, "TO") == 0 || strcmp(name, "FROM") == 0) {
         completion_offer(c, "earliest");
         completion_offer(c, "latest");
+    } else if (strcmp(name, "OPERATIONS") == 0) {
+        completion_offer_argument(c, "producer|consumer|OPERATION|all");
+    } else if (strcmp(name, "OPERATION") == 0) {
+        completion_offer_argument(c, "read|write|create|delete|alter|describe|describe-configs|"
+                                     "alter-configs|cluster-action");
     }
     for (size_t i = 0; i < sizeof sources / sizeof *sources; i++) {
         const struct model *m = strcmp(name, sources[i].name) == 0 ? c->get_model(c->ctx) : NULL;

@@ -77,6 +77,45 @@ static const struct command table[] = {
      .example = "20MB"},
     {"unregister ", COMMAND_RESOURCE, 1, 1, "BROKER", "remove the registration of a stopped broker",
      .confirm = "BROKER", .example = "4 --confirm 4"},
+    {"user list", COMMAND_SHOW, 1, 1, "",
+     "list the users that have SCRAM credentials, ACLs or quotas", .view = "users"},
+    {"user create ", COMMAND_SECURITY, 2, 4, "NAME [scram-sha-256|scram-sha-512] [iterations=N]",
+     "create SCRAM credentials, by default for both mechanisms; the password is asked for, or read "
+     "from standard input",
+     .example = "alice"},
+    {"user password ", COMMAND_SECURITY, 2, 4, "USER [scram-sha-256|scram-sha-512] [iterations=N]",
+     "change the password of a user's SCRAM credentials",
+     .example = "alice --new-password-file alice.txt"},
+    {"user delete ", COMMAND_SECURITY, 2, 3, "USER [scram-sha-256|scram-sha-512]",
+     "delete a user's SCRAM credentials", .confirm = "USER", .example = "alice --confirm alice"},
+    {"acl list ", COMMAND_SHOW, 1, 6, "[USER] [RESOURCE]...",
+     "list all ACLs, or those that apply to a user or resource", .view = "acls",
+     .example = "topic:orders"},
+    {"acl allow ", COMMAND_SECURITY, 4, COMMANDS_MAX_WORDS - 2,
+     "USER OPERATIONS RESOURCE... [host=ADDRESS]...",
+     "grant access. OPERATIONS is producer, consumer or a list such as read,describe. RESOURCE is "
+     "cluster, topic:NAME, group:NAME or transactional-id:NAME; a final * makes NAME a prefix",
+     .example = "alice consumer topic:orders 'group:billing-*'"},
+    {"acl deny ", COMMAND_SECURITY, 4, COMMANDS_MAX_WORDS - 2,
+     "USER OPERATIONS RESOURCE... [host=ADDRESS]...", "forbid access, whatever other ACLs allow",
+     .confirm = "cluster if you could be locked out",
+     .example = "alice write topic:orders host=10.9.0.0/16"},
+    {"acl delete ", COMMAND_SECURITY, 2, COMMANDS_MAX_WORDS - 2,
+     "USER [OPERATIONS] [RESOURCE] [host=IP] [allow|deny]",
+     "delete a user's ACLs; an omitted argument matches everything",
+     .confirm = "cluster if you could be locked out", .example = "alice topic:orders --dry-run"},
+    {"acl explain ", COMMAND_SHOW, 4, 5, "USER OPERATION RESOURCE [host=ADDRESS]",
+     "name the ACL that decides a request; in a shell, exits with 1 if the ACLs do not allow it",
+     .view = "explain", .example = "alice read topic:orders"},
+    {"quota list ", COMMAND_SHOW, 1, 3, "[ENTITY]",
+     "list all quotas, or those of an entity and their defaults", .view = "quotas",
+     .example = "user=alice"},
+    {"quota set ", COMMAND_SECURITY, 3, 8, "ENTITY QUOTA=LIMIT...",
+     "limit clients, per second and broker. ENTITY is user=NAME, client=ID, both, or ip=ADDRESS; * "
+     "is the default. QUOTA is produce or fetch (10MB), request (50%), mutations or connections",
+     .example = "user=alice produce=10MB request=50%"},
+    {"quota delete ", COMMAND_SECURITY, 2, 8, "ENTITY [QUOTA]...",
+     "delete all quotas of an entity, or the named ones", .example = "user=alice produce"},
     {"plans", COMMAND_PLANS, 0, 0, "",
      "list the cluster changes made from this machine, newest first", .where = COMMAND_SHELL_ONLY},
     {"undo ", COMMAND_UNDO, 1, 1, "ID|last", "undo a change", .example = "last"},
@@ -143,7 +182,8 @@ bool commands_in_shell(const struct command *c)
 
 bool commands_in_prompt(const struct command *c)
 {
-    return c->where != COMMAND_SHELL_ONLY && c->id != COMMAND_SHOW;
+    return c->where != COMMAND_SHELL_ONLY &&
+           (c->id != COMMAND_SHOW || commands_starts_with(c, "acl"));
 }
 
 bool commands_is_action(const struct command *c)

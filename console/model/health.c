@@ -61,6 +61,9 @@ static const struct {
     [MODEL_REASON_VOTER_BEHIND] = {"lagging", MODEL_HEALTH_WARNING, "quorum voters lagging",
                                    "a controller's disk or network may be slow",
                                    "check the controllers' disks"},
+    [MODEL_REASON_CERTIFICATE] = {"", MODEL_HEALTH_WARNING, "certificates expiring",
+                                  "new connections fail once a certificate has expired",
+                                  "renew the certificate and reload the keystore"},
     [MODEL_REASON_DIR_FULL] = {"nearly full", MODEL_HEALTH_WARNING, "disks nearly full",
                                "a volume is over 90% full; writes fail when it fills up",
                                "free space or move replicas"},
@@ -258,6 +261,9 @@ static void count_all(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
     if (was_read(m, MODEL_CLUSTER)) {
         count_partitions(m, counts);
     }
+    for (int i = 0; i < m->security.certificate_count; i++) {
+        counts[MODEL_REASON_CERTIFICATE] += m->security.certificates[i].expiring;
+    }
     for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
         enum model_reason_id reason = (enum model_reason_id)id;
         for (int i = 0; i < m->broker_count; i++) {
@@ -328,7 +334,8 @@ static int add_unread(const struct model *m, struct model_reason *out)
         bool skip = (i == MODEL_CONFIGS && p->state == MODEL_UNREAD && m->topic_count == 0) ||
                     (i == MODEL_CLUSTER && m->unreachable_ms != 0);
         const char *what = p->error != NULL ? p->error : unread_messages[i];
-        if (p->state != MODEL_READ && !skip && what != NULL) {
+        if (p->state != MODEL_READ && !skip && what != NULL &&
+            (MODEL_SECURITY_PARTS >> i & 1) == 0) {
             bool denied = p->state == MODEL_UNAUTHORIZED;
             out[count++] = (struct model_reason){
                 .id = MODEL_REASON_UNREAD,

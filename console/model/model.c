@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/model/security.h"
 
 struct model *model_new(void)
 {
@@ -280,6 +281,8 @@ struct model *model_copy(const struct model *from)
     for (int i = 0; i < to->settings_count; i++) {
         copy_settings(a, &to->settings[i]);
     }
+    to->security = from->security;
+    security_copy(a, &to->security);
     to->quorum = from->quorum;
     to->quorum.nodes =
         copy_array(a, from->quorum.nodes, from->quorum.node_count, sizeof *to->quorum.nodes);

@@ -78,8 +78,13 @@ enum model_part_id {
     MODEL_LOG_DIRS, /* Log directories and replica sizes. */
     MODEL_QUORUM,
     MODEL_REASSIGNMENTS, /* Partition reassignments in progress. */
+    MODEL_USERS,         /* SCRAM credentials. */
+    MODEL_ACLS,
+    MODEL_QUOTAS,
     MODEL_PART_COUNT
 };
+/* These categories are polled only on demand, and are neither recorded nor part of the health. */
+enum { MODEL_SECURITY_PARTS = 1u << MODEL_USERS | 1u << MODEL_ACLS | 1u << MODEL_QUOTAS };
 
 /* Health conditions that the console reports, most severe first. */
 enum model_reason_id {
@@ -96,6 +101,7 @@ enum model_reason_id {
     MODEL_REASON_OUT_OF_SYNC,
     MODEL_REASON_VOTER_UNRESPONSIVE,
     MODEL_REASON_VOTER_BEHIND,
+    MODEL_REASON_CERTIFICATE, /* TLS certificates are near their expiry. */
     MODEL_REASON_DIR_FULL,
     /* This condition and those below are informational and do not degrade the cluster's health. */
     MODEL_REASON_GROUP_BEHIND,
@@ -368,6 +374,31 @@ struct model_event {
 };
 enum { MODEL_MAX_EVENTS = 256, MODEL_SPARK_POINTS = 200 };
 
+enum security_kind { SECURITY_USER, SECURITY_ACL, SECURITY_QUOTA, SECURITY_KINDS };
+
+struct security_list {
+    struct security_entry *items; /* See security.h. */
+    int count;
+};
+
+/* The certificate that expires first in the chain of a broker or of the console. */
+struct model_certificate {
+    int32_t broker; /* MODEL_NO_BROKER for the console. */
+    const char *subject;
+    int64_t expires_ms;
+    bool is_issuer;
+    bool expiring; /* It expires within certificate.warning.days. */
+};
+
+struct model_security {
+    struct security_list entries[SECURITY_KINDS]; /* Sorted by security_sort(). */
+    const char *principal;                        /* The console's own, or NULL if it is unknown. */
+    bool no_authorizer;
+    bool restricted; /* The console lacks an operation on the cluster, so it is no super user. */
+    struct model_certificate *certificates;
+    int certificate_count;
+};
+
 struct model {
     uint32_t refs;
     bool frozen;
@@ -387,6 +418,7 @@ struct model {
     struct model_group *groups;
     int group_count;
     struct model_quorum quorum;
+    struct model_security security;
     struct model_settings *settings; /* Configs of the topics and brokers polled so far. */
     int settings_count;
     /* The allocated length of `settings`, or 0 if it has no spare capacity. */

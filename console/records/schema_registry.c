@@ -9,6 +9,7 @@
 #include "common/base/config.h"
 #include "common/base/mem.h"
 #include "console/records/avro_json.h"
+#include "console/cluster/config/http_request.h"
 
 enum {
     FRAMING_BYTES = 5,
@@ -65,27 +66,16 @@ struct schema_registry *schema_registry_new(const struct settings *settings, int
     }
     struct schema_registry *r = mem_zalloc(sizeof *r);
     r->urls = settings_list(settings, "schema.registry.url");
-    CURL *request = r->request = curl_easy_init();
+    CURL *request = r->request = http_request_new(
+        settings, settings_string(settings, "schema.registry.ssl.truststore.location"),
+        (long)timeout_ms);
     r->multi = curl_multi_init();
-    ASSERT(request != NULL && r->multi != NULL);
-    curl_easy_setopt(request, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(request, CURLOPT_NOSIGNAL, 1L);
-    /* Without this option, cancelling a request waits for its host name lookup. */
-    curl_easy_setopt(request, CURLOPT_QUICK_EXIT, 1L);
-    curl_easy_setopt(request, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
+    ASSERT(r->multi != NULL);
     curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(request, CURLOPT_WRITEDATA, &r->response);
     apply_setting(request, CURLOPT_USERPWD, settings, "basic.auth.user.info");
     if (apply_setting(request, CURLOPT_XOAUTH2_BEARER, settings, "bearer.auth.token")) {
         curl_easy_setopt(request, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
-    }
-    if (apply_setting(request, CURLOPT_CAINFO, settings,
-                      "schema.registry.ssl.truststore.location")) {
-        curl_easy_setopt(request, CURLOPT_CAPATH, NULL);
-    }
-    if (apply_setting(request, CURLOPT_PROXY, settings, "socks5")) {
-        curl_easy_setopt(request, CURLOPT_PROXYTYPE, (long)CURLPROXY_SOCKS5_HOSTNAME);
-        curl_easy_setopt(request, CURLOPT_NOPROXY, "");
     }
     return r;
 }

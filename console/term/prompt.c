@@ -145,6 +145,16 @@ static void add_to_history(struct prompt *p)
     p->history[0] = mem_strdup(line);
 }
 
+void prompt_forget(struct prompt *p)
+{
+    if (p->history[0] != NULL && strcmp(p->history[0] + 1, p->text) == 0) {
+        mem_free(p->history[0]);
+        memmove(p->history, p->history + 1, sizeof p->history - sizeof *p->history);
+        p->history[PROMPT_HISTORY_LINES - 1] = NULL;
+    }
+    set_text(p, "");
+}
+
 /* Shows the next older (step 1) or newer (step -1) line that was entered at this kind of prompt. */
 static bool recall(struct prompt *p, int step)
 {

@@ -49,6 +49,8 @@ void prompt_free(struct prompt *p);
 /* Handles a key; the prompt must be open. PROMPT_ACCEPTED and PROMPT_CANCELLED close the prompt but
  * leave its text intact. */
 enum prompt_event prompt_key(struct prompt *p, int key);
+/* Erases the line that was just accepted, also from the history. */
+void prompt_forget(struct prompt *p);
 /* Lists the completions again after the completer's data has changed. Does nothing while the user
  * is cycling through them. */
 void prompt_refresh_choices(struct prompt *p);

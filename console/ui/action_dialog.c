@@ -9,6 +9,7 @@
 #include "console/ui/ui_internal.h"
 #include "console/actions/copy_progress.h"
 #include "console/actions/replication_throttle.h"
+#include "console/ui/views/security.h"
 
 /* Shows a warning and returns true if admin actions are disabled, because the console is read-only
  * or is showing recorded history. */
@@ -307,7 +308,11 @@ static void prompt_delete(struct ui *ui)
                        "select the topic, group or stopped broker that you want to delete");
         return;
     }
-    if (v->ops->elects == VIEW_ELECTS_BROKER) {
+    if (security_is_view(v->id)) {
+        struct arena arena = {0};
+        size = snprintf(command, sizeof command, "%s", security_row_delete_command(&arena, v, row));
+        arena_free(&arena);
+    } else if (v->ops->elects == VIEW_ELECTS_BROKER) {
         size = snprintf(command, sizeof command, "unregister %d", (int)row->id.number);
     } else {
         size = snprintf(command, sizeof command, "%s delete %s", v->ops->resets ? "group" : "topic",
@@ -523,6 +528,13 @@ void action_dialog_start(struct ui *ui, enum input input)
         break;
     case INPUT_RESET:
         prompt_reset(ui);
+        break;
+    case INPUT_ADD:
+        if (ui_view(ui)->ops->add_command != NULL) {
+            command_open_prompt(ui, ui_view(ui)->ops->add_command);
+        } else {
+            ui_set_message(ui, STYLE_NORMAL, "to add a user, an ACL or a quota, press u first");
+        }
         break;
     case INPUT_DELETE:
         prompt_delete(ui);

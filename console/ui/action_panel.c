@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <wchar.h>
 
 #include "common/base/assert.h"
 #include "console/actions/action_type_interface.h"
@@ -67,12 +68,15 @@ static void add_preview(struct lines *l, const struct action *a)
     }
     char *last = add_line(l, "", STYLE_KEY);
     if (!a->plan.possible) {
-        text_add(last, "Press any key to close. Nothing will be changed.");
+        text_add(last, "Press %s to close. Nothing will be changed.",
+                 a->spec.needs_password ? "Esc" : "any key");
     } else if (unseen && a->confirmed_early) {
         text_add(last, "You have seen %d of %d rows. Press End, then y to confirm.", a->rows_seen,
                  action_row_count(a));
     } else if (unseen) {
         text_add(last, "Press End to see the rest, then y to confirm. Esc cancels.");
+    } else if (a->spec.needs_password && !needs_name(a)) {
+        text_add(last, "Press y, then type the password. Esc cancels.");
     } else if (needs_name(a)) {
         text_add(last, "Press y, then type the name to confirm. Esc cancels.");
     } else {
@@ -164,6 +168,19 @@ static void add_typing(struct lines *l, const struct action *a)
     text_add(add_line(l, "typed", STYLE_NORMAL), "%s_", text_sanitize(a->typed, safe));
 }
 
+static void add_password(struct lines *l, const struct action *a)
+{
+    bool repeats = a->password[0] != '\0';
+    if (a->mistyped) {
+        text_add(add_line(l, "", STYLE_WARNING),
+                 "The passwords do not match, or are too long. Nothing was sent.");
+    }
+    text_add(add_line(l, "", STYLE_KEY), "%s the new password and press Enter. Esc cancels.",
+             repeats ? "Repeat" : "Type");
+    text_add(add_line(l, repeats ? "again" : "password", STYLE_NORMAL), "%s_",
+             a->typed[0] == '\0' ? "" : "(hidden)");
+}
+
 static void add_checking(struct lines *l, const struct action *a)
 {
     char *text = add_line(l, "", STYLE_WARNING);
@@ -210,6 +227,10 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
         add_details(&l, &a->plan);
         add_typing(&l, a);
         break;
+    case ACTION_PASSWORD:
+        add_details(&l, &a->plan);
+        add_password(&l, a);
+        break;
     case ACTION_CHECKING:
         add_details(&l, &a->plan);
         add_checking(&l, a);
@@ -241,6 +262,7 @@ int action_row_count(const struct action *a)
 
 static bool close_action(struct action *a)
 {
+    action_erase_password(a);
     a->state = ACTION_CLOSED;
     return false;
 }
@@ -285,10 +307,10 @@ static bool preview_key(struct action *a, int key, int64_t now_ms)
     if (rows > 0 && scroll(a, key)) {
         return true;
     }
-    /* The operator may start to type the name too early. If that closed the dialog, the remaining
-     * letters would act as keys in the view behind it. */
-    if (needs_name(a) && (key != 'y' || !a->drawn) && key != KEY_CODE_ESCAPE &&
-        key != KEY_CTRL('c')) {
+    /* The operator may start to type a name or password too early. If that closed the dialog, the
+     * remaining letters would act as keys in the view behind it. */
+    if ((needs_name(a) || a->spec.needs_password) && (key != 'y' || !a->drawn) &&
+        key != KEY_CODE_ESCAPE && key != KEY_CTRL('c')) {
         return true;
     }
     if (key != 'y' || !a->drawn || !a->plan.possible) {
@@ -323,6 +345,28 @@ static bool typing_key(struct action *a, int key, int64_t now_ms)
     return true;
 }
 
+/* The line editor is not used, because it keeps copies of its text. */
+static bool password_key(struct action *a, int key, int64_t now_ms)
+{
+    size_t size = strlen(a->typed);
+    if (key == KEY_CODE_ESCAPE || key == KEY_CTRL('c')) {
+        return close_action(a);
+    }
+    if (key == KEY_CODE_ENTER) {
+        action_submit_password(a, now_ms);
+    } else if (key == KEY_CODE_BACKSPACE || key == KEY_CTRL('h')) {
+        while (size > 0 && (a->typed[--size] & 0xc0) == 0x80) {
+        }
+        a->typed[size] = '\0';
+    } else if (key == KEY_CTRL('u')) {
+        a->typed[0] = '\0';
+    } else if (key >= ' ' && key < KEY_CODE_FIRST_NAMED) {
+        int added = snprintf(a->typed + size, ACTION_PASSWORD_BYTES - size, "%lc", (wint_t)key);
+        a->password_invalid |= added < 0 || size + (size_t)added >= ACTION_PASSWORD_BYTES;
+    }
+    return true;
+}
+
 bool action_handle_key(struct action *a, int key, int64_t now_ms)
 {
     ASSERT(action_is_open(a));
@@ -331,6 +375,8 @@ bool action_handle_key(struct action *a, int key, int64_t now_ms)
         return preview_key(a, key, now_ms);
     case ACTION_TYPING:
         return typing_key(a, key, now_ms);
+    case ACTION_PASSWORD:
+        return password_key(a, key, now_ms);
     case ACTION_CHECKING:
         /* The operator has confirmed, but nothing has been sent yet. Ignore a second `y`; any other
          * key cancels the action. */

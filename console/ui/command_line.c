@@ -6,6 +6,7 @@
 
 #include "console/ui/action_dialog.h"
 #include "console/ui/record_commands.h"
+#include "console/ui/views/security.h"
 
 void command_open_prompt(struct ui *ui, const char *text)
 {
@@ -55,6 +56,20 @@ static void open_filtered(struct ui *ui, enum view_id id, const char *filter)
     struct err_text why;
     view_stack_open(ui, id);
     if (filter[0] != '\0' && table_filter(&ui_view(ui)->table, filter + (filter[0] == '/'), &why)) {
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+    }
+}
+
+/* Opens the result of "acl explain", or of a list command with arguments. */
+static void open_security(struct ui *ui, enum view_id id, const char *const words[], int count)
+{
+    char line[SECURITY_LINE_BYTES];
+    struct err_text why;
+    if (security_view_command(words, count, line, &why)) {
+        view_stack_push(ui, &(struct view_target){.id = id,
+                                                  .command = count > 2 ? line : NULL,
+                                                  .broker = MODEL_NO_BROKER});
+    } else {
         ui_set_message(ui, STYLE_WARNING, "%s", why.text);
     }
 }
@@ -152,6 +167,10 @@ void command_run(struct ui *ui, const char *text)
     }
     if (view_by_name(word, &id)) {
         open_filtered(ui, id, rest);
+    } else if (c != NULL && c->id == COMMAND_SHOW &&
+               (view_by_name(c->view, &id) || view_extra_by_name(c->view, &id)) &&
+               security_is_view(id)) {
+        open_security(ui, id, words, count);
     } else if (c != NULL && c->id == COMMAND_SHOW && c->min_args == 2) {
         open_named(ui, word, count > 2 ? words[2] : "");
     } else if (c != NULL && c->id == COMMAND_SHOW && count == 2 && view_by_name(c->view, &id)) {
@@ -169,5 +188,9 @@ void command_run(struct ui *ui, const char *text)
         char safe[TEXT_MAX];
         ui_set_message(ui, STYLE_WARNING, "unknown command %s; press ? for a list",
                        text_sanitize(word, safe));
+    }
+    /* A rejected user command may contain a password that was typed as an argument. */
+    if (strcmp(word, "user") == 0 && count > 3 && !action_is_open(&ui->action)) {
+        prompt_forget(&ui->prompt);
     }
 }

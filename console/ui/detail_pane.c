@@ -7,6 +7,7 @@
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/message_detail.h"
 #include "console/ui/views/replicas.h"
+#include "console/ui/views/security.h"
 
 enum { MIN_TABLE_ROWS = 5, MIN_PREVIEW_ROWS = 7 };
 
@@ -93,6 +94,17 @@ static int draw_full_value(const struct table *t, struct screen *s, struct area 
     return ROWS;
 }
 
+static int draw_security(const struct view *v, const struct row *row, struct screen *s,
+                         struct area body)
+{
+    int rows = MAX(body.rows - (int)v->table.row_count - 2, body.rows / 3);
+    if (rows < MIN_PREVIEW_ROWS) {
+        return 0;
+    }
+    security_draw_details(v, row, s, bottom_rows(body, rows), body.rows >= VIEW_BOXED_ROWS);
+    return rows;
+}
+
 int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
 {
     const struct view *v = ui_view(ui);
@@ -102,6 +114,9 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     struct view_target to;
     if (!picking && (row == NULL || ui->hide_details || action_is_open(&ui->action))) {
         return 0;
+    }
+    if ((v->id == VIEW_USERS || v->id == VIEW_ACLS) && row != NULL) {
+        return draw_security(v, row, s, body);
     }
     if (v->id == VIEW_MESSAGES && row != NULL) {
         return draw_record(v, row->item, s, body);

@@ -8,6 +8,7 @@
 #include "console/model/freshness.h"
 #include "console/model/text_format.h"
 #include "console/ui/ui_internal.h"
+#include "console/ui/views/security.h"
 
 static void draw_title(const struct ui *ui, struct screen *s)
 {
@@ -131,15 +132,29 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
 }
 
 /* Returns why the data of the current view is incomplete, or NULL. */
-static const char *incomplete_reason(const struct ui *ui)
+static const char *incomplete_reason(const struct ui *ui, char hidden[TEXT_MAX])
 {
     const struct model *shown = ui_displayed_model(ui);
-    return shown == NULL ? NULL : model_freshness_of(shown, ui_view(ui)->ops->parts).why;
+    unsigned parts = ui_view(ui)->ops->parts;
+    unsigned permitted = parts;
+    if (shown == NULL) {
+        return NULL;
+    }
+    /* A failure is more urgent than the lasting lack of a right. */
+    for (int i = 0; shown->security.restricted && i < MODEL_PART_COUNT; i++) {
+        permitted &= ~((unsigned)(shown->parts[i].state == MODEL_UNAUTHORIZED) << i);
+    }
+    const char *why = model_freshness_of(shown, permitted).why;
+    return why != NULL ? why : security_hidden(shown, parts, hidden);
 }
 
 /* Returns the text that explains why the table is empty. */
 static const char *empty_table_text(const struct view *v)
 {
+    if (v->model != NULL && v->table.row_count == 0 &&
+        v->model->parts[v->ops->rows_from].state == MODEL_UNAUTHORIZED) {
+        return "(hidden by ACLs)";
+    }
     if (v->model != NULL && v->table.row_count == 0 && v->ops->parts != 0 &&
         v->model->parts[v->ops->rows_from].read_ms == 0) {
         return v->model->parts[v->ops->rows_from].error == NULL ? "(not loaded yet)"
@@ -161,7 +176,8 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
 {
     char safe[TEXT_MAX];
     char text[TEXT_MAX] = "";
-    const char *part_error = incomplete_reason(ui);
+    char hidden[TEXT_MAX];
+    const char *part_error = incomplete_reason(ui, hidden);
     if (ui->interval_menu_open) {
         ui_interval_text(ui, text);
         screen_put(s, row, 0, STYLE_NORMAL, text);
@@ -237,6 +253,9 @@ static const struct hint *special_hints(const struct ui *ui)
     static const struct hint records[] = {{"Enter", "open"}, {"/", "search"},  {"a", "seek"},
                                           {"f", "format"},   {"p", "produce"}, {"R", "republish"},
                                           {"?", "help"},     {"q", "quit"},    {0}};
+    static const struct hint security[] = {
+        {"Enter", "ACLs"}, {"+", "add"},  {"Ctrl+D", "delete"}, {"u", "next list"},
+        {"/", "filter"},   {"?", "help"}, {"q", "quit"},        {0}};
     static const struct hint draft[] = {{"y", "produce"}, {"Esc", "cancel"}, {"f", "format"}, {0}};
     if (ui->interval_menu_open) {
         return interval;
@@ -246,6 +265,10 @@ static const struct hint *special_hints(const struct ui *ui)
     }
     if (ui->prompt.open) {
         return ui->prompt.lead == '/' ? filter : command;
+    }
+    if (ui->recorded == NULL && security_is_view(ui_view(ui)->id)) {
+        /* Skip the leading hints that do not apply to this list. */
+        return security + (ui_view(ui)->ops->open != NULL ? 0 : ui_view(ui)->ops->deletes ? 1 : 3);
     }
     if (ui->recorded == NULL) {
         return ui_view(ui)->id == VIEW_MESSAGES ? records
@@ -329,9 +352,12 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
         v->ops->draw(v, s, (struct area){top, 0, bottom - top, screen_columns(s)});
         return;
     }
+    if (security_is_view(v->id)) {
+        security_draw_lists(v, s, top++);
+    }
     for (int i = 0; top < bottom && v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
-        if (v->ops->shows_records) {
-            /* The statement of what was searched must not be cut off. */
+        if (v->ops->shows_records || security_is_view(v->id)) {
+            /* The statement of what was searched, decided or hidden must not be cut off. */
             top += panel_draw_text(s, (struct area){top, 0, bottom - top, screen_columns(s)},
                                    line.style, line.text);
         } else {

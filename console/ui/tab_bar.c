@@ -1,6 +1,7 @@
 /* The tab bar, which names the top-level screens and their keys. */
 #include "console/term/screen.h"
 #include "console/ui/ui_internal.h"
+#include "console/ui/views/security.h"
 
 /* To add a screen, add a row here and bind its input to any free key in key_bindings.c. */
 static const struct tab {
@@ -13,6 +14,7 @@ static const struct tab {
     {"Groups", INPUT_VIEW_5, VIEW_GROUPS},     {"Quorum", INPUT_VIEW_6, VIEW_QUORUM},
     {"Events", INPUT_VIEW_7, VIEW_EVENTS},     {"Reassignments", INPUT_VIEW_8, VIEW_REASSIGNMENTS},
     {"Configs", INPUT_VIEW_9, VIEW_CONFIGS},   {"Log dirs", INPUT_VIEW_0, VIEW_LOG_DIRS},
+    {"Security", INPUT_SECURITY, VIEW_USERS},
 };
 enum { TAB_COUNT = sizeof tabs / sizeof *tabs };
 
@@ -21,6 +23,7 @@ static int active_tab(const struct ui *ui)
 {
     for (int depth = ui->depth - 1; depth >= 0; depth--) {
         enum view_id id = ui->stack[depth]->id;
+        id = security_is_view(id) ? VIEW_USERS : id;
         for (int i = 0; i < TAB_COUNT; i++) {
             if (tabs[i].view == (id == VIEW_GROUP ? VIEW_GROUPS : id)) {
                 return i;
@@ -32,6 +35,12 @@ static int active_tab(const struct ui *ui)
 
 bool tab_bar_handle_key(struct ui *ui, enum input input)
 {
+    enum view_id current = ui_view(ui)->id;
+    if ((input == INPUT_SECURITY || input == INPUT_NEXT_TAB) && current >= VIEW_USERS &&
+        current < VIEW_CERTIFICATES) {
+        view_stack_open(ui, current + 1);
+        return true;
+    }
     if (input == INPUT_NEXT_TAB || input == INPUT_PREVIOUS_TAB) {
         int step = input == INPUT_NEXT_TAB ? 1 : TAB_COUNT - 1;
         input = tabs[(active_tab(ui) + step) % TAB_COUNT].input;

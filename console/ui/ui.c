@@ -429,9 +429,14 @@ static int page_rows(const struct ui *ui, int screen_rows_count)
 /* Pasted text goes only to an open prompt, so it can never trigger key bindings. */
 void ui_paste(struct ui *ui, int key)
 {
-    if (!ui->prompt.open) {
+    bool printable = key >= ' ' && key != KEY_CODE_BACKSPACE && key < KEY_CODE_FIRST_NAMED;
+    if (ui->action.state == ACTION_PASSWORD) {
+        if (printable) {
+            action_dialog_handle_key(ui, key);
+        }
+    } else if (!ui->prompt.open) {
         ui_set_message(ui, STYLE_WARNING, "pasted text ignored; press / or : before pasting");
-    } else if (key >= ' ' && key != KEY_CODE_BACKSPACE && key < KEY_CODE_FIRST_NAMED) {
+    } else if (printable) {
         prompt_input(ui, key);
     }
 }

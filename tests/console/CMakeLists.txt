@@ -34,6 +34,13 @@ add_test(NAME console_resource_use COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURR
 set_tests_properties(console_resource_use PROPERTIES TIMEOUT 300
   ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>;SANITIZED=${BARNABAS_SANITIZE}")
 
+foreach(case Users Acls Quotas Logins)
+  string(TOLOWER ${case} name)
+  add_test(NAME console_security_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_security.py -v ${case})
+  set_tests_properties(console_security_${name} PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77
+    ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
+endforeach()
+
 add_test(NAME console_records COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_records.py -v)
 set_tests_properties(console_records PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")

@@ -173,6 +173,7 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try mixed-transactions "$CACHE/python/bin/python" -B $HERE/mixed_transactions.py
     [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/compare_console_with_kafka_tools.py
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
+    [ -z "$HAVE_JAVA" ] || try console-acls env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_security.py
     [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py
     [ -z "$HAVE_JAVA" ] || try console-transactional-records env APACHE_KAFKA_JARS="$JARS" "$CACHE/python/bin/python" -B tests/console/test_transactional_records.py
     [ -z "$HAVE_JAVA" ] || [ ! -x "$CACHE/python/bin/python" ] || try console-incidents env APACHE_KAFKA_JARS="$JARS" "$CACHE/python/bin/python" -B tests/console/test_kafka_incidents.py

@@ -43,6 +43,10 @@ static void send(struct executor *executor)
                                    &a->throttle.update, on_response, executor);
         return;
     }
+    if (a->spec.id == ACTION_SECURITY) {
+        admin_send_security(&executor->request, executor->client, a, false, on_response, executor);
+        return;
+    }
     switch (a->batch.phase) {
     case ACTION_PHASE_REPLICAS:
         admin_send_reassignments(&executor->request, executor->client, &a->plan, a->batch,
@@ -121,6 +125,11 @@ void executor_advance(struct executor *executor)
 bool executor_validate(struct executor *executor, admin_request_done_fn *done)
 {
     struct action_spec spec = executor->action->spec;
+    if (spec.id == ACTION_SECURITY && spec.security_kind == SECURITY_QUOTA) {
+        admin_send_security(&executor->request, executor->client, executor->action, true, done,
+                            executor->ctx);
+        return true;
+    }
     if (spec.id != ACTION_TOPIC_CREATE && spec.id != ACTION_TOPIC_GROW &&
         spec.id != ACTION_CONFIG) {
         return false;

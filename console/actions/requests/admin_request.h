@@ -59,6 +59,11 @@ void admin_send_offsets(struct admin_request *r, struct admin_client *a, const c
 void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
                                 const struct action_spec *spec, const struct action_plan *plan,
                                 admin_request_done_fn *done, void *ctx);
+/* Sends the changes of an ACTION_SECURITY, whose plan must stay valid until `done` runs. Only
+ * quotas can be validated without being applied. */
+void admin_send_security(struct admin_request *r, struct admin_client *client,
+                         const struct action *a, bool validate_only, admin_request_done_fn *done,
+                         void *ctx);
 /* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
 void admin_request_free(struct admin_request *r);
 

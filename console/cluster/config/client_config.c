@@ -30,6 +30,13 @@ const struct setting_def client_config_defs[] = {
         "reject all changes to the cluster"),
     ROW("password.file", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
         "a file whose first line is the password of the user in sasl.jaas.config"),
+    {.name = "certificate.warning.days",
+     .type = SETTING_INT,
+     .default_text = "30",
+     .max = 3650,
+     .unit = "",
+     .flags = SETTING_BARNABAS_ONLY,
+     .doc = "report a health warning this many days before a TLS certificate expires"},
     ROW("socks5", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
         "HOST:PORT of a SOCKS5 proxy, such as ssh -D; the proxy resolves host names"),
 
@@ -40,9 +47,19 @@ const struct setting_def client_config_defs[] = {
     ROW("security.protocol", SETTING_STRING, "PLAINTEXT", "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL",
         SETTING_ANY_CASE, "protocol used to connect to brokers"),
     ROW("sasl.mechanism", SETTING_STRING, "GSSAPI", NULL, 0,
-        "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"),
+        "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"),
     ROW("sasl.jaas.config", SETTING_PASSWORD, NULL, NULL, 0,
         "JAAS login: MODULE required username=\"NAME\" password=\"...\"; the password is optional"),
+    ROW("sasl.oauthbearer.token.endpoint.url", SETTING_STRING, NULL, NULL, 0,
+        "the OAuth token endpoint, or file:/PATH for a file that holds a token"),
+    ROW("sasl.oauthbearer.client.credentials.client.id", SETTING_STRING, NULL, NULL, 0,
+        "client id for the token endpoint; overrides the JAAS option clientId"),
+    ROW("sasl.oauthbearer.client.credentials.client.secret", SETTING_PASSWORD, NULL, NULL, 0,
+        "client secret for the token endpoint; overrides the JAAS option clientSecret"),
+    ROW("sasl.oauthbearer.scope", SETTING_STRING, NULL, NULL, 0,
+        "the scope to request; overrides the JAAS option scope"),
+    ROW("sasl.oauthbearer.header.urlencode", SETTING_BOOL, "false", NULL, 0,
+        "URL-encode the client id and secret before sending them"),
     ROW("ssl.truststore.location", SETTING_STRING, NULL, NULL, 0,
         "trusted CA certificates, in PEM or PKCS12 format; defaults to the system trust store"),
     ROW("ssl.truststore.password", SETTING_PASSWORD, NULL, NULL, 0, "password of the PKCS12 file"),
@@ -117,6 +134,13 @@ static enum err on_property(void *ctx, int line, const char *key, const char *va
     struct setting_info info;
     char origin[400];
     bool known = settings_info_of(l->settings, key, &info);
+    /* Java clients need this class for the OAuth login that the console has built in. */
+    if (strcmp(key, "sasl.login.callback.handler.class") == 0 &&
+        strcmp(value,
+               "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler") ==
+            0) {
+        return ERR_NONE;
+    }
     if (!known || info.def->effect == EFFECT_IGNORED ||
         (info.def->flags & SETTING_BARNABAS_ONLY) != 0) {
         const char *suggestion =

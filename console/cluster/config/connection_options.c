@@ -14,6 +14,7 @@
 #include "console/cluster/config/read_file.h"
 #include "common/sasl/jaas.h"
 #include "console/cluster/config/password_source.h"
+#include "console/cluster/config/oauth_login.h"
 
 struct address_mapping {
     struct client_address from; /* The advertised address to replace. Port 0 matches any port. */
@@ -21,9 +22,22 @@ struct address_mapping {
     struct client_address to;
 };
 
+struct peer {
+    struct peer *next;
+    const char *host;
+    uint16_t port;
+    struct net_tls_expiry expiry;
+};
+
 struct connection_options {
     struct net_tls *tls;              /* NULL if TLS is disabled. */
-    struct client_credentials *login; /* NULL if SASL is disabled. */
+    struct client_credentials *login; /* NULL unless SASL uses a password. */
+    struct oauth_login *oauth;        /* NULL unless SASL uses a token. */
+    struct arena arena;               /* Holds `user` and `peers`. */
+    const char *user;
+    struct peer *peers; /* The addresses of all TLS connections so far. */
+    struct net_tls_expiry own_expiry;
+    int32_t warning_days;
     bool use_proxy;
     struct client_address proxy;
     struct address_mapping *mappings;
@@ -35,6 +49,8 @@ void connection_options_free(struct connection_options *c)
     if (c != NULL) {
         net_tls_free(c->tls);
         client_credentials_free(c->login);
+        oauth_login_free(c->oauth);
+        arena_free(&c->arena);
         mem_free(c->mappings);
         mem_free(c);
     }
@@ -108,6 +124,12 @@ static enum err read_tls(struct connection_options *c, const struct settings *s,
         o.keystore.password = keystore_password(s, &o.keystore);
         e = net_tls_new(&o, &c->tls, text);
     }
+    struct bytes subject = {0};
+    if (e == ERR_NONE && net_tls_describe_own(c->tls, &c->own_expiry, &subject)) {
+        c->user = arena_strdup(&c->arena, (const char *)subject.data);
+    }
+    bytes_free(&subject);
+    c->warning_days = settings_int(s, "certificate.warning.days");
     file_wipe(trusted, o.truststore.size);
     file_wipe(keystore, o.keystore.size);
     return e;
@@ -120,11 +142,20 @@ static void random_bytes(void *ctx, uint8_t *to, size_t size)
     ASSERT(e == 0); /* getentropy() does not fail for up to 256 bytes. */
 }
 
+static bool uses_oauth(const struct settings *s)
+{
+    return strcmp(settings_string(s, "sasl.mechanism"), "OAUTHBEARER") == 0;
+}
+
 static enum err read_sasl(struct connection_options *c, const struct settings *s,
                           struct err_text *text)
 {
     const char *config = settings_string(s, "sasl.jaas.config");
     struct jaas jaas;
+    if (uses_oauth(s)) {
+        c->oauth = oauth_login_new(s, text);
+        return c->oauth != NULL ? ERR_NONE : ERR_INVALID;
+    }
     if (config == NULL) {
         err_set(text, "security.protocol %s needs sasl.jaas.config with a username",
                 settings_string(s, "security.protocol"));
@@ -149,6 +180,7 @@ static enum err read_sasl(struct connection_options *c, const struct settings *s
         o.password = entered;
     }
     if (e == ERR_NONE) {
+        c->user = arena_strdup(&c->arena, o.user);
         e = client_credentials_new(&o, &c->login, text);
     }
     password_free(entered);
@@ -210,7 +242,8 @@ enum err connection_options_new(const struct settings *s, struct connection_opti
     if (e == ERR_NONE && protocol_uses(s, "SASL")) {
         e = read_sasl(c, s, text);
     }
-    if (e != ERR_NONE || (!c->use_proxy && c->mapping_count == 0 && c->tls == NULL && !c->login)) {
+    if (e != ERR_NONE ||
+        (!c->use_proxy && c->mapping_count == 0 && c->tls == NULL && !protocol_uses(s, "SASL"))) {
         connection_options_free(c);
         c = NULL;
     }
@@ -221,20 +254,22 @@ enum err connection_options_new(const struct settings *s, struct connection_opti
 bool connection_options_need_prompt(const struct settings *s)
 {
     const char *config = settings_string(s, "sasl.jaas.config");
-    return protocol_uses(s, "SASL") && config != NULL && strstr(config, "password") == NULL &&
-           settings_string(s, "password.file") == NULL && getenv("BARNABAS_PASSWORD") == NULL;
+    return protocol_uses(s, "SASL") && !uses_oauth(s) && config != NULL &&
+           strstr(config, "password") == NULL && settings_string(s, "password.file") == NULL &&
+           getenv("BARNABAS_PASSWORD") == NULL;
 }
 
 static struct client_sasl *start_sasl(void *ctx)
 {
-    return client_sasl_start(ctx);
+    struct connection_options *c = ctx;
+    return c->oauth != NULL ? oauth_login_start(c->oauth) : client_sasl_start(c->login);
 }
 
 void connection_options_apply(struct connection_options *c, struct cluster_options *options)
 {
-    if (c != NULL && c->login != NULL) {
+    if (c != NULL && (c->login != NULL || c->oauth != NULL)) {
         options->create_sasl = start_sasl;
-        options->sasl_ctx = c->login;
+        options->sasl_ctx = c;
     }
 }
 
@@ -251,7 +286,30 @@ static const struct address_mapping *find_mapping(const struct connection_option
     return NULL;
 }
 
-struct net_conn *connection_options_connect(const struct connection_options *c, struct net *net,
+static struct net_tls_expiry *find_peer(const struct connection_options *c, const char *host,
+                                        uint16_t port)
+{
+    for (struct peer *p = c->peers; p != NULL; p = p->next) {
+        if (p->port == port && strcmp(p->host, host) == 0) {
+            return &p->expiry;
+        }
+    }
+    return NULL;
+}
+
+static struct net_layer *new_tls_layer(struct connection_options *c, const char *host,
+                                       uint16_t port)
+{
+    struct net_layer *layer = net_tls_layer(c->tls, host);
+    if (find_peer(c, host, port) == NULL) {
+        struct peer peer = {.next = c->peers, .host = arena_strdup(&c->arena, host), .port = port};
+        c->peers = arena_dup(&c->arena, &peer, sizeof peer);
+    }
+    net_tls_watch_peer(layer, find_peer(c, host, port));
+    return layer;
+}
+
+struct net_conn *connection_options_connect(struct connection_options *c, struct net *net,
                                             const char *host, uint16_t port,
                                             uint32_t max_frame_bytes,
                                             const struct net_conn_events *events, void *ctx)
@@ -269,7 +327,29 @@ struct net_conn *connection_options_connect(const struct connection_options *c, 
         net_conn_layer(conn, net_socks_layer(to, to_port));
     }
     if (c->tls != NULL) {
-        net_conn_layer(conn, net_tls_layer(c->tls, host));
+        net_conn_layer(conn, new_tls_layer(c, host, port));
     }
     return conn;
+}
+
+const char *connection_options_user(const struct connection_options *c)
+{
+    if (c != NULL && c->oauth != NULL) {
+        return oauth_login_subject(c->oauth);
+    }
+    return c == NULL || c->user == NULL ? "ANONYMOUS" : c->user;
+}
+
+const struct net_tls_expiry *connection_options_certificate(const struct connection_options *c,
+                                                            const char *host, uint16_t port)
+{
+    const struct net_tls_expiry *e = c == NULL      ? NULL
+                                     : host == NULL ? &c->own_expiry
+                                                    : find_peer(c, host, port);
+    return e == NULL || e->expires_ms == 0 ? NULL : e;
+}
+
+int64_t connection_options_warning_ms(const struct connection_options *c)
+{
+    return c == NULL ? 0 : c->warning_days * INT64_C(86400000);
 }

@@ -7,6 +7,7 @@
 
 #include "common/client/cluster.h"
 #include "common/net/net.h"
+#include "common/net/tls.h"
 
 struct settings;
 struct connection_options;
@@ -26,9 +27,20 @@ void connection_options_free(struct connection_options *c);
 void connection_options_apply(struct connection_options *c, struct cluster_options *options);
 /* Connects to a broker's advertised address, applying any configured address override or SOCKS
  * proxy. The TLS certificate is always verified against the advertised host. */
-struct net_conn *connection_options_connect(const struct connection_options *c, struct net *net,
+struct net_conn *connection_options_connect(struct connection_options *c, struct net *net,
                                             const char *host, uint16_t port,
                                             uint32_t max_frame_bytes,
                                             const struct net_conn_events *events, void *ctx);
+
+/* Returns the name under which brokers know the console, unless they are configured to derive it
+ * differently: the SASL user, the token's subject, the certificate's subject or "ANONYMOUS".
+ * Returns NULL for an opaque token. */
+const char *connection_options_user(const struct connection_options *c);
+/* Describes the certificates of the latest handshake with an address, or the console's own if
+ * `host` is NULL. Returns NULL if there are none. */
+const struct net_tls_expiry *connection_options_certificate(const struct connection_options *c,
+                                                            const char *host, uint16_t port);
+/* Returns how long before its expiry a certificate is reported. */
+int64_t connection_options_warning_ms(const struct connection_options *c);
 
 #endif

@@ -50,7 +50,9 @@ static enum err read_line(int fd, char typed[MAX_TYPED_BYTES])
             return ERR_NONE;
         }
         if (c == BACKSPACE || c == DELETE) {
-            size -= size > 0;
+            while (size > 0 && (typed[--size] & 0xc0) == 0x80) {
+                /* Erase all bytes of a UTF-8 character. */
+            }
         } else if (c == CTRL_U) {
             size = 0;
         } else if (size < MAX_TYPED_BYTES - 1) {
@@ -59,7 +61,7 @@ static enum err read_line(int fd, char typed[MAX_TYPED_BYTES])
     }
 }
 
-static enum err from_terminal(const char *user, char **out, struct err_text *text)
+static enum err from_terminal(const char *prompt, char **out, struct err_text *text)
 {
     struct termios before;
     char typed[MAX_TYPED_BYTES] = "";
@@ -68,10 +70,7 @@ static enum err from_terminal(const char *user, char **out, struct err_text *tex
         if (fd >= 0) {
             close(fd);
         }
-        err_set(text,
-                "no password for user %.100s: use --password-file, set BARNABAS_PASSWORD, or add "
-                "the password to sasl.jaas.config",
-                user);
+        err_set(text, "there is no terminal on which to ask for the password");
         return ERR_NOT_FOUND;
     }
     struct termios no_echo = before;
@@ -79,7 +78,7 @@ static enum err from_terminal(const char *user, char **out, struct err_text *tex
     no_echo.c_cc[VMIN] = 1;
     no_echo.c_cc[VTIME] = 0;
     tcsetattr(fd, TCSAFLUSH, &no_echo);
-    dprintf(fd, "Password for %.100s: ", user);
+    dprintf(fd, "%s: ", prompt);
     enum err e = read_line(fd, typed);
     tcsetattr(fd, TCSAFLUSH, &before);
     dprintf(fd, "\n");
@@ -103,5 +102,50 @@ enum err password_get(const char *file, const char *user, char **out, struct err
         *out = mem_strdup(set);
         return ERR_NONE;
     }
-    return from_terminal(user, out, text);
+    char prompt[128];
+    snprintf(prompt, sizeof prompt, "Password for %.100s", user);
+    enum err e = from_terminal(prompt, out, text);
+    if (e == ERR_NOT_FOUND) {
+        err_set(text,
+                "no password for user %.100s: use --password-file, set BARNABAS_PASSWORD, or add "
+                "the password to sasl.jaas.config",
+                user);
+    }
+    return e;
+}
+
+static char *from_standard_input(void)
+{
+    char *line = mem_zalloc(MAX_TYPED_BYTES);
+    char c = '\0';
+    for (size_t size = 0;
+         size < MAX_TYPED_BYTES - 1 && read(STDIN_FILENO, &c, 1) == 1 && c != '\r' && c != '\n';) {
+        line[size++] = c;
+    }
+    return line;
+}
+
+enum err password_get_new(const char *file, char **out, struct err_text *text)
+{
+    char *again = NULL;
+    if (file != NULL && strcmp(file, "-") != 0) {
+        return from_file(file, out, text);
+    }
+    if (!isatty(STDIN_FILENO)) {
+        *out = from_standard_input();
+        return ERR_NONE;
+    }
+    *out = NULL;
+    enum err e = from_terminal("New password", out, text);
+    e = e == ERR_NONE ? from_terminal("Repeat the new password", &again, text) : e;
+    if (e == ERR_NONE && strcmp(*out, again) != 0) {
+        err_set(text, "the passwords do not match");
+        e = ERR_INVALID;
+    }
+    if (e != ERR_NONE) {
+        password_free(*out);
+        *out = NULL;
+    }
+    password_free(again);
+    return e;
 }

@@ -1,4 +1,4 @@
-/* Obtains the SASL password when sasl.jaas.config does not contain one. */
+/* Obtains passwords without showing them or taking them from the command line. */
 #ifndef CONSOLE_CLUSTER_CONFIG_PASSWORD_SOURCE_H
 #define CONSOLE_CLUSTER_CONFIG_PASSWORD_SOURCE_H
 
@@ -8,6 +8,9 @@
  * environment variable, or a terminal prompt. Free *out with password_free(). Returns ERR_NOT_FOUND
  * if there is no source, and ERR_CANCELLED if the user aborts the prompt. */
 enum err password_get(const char *file, const char *user, char **out, struct err_text *text);
+/* Reads a password to set: the first line of `file`, or of standard input if that is not a
+ * terminal, or else from a prompt that asks twice. */
+enum err password_get_new(const char *file, char **out, struct err_text *text);
 void password_free(char *secret);
 
 #endif

@@ -410,6 +410,27 @@ static void visit_trends(struct codec *c, struct model *m)
     }
 }
 
+/* Recordings are passed around, so they hold no users, ACLs or quotas. */
+static void visit_security(struct codec *c, struct model_security *s)
+{
+    for (int i = 0; is_decoding(c) && i < MODEL_PART_COUNT; i++) {
+        if ((MODEL_SECURITY_PARTS >> i & 1) != 0) {
+            c->m->parts[i] = (struct model_part){.error = "recordings omit security data"};
+        }
+    }
+    visit_bool(c, &s->restricted);
+    s->certificate_count = visit_count(c, s->certificate_count, 5);
+    s->certificates =
+        visit_array(c, s->certificates, s->certificate_count, sizeof *s->certificates);
+    for (int i = 0; i < s->certificate_count && !c->failed; i++) {
+        visit_int32(c, &s->certificates[i].broker);
+        visit_name(c, &s->certificates[i].subject);
+        visit_time(c, &s->certificates[i].expires_ms);
+        visit_bool(c, &s->certificates[i].is_issuer);
+        visit_bool(c, &s->certificates[i].expiring);
+    }
+}
+
 static void visit_model(struct codec *c)
 {
     struct model *m = c->m;
@@ -421,6 +442,9 @@ static void visit_model(struct codec *c)
     int parts = visit_enum(c, MODEL_PART_COUNT, MODEL_PART_COUNT + 1);
     for (int i = 0; i < parts && !c->failed; i++) {
         struct model_part *p = &m->parts[i];
+        if ((MODEL_SECURITY_PARTS >> i & 1) != 0) {
+            continue;
+        }
         p->state = (enum model_state)visit_enum(c, (int)p->state, MODEL_UNAUTHORIZED + 1);
         visit_time(c, &p->read_ms);
         visit_string(c, &p->error);
@@ -441,6 +465,7 @@ static void visit_model(struct codec *c)
         visit_group(c, &m->groups[i]);
     }
     if (!c->failed) {
+        visit_security(c, &m->security);
         visit_quorum(c, &m->quorum);
         visit_trends(c, m);
     }

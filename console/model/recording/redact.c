@@ -115,6 +115,9 @@ const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT
     for (int i = 0; i < r.m->event_count; i++) {
         redact_event(&r, &r.m->events[i]);
     }
+    for (int i = 0; i < r.m->security.certificate_count; i++) {
+        redact_name(&r, "subject", &r.m->security.certificates[i].subject);
+    }
     r.m->settings_count = 0;
     model_sort(r.m);
     model_freeze(r.m);

@@ -157,6 +157,8 @@ static enum view_id detail_view(enum model_reason_id id)
         return VIEW_BROKERS;
     case MODEL_REASON_GROUP_BEHIND:
         return VIEW_GROUPS;
+    case MODEL_REASON_CERTIFICATE:
+        return VIEW_CERTIFICATES;
     case MODEL_REASON_THROTTLED:
         return VIEW_TOPICS;
     case MODEL_REASON_REASSIGNING:
@@ -186,7 +188,8 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
 {
     (void)v;
     const struct overview_line *l = row->item;
-    bool unfiltered = l->cause.reason == MODEL_REASON_NO_QUORUM || l->cause.group != NULL;
+    bool unfiltered = l->cause.reason == MODEL_REASON_NO_QUORUM || l->opens == VIEW_CERTIFICATES ||
+                      l->cause.group != NULL;
     to->id = l->opens;
     to->group = l->cause.group;
     to->reason = unfiltered ? MODEL_REASON_NONE : l->cause.reason;

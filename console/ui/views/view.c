@@ -6,14 +6,27 @@
 #include "common/base/mem.h"
 
 static const struct view_ops *const views[VIEW_COUNT] = {
-    [VIEW_OVERVIEW] = &view_overview, [VIEW_BROKERS] = &view_brokers,
-    [VIEW_TOPICS] = &view_topics,     [VIEW_PARTITIONS] = &view_partitions,
-    [VIEW_GROUPS] = &view_groups,     [VIEW_QUORUM] = &view_quorum,
-    [VIEW_EVENTS] = &view_events,     [VIEW_REASSIGNMENTS] = &view_reassignments,
-    [VIEW_CONFIGS] = &view_configs,   [VIEW_LOG_DIRS] = &view_log_dirs,
-    [VIEW_GROUP] = &view_group,       [VIEW_MESSAGES] = &view_messages,
-    [VIEW_MESSAGE] = &view_message,   [VIEW_CONTEXTS] = &view_contexts,
-    [VIEW_DRAFT] = &view_draft,       [VIEW_HELP] = &view_help,
+    [VIEW_OVERVIEW] = &view_overview,
+    [VIEW_BROKERS] = &view_brokers,
+    [VIEW_TOPICS] = &view_topics,
+    [VIEW_PARTITIONS] = &view_partitions,
+    [VIEW_GROUPS] = &view_groups,
+    [VIEW_QUORUM] = &view_quorum,
+    [VIEW_EVENTS] = &view_events,
+    [VIEW_REASSIGNMENTS] = &view_reassignments,
+    [VIEW_CONFIGS] = &view_configs,
+    [VIEW_LOG_DIRS] = &view_log_dirs,
+    [VIEW_GROUP] = &view_group,
+    [VIEW_MESSAGES] = &view_messages,
+    [VIEW_MESSAGE] = &view_message,
+    [VIEW_CONTEXTS] = &view_contexts,
+    [VIEW_DRAFT] = &view_draft,
+    [VIEW_HELP] = &view_help,
+    [VIEW_USERS] = &view_users,
+    [VIEW_ACLS] = &view_acls,
+    [VIEW_QUOTAS] = &view_quotas,
+    [VIEW_EXPLAIN] = &view_explain,
+    [VIEW_CERTIFICATES] = &view_certificates,
 };
 
 const struct view_ops *view_ops_of(enum view_id id)
@@ -28,7 +41,7 @@ bool view_is_specific_key(enum input input)
            input == INPUT_RESET || input == INPUT_EVACUATE || input == INPUT_DESCRIBE ||
            input == INPUT_DELETE || input == INPUT_CANCEL || input == INPUT_SEEK ||
            input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
-           input == INPUT_REPUBLISH;
+           input == INPUT_REPUBLISH || input == INPUT_ADD;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -50,6 +63,8 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops->resets;
     case INPUT_EVACUATE:
         return ops->elects == VIEW_ELECTS_BROKER;
+    case INPUT_ADD:
+        return ops->add_command != NULL;
     case INPUT_DELETE:
         return ops->deletes;
     case INPUT_DESCRIBE:
@@ -80,6 +95,9 @@ const char *view_required_acls(enum model_part_id part)
                            "OffsetFetch, DescribeShareGroupOffsets (DESCRIBE on groups and "
                            "topics); to explain lag, Fetch, DescribeProducers (READ on topics), "
                            "ListTransactions (DESCRIBE on transactional ids)"),
+        [MODEL_USERS] = "DescribeUserScramCredentials (DESCRIBE on the cluster)",
+        [MODEL_ACLS] = "DescribeAcls (DESCRIBE on the cluster)",
+        [MODEL_QUOTAS] = "DescribeClientQuotas (DESCRIBE_CONFIGS on the cluster)",
         [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
         [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",
         [MODEL_REASSIGNMENTS] = "ListPartitionReassignments (DESCRIBE on the cluster)",
@@ -101,7 +119,7 @@ bool view_by_name(const char *name, enum view_id *id)
 
 bool view_extra_by_name(const char *name, enum view_id *id)
 {
-    static const enum view_id ids[] = {VIEW_GROUP, VIEW_MESSAGES, VIEW_CONTEXTS};
+    static const enum view_id ids[] = {VIEW_GROUP, VIEW_MESSAGES, VIEW_EXPLAIN, VIEW_CONTEXTS};
     for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
         if (strcmp(views[ids[i]]->name, name) == 0) {
             *id = ids[i];
@@ -118,6 +136,7 @@ struct view *view_new(const struct view_target *to)
     v->ops = view_ops_of(to->id);
     v->scope.topic = to->topic == NULL ? NULL : mem_strdup(to->topic);
     v->scope.group = to->group == NULL ? NULL : mem_strdup(to->group);
+    v->scope.command = to->command == NULL ? NULL : mem_strdup(to->command);
     v->scope.broker = to->broker;
     v->scope.reason = to->reason;
     v->scope.partition = to->partition;
@@ -145,6 +164,7 @@ void view_free(struct view *v)
     mem_free(v->extra);
     record_list_unref(v->records);
     mem_free(v->message);
+    mem_free(v->scope.command);
     mem_free(v->scope.topic);
     mem_free(v->scope.group);
     mem_free(v);
@@ -188,7 +208,8 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     if (v->scope.reason != MODEL_REASON_NONE) {
         text_add(out, "%s ", model_reason_name(v->scope.reason));
     }
-    text_add(out, "%s", v->ops->name);
+    text_add(out, "%s",
+             v->scope.command != NULL ? text_sanitize(v->scope.command, safe) : v->ops->name);
     if (v->scope.topic != NULL) {
         text_add(out, " of %s", text_sanitize(v->scope.topic, safe));
     }

@@ -22,6 +22,10 @@ enum view_id {
     VIEW_QUORUM,
     VIEW_EVENTS, /* Changes observed since the console started. */
     VIEW_REASSIGNMENTS,
+    VIEW_USERS, /* These four share the Security tab, in the order of enum security_kind. */
+    VIEW_ACLS,
+    VIEW_QUOTAS,
+    VIEW_CERTIFICATES,
     VIEW_CONFIGS,
     VIEW_LOG_DIRS,
     VIEW_GROUP,    /* One group's members and offsets. */
@@ -29,6 +33,7 @@ enum view_id {
     VIEW_MESSAGE,  /* One record in full. */
     VIEW_DRAFT,    /* The preview of a record to produce. */
     VIEW_CONTEXTS, /* The clusters defined in console.ini. */
+    VIEW_EXPLAIN,  /* How the ACLs decide one request. */
     VIEW_HELP,
     VIEW_COUNT,
     VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
@@ -39,6 +44,7 @@ struct view_scope {
     char *topic;       /* Show only this topic, or all topics if NULL. The view owns the string. */
     int32_t partition; /* The partition whose records are shown; used only by the message views. */
     char *group;
+    char *command;  /* The list or explain command whose result is shown, or NULL. */
     int32_t broker; /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
     enum model_reason_id reason;
@@ -91,6 +97,7 @@ struct view_target {
     struct position from;
     const struct message *message;
     const char *group;
+    const char *command;
     int32_t broker;
     enum model_reason_id reason;
 };
@@ -123,8 +130,9 @@ struct view_ops {
     /* True if the user can delete the selected topic or group, or unregister the selected
      * broker. */
     bool deletes;
-    bool shows_records; /* The view displays records. */
-    bool resets;        /* The `o` key resets the offsets of the row's group. */
+    const char *add_command; /* The text with which `+` opens the prompt, or NULL. */
+    bool shows_records;      /* The view displays records. */
+    bool resets;             /* The `o` key resets the offsets of the row's group. */
     /* Fills the view's table by calling table_add() for each row. The cluster state v->model is
      * non-NULL, except in views that need no cluster data. */
     void (*load)(struct view *v);
@@ -162,6 +170,11 @@ extern const struct view_ops view_messages;
 extern const struct view_ops view_message;
 extern const struct view_ops view_draft;
 extern const struct view_ops view_contexts;
+extern const struct view_ops view_users;
+extern const struct view_ops view_acls;
+extern const struct view_ops view_quotas;
+extern const struct view_ops view_certificates;
+extern const struct view_ops view_explain;
 extern const struct view_ops view_help;
 
 const struct view_ops *view_ops_of(enum view_id id);
@@ -175,8 +188,8 @@ bool view_is_specific_key(enum input input);
 const char *view_required_acls(enum model_part_id part);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
-/* Looks up "group", "messages" or "contexts" by name. --once accepts these views in addition to the
- * cluster-wide ones. */
+/* Looks up "group", "messages", "explain" or "contexts" by name. --once accepts these views in
+ * addition to the cluster-wide ones. */
 bool view_extra_by_name(const char *name, enum view_id *id);
 
 /* Creates the view described by `to`, copying its strings. Free it with view_free. */

@@ -34,6 +34,16 @@ void admin_client_free(struct admin_client *a)
     uv_close((uv_handle_t *)&a->idle, NULL);
 }
 
+void admin_client_probe(struct admin_client *a, const char *host, uint16_t port)
+{
+    (void)a, (void)host, (void)port;
+}
+
+void admin_client_close_probes(struct admin_client *a)
+{
+    (void)a;
+}
+
 bool admin_client_auth_failed(const struct admin_client *a)
 {
     (void)a;

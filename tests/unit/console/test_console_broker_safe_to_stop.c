@@ -8,6 +8,7 @@
 #include "console/term/screen.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
+#include "console/model/freshness.h"
 
 static void test_impact_of_stopping_a_broker(void **state)
 {
@@ -36,6 +37,23 @@ static void test_impact_of_stopping_a_broker(void **state)
     model_freeze(unknown);
     assert_false(model_find_broker(unknown, 1)->stop_known);
     model_unref(unknown);
+}
+
+static void test_hidden_partitions_make_a_restart_uncertain(void **state)
+{
+    (void)state;
+    const struct model *m = fixture_model();
+    struct model *draft = model_copy(m);
+    struct model_broker *b = model_find_broker(draft, 1);
+    struct model_dir dir = {.replicas = b->replicas};
+    b->dirs = &dir;
+    b->dir_count = 1;
+    draft->security.restricted = true;
+    assert_int_equal(model_restart_of(draft, b).safety, MODEL_RESTART_SAFE);
+    dir.replicas++;
+    assert_int_equal(model_restart_of(draft, b).safety, MODEL_RESTART_UNKNOWN);
+    model_unref(draft);
+    model_unref(m);
 }
 
 /* One of three voters may stop only while the other two are alive. */
@@ -197,6 +215,7 @@ static void test_unknown_health_is_a_problem(void **state)
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_hidden_partitions_make_a_restart_uncertain),
         cmocka_unit_test(test_impact_of_stopping_a_broker),
         cmocka_unit_test(test_impact_of_stopping_a_voter),
         cmocka_unit_test(test_unresponsive_brokers_do_not_count),

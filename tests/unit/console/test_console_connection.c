@@ -212,7 +212,7 @@ static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
     buf_unref(frame);
 }
 
-static void assert_connects_to(const struct connection_options *w, const char *host, uint16_t port,
+static void assert_connects_to(struct connection_options *w, const char *host, uint16_t port,
                                const char *where)
 {
     static const struct net_conn_events events = {.frame = on_frame, .closed = on_closed};

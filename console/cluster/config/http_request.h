@@ -1,0 +1,13 @@
+/* The HTTP options that the schema registry and the OAuth token endpoint share. */
+#ifndef CONSOLE_CLUSTER_CONFIG_HTTP_REQUEST_H
+#define CONSOLE_CLUSTER_CONFIG_HTTP_REQUEST_H
+
+#include <curl/curl.h>
+
+struct settings;
+
+/* Returns a request that uses the socks5 setting and follows no redirects. `truststore` is the path
+ * of a PEM file, or NULL for the system's CAs. Free the result with curl_easy_cleanup(). */
+CURL *http_request_new(const struct settings *s, const char *truststore, long timeout_ms);
+
+#endif

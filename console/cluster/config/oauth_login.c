@@ -1,0 +1,382 @@
+/* Happy path: a token file is read again for every login. A token from an endpoint is replaced by a
+ * thread halfway through its lifetime, before connections re-authenticate (KIP-368).
+ *
+ * Failure modes: a failed refresh is retried with backoff, and the old token stays in use until it
+ * expires. After that, logins fail with the error of the last attempt. */
+#include "console/cluster/config/oauth_login.h"
+
+#include <jansson.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/param.h>
+#include <time.h>
+
+#include "common/base/config.h"
+#include "common/base/mem.h"
+#include "common/client/sasl_client.h"
+#include "common/sasl/scram.h"
+#include "console/cluster/config/http_request.h"
+#include "console/cluster/config/password_source.h"
+#include "console/cluster/config/read_file.h"
+
+#define URL_SETTING "sasl.oauthbearer.token.endpoint.url"
+
+enum {
+    TIMEOUT_S = 10,
+    MAX_RESPONSE_BYTES = 256 << 10,
+    MAX_BACKOFF_S = 16,
+    ASSUMED_LIFETIME_S = 300,
+    MAX_LIFETIME_S = 24 * 3600
+};
+
+struct oauth_login {
+    char *path;    /* The token file, or NULL. */
+    CURL *request; /* The request to the endpoint, or NULL. Once started, the thread owns it. */
+    struct bytes extensions; /* The text that follows the token in the SASL message (KIP-342). */
+    char *subject;
+    struct client_credentials *credentials;
+    pthread_t thread;
+    bool has_thread;
+    atomic_bool stopping;
+    pthread_cond_t stop;
+    pthread_mutex_t lock; /* Guards the fields below. */
+    char *token;
+    time_t expires;
+    struct err_text error; /* Why the last attempt failed, or empty. */
+};
+
+/* Returns the unverified claims of a JWT, or NULL for an opaque token. */
+static json_t *claims_of(const char *token)
+{
+    const char *payload = token + strcspn(token, ".");
+    payload += *payload == '.';
+    size_t size = strcspn(payload, ".");
+    size_t padded = (size + 3) / 4 * 4;
+    uint8_t *text = mem_zalloc(2 * padded + 1);
+    for (size_t i = 0; i < padded; i++) {
+        text[i] = i >= size           ? '='
+                  : payload[i] == '-' ? '+'
+                  : payload[i] == '_' ? '/'
+                                      : (uint8_t)payload[i];
+    }
+    size = scram_decode_base64((struct slice){.data = text, .size = padded}, text + padded, padded);
+    json_t *claims = json_loadb((const char *)text + padded, size, 0, NULL);
+    mem_free(text);
+    return claims;
+}
+
+/* Returns a copy of a bearer token (RFC 6750) without trailing white space, or NULL. */
+static char *copy_token(const char *text)
+{
+    size_t size =
+        strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~+/=");
+    bool valid = size > 0 && text[size + strspn(text + size, " \r\n")] == '\0';
+    return valid ? memcpy(mem_zalloc(size + 1), text, size) : NULL;
+}
+
+static char *read_token(const char *path, struct err_text *text)
+{
+    char *data = NULL;
+    size_t size = 0;
+    if (file_read(path, &data, &size, text) != ERR_NONE) {
+        return NULL;
+    }
+    char *token = copy_token(data);
+    file_wipe(data, size);
+    err_set(text, "%.300s must contain only a bearer token", path);
+    return token;
+}
+
+static size_t on_data(char *data, size_t size, size_t count, void *ctx)
+{
+    struct bytes *body = ctx;
+    bytes_append(body, data, size * count);
+    return body->size > MAX_RESPONSE_BYTES ? 0 : size * count;
+}
+
+static int on_progress(void *ctx, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
+                       curl_off_t sent)
+{
+    struct oauth_login *l = ctx;
+    (void)to_receive, (void)received, (void)to_send, (void)sent;
+    return l->stopping;
+}
+
+static time_t lifetime_of(const json_t *response, const char *token)
+{
+    json_t *claims = claims_of(token);
+    double seconds = json_number_value(json_object_get(response, "expires_in"));
+    if (seconds < 1) {
+        seconds = json_number_value(json_object_get(claims, "exp")) - (double)time(NULL);
+    }
+    json_decref(claims);
+    return seconds < 1 ? ASSUMED_LIFETIME_S : (time_t)MIN(seconds, MAX_LIFETIME_S);
+}
+
+static char *request_token(CURL *request, time_t *lifetime, struct err_text *text)
+{
+    struct bytes body = {0};
+    long status = 0;
+    curl_easy_setopt(request, CURLOPT_WRITEDATA, &body);
+    CURLcode result = curl_easy_perform(request);
+    curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &status);
+    json_t *response = json_loadb((const char *)body.data, body.size, 0, NULL);
+    const char *value = json_string_value(json_object_get(response, "access_token"));
+    const char *code = json_string_value(json_object_get(response, "error"));
+    char *token =
+        result == CURLE_OK && status / 100 == 2 && value != NULL ? copy_token(value) : NULL;
+    if (token != NULL) {
+        *lifetime = lifetime_of(response, token);
+    } else if (result != CURLE_OK) {
+        bool untrusted =
+            result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
+        err_set(text, "%s; check %s", curl_easy_strerror(result),
+                untrusted ? "the ssl.truststore.location option (PEM) of sasl.jaas.config"
+                          : URL_SETTING);
+    } else {
+        code = code == NULL ? "no access_token" : code;
+        err_set(text,
+                "the endpoint returned HTTP %ld (%.*s); check the client id, secret and scope",
+                status, (int)strspn(code, "abcdefghijklmnopqrstuvwxyz_ "), code);
+    }
+    json_decref(response);
+    file_wipe((char *)body.data, body.size);
+    return token;
+}
+
+static void refresh(struct oauth_login *l)
+{
+    struct err_text error;
+    time_t lifetime = ASSUMED_LIFETIME_S;
+    char *token = l->path != NULL ? read_token(l->path, &error)
+                                  : request_token(l->request, &lifetime, &error);
+    pthread_mutex_lock(&l->lock);
+    if (token == NULL) {
+        err_set(&l->error, "cannot obtain an OAuth token: %s", error.text);
+    } else {
+        password_free(l->token);
+        l->token = token;
+        l->expires = time(NULL) + lifetime;
+        l->error.text[0] = '\0';
+    }
+    pthread_mutex_unlock(&l->lock);
+}
+
+static void *keep_refreshing(void *ctx)
+{
+    struct oauth_login *l = ctx;
+    time_t backoff = 0;
+    while (!l->stopping) {
+        struct timespec due;
+        clock_gettime(CLOCK_REALTIME, &due);
+        pthread_mutex_lock(&l->lock);
+        backoff = l->error.text[0] == '\0' ? 0 : MIN(2 * backoff + 1, MAX_BACKOFF_S);
+        due.tv_sec += backoff > 0 ? backoff : MAX((l->expires - due.tv_sec) / 2, 1);
+        while (!l->stopping && pthread_cond_timedwait(&l->stop, &l->lock, &due) == 0) {
+        }
+        pthread_mutex_unlock(&l->lock);
+        if (!l->stopping) {
+            refresh(l);
+        }
+    }
+    return NULL;
+}
+
+/* Returns a setting, or else the JAAS option that Kafka used for it before 4.1. */
+static const char *setting_or_option(const struct settings *s, const char *setting,
+                                     const struct jaas *jaas, const char *option)
+{
+    const char *value = settings_string(s, setting);
+    return value != NULL ? value : jaas_option(jaas, option);
+}
+
+static void set_credential(CURL *request, CURLoption option, const char *value, bool encode)
+{
+    char *encoded = encode ? curl_easy_escape(request, value, 0) : NULL;
+    curl_easy_setopt(request, option, encode ? encoded : value);
+    curl_free(encoded);
+}
+
+static bool prepare_request(struct oauth_login *l, const struct settings *s,
+                            const struct jaas *jaas, struct err_text *text)
+{
+    const char *id =
+        setting_or_option(s, "sasl.oauthbearer.client.credentials.client.id", jaas, "clientId");
+    const char *secret = setting_or_option(s, "sasl.oauthbearer.client.credentials.client.secret",
+                                           jaas, "clientSecret");
+    const char *scope = setting_or_option(s, "sasl.oauthbearer.scope", jaas, "scope");
+    bool encode = settings_bool(s, "sasl.oauthbearer.header.urlencode");
+    if (id == NULL || secret == NULL) {
+        err_set(text, "a token endpoint requires sasl.oauthbearer.client.credentials.client.id and "
+                      "sasl.oauthbearer.client.credentials.client.secret");
+        return false;
+    }
+    CURL *request = l->request =
+        http_request_new(s, jaas_option(jaas, "ssl.truststore.location"), TIMEOUT_S * 1000L);
+    struct bytes form = {0};
+    bytes_printf(&form, "grant_type=client_credentials");
+    if (scope != NULL) {
+        char *encoded = curl_easy_escape(request, scope, 0);
+        bytes_printf(&form, "&scope=%s", encoded);
+        curl_free(encoded);
+    }
+    curl_easy_setopt(request, CURLOPT_COPYPOSTFIELDS, (char *)form.data);
+    bytes_free(&form);
+    curl_easy_setopt(request, CURLOPT_URL, settings_string(s, URL_SETTING));
+    curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);
+    curl_easy_setopt(request, CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(request, CURLOPT_XFERINFOFUNCTION, on_progress);
+    curl_easy_setopt(request, CURLOPT_XFERINFODATA, l);
+    set_credential(request, CURLOPT_USERNAME, id, encode);
+    set_credential(request, CURLOPT_PASSWORD, secret, encode);
+    return true;
+}
+
+static bool has_prefix(const char *text, const char *prefix)
+{
+    return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static bool configure(struct oauth_login *l, const struct settings *s, struct err_text *text)
+{
+    const char *url = settings_string(s, URL_SETTING);
+    const char *config = settings_string(s, "sasl.jaas.config");
+    struct jaas jaas = {0};
+    bool valid = false;
+    if (config != NULL && jaas_read(config, &jaas, text) != ERR_NONE) {
+        err_wrap(text, "%s: sasl.jaas.config", settings_origin(s, "sasl.jaas.config"));
+    } else if (has_prefix(url, "file:")) {
+        char *path = curl_easy_unescape(NULL, url + strlen("file:"), 0, NULL);
+        l->path = mem_strdup(path + (has_prefix(path, "///") ? 2 : 0));
+        curl_free(path);
+        valid = true;
+    } else if (has_prefix(url, "https://") || has_prefix(url, "http://")) {
+        valid = prepare_request(l, s, &jaas, text);
+    } else {
+        err_set(text, "OAUTHBEARER requires " URL_SETTING ", as https://HOST/PATH or file:/PATH");
+    }
+    bytes_printf(&l->extensions, "%s", "");
+    for (size_t i = 0; i < jaas.count; i++) {
+        if (has_prefix(jaas.options[i].name, "extension_")) {
+            bytes_printf(&l->extensions, "\1%s=%s", jaas.options[i].name + strlen("extension_"),
+                         jaas.options[i].value);
+        }
+    }
+    jaas_free(&jaas);
+    return valid;
+}
+
+/* The thread blocks all signals, because their handlers belong to the terminal's event loop. */
+static bool start_thread(struct oauth_login *l, struct err_text *text)
+{
+    sigset_t all;
+    sigset_t before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    int error = pthread_create(&l->thread, NULL, keep_refreshing, l);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    l->has_thread = error == 0;
+    if (error != 0) {
+        err_set(text, "cannot start the thread that refreshes OAuth tokens: %s", strerror(error));
+    }
+    return l->has_thread;
+}
+
+static bool obtain_first_token(struct oauth_login *l, struct err_text *text)
+{
+    refresh(l);
+    if (l->token == NULL) {
+        err_set(text, "%s", l->error.text);
+        return false;
+    }
+    json_t *claims = claims_of(l->token);
+    const char *subject = json_string_value(json_object_get(claims, "sub"));
+    l->subject = subject == NULL || subject[0] == '\0' ? NULL : mem_strdup(subject);
+    json_decref(claims);
+    struct client_credentials_options o = {.mechanism = "OAUTHBEARER",
+                                           .user = l->subject != NULL ? l->subject : "(unknown)",
+                                           .password = l->token};
+    return client_credentials_new(&o, &l->credentials, text) == ERR_NONE;
+}
+
+struct oauth_login *oauth_login_new(const struct settings *s, struct err_text *text)
+{
+    struct oauth_login *l = mem_zalloc(sizeof *l);
+    pthread_mutex_init(&l->lock, NULL);
+    pthread_cond_init(&l->stop, NULL);
+    if (configure(l, s, text) && obtain_first_token(l, text) &&
+        (l->path != NULL || start_thread(l, text))) {
+        return l;
+    }
+    oauth_login_free(l);
+    return NULL;
+}
+
+void oauth_login_free(struct oauth_login *l)
+{
+    if (l == NULL) {
+        return;
+    }
+    if (l->has_thread) {
+        pthread_mutex_lock(&l->lock);
+        l->stopping = true;
+        pthread_cond_signal(&l->stop);
+        pthread_mutex_unlock(&l->lock);
+        pthread_join(l->thread, NULL);
+    }
+    pthread_cond_destroy(&l->stop);
+    pthread_mutex_destroy(&l->lock);
+    curl_easy_cleanup(l->request);
+    client_credentials_free(l->credentials);
+    password_free(l->token);
+    bytes_free(&l->extensions);
+    mem_free(l->subject);
+    mem_free(l->path);
+    mem_free(l);
+}
+
+struct failed_session {
+    struct client_sasl sasl;
+    struct err_text error;
+};
+
+static enum client_sasl_step fail_step(struct client_sasl *s, struct slice challenge,
+                                       struct bytes *reply, struct err_text *why)
+{
+    (void)challenge, (void)reply;
+    *why = CONTAINER_OF(s, struct failed_session, sasl)->error;
+    return CLIENT_SASL_FAILED;
+}
+
+static void free_failed_session(struct client_sasl *s)
+{
+    mem_free(CONTAINER_OF(s, struct failed_session, sasl));
+}
+
+struct client_sasl *oauth_login_start(struct oauth_login *l)
+{
+    struct failed_session *failed = NULL;
+    if (l->path != NULL) {
+        refresh(l);
+    }
+    pthread_mutex_lock(&l->lock);
+    if (l->error.text[0] != '\0' && time(NULL) >= l->expires) {
+        failed = mem_zalloc(sizeof *failed);
+        *failed = (struct failed_session){
+            {"OAUTHBEARER", "(no token)", fail_step, free_failed_session}, l->error};
+    } else {
+        struct bytes message = {0};
+        bytes_printf(&message, "%s%s", l->token, (const char *)l->extensions.data);
+        client_credentials_set_password(l->credentials, (const char *)message.data);
+        password_free((char *)message.data);
+    }
+    pthread_mutex_unlock(&l->lock);
+    return failed != NULL ? &failed->sasl : client_sasl_start(l->credentials);
+}
+
+const char *oauth_login_subject(const struct oauth_login *l)
+{
+    return l->subject;
+}

@@ -1,0 +1,212 @@
+/* Polls SCRAM credentials, ACLs and quotas while a view or an action needs them, and copies what
+ * the connections know about identities into the snapshot. */
+#include <string.h>
+
+#include "common/sasl/scram.h"
+#include "common/wire/kafka_error.h"
+#include "console/cluster/config/connection_options.h"
+#include "console/cluster/poller_internal.h"
+#include "console/model/clock.h"
+#include "console/model/security_syntax.h"
+
+enum { PROBE_EVERY_MS = 30000 };
+
+/* Records the status of a response. Returns true if its `count` entries should be added. */
+static bool begin_listing(struct call *c, enum security_kind kind, int16_t error_code, size_t count)
+{
+    struct model *m = c->poll->draft;
+    struct model_part *part = &m->parts[c->part];
+    if (c->round != c->poll->round && c->sent_ms < part->read_ms) {
+        return false;
+    }
+    apply_part_status(m, c->part, c->api->name, error_code, clock_ms());
+    poll_keep_error(c);
+    /* An action must not take a response to an earlier request for the effect of its change. */
+    part->read_ms = error_code == KAFKA_NONE ? c->sent_ms : 0;
+    m->security.entries[kind] =
+        (struct security_list){arena_array(&m->arena, count, sizeof(struct security_entry)), 0};
+    return error_code == KAFKA_NONE;
+}
+
+static void add_entry(struct model *m, struct security_entry e)
+{
+    struct security_list *list = &m->security.entries[e.kind];
+    security_name_entry(&m->arena, &e);
+    list->items[list->count++] = e;
+}
+
+static void on_users(struct call *c, const void *response)
+{
+    const struct describe_user_scram_credentials_response *r = response;
+    struct model *m = c->poll->draft;
+    size_t count = 0;
+    for (int i = 0; i < r->results.count; i++) {
+        count += (size_t)r->results.items[i].credential_infos.count;
+    }
+    if (!begin_listing(c, SECURITY_USER, r->error_code, count)) {
+        return;
+    }
+    for (int i = 0; i < r->results.count; i++) {
+        const struct describe_user_scram_credentials_response_result *user = &r->results.items[i];
+        struct security_entry e = {.kind = SECURITY_USER};
+        e.principal =
+            arena_printf(&m->arena, SECURITY_USER_PREFIX "%s", wire_str_dup(&c->arena, user->user));
+        for (int j = 0; j < user->credential_infos.count; j++) {
+            e.mechanism = (enum sasl_mechanism)user->credential_infos.items[j].mechanism;
+            e.value =
+                arena_printf(&m->arena, "%d", (int)user->credential_infos.items[j].iterations);
+            if (scram_key_size(e.mechanism) > 0) {
+                add_entry(m, e);
+            }
+        }
+    }
+    security_sort(&m->security.entries[SECURITY_USER]);
+}
+
+static void on_acls(struct call *c, const void *response)
+{
+    const struct describe_acls_response *r = response;
+    struct model *m = c->poll->draft;
+    size_t count = 0;
+    for (int i = 0; i < r->resources.count; i++) {
+        count += (size_t)r->resources.items[i].acls.count;
+    }
+    m->security.no_authorizer = r->error_code == KAFKA_SECURITY_DISABLED;
+    if (!begin_listing(c, SECURITY_ACL, m->security.no_authorizer ? KAFKA_NONE : r->error_code,
+                       count)) {
+        return;
+    }
+    for (int i = 0; i < r->resources.count; i++) {
+        const struct describe_acls_response_resource *resource = &r->resources.items[i];
+        struct security_entry e = {.kind = SECURITY_ACL, .value = SECURITY_ACL_VALUE};
+        e.acl.resource_type = resource->resource_type;
+        e.acl.pattern_type = resource->pattern_type;
+        e.acl.resource_name = wire_str_dup(&m->arena, resource->resource_name);
+        for (int j = 0; j < resource->acls.count; j++) {
+            const struct describe_acls_response_acl *acl = &resource->acls.items[j];
+            e.acl.principal = wire_str_dup(&m->arena, acl->principal);
+            e.acl.host = wire_str_dup(&m->arena, acl->host);
+            e.acl.operation = acl->operation;
+            e.acl.permission_type = acl->permission_type;
+            add_entry(m, e);
+        }
+    }
+    security_sort(&m->security.entries[SECURITY_ACL]);
+}
+
+static void read_entity(struct arena *arena,
+                        const struct describe_client_quotas_response_entity *from,
+                        struct security_entry *e)
+{
+    const char *name = wire_str_dup(arena, from->entity_name);
+    for (int i = 0; i < QUOTA_ENTITIES; i++) {
+        if (wire_str_is(from->entity_type, quota_entities[i].type)) {
+            e->entity[i] = name == NULL ? "*" : security_escape(arena, name);
+        }
+    }
+}
+
+static void on_quotas(struct call *c, const void *response)
+{
+    const struct describe_client_quotas_response *r = response;
+    struct model *m = c->poll->draft;
+    size_t count = 0;
+    for (int i = 0; i < r->entries.count; i++) {
+        count += (size_t)r->entries.items[i].values.count;
+    }
+    if (!begin_listing(c, SECURITY_QUOTA, r->error_code, count)) {
+        return;
+    }
+    for (int i = 0; i < r->entries.count; i++) {
+        const struct describe_client_quotas_response_entry *entry = &r->entries.items[i];
+        struct security_entry e = {.kind = SECURITY_QUOTA};
+        for (int j = 0; j < entry->entity.count; j++) {
+            read_entity(&m->arena, &entry->entity.items[j], &e);
+        }
+        for (int j = 0; j < entry->values.count; j++) {
+            e.quota = wire_str_dup(&m->arena, entry->values.items[j].key);
+            e.value = quota_value(&m->arena, entry->values.items[j].value);
+            add_entry(m, e);
+        }
+    }
+    security_sort(&m->security.entries[SECURITY_QUOTA]);
+}
+
+void poll_request_security(struct poll *p)
+{
+    static const struct describe_user_scram_credentials_request all_users = {.users.count = 0};
+    static const struct describe_client_quotas_request all_quotas = {.strict = false};
+    static const struct describe_acls_request all_acls = {.resource_type_filter = ACL_ANY,
+                                                          .resource_name_filter.size = -1,
+                                                          .pattern_type_filter = ACL_ANY,
+                                                          .principal_filter.size = -1,
+                                                          .host_filter.size = -1,
+                                                          .operation = ACL_ANY,
+                                                          .permission_type = ACL_ANY};
+    static const struct listing {
+        int16_t api_key;
+        int16_t min_version;
+        const void *request;
+        void (*handler)(struct call *c, const void *response);
+    } listings[SECURITY_KINDS] = {{WIRE_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &all_users, on_users},
+                                  {WIRE_DESCRIBE_ACLS, 1, &all_acls, on_acls},
+                                  {WIRE_DESCRIBE_CLIENT_QUOTAS, 0, &all_quotas, on_quotas}};
+    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
+        const struct listing *l = &listings[kind];
+        enum model_part_id part = security_kinds[kind].part;
+        if (poll_part_in_scope(p, part)) {
+            struct call *c = poll_call_new(p, ANY_BROKER, l->api_key, part, l->handler);
+            memcpy(c->request, l->request, wire_message_size(c->api->request));
+            poll_call_send(c, l->min_version);
+        } else {
+            /* A later preview must not start from old entries. */
+            p->draft->security.entries[kind].count = 0;
+            p->draft->parts[part] = (struct model_part){.state = MODEL_UNREAD};
+        }
+    }
+}
+
+/* Adds the certificate of a broker, or the console's own if `b` is NULL. Returns true if it is near
+ * its expiry. */
+static bool add_certificate(struct poll *p, const struct model_broker *b)
+{
+    struct model_security *s = &p->draft->security;
+    const struct net_tls_expiry *e = connection_options_certificate(
+        p->connection, b == NULL ? NULL : b->host, b == NULL ? 0 : (uint16_t)b->port);
+    if (e == NULL || p->scope.ignore_certificates) {
+        return false;
+    }
+    bool expiring = e->expires_ms - clock_ms() < connection_options_warning_ms(p->connection);
+    s->certificates[s->certificate_count++] =
+        (struct model_certificate){.broker = b == NULL ? MODEL_NO_BROKER : b->id,
+                                   .subject = arena_strdup(&p->draft->arena, e->subject),
+                                   .expires_ms = e->expires_ms,
+                                   .is_issuer = e->is_issuer,
+                                   .expiring = expiring};
+    return expiring;
+}
+
+void poll_read_identities(struct poll *p)
+{
+    struct model *m = p->draft;
+    struct model_security *s = &m->security;
+    const char *user = connection_options_user(p->connection);
+    /* Connections outlive a certificate reload, so only a new handshake can clear a warning. */
+    bool probes =
+        p->stage == STAGE_COUNT && p->round > 1 &&
+        uv_now(p->loop) - p->probed_ms >= (p->is_refresh ? POLL_RETRY_MS : PROBE_EVERY_MS);
+    s->principal = user == NULL ? NULL : arena_printf(&m->arena, SECURITY_USER_PREFIX "%s", user);
+    s->certificates = arena_array(&m->arena, (size_t)m->broker_count + 1, sizeof *s->certificates);
+    s->certificate_count = 0;
+    if (probes) {
+        admin_client_close_probes(p->client);
+        p->probed_ms = uv_now(p->loop);
+    }
+    for (int i = 0; i < m->broker_count; i++) {
+        const struct model_broker *b = &m->brokers[i];
+        if (b->host != NULL && add_certificate(p, b) && probes) {
+            admin_client_probe(p->client, b->host, (uint16_t)b->port);
+        }
+    }
+    add_certificate(p, NULL);
+}

@@ -1,0 +1,193 @@
+#include "console/model/security.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+const struct security_kind_info security_kinds[SECURITY_KINDS] = {
+    [SECURITY_USER] = {"user", "SCRAM credential", MODEL_USERS, "Describe"},
+    [SECURITY_ACL] = {"acl", "ACL", MODEL_ACLS, "Describe"},
+    [SECURITY_QUOTA] = {"quota", "quota", MODEL_QUOTAS, "DescribeConfigs"},
+};
+
+static int compare_entries(const void *left, const void *right)
+{
+    const struct security_entry *a = left;
+    const struct security_entry *b = right;
+    int order = strcmp(a->principal, b->principal);
+    if (order == 0 && a->kind == SECURITY_ACL) {
+        order = a->acl.resource_type - b->acl.resource_type;
+        order = order != 0 ? order : strcmp(a->acl.resource_name, b->acl.resource_name);
+        order = order != 0 ? order : a->acl.pattern_type - b->acl.pattern_type;
+        order = order != 0 ? order : strcmp(a->acl.host, b->acl.host);
+    }
+    return order != 0 ? order : strcmp(a->name, b->name);
+}
+
+void security_sort(struct security_list *list)
+{
+    int kept = 0;
+    if (list->count > 1) {
+        qsort(list->items, (size_t)list->count, sizeof *list->items, compare_entries);
+    }
+    for (int i = 0; i < list->count; i++) {
+        if (kept == 0 || compare_entries(&list->items[kept - 1], &list->items[i]) != 0) {
+            list->items[kept++] = list->items[i];
+        }
+    }
+    list->count = kept;
+}
+
+const struct security_entry *security_find(struct security_list list,
+                                           const struct security_entry *like)
+{
+    return list.count == 0
+               ? NULL
+               : bsearch(like, list.items, (size_t)list.count, sizeof *like, compare_entries);
+}
+
+/* Returns the index of the first entry whose principal sorts after the given one. */
+static int end_of_principal(struct security_list list, const char *principal)
+{
+    int low = 0;
+    for (int high = list.count; low < high;) {
+        int middle = low + (high - low) / 2;
+        if (strcmp(list.items[middle].principal, principal) <= 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+struct security_list security_of_principal(struct security_list list, const char *principal)
+{
+    int end = end_of_principal(list, principal);
+    int start = end;
+    while (start > 0 && strcmp(list.items[start - 1].principal, principal) == 0) {
+        start--;
+    }
+    return (struct security_list){start == end ? NULL : list.items + start, end - start};
+}
+
+const char *security_next_principal(const struct model *m, const char *after)
+{
+    const char *next = NULL;
+    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
+        struct security_list list = m->security.entries[kind];
+        int at = end_of_principal(list, after);
+        if (at < list.count && (next == NULL || strcmp(list.items[at].principal, next) < 0)) {
+            next = list.items[at].principal;
+        }
+    }
+    return next;
+}
+
+const char *security_user_name(const char *principal)
+{
+    size_t size = strlen(SECURITY_USER_PREFIX);
+    return strncmp(principal, SECURITY_USER_PREFIX, size) == 0 ? principal + size : principal;
+}
+
+static void copy_text(struct arena *arena, const char **text)
+{
+    *text = *text == NULL ? NULL : arena_strdup(arena, *text);
+}
+
+void security_copy_entry(struct arena *arena, struct security_entry *e)
+{
+    copy_text(arena, &e->name);
+    copy_text(arena, &e->value);
+    copy_text(arena, &e->principal);
+    copy_text(arena, &e->acl.resource_name);
+    copy_text(arena, &e->acl.host);
+    copy_text(arena, &e->quota);
+    e->acl.principal = e->principal;
+    for (int i = 0; i < QUOTA_ENTITIES; i++) {
+        copy_text(arena, &e->entity[i]);
+    }
+}
+
+void security_copy(struct arena *arena, struct model_security *s)
+{
+    const struct model_security from = *s;
+    copy_text(arena, &s->principal);
+    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
+        struct security_list *list = &s->entries[kind];
+        list->items = arena_array(arena, (size_t)list->count, sizeof *list->items);
+        for (int i = 0; i < list->count; i++) {
+            list->items[i] = from.entries[kind].items[i];
+            security_copy_entry(arena, &list->items[i]);
+        }
+    }
+    s->certificates = arena_array(arena, (size_t)s->certificate_count, sizeof *s->certificates);
+    for (int i = 0; i < s->certificate_count; i++) {
+        s->certificates[i] = from.certificates[i];
+        copy_text(arena, &s->certificates[i].subject);
+    }
+}
+
+const char *security_unavailable(const struct model *m, enum security_kind kind, char out[TEXT_MAX])
+{
+    const struct security_kind_info *info = &security_kinds[kind];
+    const struct model_part *part = &m->parts[info->part];
+    out[0] = '\0';
+    if (part->state == MODEL_UNAUTHORIZED) {
+        text_add(out, "%ss are hidden: listing them requires %s on the cluster", info->noun,
+                 info->read_operation);
+    } else if (part->error != NULL) {
+        text_add(out, "%ss cannot be listed: %s", info->noun, part->error);
+    } else if (kind == SECURITY_ACL && m->security.no_authorizer) {
+        text_add(out, "ACLs are off and everything is allowed: authorizer.class.name is not set");
+    }
+    return out[0] == '\0' ? NULL : out;
+}
+
+const char *security_hidden(const struct model *m, unsigned parts, char out[TEXT_MAX])
+{
+    static const char *const names[MODEL_PART_COUNT] = {
+        [MODEL_CONFIGS] = "min ISR",   [MODEL_SETTINGS] = "configs",
+        [MODEL_OFFSETS] = "offsets",   [MODEL_MEMBERS] = "members",
+        [MODEL_LOG_DIRS] = "disk use", [MODEL_REASSIGNMENTS] = "reassignments",
+        [MODEL_QUORUM] = "quorum",     [MODEL_USERS] = "SCRAM credentials",
+        [MODEL_ACLS] = "ACLs",         [MODEL_QUOTAS] = "quotas"};
+    const char *separator = "hidden by ACLs: ";
+    out[0] = '\0';
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        if ((parts >> i & 1) != 0 && m->parts[i].state == MODEL_UNAUTHORIZED) {
+            text_add(out, "%s%s", separator, names[i] != NULL ? names[i] : m->parts[i].error);
+            separator = ", ";
+        }
+    }
+    /* Brokers omit unauthorized topics and groups from listings without an error. */
+    if ((parts & (1u << MODEL_OFFSETS | 1u << MODEL_GROUPS)) != 0) {
+        text_add(out, "%spossibly some topics%s", separator,
+                 (parts >> MODEL_GROUPS & 1) != 0 ? " and groups" : "");
+    }
+    return m->security.restricted && out[0] != '\0' ? out : NULL;
+}
+
+const struct model_certificate *security_first_expiry(const struct model *m)
+{
+    const struct model_certificate *first = NULL;
+    for (int i = 0; i < m->security.certificate_count; i++) {
+        const struct model_certificate *c = &m->security.certificates[i];
+        first = first == NULL || c->expires_ms < first->expires_ms ? c : first;
+    }
+    return first;
+}
+
+void security_describe_expiry(const struct model *m, const struct model_certificate *c,
+                              char out[TEXT_MAX])
+{
+    char age[TEXT_MAX];
+    int64_t left_ms = c->expires_ms - model_now_ms(m);
+    text_add(out, "%s certificate of ", c->is_issuer ? "a CA" : "the");
+    if (c->broker == MODEL_NO_BROKER) {
+        text_add(out, "this console");
+    } else {
+        text_add(out, "broker %d", (int)c->broker);
+    }
+    text_add(out, left_ms > 0 ? " expires in %s" : " expired %s ago",
+             text_age(llabs(left_ms), age));
+}

@@ -1,0 +1,392 @@
+#include "console/ui/views/security.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+
+bool security_is_view(enum view_id id)
+{
+    return (id >= VIEW_USERS && id <= VIEW_CERTIFICATES) || id == VIEW_EXPLAIN;
+}
+
+bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
+                           struct err_text *text)
+{
+    struct arena arena = {0};
+    struct security_command c;
+    bool valid =
+        security_join(words, count, line, text) && security_parse_command(&arena, line, &c, text);
+    arena_free(&arena);
+    return valid;
+}
+
+const char *security_row_delete_command(struct arena *arena, const struct view *v,
+                                        const struct row *row)
+{
+    return v->id != VIEW_USERS
+               ? security_delete_command(arena, row->item)
+               : arena_printf(arena, "user delete %s",
+                              security_escape(arena, security_user_name(row->id.name)));
+}
+
+/* Returns the entries of a row in the users view. If there are none, fills in the cell. */
+static struct security_list entries_of(const struct row *row, enum security_kind kind,
+                                       struct cell *c)
+{
+    const struct model *m = row->owner;
+    const struct model_part *part = &m->parts[security_kinds[kind].part];
+    struct security_list list = security_of_principal(m->security.entries[kind], row->id.name);
+    if (list.count == 0) {
+        cell_text(c, part->state == MODEL_UNAUTHORIZED ? "hidden"
+                     : part->read_ms == 0              ? NULL
+                                                       : "none");
+        c->style = STYLE_DIM;
+    }
+    return list;
+}
+
+static void show_principal(struct cell *c, const char *principal)
+{
+    cell_text(c, strcmp(principal, SECURITY_EVERYONE) == 0 ? "* (everyone)"
+                                                           : security_user_name(principal));
+}
+
+static void user_value(const struct row *row, struct cell *c)
+{
+    show_principal(c, row->id.name);
+}
+
+static void scram_value(const struct row *row, struct cell *c)
+{
+    struct security_list list = entries_of(row, SECURITY_USER, c);
+    for (int i = 0; i < list.count; i++) {
+        text_add(c->text, "%s%d", i == 0 ? "SHA-" : ", ",
+                 list.items[i].mechanism == SASL_SCRAM_SHA_256 ? 256 : 512);
+    }
+}
+
+static void iterations_value(const struct row *row, struct cell *c)
+{
+    struct security_list list = entries_of(row, SECURITY_USER, c);
+    for (int i = 0; i < list.count; i++) {
+        if (strcmp(c->text, list.items[i].value) != 0) {
+            text_add(c->text, "%s%s", i == 0 ? "" : ", ", list.items[i].value);
+        }
+    }
+}
+
+static void rules_value(const struct row *row, struct cell *c)
+{
+    struct security_list list = entries_of(row, SECURITY_ACL, c);
+    int denials = 0;
+    for (int i = 0; i < list.count; i++) {
+        denials += list.items[i].acl.permission_type == ACL_DENY;
+    }
+    c->numeric = true;
+    c->number = list.count;
+    if (list.count > denials) {
+        text_add(c->text, "%d allow%s", list.count - denials, denials > 0 ? ", " : "");
+    }
+    if (denials > 0) {
+        text_add(c->text, "%d deny", denials);
+        c->style = STYLE_WARNING;
+    }
+}
+
+static void resources_value(const struct row *row, struct cell *c)
+{
+    struct arena arena = {0};
+    struct security_list list = entries_of(row, SECURITY_ACL, c);
+    const char *last = "";
+    for (int i = 0; i < list.count; i++) {
+        const char *word = security_resource_word(&arena, &list.items[i].acl);
+        if (list.items[i].acl.permission_type == ACL_ALLOW && strcmp(word, last) != 0) {
+            text_add(c->text, "%s%s", last[0] == '\0' ? "" : ", ", word);
+            last = word;
+        }
+    }
+    arena_free(&arena);
+}
+
+static const char *quota_alias(const struct security_entry *e)
+{
+    const struct quota_info *info = quota_info_of(e->quota);
+    return info == NULL ? e->quota : info->alias;
+}
+
+static void quotas_value(const struct row *row, struct cell *c)
+{
+    struct security_list list = entries_of(row, SECURITY_QUOTA, c);
+    const struct model *m = row->owner;
+    if (list.count == 0 &&
+        security_of_principal(m->security.entries[SECURITY_QUOTA], SECURITY_EVERYONE).count > 0) {
+        snprintf(c->text, sizeof c->text, "default");
+    }
+    for (int i = 0; i < list.count; i++) {
+        const struct security_entry *e = &list.items[i];
+        text_add(c->text, "%s%s ", i == 0 ? "" : ", ", quota_alias(e));
+        quota_format(e->quota, e->value, c->text);
+        if (e->entity[QUOTA_CLIENT] != NULL) {
+            text_add(c->text, " (client %s)", e->entity[QUOTA_CLIENT]);
+        }
+    }
+}
+
+static const struct column user_columns[] = {
+    {"user", 12, 48, TEXT_NAME, 0, user_value},
+    {"SCRAM", 12, 0, TEXT_LEFT, 0, scram_value},
+    {"iterations", 10, 0, TEXT_RIGHT, 3, iterations_value},
+    {"ACLs", 15, 0, TEXT_LEFT, 0, rules_value},
+    {"quotas", 30, 56, TEXT_LEFT, 1, quotas_value},
+    {"allowed resources", 24, 70, TEXT_LEFT, 2, resources_value},
+};
+
+static const struct security_entry *entry_of(const struct row *row)
+{
+    return row->item;
+}
+
+static void principal_value(const struct row *row, struct cell *c)
+{
+    show_principal(c, entry_of(row)->principal);
+}
+
+static void permission_value(const struct row *row, struct cell *c)
+{
+    bool allows = entry_of(row)->acl.permission_type == ACL_ALLOW;
+    cell_text(c, allows ? "allow" : "deny");
+    c->style = allows ? STYLE_GOOD : STYLE_WARNING;
+}
+
+static void operation_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, acl_operation_name(entry_of(row)->acl.operation));
+}
+
+static void resource_value(const struct row *row, struct cell *c)
+{
+    struct arena arena = {0};
+    cell_text(c, security_resource_word(&arena, &entry_of(row)->acl));
+    arena_free(&arena);
+}
+
+static void host_value(const struct row *row, struct cell *c)
+{
+    bool any = strcmp(entry_of(row)->acl.host, "*") == 0;
+    cell_text(c, any ? "any" : entry_of(row)->acl.host);
+    c->style = any ? STYLE_DIM : STYLE_NORMAL;
+}
+
+static const char decides[] = "decides";
+
+/* In the explain view, a row's owner is the text of its effect. */
+static void effect_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, row->owner);
+    c->style = row->owner == decides ? STYLE_TITLE : STYLE_DIM;
+}
+
+/* Only the explain view has the last column. */
+static const struct column acl_columns[] = {
+    {"user", 8, 48, TEXT_NAME, 0, principal_value},
+    {"rule", 5, 0, TEXT_LEFT, 0, permission_value},
+    {"operation", 9, 0, TEXT_LEFT, 0, operation_value},
+    {"resource", 14, 70, TEXT_NAME, 0, resource_value},
+    {"host", 6, 43, TEXT_LEFT, 0, host_value},
+    {"effect", 10, 0, TEXT_LEFT, 0, effect_value},
+};
+
+static void entity_value(const struct row *row, struct cell *c)
+{
+    for (int i = 0; i < QUOTA_ENTITIES; i++) {
+        if (entry_of(row)->entity[i] != NULL) {
+            text_add(c->text, "%s%s=%s", c->text[0] == '\0' ? "" : " ", quota_entities[i].word,
+                     entry_of(row)->entity[i]);
+        }
+    }
+    text_add(c->text, "%s", strchr(c->text, '*') == NULL ? "" : " (default)");
+}
+
+static void alias_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, quota_alias(entry_of(row)));
+}
+
+static void limit_value(const struct row *row, struct cell *c)
+{
+    const struct security_entry *e = entry_of(row);
+    double milli = strtod(e->value, NULL) * 1000;
+    quota_format(e->quota, e->value, c->text);
+    c->numeric = c->milli = true;
+    c->plain = milli >= 0 && milli < (double)INT64_MAX;
+    c->number = c->plain ? (int64_t)milli : INT64_MAX;
+    c->style = STYLE_TITLE;
+}
+
+static void key_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, entry_of(row)->quota);
+    c->style = STYLE_DIM;
+}
+
+static void meaning_value(const struct row *row, struct cell *c)
+{
+    const struct quota_info *info = quota_info_of(entry_of(row)->quota);
+    cell_text(c, info == NULL ? NULL : info->meaning);
+    c->style = STYLE_DIM;
+}
+
+static const struct column quota_columns[] = {
+    {"applies to", 26, 70, TEXT_NAME, 0, entity_value},
+    {"quota", 11, 0, TEXT_LEFT, 0, alias_value},
+    {"limit", 11, 0, TEXT_RIGHT, 0, limit_value},
+    {"Kafka name", 24, 0, TEXT_LEFT, 1, key_value},
+    {"meaning", 38, 0, TEXT_LEFT, 2, meaning_value},
+};
+
+static void load_users(struct view *v)
+{
+    /* This buffer holds the command that open_user() builds. */
+    v->extra = mem_zalloc(SECURITY_LINE_BYTES);
+    for (const char *name = ""; (name = security_next_principal(v->model, name)) != NULL;) {
+        table_add(&v->table, (struct row){{name, 0}, name, v->model});
+    }
+}
+
+static bool open_user(const struct view *v, const struct row *row, struct view_target *to)
+{
+    struct arena arena = {0};
+    const char *name = security_user_name(row->id.name);
+    name = strcmp(name, "*") == 0 ? name : security_escape(&arena, name);
+    bool is_user = security_user_name(row->id.name) != row->id.name;
+    const char *words[] = {"acl", "list",
+                           arena_printf(&arena, "%s%s", is_user ? SECURITY_USER_PREFIX : "", name)};
+    bool valid = security_view_command(words, 3, v->extra, NULL);
+    to->id = VIEW_ACLS;
+    to->command = v->extra;
+    arena_free(&arena);
+    return valid;
+}
+
+static void load_entries(struct view *v)
+{
+    struct arena arena = {0};
+    struct security_command c;
+    struct security_list list = v->model->security.entries[v->id - VIEW_USERS];
+    bool filtered =
+        v->scope.command != NULL && security_parse_command(&arena, v->scope.command, &c, NULL);
+    for (int i = 0; i < list.count; i++) {
+        if (!filtered || security_command_selects(&c, &list.items[i])) {
+            table_add(&v->table, (struct row){{list.items[i].name, 0}, &list.items[i], NULL});
+        }
+    }
+    arena_free(&arena);
+}
+
+/* Lists the ACLs that cover the resource, starting with the deciding one. */
+static void load_explanation(struct view *v)
+{
+    struct arena arena = {0};
+    struct security_command c;
+    struct security_list acls = v->model->security.entries[SECURITY_ACL];
+    struct acl_explanation *x = v->extra = mem_zalloc(sizeof *x);
+    if (v->scope.command != NULL && security_parse_command(&arena, v->scope.command, &c, NULL)) {
+        const struct acl *request = &c.entries.items[0].acl;
+        acl_explain(v->model, request, x);
+        if (x->rule != NULL) {
+            table_add(&v->table, (struct row){{x->rule->name, 0}, x->rule, decides});
+        }
+        for (int i = 0; i < acls.count; i++) {
+            const struct security_entry *e = &acls.items[i];
+            if (e != x->rule && acl_covers_resource(&e->acl, request)) {
+                const char *effect = acl_mismatch(&e->acl, request);
+                bool agrees = (e->acl.permission_type == ACL_ALLOW) == x->allowed;
+                effect = effect != NULL ? effect : agrees ? "also applies" : "overridden";
+                table_add(&v->table, (struct row){{e->name, 0}, e, effect});
+            }
+        }
+    }
+    arena_free(&arena);
+}
+
+const struct acl_explanation *security_view_explanation(const struct view *v)
+{
+    return v->extra;
+}
+
+static bool explanation_line(const struct view *v, int index, struct cell *line)
+{
+    const struct acl_explanation *x = v->extra;
+    if (index >= x->caveat_count + 2) {
+        return false;
+    }
+    cell_text(line, index == 0 ? x->verdict : index == 1 ? x->reason : x->caveats[index - 2]);
+    line->style = index == 1   ? STYLE_NORMAL
+                  : index > 1  ? STYLE_DIM
+                  : x->allowed ? STYLE_GOOD
+                               : STYLE_WARNING;
+    return true;
+}
+
+static bool unavailable_line(const struct view *v, int index, struct cell *line)
+{
+    line->style = STYLE_WARNING;
+    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
+        bool shown = v->id == VIEW_USERS || v->ops->rows_from == security_kinds[kind].part;
+        if (shown && security_unavailable(v->model, (enum security_kind)kind, line->text) != NULL &&
+            index-- == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct view_ops view_users = {
+    .name = "users",
+    .columns = user_columns,
+    .column_count = sizeof user_columns / sizeof *user_columns,
+    .parts = 1u << MODEL_CLUSTER | MODEL_SECURITY_PARTS,
+    .rows_from = MODEL_USERS,
+    .deletes = true,
+    .add_command = "user create ",
+    .load = load_users,
+    .open = open_user,
+    .head = unavailable_line,
+};
+
+const struct view_ops view_acls = {
+    .name = "acls",
+    .columns = acl_columns,
+    .column_count = sizeof acl_columns / sizeof *acl_columns - 1,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_ACLS,
+    .rows_from = MODEL_ACLS,
+    .deletes = true,
+    .add_command = "acl allow ",
+    .load = load_entries,
+    .head = unavailable_line,
+};
+
+const struct view_ops view_quotas = {
+    .name = "quotas",
+    .columns = quota_columns,
+    .column_count = sizeof quota_columns / sizeof *quota_columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_QUOTAS,
+    .rows_from = MODEL_QUOTAS,
+    .deletes = true,
+    .add_command = "quota set ",
+    .load = load_entries,
+    .head = unavailable_line,
+};
+
+const struct view_ops view_explain = {
+    .name = "explain",
+    .columns = acl_columns,
+    .column_count = sizeof acl_columns / sizeof *acl_columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_ACLS,
+    .rows_from = MODEL_ACLS,
+    .deletes = true,
+    .add_command = "acl allow ",
+    .load = load_explanation,
+    .head = explanation_line,
+};

@@ -1,0 +1,27 @@
+/* The views of the Security tab: users, ACLs, quotas and the explanation of a request. */
+#ifndef CONSOLE_UI_VIEWS_SECURITY_H
+#define CONSOLE_UI_VIEWS_SECURITY_H
+
+#include "console/model/acl_explanation.h"
+#include "console/model/security_syntax.h"
+#include "console/ui/views/view.h"
+
+bool security_is_view(enum view_id id);
+/* Validates a listing or explain command and joins it into `line`, for view_target.command. Returns
+ * false and sets `text` if it is invalid. */
+bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
+                           struct err_text *text);
+/* Returns the explanation that a loaded VIEW_EXPLAIN shows. */
+const struct acl_explanation *security_view_explanation(const struct view *v);
+/* Returns the command that deletes a row's object. A row of VIEW_USERS is named after a principal;
+ * in the other views, its item is a struct security_entry. */
+const char *security_row_delete_command(struct arena *arena, const struct view *v,
+                                        const struct row *row);
+
+/* Draws the line that names the tab's lists and the console's own principal. */
+void security_draw_lists(const struct view *v, struct screen *s, int row);
+/* Draws the panels about the selected row. */
+void security_draw_details(const struct view *v, const struct row *row, struct screen *s,
+                           struct area area, bool boxed);
+
+#endif

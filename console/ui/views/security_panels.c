@@ -1,0 +1,79 @@
+/* The parts of the Security tab around its table: the line of lists above, and the panels below. */
+#include <string.h>
+#include <sys/param.h>
+
+#include "console/term/panel.h"
+#include "console/ui/views/security.h"
+
+enum { SIDE_BY_SIDE_COLUMNS = 130 };
+
+void security_draw_lists(const struct view *v, struct screen *s, int row)
+{
+    static const char *const labels[] = {" Users ", " ACLs ", " Quotas ", " Certificates "};
+    char note[TEXT_MAX] = "";
+    char safe[TEXT_MAX];
+    int at = 0;
+    for (enum view_id id = VIEW_USERS; id <= VIEW_CERTIFICATES; id++) {
+        bool active = id == (v->id == VIEW_EXPLAIN ? VIEW_ACLS : v->id);
+        at = screen_put(s, row, at, active ? STYLE_ACTIVE_TAB : STYLE_NORMAL,
+                        labels[id - VIEW_USERS]);
+    }
+    if (v->model->security.principal != NULL) {
+        text_add(note, "connected as %s", text_sanitize(v->model->security.principal, safe));
+        screen_put(s, row, MAX(screen_columns(s) - text_cells(note), at + 2), STYLE_DIM, note);
+    }
+}
+
+/* Draws the entries that apply to a principal or, if that is NULL, to the resource of an ACL. */
+static void draw_entries(const struct model *m, enum security_kind kind, const char *principal,
+                         const struct acl *resource, struct screen *s, struct area area, bool boxed)
+{
+    const struct view_ops *ops = kind == SECURITY_ACL ? &view_acls : &view_quotas;
+    struct security_list list = m->security.entries[kind];
+    struct arena arena = {0};
+    struct table table;
+    char text[TEXT_MAX] = "";
+    table_init(&table, ops->columns, ops->column_count);
+    table_begin(&table);
+    for (int i = 0; i < list.count; i++) {
+        const struct security_entry *e = &list.items[i];
+        if (principal == NULL ? acl_covers_resource(&e->acl, resource)
+                              : strcmp(e->principal, principal) == 0 ||
+                                    strcmp(e->principal, SECURITY_EVERYONE) == 0) {
+            table_add(&table, (struct row){{e->name, 0}, e, NULL});
+        }
+    }
+    table_end(&table);
+    int visible = panel_inside(area, boxed).rows - 1;
+    if ((int)table.row_count > visible) {
+        text_add(text, "first %d of %zu", visible, table.row_count);
+    }
+    const char *title =
+        arena_printf(&arena, "%ss for %s", security_kinds[kind].noun,
+                     principal != NULL ? principal : security_resource_word(&arena, resource));
+    struct area inside = panel_draw(s, area, (struct panel_frame){title, text, STYLE_DIM, boxed});
+    if (table.row_count > 0) {
+        table_draw_in(&table, s, inside, TABLE_PLAIN_TITLES);
+    } else {
+        panel_draw_text(s, inside, STYLE_DIM, security_unavailable(m, kind, text) ? text : "none");
+    }
+    table_free(&table);
+    arena_free(&arena);
+}
+
+void security_draw_details(const struct view *v, const struct row *row, struct screen *s,
+                           struct area area, bool boxed)
+{
+    if (v->id == VIEW_ACLS) {
+        const struct security_entry *e = row->item;
+        draw_entries(v->model, SECURITY_ACL, NULL, &e->acl, s, area, boxed);
+        return;
+    }
+    if (boxed && area.columns >= SIDE_BY_SIDE_COLUMNS) {
+        struct area right = {area.row, area.columns * 11 / 20, area.rows, 0};
+        right.columns = area.columns - right.column;
+        area.columns = right.column;
+        draw_entries(v->model, SECURITY_QUOTA, row->id.name, NULL, s, right, boxed);
+    }
+    draw_entries(v->model, SECURITY_ACL, row->id.name, NULL, s, area, boxed);
+}

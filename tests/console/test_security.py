@@ -1,0 +1,299 @@
+"""Tests the console's users, ACLs, quotas, OAuth login and certificate warnings against a secured broker.
+
+With APACHE_KAFKA_JARS, the broker is Apache Kafka, and the equivalent Kafka commands are also run.
+"""
+import base64
+import http.server
+import json
+import os
+import shlex
+import signal
+import ssl
+import subprocess
+import threading
+import time
+import unittest
+from pathlib import Path
+
+from apache_kafka_fixture import JARS, ApacheBroker, java
+from certificates import Authority
+from cluster_fixture import BARNABAS, Broker, free_ports, need, wait_for
+from sasl_clients import AUDIENCE, ISSUER, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, SigningKey, key_set
+from tmux_driver import STATE, Terminal
+
+
+def write(name, *lines):
+    path = Path(broker.root, name)
+    path.touch(0o600)
+    path.write_text('\n'.join(lines) + '\n')
+    return str(path)
+
+
+def login(name, *settings):
+    """Writes the client settings that `user=name` selects, and returns the name."""
+    write(name, 'security.protocol=SASL_SSL', *authority.settings(), *settings)
+    return name
+
+
+def password_login(name, password='hush', mechanism='PLAIN'):
+    module = PLAIN_MODULE if mechanism == 'PLAIN' else SCRAM_MODULE
+    return login(name, 'sasl.mechanism=' + mechanism, 'sasl.jaas.config=%s username="%s" password="%s";' % (module, name, password))
+
+
+def setUpModule():
+    """Starts a broker at which `admin` is a super user. Every secret contains "hush"."""
+    global broker, authority, identity, key
+    broker, authority, key = ApacheBroker() if JARS else Broker(), Authority(), SigningKey('one', 'RS256')
+    identity = authority.issue()
+    internal, controller = free_ports(2)
+    keys = 'file:' + write('keys.json', key_set(key))
+    os.environ['JAVA_TOOL_OPTIONS'] = '-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=' + keys
+    plain = ('admin', 'ann', 'bob', 'operator', 'viewer')
+    broker.settings += [
+        'node.id=1', 'process.roles=broker,controller', 'controller.quorum.voters=1@127.0.0.1:%d' % controller,
+        'listeners=SASL_SSL://%s,PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d' % (broker.address, internal, controller),
+        'listener.security.protocol.map=SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT', *authority.settings(identity),
+        'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:admin;User:ANONYMOUS',
+        'sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER', 'sasl.oauthbearer.jwks.endpoint.url=' + keys,
+        'sasl.oauthbearer.expected.issuer=' + ISSUER, 'sasl.oauthbearer.expected.audience=' + AUDIENCE]
+    broker.settings += ['listener.name.sasl_ssl.' + setting for setting in (
+        'plain.sasl.jaas.config=%s %s;' % (PLAIN_MODULE, ' '.join('user_%s="hush"' % name for name in plain)),
+        'scram-sha-256.sasl.jaas.config=%s;' % SCRAM_MODULE, 'scram-sha-512.sasl.jaas.config=%s;' % SCRAM_MODULE,
+        'oauthbearer.sasl.jaas.config=%s;' % OAUTH_MODULE, 'oauthbearer.connections.max.reauth.ms=2000',
+        'oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler')]
+    broker.start()
+    for name in plain:
+        password_login(name)
+    for topic in 'orders', 'orders-secret':
+        run('topic create %s 1 1' % topic)
+
+
+def tearDownModule():
+    for path in Path(STATE.name).rglob('*'):
+        assert path.is_dir() or b'hush' not in path.read_bytes(), '%s contains a password' % path
+
+
+def arguments(user):
+    return [BARNABAS, '-b', broker.address, '--timeout', '60', '--command-config', os.path.join(broker.root, user)]
+
+
+def run(line, user='admin', status=0, stdin=''):
+    """Returns the parsed output of a command with --format json, and otherwise all that it printed."""
+    done = subprocess.run(arguments(user) + shlex.split(line), input=stdin, capture_output=True, text=True, timeout=120)
+    output = done.stdout + done.stderr
+    assert done.returncode == status and 'hush' not in output and 'Sanitizer' not in output, (line, done.returncode, output)
+    return json.loads(done.stdout) if '--format json' in line else output
+
+
+def data(line, **options):
+    return run(line + ' --format json', **options)
+
+
+def topics(user):
+    return [topic['topic'] for topic in data('topic list', user=user)]
+
+
+class Case(unittest.TestCase):
+    def terminal(self, user='admin', line='--interval 0.5'):
+        terminal = Terminal('sh -c ' + shlex.quote(shlex.join(arguments(user)) + ' %s; read line' % line), 120, 30)
+        self.addCleanup(terminal.close)
+        return terminal
+
+
+class Users(Case):
+    def assert_login(self, name, password, status=0):
+        for mechanism in 'SCRAM-SHA-256', 'SCRAM-SHA-512':
+            run('broker list', password_login(name, password, mechanism), status)
+
+    def test_create_change_and_delete(self):
+        run('user create carl --dry-run')
+        self.assertIn('must have 1 to', run('user create carl', status=2))
+        self.assertIn('never an argument', run('user create carl hush', status=2))
+        run('user create carl iterations=8192', stdin='hush 1\n')
+        self.assertIn('already exists', run('user create carl', stdin='hush', status=1))
+        self.assert_login('carl', 'hush 1')
+        run('user password carl --new-password-file ' + write('new', 'hush 2'))
+        self.assertIn('cannot be undone', run('undo last', status=1))
+        self.assert_login('carl', 'hush 2')
+        carl, = [user for user in data('user list') if user['principal'] == 'User:carl']
+        self.assertEqual([credential['iterations'] for credential in carl['credentials']], [8192, 8192])
+        self.assertIn('--confirm carl', run('user delete carl', status=1))
+        run('user delete carl --confirm carl')
+        self.assert_login('carl', 'hush 2', 3)
+
+    def test_shell_prompt_and_undo(self):
+        terminal = self.terminal(line='user create dora')
+        for prompt in 'New password:', 'Repeat the new password:':
+            terminal.expect(prompt)
+            terminal.keys('hush', 'Enter')
+        self.assertNotIn('hush', terminal.expect('To undo').string)
+        self.assert_login('dora', 'hush')
+        run('undo last --confirm dora')
+        self.assertNotIn('dora', run('user list'))
+
+    def test_dialog(self):
+        terminal = self.terminal()
+        for expected, *keys in (
+                ('Overview',), ('connected as User:admin', 'u'), ('never an argument', '+', 'erin hush', 'Enter'),
+                ('then type the password', '+', 'erin', 'Enter'), (r'\(hidden\)', 'y', 'hush'), ('do not match', 'Enter', 'hush?', 'Enter'),
+                ('2 of 2 SCRAM', 'hush', 'Enter', 'hushé', 'BSpace', 'Enter'), ('^:user create erin!$', ':', 'Up', 'Up', '!'),
+                ('erin +SHA-256, 512', 'C-c'), ('^:user delete erin', '/erin', 'Enter', 'C-d'),
+                ('Denied by default', 'C-u', 'acl explain erin read group:none', 'Enter')):
+            terminal.keys(*keys)
+            self.assertNotIn('hush', terminal.expect(expected).string)
+        self.assert_login('erin', 'hush')
+
+
+class Acls(Case):
+    def test_explanations_agree_with_the_broker(self):
+        run('acl allow ann read topic:orders*')
+        self.assertEqual(topics('ann'), ['orders', 'orders-secret'])
+        run('acl deny ann all topic:orders-secret host=127.0.0.1')
+        self.assertEqual(topics('ann'), ['orders'])
+        self.assertIn('acl allow User:ann Read topic:orders* (Read implies Describe)', run('acl explain ann describe topic:orders'))
+        self.assertTrue(data('acl explain ann describe topic:orders-secret')['depends_on_host'])
+        denied = data('acl explain ann describe topic:orders-secret host=127.0.0.1', status=1)
+        self.assertEqual((denied['outcome'], denied['rule']['host']), ('denied', '127.0.0.1'))
+        self.assertIn('super.users', run('acl explain ann write topic:orders', status=1))
+        self.assertIn('allow.everyone.if.no.acl.found', run('acl explain ann write topic:other', status=1))
+        self.assertIn('grants the access', run('acl delete ann deny --dry-run'))
+
+    def test_undo_restores_exactly_what_changed(self):
+        user = "'CN=Jo Doe,O=100%'"
+        run('acl allow %s read topic:a%%2A host=::1' % user)
+        first = data('acl list ' + user)
+        self.assertEqual(first, [dict(principal='User:CN=Jo Doe,O=100%', permission='allow', operation='Read', resource_type='Topic',
+                                      resource='a*', pattern='literal', host='0:0:0:0:0:0:0:1')])
+        added = data('acl allow %s consumer topic:a%%2A group:g* host=::1' % user)
+        self.assertEqual(added['done'], 2)
+        both = data('acl list ' + user)
+        run('acl delete ' + user)
+        self.assertIn('no ACL matches', run('acl delete ' + user, status=1))
+        run('undo last')
+        self.assertEqual(data('acl list ' + user), both)
+        run('undo ' + added['id'])
+        self.assertEqual(data('acl list ' + user), first)
+        self.assertIn('acl allow User:CN=Jo%20Doe,O=100%25 Read group:g*', Path(STATE.name, 'barnabas/audit.jsonl').read_text())
+
+    def test_lockout_and_limited_rights(self):
+        run('acl allow operator alter cluster --confirm cluster')
+        for line in 'acl delete operator', 'acl deny * describe cluster host=127.0.0.0/8':
+            self.assertIn('lock yourself out', run(line, 'operator', status=1))
+        self.assertNotIn('lock', run('acl allow viewer describe cluster', 'operator'))
+        self.assertIn('require Alter', run('acl allow viewer all cluster', 'viewer', status=1))
+        self.assertEqual({user['quotas'] for user in data('user list', user='viewer')}, {None})
+        self.assertIn('ACLs are hidden', run('acl list', 'bob', status=3))
+        self.assertEqual(data('acl explain bob read topic:orders', user='bob', status=3)['outcome'], 'unknown')
+        terminal = self.terminal('bob')
+        terminal.expect('unknown +hidden by ACLs: disk use, quorum')
+        for tab, hidden in ('3', 'possibly some topics.*'), ('9', 'configs'), ('5', 'groups'), ('0', 'disk use'), ('u', 'quotas'):
+            terminal.keys(tab)
+            terminal.expect('^hidden by ACLs: .*%s$' % hidden)
+
+    def test_ineffective_rules_are_rejected(self):
+        for line in ('acl allow ann read orders', 'acl allow ann write group:g', 'acl allow ann read topic:*-eu', "acl delete ann ''",
+                     'acl allow ann consumer topic:t', 'acl deny ann read topic:t host=laptop', 'acl deny user:ann read topic:t',
+                     'acl explain ann producer topic:t', 'quota set user=ann produce=0', 'quota set user=ann connections=5',
+                     'quota set user=app* produce=1MB', 'quota set user=ann produce=1MB produce=2MB', 'quota delete produce'):
+            run(line, status=2)
+
+
+class Quotas(Case):
+    def limits(self):
+        return {quota['quota']: quota['limit'] for quota in data('quota list user=quinn')}
+
+    def test_set_delete_and_undo(self):
+        self.assertIn('validated', run('quota set user=quinn produce=1MB --dry-run'))
+        self.assertEqual(self.limits(), {})
+        first = data('quota set user=quinn client=* produce=10MB/s request=12.5%')
+        self.assertEqual(data('quota list user=quinn')[0]['entity'], {'user': 'quinn', 'client-id': None})
+        self.assertIn('10 MB/s -> 1.0 MiB/s', run('quota set user=quinn client=* producer_byte_rate=1MiB fetch=500'))
+        self.assertIn('has changed again', run('undo ' + first['id'], status=1))
+        run('undo last')
+        self.assertEqual(self.limits(), dict(producer_byte_rate=10_000_000, request_percentage=12.5))
+        run('quota delete user=quinn', status=1)
+        run('quota delete user=quinn client=* request')
+        self.assertEqual(self.limits(), dict(producer_byte_rate=10_000_000))
+
+
+class TokenEndpoint(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        request = self.headers['Authorization'], self.rfile.read(int(self.headers['Content-Length']))
+        valid = request == ('Basic ' + base64.b64encode(b'console:hush').decode(), b'grant_type=client_credentials&scope=a%20b')
+        valid = valid and self.server.available
+        body = dict(access_token=key.token(sub='admin'), expires_in=2) if valid else dict(error='invalid_client')
+        self.send_response_only(200 if valid else 401)
+        self.send_header('Content-Length', str(len(json.dumps(body))))
+        self.end_headers()
+        self.wfile.write(json.dumps(body).encode())
+
+
+class Logins(Case):
+    def oauth(self, url, *settings):
+        return login('oauth', 'sasl.mechanism=OAUTHBEARER', 'sasl.oauthbearer.token.endpoint.url=' + url, *settings)
+
+    def test_token_file_is_read_again(self):
+        terminal = self.terminal(self.oauth('file://' + write('token', key.token(sub='admin'))))
+        terminal.expect('2 topics')
+        write('token', key.token(sub='admin', exp=int(time.time()) - 900))
+        terminal.expect('rejected', 60)
+
+    def test_token_endpoint_and_refresh(self):
+        server = self.enterContext(http.server.HTTPServer(('127.0.0.1', 0), TokenEndpoint))
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(identity.keystore)
+        server.socket, server.available = context.wrap_socket(server.socket, server_side=True), True
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        self.addCleanup(server.shutdown)
+        url = 'https://127.0.0.1:%d/token' % server.server_port
+        jaas = 'sasl.jaas.config=%s clientId="console" clientSecret="hush" scope="a b" extension_pool="p"' % OAUTH_MODULE
+        self.assertIn('ssl.truststore.location', run('broker list', self.oauth(url, jaas), status=2))
+        jaas += ' ssl.truststore.location="%s";' % authority.certificate
+        self.assertIn('HTTP 401', run('broker list', self.oauth(url, jaas, 'sasl.oauthbearer.client.credentials.client.secret=hush!'), status=2))
+        self.assertIn('orders', topics(self.oauth(url, jaas)))
+        terminal = self.terminal('oauth')
+        terminal.expect('2 topics')
+        server.available = False
+        terminal.expect('(?s)^critical.*invalid_client', 60)
+        server.available = True
+        if JARS:  # The console backs off for a long time after a failed login, so CI omits this part.
+            terminal.expect_gone('^critical', 120)
+
+    def test_own_certificate_near_expiry(self):
+        login('expiring', Path(broker.root, 'admin').read_text(), *authority.settings(authority.issue('/CN=laptop', days=10)))
+        self.assertIn('the certificate of this console expires in 9d: issued to laptop', run('--check', 'expiring', status=1))
+        self.assertEqual([(c['broker'], c['subject']) for c in data('certificates', user='expiring')], [(1, 'broker'), (None, 'laptop')])
+
+    @unittest.skipIf(JARS, 'Kafka does not reload its keystore on SIGHUP')
+    def test_broker_certificate_warning_ends_with_renewal(self):
+        def install(days):
+            os.replace(authority.issue(days=days).keystore, identity.keystore)
+            broker.process.send_signal(signal.SIGHUP)
+
+        install(5)
+        wait_for('the new certificate', lambda: 'expiring' in run('certificates'))
+        self.assertIn('certificate of broker 1 expires', run('--check -b localhost:%d' % broker.port, status=1))
+        self.assertNotIn('expires', run('--wait-healthy'))
+        terminal = self.terminal()
+        terminal.expect('warning +the certificate of broker 1 expires in 4d')
+        install(365)
+        wait_for('the warning ends', lambda: terminal.keys('r') or 'expires in' not in terminal.screen())
+
+
+@unittest.skipUnless(JARS, 'requires the tools of Apache Kafka')
+class KafkaCommands(Case):
+    def test_equivalent_commands_have_the_planned_effect(self):
+        tools = 'PASSWORD=hush; kafka-acls.sh() { %s "$@"; }; kafka-configs.sh() { %s "$@"; }; set -e; ' % (
+            shlex.join(java('org.apache.kafka.tools.AclCommand')), shlex.join(java('org.apache.kafka.tools.ConfigCommand')))
+        for line, afterwards, status in (("acl allow 'k im' producer topic:k* host=10.0.0.1", 'Nothing to do', 0),
+                                         ("acl delete 'k im'", 'no ACL matches', 1),
+                                         ('quota set user=kim client=* produce=1GB request=5', 'Nothing to do', 0),
+                                         ('user create kim scram-sha-512', 'already exists', 1)):
+            done = subprocess.run(['bash', '-c', tools + data(line + ' --dry-run')['kafka']], capture_output=True, text=True)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+            self.assertIn(afterwards, run(line + ' --dry-run', status=status))
+
+
+if __name__ == '__main__':
+    need('tmux')
+    unittest.main()
