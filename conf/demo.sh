@@ -3,6 +3,7 @@
 # Quitting the console stops the cluster and deletes its data.
 #
 #   conf/demo.sh           run the demo
+#   conf/demo.sh --secure  run it with TLS, SCRAM users and ACLs
 #
 # From a second terminal, where N is 1, 2 or 3:
 #   conf/demo.sh kill N    crash broker N (SIGKILL)
@@ -14,16 +15,20 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
+. conf/demo/secure.sh
 
 BROKERS='1 2 3'
 PROGRAM=build/release/broker/barnabasd
 WORK=
+PROTOCOL=PLAINTEXT
+CONSOLE_OPTIONS=()
 print_line() { printf '%s\n' "$*"; }
 die() {
     print_line "$*" >&2
     exit 1
 }
 
+is_secure() { [ "$PROTOCOL" = SASL_SSL ]; }
 client_port() { printf '%s' $((PORT + $1 - 1)); }
 controller_port() { printf '%s' $((PORT + $1 + 2)); }
 
@@ -50,14 +55,20 @@ broker_pid() {
     done
 }
 
-# Starts broker N in a new session, so that Ctrl-C in the terminal does not signal it.
-launch_broker() {
+# Sets BROKER_OPTIONS to the command-line options of broker N.
+set_broker_options() {
     local n voters=
     for n in $BROKERS; do voters="$voters,$n@127.0.0.1:$(controller_port "$n")"; done
+    BROKER_OPTIONS=(--config "$WORK/broker.ini" --data-dir "$WORK/data-$1" --set "node.id=$1"
+        --set "listeners=$PROTOCOL://127.0.0.1:$(client_port "$1"),CONTROLLER://127.0.0.1:$(controller_port "$1")"
+        --set "controller.quorum.voters=${voters#,}")
+}
+
+# Starts broker N in a new session, so that Ctrl-C in the terminal does not signal it.
+launch_broker() {
+    set_broker_options "$1"
     : >"$WORK/broker-$1.out"
-    setsid "$PROGRAM" --config conf/demo/broker.ini --data-dir "$WORK/data-$1" --set "node.id=$1" \
-        --set "listeners=PLAINTEXT://127.0.0.1:$(client_port "$1"),CONTROLLER://127.0.0.1:$(controller_port "$1")" \
-        --set "controller.quorum.voters=${voters#,}" </dev/null >"$WORK/broker-$1.out" 2>>"$WORK/broker-$1.log" &
+    setsid "$PROGRAM" "${BROKER_OPTIONS[@]}" </dev/null >"$WORK/broker-$1.out" 2>>"$WORK/broker-$1.log" &
 }
 
 # await_broker N SECONDS: waits until broker N is ready. Returns 1 on timeout, and exits if the broker has died.
@@ -74,12 +85,12 @@ await_broker() {
     done
 }
 
-# Sets WORK and PORT to the directory and first port of the current user's running demo.
+# Sets WORK, PORT and PROTOCOL to those of the current user's running demo.
 find_demo() {
     local dir pid found=()
     for dir in "${TMPDIR:-/tmp}"/barnabas-demo.*; do
         [ -O "$dir" ] && [ -f "$dir/running" ] || continue
-        read -r pid PORT <"$dir/running"
+        read -r pid _ <"$dir/running"
         grep -qsF demo.sh "/proc/$pid/cmdline" && found+=("$dir")
     done
     case ${#found[@]} in
@@ -87,7 +98,7 @@ find_demo() {
     1) WORK=${found[0]} ;;
     *) die "More than one demo is running: ${found[*]}. Quit all but one." ;;
     esac
-    read -r pid PORT <"$WORK/running"
+    read -r pid PORT PROTOCOL <"$WORK/running"
 }
 
 signal_broker() {
@@ -207,7 +218,7 @@ start_brokers() {
     grep '^cluster' "$WORK/broker-1.out"
     print_line "brokers  $(addresses)"
     print_line "To see a failover, run in a second terminal: conf/demo.sh kill 2, then conf/demo.sh start 2"
-    print_line "To open another console: build/release/console/barnabas -b 127.0.0.1:$PORT"
+    print_line "To open another console: build/release/console/barnabas -b 127.0.0.1:$PORT" "${CONSOLE_OPTIONS[@]}"
 }
 
 # Prints the project's documents in an endless loop, at about 200 lines per second.
@@ -225,28 +236,30 @@ generate_text() {
 
 # Starts one producer and a group of two consumers. The -E option keeps kcat running through broker failures.
 start_traffic() {
+    local writer=() reader=()
+    ! is_secure || writer=(-F "$WORK/writer.kcat") reader=(-F "$WORK/reader.kcat")
     # A named pipe makes both ends ordinary background jobs, which cleanup can kill and wait for.
     mkfifo "$WORK/text"
     generate_text >"$WORK/text" 2>/dev/null &
-    kcat -P -E -b "$(addresses)" -t letters -X enable.idempotence=true -X linger.ms=50 -X message.timeout.ms=0 \
+    kcat "${writer[@]}" -P -E -b "$(addresses)" -t letters -X enable.idempotence=true -X linger.ms=50 -X message.timeout.ms=0 \
         -X sticky.partitioning.linger.ms=0 <"$WORK/text" >"$WORK/producer.log" 2>&1 &
     # The first record auto-creates the topic. A kcat consumer exits on an unknown topic, so wait until every
     # broker has the topic in its metadata.
     local n member tries=0
     for n in $BROKERS; do
-        until kcat -L -b "127.0.0.1:$(client_port "$n")" -t letters 2>/dev/null | grep -q 'with 6 partitions'; do
+        until kcat "${reader[@]}" -L -b "127.0.0.1:$(client_port "$n")" -t letters 2>/dev/null | grep -q 'with 6 partitions'; do
             tries=$((tries + 1))
             [ "$tries" -lt 200 ] || die "Topic 'letters' was not created: $(cat "$WORK/producer.log")"
             sleep 0.1
         done
     done
     for member in 1 2; do
-        kcat -E -b "$(addresses)" -X auto.offset.reset=earliest -X "client.id=reader-$member" -G readers letters \
+        kcat "${reader[@]}" -E -b "$(addresses)" -X auto.offset.reset=earliest -X "client.id=reader-$member" -G readers letters \
             >/dev/null 2>"$WORK/reader-$member.log" &
     done
 }
 
-console() { build/release/console/barnabas -b "$(addresses)" "$@"; }
+console() { build/release/console/barnabas -b "$(addresses)" "${CONSOLE_OPTIONS[@]}" "$@"; }
 
 # Succeeds if every partition has a full ISR and a committed offset, and both consumers have an assignment.
 is_steady() {
@@ -285,8 +298,11 @@ demo() {
     WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-demo.XXXXXX") || exit 1
     build
     choose_ports
-    printf '%s %s\n' "$$" "$PORT" >"$WORK/running"
+    cat conf/demo/broker.ini >"$WORK/broker.ini"
+    ! is_secure || secure_brokers
+    print_line "$$ $PORT $PROTOCOL" >"$WORK/running"
     start_brokers
+    ! is_secure || create_users
     start_traffic
     if [ -t 0 ] && [ -t 1 ]; then
         # The console runs as a background job because bash defers traps while a foreground command runs.
@@ -298,14 +314,19 @@ demo() {
     print_line; console --sample 0 --once overview || exit 1
     print_line; console --once partitions || exit 1
     print_line; console --sample 0 --once groups || exit 1
+    ! is_secure || { print_line; console acl list; }
 }
 
 case ${1:-} in
 kill | stop | start) control_broker "$@" ;;
 '') demo ;;
+--secure)
+    PROTOCOL=SASL_SSL
+    demo
+    ;;
 -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' conf/demo.sh ;;
 *)
-    print_line "conf/demo.sh: unknown command '$1'; expected kill, stop or start" >&2
+    print_line "conf/demo.sh: unknown command '$1'; expected --secure, kill, stop or start" >&2
     exit 2
     ;;
 esac

@@ -66,6 +66,8 @@ done
 
 python3 -B tests/integration/check_demo_survives_broker_failure.py >"$WORK/out" 2>&1 || fail 'the interactive test failed'
 check_clean 'kill and start'
+python3 -B tests/integration/check_demo_survives_broker_failure.py --secure >"$WORK/out" 2>&1 || fail 'the secure demo failed'
+check_clean 'the secure demo'
 
 # If the default port is in use, the demo reports the owning process and chooses other ports.
 python3 - "$WORK/out" <<'PY' || fail 'a port conflict was not handled'

@@ -1,4 +1,7 @@
-"""Runs the demo on a pseudo-terminal and kills, stops and restarts a broker, as in the README's tour."""
+"""Runs the demo on a pseudo-terminal and kills, stops and restarts a broker, as in the README's tour.
+
+With --secure, it tests the secure demo.
+"""
 import json
 import os
 import pty
@@ -8,14 +11,12 @@ import sys
 import threading
 import time
 
-BARNABAS = 'build/release/console/barnabas'
-
 
 class Demo:
     def __init__(self):
         self.master, slave = pty.openpty()
         self.output = b''
-        self.process = subprocess.Popen(['conf/demo.sh'], stdin=slave, stdout=slave, stderr=slave, start_new_session=True,
+        self.process = subprocess.Popen(['conf/demo.sh'] + sys.argv[1:], stdin=slave, stdout=slave, stderr=slave, start_new_session=True,
                                         env=dict(os.environ, TERM='xterm-256color'))
         os.close(slave)
         threading.Thread(target=self.watch, daemon=True).start()
@@ -49,24 +50,37 @@ def second_terminal(*args, code=0):
     return done.stdout + done.stderr
 
 
-def letters(addresses):
+def letters(console):
     """Returns [(leader, ISR)] for the topic `letters`, or [] if the cluster is unreachable."""
-    done = subprocess.run([BARNABAS, '-b', addresses, '--once', 'partitions', '--format', 'json'], capture_output=True, timeout=60)
+    done = subprocess.run(console + ['--once', 'partitions', '--format', 'json'], capture_output=True, timeout=60)
     rows = json.loads(done.stdout) if done.returncode == 0 else []
     return [(row['leader'], {r['broker'] for r in row['replicas'] if r['in_sync']}) for row in rows if row['topic'] == 'letters']
+
+
+def check_security(demo, console):
+    """The reader can consume the writer's records but cannot write, and a client without credentials gets nothing."""
+    def has_committed():
+        groups = json.loads(subprocess.check_output(console + ['--sample', '0', '--once', 'groups', '--format', 'json']))
+        return any(offset['committed'] for group in groups for offset in group['offsets'] or [])
+    until('the readers commit an offset', has_committed)
+    write = re.search(rb'deny a write: (.*)\r', demo.output).group(1)
+    assert b'Topic authorization failed' in subprocess.run(write, shell=True, capture_output=True, timeout=60).stderr
+    assert letters(console[:console.index('--command-config')]) == []
 
 
 def main():
     demo = Demo()
     try:
-        found = until('the brokers', lambda: re.search(rb'brokers +(127\S+)\r', demo.output))
-        addresses = found.group(1).decode()
-        all_in_sync = lambda: len(letters(addresses)) == 6 and all(isr == {1, 2, 3} for _, isr in letters(addresses))
+        found = until('the brokers', lambda: re.search(rb'another console: (.*)\r', demo.output))
+        console = found.group(1).decode().split()
+        all_in_sync = lambda: len(letters(console)) == 6 and all(isr == {1, 2, 3} for _, isr in letters(console))
         until('the ISR has three replicas', all_in_sync)
         until('the console', lambda: b'\x1b[?1049h' in demo.output)
+        if '--secure' in sys.argv:
+            check_security(demo, console)
         for ending in ('kill', 'stop'):
             assert 'conf/demo.sh start 2' in second_terminal(ending, '2')
-            until('broker 2 is neither a leader nor in any ISR', lambda: all(l in (1, 3) and isr == {1, 3} for l, isr in letters(addresses)))
+            until('broker 2 is neither a leader nor in any ISR', lambda: all(l in (1, 3) and isr == {1, 3} for l, isr in letters(console)))
             assert 'not running' in second_terminal(ending, '2', code=1)
             assert 'is ready at' in second_terminal('start', '2')
             assert 'already running' in second_terminal('start', '2', code=1)
