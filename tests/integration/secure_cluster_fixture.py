@@ -1,12 +1,10 @@
 """Clusters with TLS, SCRAM and ACLs. Every user has the password PASSWORD."""
 import os
-import struct
 import subprocess
 
 from certificates import Authority
 from cluster_fixture import Cluster
-from kafka_client import text
-from sasl_clients import SCRAM_MODULE, SaslConn, scram_final
+from sasl_clients import SCRAM_MODULE
 
 MECHANISM, PASSWORD = 'SCRAM-SHA-512', 'secret'
 AUTHORIZER = 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
@@ -31,13 +29,8 @@ def log_in(cluster, authority, user):
     cluster.console_options = ['--command-config', path]
 
 
-def allow_topic(conn, user, topic):
-    acl = b'\2' + text(topic) + b'\3' + text('User:' + user) + text('*') + b'\2\3'
-    assert conn.request(30, 1, struct.pack('>i', 1) + acl).take('iih')[2] == 0
-
-
 class SecureCluster(Cluster):
-    """Every listener uses SASL_SSL. Clients log in as "app", which has no rights until allow() is called."""
+    """Every listener uses SASL_SSL. Clients log in as "app", which has no ACLs at first."""
 
     def __init__(self, count, *settings):
         self.authority = Authority()
@@ -49,8 +42,3 @@ class SecureCluster(Cluster):
         for broker in self.brokers:
             format_node(broker, *('--add-scram=%s=[name=%s,password=%s]' % (MECHANISM, user, PASSWORD) for user in ('node', 'admin', 'app')))
         log_in(self, self.authority, 'app')
-
-    def allow(self, topic):
-        with SaslConn(self.brokers[0].address, MECHANISM, tls=self.authority.context()) as conn:
-            conn.authenticate(scram_final(b'n=admin,r=abc', conn.authenticate(b'n,,n=admin,r=abc'), PASSWORD, digest='sha512')[0])
-            allow_topic(conn, 'app', topic)

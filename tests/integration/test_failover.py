@@ -131,7 +131,8 @@ class SecuredFailover(Failover):
 
     def start_cluster(self, *settings):
         servers = SecureCluster(3, *settings).start()
-        servers.allow('n')
+        for role in ('producer', 'read'):
+            servers.command('acl', 'allow', 'app', role, 'topic:n')
         return servers
 
 

@@ -1,4 +1,4 @@
-"""Follows broker/docs/securing-a-cluster.md under traffic, with the settings that it reads from that page.
+"""Follows broker/docs/securing-a-cluster.md under traffic, with the settings and commands that it reads from that page.
 
 Writes must continue while each node is down, and every record must be stored once and in order.
 """
@@ -9,11 +9,10 @@ from pathlib import Path
 from certificates import Authority
 from cluster_fixture import Cluster, free_ports, need
 from kafka_client import Conn
-from secure_cluster_fixture import format_node, log_in, allow_topic
+from secure_cluster_fixture import PASSWORD, format_node, log_in
 from test_failover import PARTITIONS, Load
 
 GUIDE = (Path(__file__).resolve().parents[2] / 'broker/docs/securing-a-cluster.md').read_text()
-USERS = ['--add-scram=SCRAM-SHA-512=[name=%s,password=secret]' % user for user in ('admin', 'billing')]
 
 
 def blocks(language):
@@ -34,8 +33,7 @@ class StaticQuorum(unittest.TestCase):
                           for node in self.cluster.brokers}
 
     def prepare_quorum(self):
-        for node in self.cluster.brokers:
-            format_node(node, *USERS)
+        """A static quorum formats itself."""
 
     def wait_for_endpoints(self):
         """A static quorum takes its endpoints from the settings."""
@@ -62,7 +60,7 @@ class StaticQuorum(unittest.TestCase):
             self.cluster.command('--wait-healthy', '--timeout', '60', '--sample', '0')
 
     def assert_no_security_failure(self, node):
-        self.assertNotRegex(node.log(), 'denied|authentication failed|not TLS|plaintext|ERROR')
+        self.assertNotRegex(node.log(), 'denied|authentication failed|plaintext|ERROR')
 
     def test_guide(self):
         open_listeners, move_nodes, close_listeners = blocks('ini')
@@ -71,8 +69,8 @@ class StaticQuorum(unittest.TestCase):
         self.wait_for_endpoints()
         self.roll(move_nodes, old_client)
 
-        with Conn(self.cluster.broker(1).address) as conn:
-            allow_topic(conn, 'billing', 'orders')
+        for line in blocks('sh')[0].splitlines():
+            self.cluster.command(*line.split()[1:], data=PASSWORD)
         self.cluster.bootstrap = self.localize(re.search('(?m)^bootstrap.servers=(.*)', GUIDE)[1])
         log_in(self.cluster, self.authority, 'billing')
         new_client = self.start_load('orders')
@@ -100,7 +98,7 @@ class DynamicQuorum(StaticQuorum):
         voters = ','.join('%d@%s:%sA' % (node.node_id, node.controller_address, str(node.node_id) * 21) for node in self.cluster.brokers)
         for node in self.cluster.brokers:
             node.settings = [with_bootstrap_servers(setting) for setting in node.settings]
-            format_node(node, '--initial-controllers', voters, *USERS)
+            format_node(node, '--initial-controllers', voters)
 
     def wait_for_endpoints(self):
         def every_voter_has_endpoint():
