@@ -113,7 +113,9 @@ static const struct image_scram *find_credential(struct sasl_exchange *exchange,
         image_scram(image, exchange->user, (int8_t)exchange->mechanism);
     int32_t size = (int32_t)scram_key_size(exchange->mechanism);
     if (found == NULL || found->stored_key.size != size || found->server_key.size != size) {
-        err_set(&exchange->why, "the user has no credential for this mechanism");
+        err_set(&exchange->why,
+                "the user has no credential for this mechanism; create one with `barnabas user "
+                "create`, or for a new cluster with `barnabasd format --add-scram`");
         return NULL;
     }
     return found;

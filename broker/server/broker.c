@@ -34,18 +34,29 @@ enum logger_level node_warning_level(struct broker *broker, struct warning_limit
     return is_first ? LOGGER_WARN : LOGGER_DEBUG;
 }
 
-enum logger_level node_auth_failure_level(struct node_listener *listener)
+static enum logger_level listener_warning_level(const struct node_listener *listener,
+                                                struct logger_limit *limit, const char *events)
 {
     enum { LOGGED_PER_WINDOW = 50, WINDOW_MS = 10000 };
     int64_t now_ms = env_now_ms(listener->broker->env);
-    (void)logger_limit_is_first(&listener->failures, now_ms, WINDOW_MS);
-    if (listener->failures.count == LOGGED_PER_WINDOW + 1) {
+    (void)logger_limit_is_first(limit, now_ms, WINDOW_MS);
+    if (limit->count == LOGGED_PER_WINDOW + 1) {
         logger_warn(env_logger(listener->broker->env),
-                    "listener %s: too many authentication failures; those of the next %lld ms are "
+                    "listener %s: too many %s; those of the next %lld ms are "
                     "logged at DEBUG level",
-                    listener->name, (long long)(listener->failures.window_end_ms - now_ms));
+                    listener->name, events, (long long)(limit->window_end_ms - now_ms));
     }
-    return listener->failures.count <= LOGGED_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG;
+    return limit->count <= LOGGED_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG;
+}
+
+enum logger_level node_auth_failure_level(struct node_listener *listener)
+{
+    return listener_warning_level(listener, &listener->failures, "authentication failures");
+}
+
+enum logger_level node_rejection_level(struct node_listener *listener)
+{
+    return listener_warning_level(listener, &listener->rejections, "rejected requests");
 }
 
 void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)

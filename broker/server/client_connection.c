@@ -22,8 +22,13 @@ static void conn_free(struct conn *conn);
  * level, because the node then routinely drops connections from other voters. */
 static void log_closed(const struct conn *conn, enum logger_level level, const char *why)
 {
-    logger_line(env_logger(conn->broker->env), conn->broker->quorum != NULL ? level : LOGGER_DEBUG,
-                "connection from %s:%u closed: %s", conn->peer.host, conn->peer.port, why);
+    if (conn->broker->quorum == NULL) {
+        level = LOGGER_DEBUG;
+    } else if (level == LOGGER_WARN) {
+        level = node_rejection_level(conn->listener);
+    }
+    logger_line(env_logger(conn->broker->env), level, "connection from %s:%u closed: %s",
+                conn->peer.host, conn->peer.port, why);
 }
 
 static void drop_request(struct request *request)

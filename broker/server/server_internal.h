@@ -44,8 +44,9 @@ struct node_listener {
     uint16_t advertised_port;
     struct env_listener env;
     struct ssl_principal_mapper *principal_mapper; /* NULL unless the protocol is SSL. */
-    struct logger_limit
-        failures; /* The failed authentications in the window, which limits their logging. */
+    /* Failed logins have their own log limit, so that malformed requests cannot hide them. */
+    struct logger_limit failures;
+    struct logger_limit rejections;
     int conn_count;
     struct warning_limit full_warning;
     bool listening;
@@ -289,6 +290,8 @@ void node_schedule_step(struct broker *broker, void (*step)(struct broker *broke
 /* Counts a failed TLS handshake or SASL login. Returns WARN, or DEBUG if the listener has had many.
  */
 enum logger_level node_auth_failure_level(struct node_listener *listener);
+/* Does the same for a request that is rejected by closing its connection. */
+enum logger_level node_rejection_level(struct node_listener *listener);
 /* Returns the log level for a recurring failure: WARN every 30 seconds and whenever the Kafka
  * error code changes, otherwise DEBUG. */
 enum logger_level node_warning_level(struct broker *broker, struct warning_limit *limit,

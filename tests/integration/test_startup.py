@@ -122,6 +122,15 @@ class Lifecycle(unittest.TestCase):
         warned = re.findall(r'WARN listener (\w+) does not require authentication.*full access', self.broker.start().log())
         self.assertEqual(warned, ['OPEN', 'TLS', 'OPTIONAL'])
 
+    def test_limits_warnings_about_rejected_requests(self):
+        self.broker.start()
+        for _ in range(200):
+            with socket.create_connection(('127.0.0.1', self.broker.port), 30) as sock:
+                sock.sendall(struct.pack('>ihhih', 10, 9999, 0, 1, -1))
+                self.assertEqual(sock.recv(1), b'')
+        self.assertIn('too many rejected requests', self.broker.log())
+        self.assertLess(self.broker.log().count(' closed: '), 200)
+
     def test_keeps_its_identity(self):
         first = self.broker.start().out().splitlines()[1]
         self.broker.stop()
