@@ -105,6 +105,8 @@ run_restarts() {
     integration test_controller_kills KILLS=50
     integration test_dropped_responses COUNT=50000
     integration test_group_failover KILLS=20 MEMBERS=50 CHURN_SECONDS=600
+    integration test_securing_guide ALL_VARIANTS=1
+    integration test_failover ALL_VARIANTS=1
 }
 
 run_soak() {

@@ -1,7 +1,7 @@
 """Kills brokers under an idempotent acks=all producer. Every acknowledged record must be stored once and in order,
 and every ISR must recover.
 
-ROUNDS sets the number of repetitions (default 1).
+ROUNDS sets the number of repetitions (default 1). Only one secured test runs by default; ALL_VARIANTS=1 runs all.
 """
 import os
 import signal
@@ -138,4 +138,4 @@ class SecuredFailover(Failover):
 
 if __name__ == '__main__':
     cluster_fixture.need('kcat', 'openssl')
-    unittest.main()
+    unittest.main(defaultTest=None if os.environ.get('ALL_VARIANTS') else ['Failover', 'SecuredFailover.test_each_broker_in_turn'])

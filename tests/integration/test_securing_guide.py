@@ -1,7 +1,9 @@
 """Follows broker/docs/securing-a-cluster.md under traffic, with the settings and commands that it reads from that page.
 
 Writes must continue while each node is down, and every record must be stored once and in order.
+The dynamic quorum is tested by default, and the static one too with ALL_VARIANTS=1.
 """
+import os
 import re
 import unittest
 from pathlib import Path
@@ -113,4 +115,4 @@ class DynamicQuorum(StaticQuorum):
 
 if __name__ == '__main__':
     need('kcat', 'openssl')
-    unittest.main()
+    unittest.main(defaultTest=None if os.environ.get('ALL_VARIANTS') else 'DynamicQuorum')
