@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "tests/sim/simulation.h"
+#include "tests/sim/workloads/transactions.h"
 
 enum { DOWN_MAX_MS = 3000, START_OPS = 250, STOP_MAX_MS = 45000 };
 /* Maximum downtime in a cluster, long enough for the other servers to fail over. */
@@ -117,6 +118,23 @@ static void set_snapshots(struct server *server)
     }
 }
 
+static void set_transactions(struct server *server)
+{
+    struct simulation *run = server->simulation;
+    set_number(server, "transaction.state.log.num.partitions", TXN_STATE_PARTITIONS);
+    set_number(server, "transaction.state.log.replication.factor", run->replicas);
+    set_number(server, "transaction.state.log.min.isr", run->config.min_insync);
+    set_number(server, "transaction.state.log.load.buffer.size", 500 + random_below(run, 20000));
+    set_number(server, "transaction.abort.timed.out.transaction.cleanup.interval.ms",
+               100 + random_below(run, 900));
+    set_number(server, "log.cleaner.backoff.ms", 100 + random_below(run, 900));
+    set(server, "log.cleaner.min.cleanable.ratio", "0.05");
+    if (run->broker_count == 1) {
+        /* As in Kafka, a follower that lags by more than this could miss a marker. */
+        set_number(server, "log.cleaner.delete.retention.ms", random_below(run, 1000));
+    }
+}
+
 void server_configure(struct server *server, const char *voters)
 {
     struct simulation *run = server->simulation;
@@ -138,6 +156,9 @@ void server_configure(struct server *server, const char *voters)
         set(server, "compression.type", "lz4");
     }
     set_snapshots(server);
+    if (run->transactions != NULL) {
+        set_transactions(server);
+    }
     /* On about half of the nodes, run automatic preferred leader elections every few seconds. */
     if (random_chance(run, 50)) {
         set_number(server, "leader.imbalance.check.interval.seconds", 1 + random_below(run, 5));

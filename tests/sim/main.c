@@ -19,6 +19,7 @@ struct arguments {
     bool quorum;
     bool verbose;
     bool twice;
+    bool transactions;
     bool stop;
     bool phases;
     /* If nonzero, inject only cluster-wide power failures, at least this many. */
@@ -70,6 +71,7 @@ static int usage(void)
           "                 combination is missing (needs thousands of seeds)\n"
           "  --blackouts N  inject only cluster-wide power failures, and stop after N\n"
           "  --acked N      with --blackouts, also require N acknowledged records\n"
+          "  --transactions run transactions with every seed (default: every third)\n"
           "  --stop         stop at the first failing seed\n",
           stderr);
     return 2;
@@ -98,6 +100,10 @@ static bool parse(int argc, char **argv, struct arguments *a)
         }
         if (strcmp(argv[i], "--twice") == 0) {
             a->twice = true;
+            continue;
+        }
+        if (strcmp(argv[i], "--transactions") == 0) {
+            a->transactions = true;
             continue;
         }
         if (strcmp(argv[i], "--stop") == 0) {
@@ -147,7 +153,9 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     for (int i = 0; i < FAULTS; i++) {
         printf(" %s %llu", fault_name((enum fault)i), (unsigned long long)t->faults[i]);
     }
-    putchar('\n');
+    printf("; %llu transactions, %llu acknowledged as committed, %llu fenced producers\n",
+           (unsigned long long)t->txns, (unsigned long long)t->txn_commits,
+           (unsigned long long)t->txn_fenced);
 }
 
 /* Returns false if an invariant was violated or two runs of the seed differ. */
@@ -158,6 +166,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
         .seed = seed, .max_events = a->max_events, .servers = a->servers, .quorum = a->quorum};
     options.blackouts = a->blackouts > 0;
     options.sink = a->verbose ? print_line : NULL;
+    options.transactions = a->transactions;
     snprintf(abort_message, sizeof abort_message, "seed %llu FAILED: the simulator aborted\n",
              (unsigned long long)seed);
     simulation_run(&options, stats, &result);

@@ -4,10 +4,12 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/sim/workloads/transactions.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
  * because consumers may have to reread many tiny segments from a slow replica. */
 enum { RECOVERY_TIMEOUT_MS = 180000, LAST_CRASH_PERCENT = 50, CONVERGENCE_CHECK_US = 20000 };
+enum { TRANSACTIONS_EVERY_SEEDS = 3 };
 
 int64_t random_below(struct simulation *run, int64_t bound)
 {
@@ -176,6 +178,16 @@ static void add(struct simulation *run, struct actor *actor)
     run->actors[run->actor_count++] = actor;
 }
 
+static void add_transaction_actors(struct simulation *run)
+{
+    int16_t version = (int16_t)(random_chance(run, 80) ? 2 : random_below(run, 2));
+    add(run, txn_admin_new(run, version));
+    for (int i = 0; i < TXN_PRODUCERS; i++) {
+        add(run, txn_producer_new(run, i, version));
+    }
+    add(run, txn_consumer_new(run));
+}
+
 static void make_actors(struct simulation *run)
 {
     if (run->quorum_only) {
@@ -202,6 +214,9 @@ static void make_actors(struct simulation *run)
     if (run->broker_count > 1 && random_chance(run, 50)) {
         add(run, unclean_election_new(run));
     }
+    if (run->transactions != NULL) {
+        add_transaction_actors(run);
+    }
 }
 
 static void simulation_init(struct simulation *run, const struct simulation_options *options,
@@ -217,6 +232,10 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->sim = sim_new(&sim);
     run->rng = sim_rng(run->sim);
     run->history = client_history_new(&run->status);
+    if (!options->quorum &&
+        (options->transactions || options->seed % TRANSACTIONS_EVERY_SEEDS == 0)) {
+        run->transactions = txn_history_new(&run->status);
+    }
     sim_net_timeouts(run->sim, 8000, 3000);
     plan_topics(run);
     make_servers(run, options);
@@ -239,6 +258,7 @@ static void simulation_fini(struct simulation *run)
     checker_free(run->checker);
     voters_end(run);
     client_history_free(run->history);
+    txn_history_free(run->transactions);
 }
 
 /* Returns true if the --events limit was reached, in which case the final checks are skipped. */

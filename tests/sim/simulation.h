@@ -16,7 +16,7 @@
 #include "tests/sim/result.h"
 #include "tests/sim/checkers/replica_state.h"
 
-enum { SERVERS_MAX = 8, ACTORS_MAX = 12, TOPICS_MAX = 3, PARTS_MAX = HISTORY_PARTS_MAX };
+enum { SERVERS_MAX = 8, ACTORS_MAX = 24, TOPICS_MAX = 3, PARTS_MAX = HISTORY_PARTS_MAX };
 enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };
 #define SERVER_METADATA_DIR "/data/a"
 #define QUORUM_STATE_PATH   SERVER_METADATA_DIR "/" QUORUM_TOPIC "-0/quorum-state"
@@ -177,6 +177,7 @@ struct simulation {
     struct rng *rng;
     struct run_status status;
     struct client_history *history;
+    struct txn_history *transactions; /* NULL if the run has no transaction workloads. */
     struct run_stats *stats;
     struct server servers[SERVERS_MAX];
     int server_count;
@@ -234,6 +235,7 @@ struct simulation_options {
     uint64_t seed;
     uint64_t max_events;                       /* Stop after this many events; 0 for never. */
     uint64_t servers;                          /* Cluster size; 0 picks one at random. */
+    bool transactions;                         /* Run transactions with every seed. */
     bool quorum;                               /* Run controllers only and fail their leaders. */
     bool blackouts;                            /* Inject only cluster-wide power failures. */
     void (*sink)(void *ctx, const char *line); /* Receives the event trace; may be NULL. */
@@ -294,6 +296,9 @@ void faults_target_leaders(struct simulation *run);
 /* Call when a server becomes the leader of a log in a new epoch. While leader faults are active,
  * this may schedule a crash or network isolation of that server. */
 void faults_on_new_leader(struct simulation *run, struct server *server, int tracked);
+/* Call when sending a request that makes a transaction coordinator write a record. This may crash,
+ * isolate or pause that broker while it handles the request. */
+void faults_on_coordinator_write(struct simulation *run, int32_t broker_id);
 void faults_blackout(struct simulation *run); /* Cuts power to every server. */
 /* Enables a dynamic voter set (KIP-853) in half of the controller-only runs. */
 void voters_init(struct simulation *run);

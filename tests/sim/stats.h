@@ -72,6 +72,9 @@ struct run_stats {
     uint64_t voter_requests;
     uint64_t voter_changes;
     uint64_t reassignments; /* Reassignments started or cancelled. */
+    uint64_t txns;
+    uint64_t txn_commits;
+    uint64_t txn_fenced; /* Producer instances that were fenced. */
     uint64_t events;
     uint64_t starts;
     uint64_t acked;

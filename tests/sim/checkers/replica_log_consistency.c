@@ -2,6 +2,7 @@
  * leader. The first copy seen of a batch is the reference. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
@@ -76,12 +77,70 @@ static bool batch_at(const struct tracked_log *tracked, struct cursor *cursor,
     return true;
 }
 
+static void compare_batch(const struct tracked_log *tracked,
+                          const struct committed_batch *reference, const struct server *server,
+                          const struct batch *batch, uint32_t hash)
+{
+    if (reference->next_offset != batch_next_offset(batch) || reference->hash != hash) {
+        report_violation(&server->simulation->status,
+                         "log divergence: server %d has a committed batch at offset %" PRId64
+                         " of %s that differs from the one on server %d",
+                         server->id, batch->base_offset, tracked->name, reference->seen_by);
+    }
+}
+
+struct compacted_range {
+    struct tracked_log *tracked;
+    const struct server *server;
+    int64_t from;
+    int64_t below;
+};
+
+/* Replicas are compacted independently, so only the header fields that the cleaner preserves are
+ * compared. The workloads detect missing records. */
+static void verify_compacted_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    const struct compacted_range *range = ctx;
+    struct tracked_log *tracked = range->tracked;
+    const char *suffix = strrchr(path, '.');
+    struct batch batch;
+    if (suffix == NULL || strcmp(suffix, ".log") != 0) {
+        return;
+    }
+    for (size_t at = 0; at < size && batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE;
+         at += batch.size) {
+        int64_t next = batch_next_offset(&batch);
+        if (next <= range->from || next > range->below) {
+            continue;
+        }
+        int64_t fields[] = {batch.partition_leader_epoch, batch.producer_id, batch.producer_epoch,
+                            batch.base_sequence, batch.attributes & BATCH_CONTROL};
+        uint32_t hash = crc32c(fields, sizeof fields);
+        while ((int64_t)tracked->count < next) {
+            *MEM_PUSH(tracked->batches, tracked->count, tracked->capacity) =
+                (struct committed_batch){0};
+        }
+        struct committed_batch *reference = &tracked->batches[batch.base_offset];
+        if (reference->next_offset == 0) {
+            *reference = (struct committed_batch){batch.base_offset, next, hash, range->server->id};
+        }
+        compare_batch(tracked, reference, range->server, &batch, hash);
+    }
+}
+
 void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
                         const struct server *server, const char *dir, int64_t below)
 {
     struct run_status *status = &server->simulation->status;
     const uint8_t *data = NULL;
     struct batch batch;
+    if (tracked->compacted && cursor->next < below) {
+        char path[256];
+        struct compacted_range range = {tracked, server, cursor->next, below};
+        snprintf(path, sizeof path, "%s/%s", dir, tracked->name);
+        sim_disk_walk(server->node, path, verify_compacted_file, &range);
+        cursor->next = below;
+    }
     while (cursor->next < below && !status->failed) {
         if (!batch_at(tracked, cursor, server, dir, &data, &batch) ||
             batch_next_offset(&batch) > below) {
@@ -100,13 +159,7 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
                 image_history_add(tracked->history, status, data, batch.size);
             }
         }
-        const struct committed_batch *reference = &tracked->batches[cursor->batch_index];
-        if (reference->next_offset != batch_next_offset(&batch) || reference->hash != hash) {
-            report_violation(status,
-                             "log divergence: server %d has a committed batch at offset %" PRId64
-                             " of %s that differs from the one on server %d",
-                             server->id, cursor->next, tracked->name, reference->seen_by);
-        }
+        compare_batch(tracked, &tracked->batches[cursor->batch_index], server, &batch, hash);
         cursor->batch_index++;
         cursor->next = batch_next_offset(&batch);
         cursor->at += batch.size;

@@ -40,28 +40,35 @@ int checker_find_log(const struct checker *checker, const char *topic, int32_t p
     return -1;
 }
 
-static void track_log(struct checker *checker, const char *topic, int32_t partition)
+static void track_log(struct checker *checker, const char *topic, int32_t partition, bool compacted)
 {
     ASSERT(checker->log_count < TRACKED_LOGS_MAX);
     struct tracked_log *tracked = &checker->logs[checker->log_count++];
     snprintf(tracked->name, sizeof tracked->name, "%s-%d", topic, partition);
     tracked->topic = topic;
     tracked->partition = partition;
+    tracked->compacted = compacted;
 }
 
 struct checker *checker_new(struct simulation *run)
 {
     struct checker *checker = mem_zalloc(sizeof *checker);
     checker->u = run;
-    track_log(checker, QUORUM_TOPIC, 0);
+    track_log(checker, QUORUM_TOPIC, 0, false);
     checker->logs[0].history = image_history_new();
     for (int part = 0; part < history_partition_count(run->history); part++) {
         int32_t partition = 0;
         const struct topic_plan *plan = simulation_topic_of(run, part, &partition);
-        track_log(checker, plan->name, partition);
+        track_log(checker, plan->name, partition, false);
     }
     for (int32_t i = 0; i < OFFSETS_PARTITIONS; i++) {
-        track_log(checker, offsets_topic, i);
+        track_log(checker, offsets_topic, i, run->transactions != NULL);
+    }
+    for (int32_t i = 0; run->transactions != NULL && i < TXN_STATE_PARTITIONS; i++) {
+        track_log(checker, TXN_STATE_TOPIC, i, true);
+    }
+    for (int i = 0; run->transactions != NULL && i < TXN_PARTS; i++) {
+        track_log(checker, txn_parts[i].topic, txn_parts[i].partition, txn_parts[i].compacted);
     }
     return checker;
 }
@@ -437,6 +444,11 @@ int64_t checker_committed(const struct checker *checker)
 int64_t checker_high_watermark(const struct checker *checker, int tracked)
 {
     return checker->logs[tracked].high;
+}
+
+bool checker_is_compacted(const struct checker *checker, int tracked)
+{
+    return checker->logs[tracked].compacted;
 }
 
 int checker_log_count(const struct checker *checker)

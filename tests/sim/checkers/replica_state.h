@@ -53,6 +53,8 @@ int64_t checker_committed(const struct checker *checker);
 
 /* Returns the number of tracked logs. Index 0 is the metadata log. */
 int checker_log_count(const struct checker *checker);
+/* Returns true if the cleaner rewrites the log in this run. */
+bool checker_is_compacted(const struct checker *checker, int tracked);
 /* Returns the partition's index among the logs that the checker tracks, or -1 if it is not tracked
  * (a temporary topic, for example). */
 int checker_find_log(const struct checker *checker, const char *topic, int32_t partition);

@@ -5,8 +5,9 @@
 #include "broker/server/server_internal.h"
 #include "tests/sim/simulation.h"
 #include "tests/sim/checkers/replica_state.h"
+#include "tests/sim/workloads/transactions.h"
 
-enum { TRACKED_LOGS_MAX = PARTS_MAX + 4 };
+enum { TRACKED_LOGS_MAX = 1 + PARTS_MAX + OFFSETS_PARTITIONS + TXN_PARTS + TXN_STATE_PARTITIONS };
 
 /* One committed batch. */
 struct committed_batch {
@@ -22,6 +23,7 @@ struct tracked_log {
     char name[80];     /* Name of the partition directory. */
     const char *topic; /* The topic name; the string is not owned by this struct. */
     int32_t partition;
+    bool compacted; /* The cleaner rewrites the log, and `batches` is indexed by base offset. */
     struct committed_batch *batches;
     size_t count;
     size_t capacity;

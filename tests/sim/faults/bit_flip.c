@@ -33,6 +33,9 @@ static void consider(void *ctx, struct replica *replica)
         checker_high_watermark(checker, tracked) <= log_start(log)) {
         return;
     }
+    if (checker_is_compacted(checker, tracked)) {
+        return; /* The flip could not be reverted once the cleaner has replaced the file. */
+    }
     choice->seen++;
     if (random_below(choice->u, choice->seen) == 0) {
         choice->replica = replica;

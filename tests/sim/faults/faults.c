@@ -1,5 +1,6 @@
 /* The fault scheduler: injects faults at random intervals, from the kinds enabled for this seed. */
 #include "common/base/assert.h"
+#include "tests/sim/checkers/transactions.h"
 #include "tests/sim/simulation.h"
 
 enum { OPS_NEAR = 60, OPS_FAR = 1500, STALL_MAX_MS = 1500, BLOCK_MAX_MS = 4000 };
@@ -242,7 +243,12 @@ static void inject_random_fault(void *ctx)
 static void next_fault(void *ctx)
 {
     struct simulation *run = ctx;
-    inject_random_fault(run);
+    /* Frequent early faults would keep transactions from starting until the recovery phase. */
+    bool warming_up =
+        run->transactions != NULL && txn_history_end_offset(run->transactions, 0) == 0;
+    if (!warming_up || random_chance(run, 10)) {
+        inject_random_fault(run);
+    }
     if (!run->recovering) {
         sim_at(run->sim, sim_now_us(run->sim) + random_below(run, 2000 * run->fault_gap_ms),
                next_fault, run);

@@ -13,6 +13,7 @@ enum { PARTITION_MAX_MS = 4000, PARTITION_LONG_MS = 15000, SLOW_MAX_US = 1 << 20
 enum { SLOW_MIN_BYTES_PER_MS = 20 };
 enum { LEADER_FAULT_MIN_MS = 1000, LEADER_FAULT_MORE_MS = 9000, LEADER_FAULT_DELAY_BITS = 20 };
 enum { WIPE_POLL_MS = 100, WIPE_ATTEMPTS = 150 };
+enum { COORDINATOR_FAULT_PERCENT = 4 };
 
 static int any_index(struct simulation *run)
 {
@@ -194,6 +195,42 @@ void faults_on_new_leader(struct simulation *run, struct server *server, int tra
         int64_t max_us = INT64_C(1) << random_below(run, LEADER_FAULT_DELAY_BITS);
         sim_at(run->sim, now_us + random_below(run, max_us), fail_leader, server);
     }
+}
+
+/* The server resumes as a zombie that still considers itself the leader and coordinator. */
+static void pause_until_fenced(void *ctx)
+{
+    struct server *server = ctx;
+    struct simulation *run = server->simulation;
+    if (run->recovering || run->broker_count == 1 || server->broker == NULL ||
+        faults_is_protected(run, NULL)) {
+        return;
+    }
+    int64_t for_us = 1000 * (run->config.session_ms + random_below(run, PARTITION_MAX_MS));
+    count_fault(run, FAULT_STALL);
+    sim_node_stall(server->node, for_us);
+    extend_faults_until(run, sim_now_us(run->sim) + for_us);
+}
+
+void faults_on_coordinator_write(struct simulation *run, int32_t broker_id)
+{
+    struct server *server = &run->servers[broker_id - 1];
+    int64_t now_us = sim_now_us(run->sim);
+    if (run->recovering || (run->fault_kinds & (1U << FAULT_STALL | 1U << FAULT_LEADER)) == 0 ||
+        server->broker == NULL || faults_is_protected(run, NULL) ||
+        !random_chance(run, COORDINATOR_FAULT_PERCENT)) {
+        return;
+    }
+    int64_t delay_us = random_below(run, INT64_C(1) << (11 + random_below(run, 7)));
+    if (random_chance(run, 40)) {
+        /* The record does not reach the disk or the followers before the coordinator fails. */
+        sim_disk_stall(server->node, delay_us + 1000);
+        sim_at(run->sim, now_us + delay_us, fail_leader, server);
+    } else {
+        sim_at(run->sim, now_us + delay_us,
+               random_chance(run, 50) ? fail_leader : pause_until_fenced, server);
+    }
+    extend_faults_until(run, now_us + delay_us + 1000);
 }
 
 bool faults_is_protected(struct simulation *run, const struct server *server)

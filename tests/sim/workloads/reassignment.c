@@ -8,6 +8,7 @@
 
 #include "common/base/mem.h"
 #include "tests/sim/simulation.h"
+#include "tests/sim/workloads/transactions.h"
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 2500, CANCEL_PERCENT = 15, OFFSETS_PERCENT = 15 };
 
@@ -89,6 +90,13 @@ static void reassign(struct reassignment_workload *m)
     if (random_chance(run, OFFSETS_PERCENT)) {
         topic->name = wire_str("__consumer_offsets");
         part->partition_index = (int32_t)random_below(run, OFFSETS_PARTITIONS);
+    } else if (run->transactions != NULL && random_chance(run, 25)) {
+        topic->name = wire_str(TXN_STATE_TOPIC);
+        part->partition_index = (int32_t)random_below(run, TXN_STATE_PARTITIONS);
+    } else if (run->transactions != NULL && random_chance(run, 50)) {
+        const struct txn_part *drawn = &txn_parts[random_below(run, TXN_PARTS)];
+        topic->name = wire_str(drawn->topic);
+        part->partition_index = drawn->partition;
     } else {
         int drawn = (int)random_below(run, history_partition_count(run->history));
         topic->name = wire_str(simulation_topic_of(run, drawn, &part->partition_index)->name);
