@@ -83,6 +83,21 @@ static void test_new_instance_fences(void **state)
     txn_fixture_free(f);
 }
 
+/* A fenced instance stays fenced (KIP-98) if its successor uses the original protocol. This is an
+ * intended difference from Kafka; see broker/docs/compatibility.md. */
+static void test_successor_with_original_protocol(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(init_producer(f, -1), KAFKA_NONE);
+    for (int commit = 0; commit < 2; commit++) {
+        assert_int_equal(add_partition(f, 1), KAFKA_NONE);
+        assert_int_equal(end_txn(f, 3, 1, commit), KAFKA_NONE);
+        assert_int_equal(end_txn(f, 5, 0, commit), KAFKA_PRODUCER_FENCED);
+    }
+    txn_fixture_free(f);
+}
+
 static void test_init_producer_id(void **state)
 {
     (void)state;
@@ -228,6 +243,7 @@ int main(void)
         cmocka_unit_test(test_end_txn),
         cmocka_unit_test(test_timeout),
         cmocka_unit_test(test_new_instance_fences),
+        cmocka_unit_test(test_successor_with_original_protocol),
         cmocka_unit_test(test_init_producer_id),
         cmocka_unit_test(test_sequences),
         cmocka_unit_test(test_original_protocol),

@@ -87,7 +87,10 @@ static int16_t end_v2(struct transaction *txn, const struct end_txn_request *req
                    ? prepare(txn, request->committed, TXN_VERSION_2, true)
                    : KAFKA_INVALID_TXN_STATE;
     }
+    /* The original protocol ends a transaction without a bump. The preceding epoch then belongs to
+     * a fenced instance, which must not be given the epoch of its successor. */
     bool is_retry = state->transaction_status >= TXN_COMPLETE_COMMIT &&
+                    state->client_transaction_version >= TXN_VERSION_2 &&
                     (missed_new_id || request->producer_epoch + 1 == state->producer_epoch);
     return is_retry ? check_retry(txn, request->committed) : KAFKA_PRODUCER_FENCED;
 }

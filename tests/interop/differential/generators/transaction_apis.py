@@ -14,6 +14,7 @@ TRANSACTION_TIMEOUT_MS = 900000
 class Producer:
     def __init__(self, name):
         self.name, self.id, self.epoch = name, -1, -1
+        self.unbumped_epoch = None  # The epoch of the last transaction that the original protocol ended.
         self.sequences = collections.Counter()  # Maps (epoch, topic id, partition) to the next sequence number.
 
     def update(self, response):
@@ -75,7 +76,11 @@ def end_txn(s):
     producer = s.choice(s.state.producers)
     fields = identity(s, producer)
     for _ in range(s.pick(1, 1, 2)):
-        producer.update(s.send(Committed=s.chance(0.6), **fields))
+        is_zombie = s.version >= 5 and fields['ProducerEpoch'] + 1 == producer.unbumped_epoch
+        response = s.send('zombie' if is_zombie else None, Committed=s.chance(0.6), **fields)
+        producer.update(response)
+        if s.version < 5 and response['ErrorCode'] == 'NONE':
+            producer.unbumped_epoch = fields['ProducerEpoch']
 
 
 @generator('Produce', Changes.TRANSACTIONS, transactions=9)
