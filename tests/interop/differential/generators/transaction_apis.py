@@ -81,6 +81,8 @@ def end_txn(s):
         producer.update(response)
         if s.version < 5 and response['ErrorCode'] == 'NONE':
             producer.unbumped_epoch = fields['ProducerEpoch']
+            if producer.unbumped_epoch > 0 and s.step >= 85:  # The difference ends the scenario.
+                s.request('EndTxn', 5, dict(fields, ProducerEpoch=producer.unbumped_epoch - 1), 'zombie')
 
 
 @generator('Produce', Changes.TRANSACTIONS, transactions=9)
