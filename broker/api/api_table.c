@@ -56,7 +56,7 @@ static const struct api_row rows[] = {
      {WHOLE(WRITE, TRANSACTIONAL_ID, "transactional_id"), WHOLE(READ, GROUP, "group_id")}},
     {WIRE_END_TXN, API_BROKER, api_transaction_call,
      {WHOLE(WRITE, TRANSACTIONAL_ID, "transactional_id")}},
-    {WIRE_WRITE_TXN_MARKERS, API_BROKER, api_transaction_call,
+    {WIRE_WRITE_TXN_MARKERS, API_BROKER, api_write_txn_markers,
      {CLUSTER(CLUSTER_ACTION, .or_cluster = ACL_ALTER)}},
     {WIRE_TXN_OFFSET_COMMIT, API_BROKER, api_txn_offset_commit,
      {WHOLE(WRITE, TRANSACTIONAL_ID, "transactional_id"),

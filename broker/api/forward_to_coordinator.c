@@ -1,4 +1,7 @@
 /* Passes requests to the group or transaction coordinator, and relays the response. */
+#include <fnmatch.h>
+#include <string.h>
+
 #include "broker/api/handlers.h"
 
 static void on_done(struct coordinator_call *call)
@@ -27,6 +30,7 @@ struct coordinator_call *api_coordinator_call(struct request *request)
     call->arena = &request->arena;
     call->client_id = request->header.client_id;
     call->client_host = request->context.peer.host;
+    call->principal = request->context.principal->text;
     call->may_describe_topic = may_describe_topic;
     call->done = on_done;
     call->ctx = request;
@@ -43,6 +47,55 @@ void api_group_call(struct request *request)
 void api_transaction_call(struct request *request)
 {
     transactions_submit(request->api->transactions, api_coordinator_call(request));
+}
+
+/* Coordinators and operators send the same request. Only a client that has a broker's rights is
+ * believed when it uses the client id of a Barnabas or Apache Kafka coordinator. */
+static bool is_from_coordinator(struct request *request)
+{
+    const char *id = wire_str_dup(&request->arena, request->header.client_id);
+    return id != NULL &&
+           (strcmp(id, "barnabasd") == 0 || fnmatch("broker-*-txn-marker-sender", id, 0) == 0) &&
+           api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
+/* The request is logged rather than its result, because a marker is written even if the client
+ * disconnects before the response. */
+static void log_markers(struct request *request)
+{
+    enum { MAX_LINES = 100 };
+    const struct write_txn_markers_request *body = request->body;
+    const struct logger *logger = env_logger(request->api->env);
+    const char *requester = api_requester(request);
+    int count = 0;
+    for (int32_t m = 0; m < body->markers.count; m++) {
+        const struct write_txn_markers_request_marker *marker = &body->markers.items[m];
+        for (int32_t i = 0; i < marker->topics.count; i++) {
+            const struct write_txn_markers_request_topic *topic = &marker->topics.items[i];
+            for (int32_t j = 0; j < topic->partition_indexes.count; j++) {
+                if (++count <= MAX_LINES) {
+                    logger_info(logger,
+                                "%s requested %s marker for producer %lld (epoch %d) in %.*s-%d",
+                                requester, marker->transaction_result ? "a commit" : "an abort",
+                                (long long)marker->producer_id, marker->producer_epoch,
+                                (int)topic->name.size, topic->name.data,
+                                (int)topic->partition_indexes.items[j]);
+                }
+            }
+        }
+    }
+    if (count > MAX_LINES) {
+        logger_info(logger, "%s requested %d more transaction markers", requester,
+                    count - MAX_LINES);
+    }
+}
+
+void api_write_txn_markers(struct request *request)
+{
+    if (!is_from_coordinator(request)) {
+        log_markers(request);
+    }
+    api_transaction_call(request);
 }
 
 void api_init_producer_id(struct request *request)

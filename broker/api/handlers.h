@@ -126,6 +126,7 @@ void api_list_offsets(struct request *request);
 void api_delete_records(struct request *request);
 void api_offset_for_leader_epoch(struct request *request);
 void api_transaction_call(struct request *request);
+void api_write_txn_markers(struct request *request);
 void api_init_producer_id(struct request *request);
 void api_add_partitions_to_txn(struct request *request);
 void api_txn_offset_commit(struct request *request);

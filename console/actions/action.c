@@ -43,6 +43,7 @@ const struct action_ops *action_ops_of(const struct action *a)
         [ACTION_BALANCE_LEADERS] = &action_balance_leaders,
         [ACTION_BALANCE_BYTES] = &action_balance_bytes,
         [ACTION_TOPIC_REPLICAS] = &action_topic_replicas,
+        [ACTION_ABORT_TRANSACTION] = &action_abort_transaction,
         [ACTION_UNCLEAN] = &action_unclean,
         [ACTION_THROTTLE] = &action_throttle,
     };
@@ -588,6 +589,9 @@ static void refresh_plan(struct action *a, const struct model *m)
     if (a->state != ACTION_CHECKING) {
         a->outdated =
             !exists || (!a->plan.pending && !has_volatile_rows(a) && is_outdated(&a->plan, &now));
+        if (!exists && a->plan.pending && a->spec.id == ACTION_ABORT_TRANSACTION) {
+            finish_not_sent(a, error.text, "Nothing was changed.");
+        }
         /* The cluster data that the plan was waiting for has arrived, so show the full preview. */
         if (exists && a->plan.pending && !now.pending) {
             struct action_plan complete;

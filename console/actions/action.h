@@ -76,6 +76,7 @@ enum action_id {
     ACTION_BALANCE_LEADERS,
     ACTION_BALANCE_BYTES,
     ACTION_TOPIC_REPLICAS,
+    ACTION_ABORT_TRANSACTION,
     ACTION_UNCLEAN,
     ACTION_THROTTLE
 };
@@ -101,7 +102,8 @@ struct action_spec {
     /* The broker that the action applies to. For a bulk leader election, only partitions with this
      * preferred leader are included; MODEL_NO_BROKER includes all partitions. */
     int32_t broker;
-    char group[ACTION_GROUP_BYTES]; /* The consumer group to reset or delete. */
+    char group[ACTION_GROUP_BYTES];       /* The consumer group to reset or delete. */
+    char transaction[ACTION_GROUP_BYTES]; /* The name of the transaction to abort. */
     enum action_reset_target reset_target;
     /* For an offset reset: the target offset, the shift, or a Unix time in milliseconds. For a
      * throttle: bytes per second, or 0 to remove it. */
@@ -171,6 +173,8 @@ enum err action_spec_set_leader(struct action_spec *spec, const char *topic, int
 /* Parses "drain ID", "spread ID", "balance leaders" or "balance bytes". */
 enum err action_spec_rebalance(struct action_spec *spec, const char *const words[], int count,
                                struct err_text *text);
+/* Specifies the abort of a transaction. `name` is a transactional id or "producer:ID". */
+enum err action_spec_abort(struct action_spec *spec, const char *name, struct err_text *text);
 /* Parses a replication throttle: a rate per second such as "20MB", or "off". */
 enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text);
 /* Fills in `spec` to move all current and preferred leaderships off `broker`. */
@@ -227,6 +231,18 @@ struct action_brokers {
     int count;
 };
 
+/* One step in the abort of a transaction: a marker or, if `topic` is NULL, fencing the producer. */
+struct abort_step {
+    int32_t broker;     /* The partition's leader, or the coordinator. */
+    int32_t timeout_ms; /* The transaction timeout, which fencing preserves. */
+    const char *topic;
+    int32_t partition;
+    int64_t first_offset;
+    int64_t producer_id;
+    int16_t producer_epoch;
+    int32_t coordinator_epoch;
+};
+
 /* One planned change. `before` and `after` are committed offsets in an offset reset, and leader ids
  * otherwise. In a config or resource change, `topic` is the config or resource name. */
 struct action_row {
@@ -257,6 +273,7 @@ struct action_row {
     struct action_brokers replicas;        /* The partition's current replica assignment. */
     struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
     bool cancel_first;                 /* An ongoing reassignment must be cancelled first. */
+    const struct abort_step *abort;    /* NULL in other actions. */
     enum action_row_state state;
 };
 

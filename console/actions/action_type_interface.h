@@ -56,6 +56,7 @@ extern const struct action_ops action_spread;
 extern const struct action_ops action_balance_leaders;
 extern const struct action_ops action_balance_bytes;
 extern const struct action_ops action_topic_replicas;
+extern const struct action_ops action_abort_transaction;
 extern const struct action_ops action_unclean;
 extern const struct action_ops action_throttle;
 

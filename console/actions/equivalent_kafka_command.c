@@ -267,6 +267,22 @@ static void add_security(char out[TEXT_MAX], const struct action *a)
     }
 }
 
+static void add_abort(char out[TEXT_MAX], const struct action *a)
+{
+    char safe[TEXT_MAX];
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct abort_step *step = a->plan.rows[i].abort;
+        text_add(out, "%skafka-transactions.sh %s %s ", i == 0 ? "" : " && ", server(a, safe),
+                 step->topic == NULL ? "forceTerminateTransaction --transactionalId"
+                                     : "abort --topic");
+        action_add_shell_word(out, step->topic == NULL ? a->plan.rows[i].topic : step->topic);
+        if (step->topic != NULL) {
+            text_add(out, " --partition %d --start-offset %lld", (int)step->partition,
+                     (long long)step->first_offset);
+        }
+    }
+}
+
 static void add_command(char out[TEXT_MAX], const struct action *a)
 {
     switch (a->spec.id) {
@@ -309,6 +325,9 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
         break;
     case ACTION_SECURITY:
         add_security(out, a);
+        break;
+    case ACTION_ABORT_TRANSACTION:
+        add_abort(out, a);
         break;
     case ACTION_GROUP_DELETE:
         add_group(out, a);

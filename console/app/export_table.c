@@ -46,6 +46,7 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
         struct view_target target = {.id = v->id,
                                      .topic = v->scope.topic,
                                      .group = v->scope.group,
+                                     .transaction = v->scope.transaction,
                                      .command = v->scope.command,
                                      .broker = v->scope.broker};
         json_print(ui_displayed_model(ui), &target, to);

@@ -11,6 +11,8 @@
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
 #include "console/model/throughput.h"
+#include "console/model/group_rebalance.h"
+#include "console/model/transactions.h"
 
 static json_t *number_of(int64_t value)
 {
@@ -268,6 +270,9 @@ static json_t *members_of(const struct model_group *g)
         set(o, "member_id", json_text_encode(mb->member_id));
         set(o, "client_id", json_text_encode(mb->client_id));
         set(o, "host", json_text_encode(mb->host));
+        set(o, "epoch", model_group_is_consumer(g) ? json_integer(mb->epoch) : json_null());
+        set(o, "awaited",
+            model_group_is_consumer(g) ? json_boolean(group_waits_for(g, mb)) : json_null());
         set(o, "partitions", assigned);
         json_array_append_new(list, o);
     }
@@ -333,6 +338,59 @@ static json_t *groups(const struct model *m, const struct view_target *target)
         set(o, "progress", progress_of(model_current_progress(m, g)));
         set(o, "members", members_of(g));
         set(o, "offsets", offsets_of(g));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+static json_t *transaction_partition_of(const struct model *m,
+                                        const struct transaction_partition *p)
+{
+    json_t *o = json_object();
+    json_t *waiting = json_array();
+    for (int i = 0; i < m->group_count; i++) {
+        if (transaction_blocks_group(p, &m->groups[i])) {
+            json_array_append_new(waiting, json_text_encode(m->groups[i].group));
+        }
+    }
+    set(o, "topic", json_text_encode(p->topic));
+    set(o, "partition", json_integer(p->partition));
+    set(o, "status", json_text_encode(transaction_status_name(p->status)));
+    set(o, "first_offset", number_of(p->first_offset));
+    set(o, "producer_epoch",
+        model_known(p->first_offset) ? json_integer(p->producer_epoch) : json_null());
+    set(o, "last_record_ms", number_of(p->last_record_ms));
+    set(o, "waiting_groups", waiting);
+    return o;
+}
+
+static json_t *transactions(const struct model *m, const struct view_target *target)
+{
+    json_t *list = json_array();
+    const struct model_transaction *only =
+        target->transaction == NULL ? NULL : transaction_find(m, target->transaction);
+    for (int i = 0; i < m->transactions.count; i++) {
+        const struct model_transaction *t = &m->transactions.items[i];
+        if (target->transaction != NULL && t != only) {
+            continue;
+        }
+        json_t *o = json_object();
+        json_t *parts = json_array();
+        for (int j = 0; j < t->partition_count; j++) {
+            json_array_append_new(parts, transaction_partition_of(m, &t->partitions[j]));
+        }
+        set(o, "name", json_text_encode(t->name));
+        set(o, "transactional_id",
+            json_text_encode(t->coordinator == MODEL_NO_BROKER ? NULL : t->name));
+        set(o, "status", json_text_encode(transaction_status_name(t->status)));
+        set(o, "unverified_reason", json_text_encode(t->doubt));
+        set(o, "state", json_text_encode(t->state));
+        set(o, "age_ms", number_of(transaction_age_ms(m, t)));
+        set(o, "timeout_ms", number_of(t->timeout_ms));
+        set(o, "coordinator", broker_of(t->coordinator));
+        set(o, "producer_id", number_of(t->producer_id));
+        set(o, "producer_epoch", number_of(t->producer_epoch));
+        set(o, "partitions", parts);
         json_array_append_new(list, o);
     }
     return list;
@@ -480,6 +538,8 @@ json_t *json_document(const struct model *m, const struct view_target *target)
         [VIEW_CONFIGS] = configs,
         [VIEW_LOG_DIRS] = log_dirs,
         [VIEW_GROUP] = groups,
+        [VIEW_TRANSACTIONS] = transactions,
+        [VIEW_TRANSACTION] = transactions,
         [VIEW_USERS] = json_security_document,
         [VIEW_ACLS] = json_security_document,
         [VIEW_QUOTAS] = json_security_document,

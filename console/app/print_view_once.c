@@ -14,6 +14,7 @@
 #include "console/app/json_output.h"
 #include "console/model/freshness.h"
 #include "console/ui/views/security.h"
+#include "console/model/transactions.h"
 
 struct once {
     const struct options *options;
@@ -63,6 +64,9 @@ static void print_errors(const struct model *m, unsigned parts, FILE *out)
     char hidden[TEXT_MAX];
     if (security_hidden(m, parts, hidden) != NULL) {
         fprintf(out, "barnabas: %s\n", text_sanitize(hidden, safe));
+    }
+    if ((parts & 1u << MODEL_TRANSACTIONS) != 0 && m->transactions.unchecked > 0 && why == NULL) {
+        why = "some partitions could not be checked for hanging transactions";
     }
     if (why != NULL) {
         fprintf(out, "barnabas: the output is incomplete: %s\n", why);
@@ -152,6 +156,13 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
 {
     if (m->quorum.unanswered_ms != 0) {
         return m->quorum.lost ? 0 : o->timeout_ms;
+    }
+    if (transactions_count(m, TRANSACTION_SUSPECT) > 0) {
+        return o->sample_ms;
+    }
+    /* A list of transactions shows no group's status, so it need not wait for one. */
+    if (m->parts[MODEL_TRANSACTIONS].read_ms != 0) {
+        return 0;
     }
     for (int i = 0; i < m->group_count; i++) {
         const struct model_group *g = &m->groups[i];
@@ -291,6 +302,11 @@ static bool parse_target(const struct options *o, struct view_target *target,
         target->command = command;
         return security_view_command(words, o->word_count + 2, command, text);
     }
+    if (o->view == VIEW_TRANSACTION) {
+        err_set(text, "usage: transaction describe TXN");
+        target->transaction = word;
+        return o->word_count == 1;
+    }
     if (o->view == VIEW_GROUP) {
         err_set(text, "usage: --once group NAME");
         target->group = word;
@@ -324,6 +340,13 @@ static bool target_exists(const struct model *m, const struct view_target *targe
                 listed ? "not found" : "not all groups could be listed");
         return false;
     }
+    if (target->transaction != NULL && transaction_find(m, target->transaction) == NULL) {
+        err_set(text, "transaction %.255s: %s", target->transaction,
+                m->parts[MODEL_TRANSACTIONS].state == MODEL_READ
+                    ? "not found"
+                    : "not all transactions could be listed");
+        return false;
+    }
     if (target->broker != MODEL_NO_BROKER && model_find_broker(m, target->broker) == NULL) {
         err_set(text, "broker %d: not found", (int)target->broker);
         return false;
@@ -353,6 +376,9 @@ static int print_snapshot(const struct options *o, const struct model *m,
         return 3;
     }
     print_model(m, target, o, stdout);
+    if (target->id == VIEW_TRANSACTIONS && m->parts[MODEL_TRANSACTIONS].state != MODEL_READ) {
+        return 3;
+    }
     return fflush(stdout) != 0 ? 1 : security_is_view(target->id) ? security_status(m, target) : 0;
 }
 

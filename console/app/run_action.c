@@ -24,6 +24,7 @@
 #include "console/app/print_action.h"
 #include "console/actions/replication_throttle.h"
 #include "console/cluster/config/password_source.h"
+#include "console/model/transactions.h"
 
 struct action_run {
     const struct options *options;
@@ -87,6 +88,9 @@ static void build_poll_scope(const struct action_run *p, struct poll_scope *want
         want->broker_settings = true;
     } else if (spec->id == ACTION_SECURITY) {
         want->parts |= MODEL_SECURITY_PARTS;
+    } else if (spec->id == ACTION_ABORT_TRANSACTION) {
+        want->parts |= 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM;
+        want->everything = true;
     } else if (spec->id == ACTION_CONFIG) {
         want->parts |= 1u << MODEL_SETTINGS;
         poll_scope_add_settings(want, spec->topic, spec->broker);
@@ -479,7 +483,9 @@ static void run_loop(struct action_run *p)
     struct poll_scope want;
     uv_timer_init(&p->loop, &p->timeout);
     p->timeout.data = p;
-    uv_timer_start(&p->timeout, on_timeout, (uint64_t)p->options->timeout_ms, 0);
+    /* The time that it takes to confirm a hanging transaction does not count as a delay. */
+    int64_t extra_ms = p->spec.id == ACTION_ABORT_TRANSACTION ? 2 * TRANSACTION_CONFIRM_MS : 0;
+    uv_timer_start(&p->timeout, on_timeout, (uint64_t)(p->options->timeout_ms + extra_ms), 0);
     uv_signal_init(&p->loop, &p->interrupt);
     p->interrupt.data = p;
     uv_signal_start(&p->interrupt, on_interrupt, SIGINT);

@@ -65,6 +65,9 @@ static void add_action(const struct action *a, struct poll_scope *scope)
     if (a->spec.id == ACTION_SECURITY) {
         scope->parts |= MODEL_SECURITY_PARTS;
     }
+    if (a->spec.id == ACTION_ABORT_TRANSACTION) {
+        scope->parts |= 1u << MODEL_TRANSACTIONS;
+    }
     if (a->spec.id == ACTION_CONFIG) {
         scope->parts |= 1u << MODEL_SETTINGS;
         poll_scope_add_settings(scope, a->spec.topic, a->spec.broker);

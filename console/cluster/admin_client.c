@@ -30,6 +30,9 @@ struct admin_client {
     /* Requests rejected by read-only mode whose error callbacks have not run yet. */
     struct list rejections;
     struct list probes;
+    uv_timer_t defer_timer;
+    void (*deferred)(void *ctx);
+    void *deferred_ctx;
     int open_handles;
 };
 
@@ -155,7 +158,9 @@ enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
     uv_timer_init(loop, &a->rejection_timer);
     a->timer.data = a;
     a->rejection_timer.data = a;
-    a->open_handles = 2;
+    uv_timer_init(loop, &a->defer_timer);
+    a->defer_timer.data = a;
+    a->open_handles = 3;
     list_init(&a->rejections);
     list_init(&a->probes);
     *out = a;
@@ -184,6 +189,21 @@ void admin_client_free(struct admin_client *a)
     }
     uv_close((uv_handle_t *)&a->timer, on_closed_handle);
     uv_close((uv_handle_t *)&a->rejection_timer, on_closed_handle);
+    uv_close((uv_handle_t *)&a->defer_timer, on_closed_handle);
+}
+
+static void on_defer_timer(uv_timer_t *timer)
+{
+    struct admin_client *a = timer->data;
+    a->deferred(a->deferred_ctx);
+}
+
+void admin_client_defer(struct admin_client *a, uint64_t delay_ms, void (*callback)(void *ctx),
+                        void *ctx)
+{
+    a->deferred = callback;
+    a->deferred_ctx = ctx;
+    uv_timer_start(&a->defer_timer, on_defer_timer, delay_ms, 0);
 }
 
 void admin_client_set_max_response(struct admin_client *a, uint32_t bytes)
@@ -229,6 +249,7 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_SHARE_GROUP_OFFSETS,
         WIRE_DESCRIBE_PRODUCERS,
         WIRE_LIST_TRANSACTIONS,
+        WIRE_DESCRIBE_TRANSACTIONS,
         WIRE_DESCRIBE_CONFIGS,
         WIRE_DESCRIBE_ACLS,
         WIRE_DESCRIBE_CLIENT_QUOTAS,

@@ -26,6 +26,10 @@ void admin_client_free(struct admin_client *a);
  * that they cannot block other requests. */
 void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request);
+/* Calls `callback` after a delay, unless the client is freed first. Only one call may be pending.
+ */
+void admin_client_defer(struct admin_client *a, uint64_t delay_ms, void (*callback)(void *ctx),
+                        void *ctx);
 /* Raises the limit on the size of a response. Call this before the first request. */
 void admin_client_set_max_response(struct admin_client *a, uint32_t bytes);
 /* Makes the client reject, with ERR_ACCESS, every API that is not known to be read-only. */

@@ -1,8 +1,8 @@
 /* Finds out what a group's lag consists of (struct model_backlog). A Fetch at the group's position
  * shows whether a consumable record follows and how old it is. If an open transaction follows,
- * DescribeProducers and ListTransactions name it (KIP-664).
+ * poll_transactions.c names it.
  *
- * Each poll sends a broker at most one request of each kind, and a position is not fetched again
+ * Each poll sends a broker at most one request, and a position is not fetched again
  * once its record is known. Failures leave the backlog unknown. */
 #include <string.h>
 
@@ -75,74 +75,17 @@ static void request_records(struct poll *p, int32_t broker, const struct selecti
     poll_call_send(c, 4);
 }
 
-static void on_producers(struct call *c, const void *response)
-{
-    apply_blocking_producers(c->poll->draft, response);
-}
-
-static void request_producers(struct poll *p, int32_t broker, const struct selection *s)
-{
-    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_PRODUCERS, MODEL_MEMBERS, on_producers);
-    struct describe_producers_request *r = c->request;
-    r->topics.items = arena_array(&c->arena, (size_t)s->count, sizeof *r->topics.items);
-    r->topics.count = s->count;
-    for (int i = 0; i < s->count; i++) {
-        const struct model_offset *o = s->offsets[i];
-        r->topics.items[i].name = wire_str(arena_strdup(&c->arena, o->topic));
-        r->topics.items[i].partition_indexes.items =
-            arena_dup(&c->arena, &o->partition, sizeof o->partition);
-        r->topics.items[i].partition_indexes.count = 1;
-    }
-    c->optional = true;
-    poll_call_send(c, 0);
-}
-
-static void on_transactions(struct call *c, const void *response)
-{
-    apply_blocking_transactions(c->poll->draft, response);
-}
-
-static void request_transactions(struct poll *p, int32_t broker, const struct selection *s)
-{
-    struct call *c =
-        poll_call_new(p, broker, WIRE_LIST_TRANSACTIONS, MODEL_MEMBERS, on_transactions);
-    struct list_transactions_request *r = c->request;
-    int64_t *ids = arena_array(&c->arena, (size_t)s->count, sizeof *ids);
-    for (int i = 0; i < s->count; i++) {
-        ids[i] = model_backlog_of(s->offsets[i])->producer_id;
-    }
-    r->producer_id_filters.items = ids;
-    r->producer_id_filters.count = s->count;
-    c->optional = true;
-    poll_call_send(c, 0);
-}
-
-struct lookups {
-    struct selection records;
-    struct selection producers;
-    struct selection transactions;
-};
-
 static void select_group(const struct poll *p, const struct model_group *g, int32_t broker,
-                         struct lookups *l)
+                         struct selection *s)
 {
     bool opened = p->scope.group_count == 1 && strcmp(p->scope.groups[0].name, g->group) == 0;
     for (int i = 0; i < g->offset_count; i++) {
         const struct model_offset *o = &g->offsets[i];
-        const struct model_backlog *known = model_backlog_of(o);
         const struct model_partition *part =
             o->lag > 0 ? model_find_partition(p->draft, o->topic, o->partition) : NULL;
-        if (part == NULL) {
-            continue;
-        }
-        if (!model_at_open_transaction(o)) {
-            if (part->leader == broker && needs_record(o, part, opened)) {
-                select_offset(&l->records, o);
-            }
-        } else if (!model_known(known->producer_id) && part->leader == broker) {
-            select_offset(&l->producers, o);
-        } else if (model_known(known->producer_id) && known->transactional_id == NULL) {
-            select_offset(&l->transactions, o); /* Any broker may be the coordinator. */
+        if (part != NULL && part->leader == broker && !model_at_open_transaction(o) &&
+            needs_record(o, part, opened)) {
+            select_offset(s, o);
         }
     }
 }
@@ -157,21 +100,15 @@ void poll_request_backlogs(struct poll *p)
     }
     for (int i = 0; i < m->broker_count; i++) {
         int32_t id = m->brokers[i].id;
-        struct lookups l = {0};
+        struct selection s = {0};
         bool available = model_broker_responds(m, id) && !poll_has_overdue_call(p, id);
         for (int j = 0; available && j < m->group_count; j++) {
             if (m->groups[j].offsets_read_ms >= p->groups_sent_ms) {
-                select_group(p, &m->groups[j], id, &l);
+                select_group(p, &m->groups[j], id, &s);
             }
         }
-        if (l.records.count > 0) {
-            request_records(p, id, &l.records);
-        }
-        if (l.producers.count > 0) {
-            request_producers(p, id, &l.producers);
-        }
-        if (l.transactions.count > 0) {
-            request_transactions(p, id, &l.transactions);
+        if (s.count > 0) {
+            request_records(p, id, &s);
         }
     }
 }

@@ -592,4 +592,5 @@ void poll_stage_begin(struct poll *p, enum stage stage)
     case STAGE_COUNT:
         UNREACHABLE("invalid poll stage");
     }
+    poll_request_transactions(p, stage);
 }

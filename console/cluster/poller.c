@@ -367,6 +367,7 @@ static void next_stage(struct poll *p)
             return;
         }
     }
+    poll_finish_transactions(p);
     publish(p);
     end_round(p);
 }
@@ -612,6 +613,7 @@ void poll_free(struct poll *p)
         mem_free(p->part_errors[i]);
     }
     group_listing_free(&p->listing);
+    transaction_scan_free(&p->transactions.scan);
     mem_free(p->listed);
     mem_free(p->late);
     mem_free(p->sent_to);

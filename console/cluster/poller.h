@@ -6,7 +6,8 @@
  *   2. Follower log end offsets, configs, log directories, the quorum and the group list.
  *   3. Leader offsets, group members and committed offsets.
  *   4. The high watermarks needed for consumer lag.
- *   5. The records and transactions that lagging groups are waiting at.
+ *   5. The records that lagging groups are waiting at.
+ * Stages 2 to 5 also scan for open and hanging transactions (transaction_scan.h).
  * Followers are sampled before leaders, so concurrent writes can overstate lag but never hide it.
  * Log end offsets are read with Kafka's DEBUGGING_REPLICA_ID (-2), which any replica serves.
  *

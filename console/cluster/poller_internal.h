@@ -11,6 +11,7 @@
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller.h"
+#include "console/cluster/responses/transaction_scan.h"
 
 enum stage {
     STAGE_IDLE,
@@ -20,6 +21,13 @@ enum stage {
     STAGE_GROUP_ENDS,
     STAGE_BACKLOGS,
     STAGE_COUNT
+};
+
+struct transaction_poll {
+    struct transaction_scan scan;
+    bool any_open; /* The scan's first step found an open transaction. */
+    size_t cursor; /* The index of the partition at which the next sweep starts. */
+    uint64_t next_sweep_ms;
 };
 
 struct poll {
@@ -71,6 +79,7 @@ struct poll {
      * indexes in [group_cursor, group_cursor_end). */
     size_t group_cursor_end;
     struct group_listing listing;
+    struct transaction_poll transactions;
     int32_t *listed; /* Brokers that responded to ListGroups in this poll. */
     size_t listed_count;
     size_t listed_capacity;
@@ -136,6 +145,9 @@ void poll_read_identities(struct poll *p);
 void poll_request_backlogs(struct poll *p);
 void poll_request_from_controller(struct poll *p);
 void poll_detect_quorum_loss(struct poll *p);
+/* See poll_transactions.c. */
+void poll_request_transactions(struct poll *p, enum stage stage);
+void poll_finish_transactions(struct poll *p);
 int64_t poll_partition_count(const struct poll *p);
 
 /* Creates a request whose body has default values. The caller fills in c->request and must then

@@ -43,6 +43,7 @@ HEALTHY = [
     ('evacuate-preview', 'Escape', 'E'), ('delete-preview', 'Escape', ':topic delete users', 'Enter'),
     ('users', 'Escape', 'u', 'j'), ('acls', 'u'), ('quotas', 'u'), ('acl-explain', ':acl explain analytics read topic:payments', 'Enter'),
     ('acl-preview', '+', 'audit consumer topic:orders group:audit-*', 'Enter'),
+    ('transactions', 'Escape', '2', 'T'), ('transaction', 'Enter'), ('abort-preview', 'A'),
 ]
 BROKER_DOWN = [('overview', '1'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7'), ('playback', '1', '[')]
 PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24',
@@ -81,6 +82,7 @@ class Demo:
         settings = {'replica.fetch.max.bytes': 65536,  # Small fetches make a reassignment's progress visible.
                     'node.id': node, 'broker.rack': 'rack-%d' % node, 'offsets.topic.num.partitions': 4,
                     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users': 'User:ANONYMOUS',
+                    'transaction.state.log.num.partitions': 4,
                     'min.insync.replicas': 2, 'process.roles': 'broker,controller' if node < 4 else 'broker',
                     'listeners': listeners + (',CONTROLLER://127.0.0.1:%d' % ports[node + 3] if node < 4 else ''),
                     'controller.quorum.voters': ','.join('%d@127.0.0.1:%d' % (n, ports[n + 3]) for n in (1, 2, 3))}
@@ -97,6 +99,10 @@ class Demo:
             self.command('topic', 'create', topic, str(partitions), '3')
             producer = self.spawn(*kcat, '-P', '-K|', '-t', topic, '-X', 'linger.ms=100', stdin=subprocess.PIPE)
             threading.Thread(target=produce, args=(producer.stdin, rate, size), daemon=True).start()
+        for topic in 'orders', 'shipments':  # kcat keeps its transaction open until its input ends.
+            self.command('topic', 'create', topic + '-audit', '3', '3')
+            self.spawn(*kcat, '-P', '-K|', '-t', topic + '-audit', '-X', 'transactional.id=%s-writer' % topic,
+                       '-X', 'transaction.timeout.ms=900000', stdin=subprocess.PIPE).stdin.write(b''.join(b'%d|ok\n' % n for n in range(900)))
         return {group: self.spawn(*kcat, '-X', 'auto.commit.interval.ms=1000', '-X', 'client.id=' + group, '-G', group, topic)
                 for group, topic in GROUPS.items()}
 

@@ -160,3 +160,11 @@ const void *mock_offset_commit(struct mock_call *call)
     }
     return r;
 }
+
+/* The simulated cluster has no transactional producers. */
+const void *mock_list_transactions(struct mock_call *call)
+{
+    NEW(call, list_transactions_response);
+    r->error_code = call->error;
+    return r;
+}

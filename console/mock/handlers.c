@@ -322,6 +322,7 @@ static const struct {
     {WIRE_OFFSET_FETCH, mock_offset_fetch},
     {WIRE_FIND_COORDINATOR, mock_find_coordinator},
     {WIRE_LIST_PARTITION_REASSIGNMENTS, mock_list_reassignments},
+    {WIRE_LIST_TRANSACTIONS, mock_list_transactions},
     {WIRE_ELECT_LEADERS, mock_elect_leaders},
     {WIRE_ALTER_PARTITION_REASSIGNMENTS, mock_alter_reassignments},
     {WIRE_OFFSET_COMMIT, mock_offset_commit},

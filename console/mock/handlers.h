@@ -29,6 +29,7 @@ const void *mock_describe_consumers(struct mock_call *call);
 const void *mock_offset_fetch(struct mock_call *call);
 const void *mock_find_coordinator(struct mock_call *call);
 const void *mock_list_reassignments(struct mock_call *call);
+const void *mock_list_transactions(struct mock_call *call);
 const void *mock_elect_leaders(struct mock_call *call);
 const void *mock_alter_reassignments(struct mock_call *call);
 const void *mock_offset_commit(struct mock_call *call);

@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "console/model/freshness.h"
 #include "console/model/security.h"
+#include "console/model/transactions.h"
 
 /* Broker faults, the most basic first. */
 enum fault { DOWN, UNRESPONSIVE, DIR_FAILED, DISK_FULL, LAGGING, EVACUATED, EMPTY, NO_FAULT };
@@ -301,6 +302,8 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
         const struct model_reason *r = &reasons[i];
         if (r->id == MODEL_REASON_GROUP_BEHIND) {
             add_group_causes(&d, r);
+        } else if (r->id == MODEL_REASON_HANGING) {
+            transactions_describe_hanging(m, add_cause(&d, r->id, r->severity, r->advice));
         } else if (r->id == MODEL_REASON_CERTIFICATE) {
             add_certificate_cause(&d, r);
         } else if (is_hidden(m, r)) {

@@ -32,6 +32,9 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out);
 const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX]);
 const char *model_group_status(const struct model *m, const struct model_group *g,
                                char out[TEXT_MAX]);
+/* Returns the partition with the most lag among the *count that have the group's status, or NULL.
+ */
+const struct model_offset *model_worst_offset(const struct model_group *g, int *count);
 /* Returns the offset of a group that an open transaction blocks on `p`, or NULL. */
 const struct model_offset *model_blocked_offset(const struct model *m,
                                                 const struct model_partition *p);

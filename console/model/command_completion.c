@@ -5,6 +5,7 @@
 
 #include "console/model/text_format.h"
 #include "console/model/security.h"
+#include "console/model/transactions.h"
 
 void completion_offer(const struct completion *c, const char *word)
 {
@@ -37,6 +38,13 @@ static void offer_groups(const struct completion *c, const struct model *m)
 {
     for (int i = 0; i < m->group_count; i++) {
         completion_offer(c, m->groups[i].group);
+    }
+}
+
+static void offer_transactions(const struct completion *c, const struct model *m)
+{
+    for (int i = 0; i < m->transactions.count; i++) {
+        completion_offer(c, m->transactions.items[i].name);
     }
 }
 
@@ -76,7 +84,7 @@ static void offer_placeholder(const struct completion *c, const char *name)
     } sources[] = {{"TOPIC", offer_topics},       {"TOPIC-PARTITION", offer_partitions},
                    {"GROUP", offer_groups},       {"USER", offer_users},
                    {"RESOURCE", offer_resources}, {"RESOURCE...", offer_resources},
-                   {"BROKER", offer_brokers}};
+                   {"BROKER", offer_brokers},     {"TXN", offer_transactions}};
     if (name[0] >= 'a' && name[0] <= 'z') {
         completion_offer(c, name);
     } else if (strcmp(name, "TO") == 0 || strcmp(name, "FROM") == 0) {

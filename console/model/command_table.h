@@ -20,6 +20,7 @@ enum command_id {
     COMMAND_LEAD,
     COMMAND_RESOURCE, /* The topic, config, group and unregister commands. */
     COMMAND_SECURITY, /* The user, acl and quota commands that make changes. */
+    COMMAND_ABORT,
     COMMAND_UNCLEAN,
     COMMAND_THROTTLE,
     COMMAND_REBALANCE, /* The drain, spread and balance commands. */

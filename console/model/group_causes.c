@@ -27,7 +27,7 @@ const char *model_progress_name(enum model_progress progress)
     return statuses[progress].name;
 }
 
-/* No coordinator lists a hanging transaction (KIP-664), so only its producer id is known. */
+/* If no coordinator lists the transaction, only its producer id is known. */
 static void add_transaction(const struct model_offset *o, char out[TEXT_MAX])
 {
     const struct model_backlog *b = model_backlog_of(o);
@@ -52,8 +52,7 @@ const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX]
     return out;
 }
 
-/* Returns the partition with the most lag among the *count that have the group's status. */
-static const struct model_offset *worst_offset(const struct model_group *g, int *count)
+const struct model_offset *model_worst_offset(const struct model_group *g, int *count)
 {
     const struct model_offset *worst = NULL;
     *count = 0;
@@ -71,7 +70,7 @@ const char *model_group_status(const struct model *m, const struct model_group *
                                char out[TEXT_MAX])
 {
     int count;
-    const struct model_offset *worst = worst_offset(g, &count);
+    const struct model_offset *worst = model_worst_offset(g, &count);
     struct model_offset shown = worst != NULL ? *worst : model_offset_of("", 0);
     shown.progress = model_current_progress(m, g);
     return model_offset_status(&shown, out);
@@ -81,7 +80,7 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
 {
     char number[TEXT_MAX];
     int count;
-    const struct model_offset *o = worst_offset(g, &count);
+    const struct model_offset *o = model_worst_offset(g, &count);
     if (g->progress <= MODEL_KEEPS_UP || o == NULL) {
         return false;
     }
@@ -103,7 +102,10 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     if (count > 1) {
         text_add(out->symptoms, ", and %d more partition%s", count - 1, count == 2 ? "" : "s");
     }
-    text_add(out->remedy, "%s", statuses[g->progress].remedy);
+    text_add(out->remedy, "%s",
+             g->progress == MODEL_BLOCKED && model_backlog_of(o)->hanging
+                 ? "it is hanging, so it must be aborted"
+                 : statuses[g->progress].remedy);
     return true;
 }
 

@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "console/model/model.h"
 #include "console/model/freshness.h"
+#include "console/model/transactions.h"
 
 enum {
     /* A voter that has not fetched for this long is considered unresponsive. */
@@ -67,6 +68,9 @@ static const struct {
     [MODEL_REASON_DIR_FULL] = {"nearly full", MODEL_HEALTH_WARNING, "disks nearly full",
                                "a volume is over 90% full; writes fail when it fills up",
                                "free space or move replicas"},
+    [MODEL_REASON_HANGING] = {"hanging", MODEL_HEALTH_WARNING, "transactions hanging",
+                              "no coordinator will end them; read_committed consumers are blocked",
+                              "end it with: barnabas transaction abort"},
     [MODEL_REASON_GROUP_BEHIND] = {"falling behind", MODEL_HEALTH_OK, "groups falling behind",
                                    "consumers are stuck or slower than producers",
                                    "check the lag per partition"},
@@ -261,6 +265,7 @@ static void count_all(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
     if (was_read(m, MODEL_CLUSTER)) {
         count_partitions(m, counts);
     }
+    counts[MODEL_REASON_HANGING] = transactions_count(m, TRANSACTION_HANGING);
     for (int i = 0; i < m->security.certificate_count; i++) {
         counts[MODEL_REASON_CERTIFICATE] += m->security.certificates[i].expiring;
     }

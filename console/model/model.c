@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/model/security.h"
+#include "console/model/transactions.h"
 
 struct model *model_new(void)
 {
@@ -283,6 +284,8 @@ struct model *model_copy(const struct model *from)
     }
     to->security = from->security;
     security_copy(a, &to->security);
+    to->transactions = from->transactions;
+    transactions_copy(a, &to->transactions);
     to->quorum = from->quorum;
     to->quorum.nodes =
         copy_array(a, from->quorum.nodes, from->quorum.node_count, sizeof *to->quorum.nodes);

@@ -81,6 +81,7 @@ enum model_part_id {
     MODEL_USERS,         /* SCRAM credentials. */
     MODEL_ACLS,
     MODEL_QUOTAS,
+    MODEL_TRANSACTIONS, /* The list of all transactional ids. */
     MODEL_PART_COUNT
 };
 /* These categories are polled only on demand, and are neither recorded nor part of the health. */
@@ -103,6 +104,7 @@ enum model_reason_id {
     MODEL_REASON_VOTER_BEHIND,
     MODEL_REASON_CERTIFICATE, /* TLS certificates are near their expiry. */
     MODEL_REASON_DIR_FULL,
+    MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
     /* This condition and those below are informational and do not degrade the cluster's health. */
     MODEL_REASON_GROUP_BEHIND,
     MODEL_REASON_IDLE, /* Brokers are evacuated or empty. */
@@ -250,6 +252,8 @@ struct model_member {
     const char *host;
     struct model_assigned *partitions;
     int partition_count;
+    int32_t epoch;    /* The member epoch (KIP-848), or 0. */
+    bool reconciling; /* The member has not reached its target assignment (KIP-848). */
 };
 
 /* What follows a group's committed offset in the log. Offsets are not records: consumers never
@@ -262,6 +266,7 @@ struct model_backlog {
     int64_t record_ms;
     int64_t producer_id; /* The producer whose open transaction starts there, or MODEL_UNKNOWN. */
     const char *transactional_id; /* That producer's transactional id, or NULL. */
+    bool hanging;                 /* That transaction is hanging. */
 };
 
 struct model_offset {
@@ -399,6 +404,16 @@ struct model_security {
     int certificate_count;
 };
 
+/* Unless MODEL_TRANSACTIONS has been read, this holds only the transactions found in partitions. */
+struct model_transactions {
+    struct model_transaction *items; /* See transactions.h. Problems come first, then by name. */
+    int count;
+    int64_t scanned_ms;         /* No request behind this data was sent before this time. */
+    int64_t coordinator_epochs; /* The sum of the leader epochs of __transaction_state. */
+    int32_t unchecked;          /* Partitions whose producers could not be read. */
+    bool idle_omitted;          /* There are too many idle transactional ids to poll. */
+};
+
 struct model {
     uint32_t refs;
     bool frozen;
@@ -418,6 +433,7 @@ struct model {
     struct model_group *groups;
     int group_count;
     struct model_quorum quorum;
+    struct model_transactions transactions;
     struct model_security security;
     struct model_settings *settings; /* Configs of the topics and brokers polled so far. */
     int settings_count;

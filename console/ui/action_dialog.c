@@ -408,6 +408,22 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
     return true;
 }
 
+static void abort_transaction(struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    const struct row *row = v->id == VIEW_TRANSACTIONS ? selected_row(ui) : NULL;
+    const char *name = row != NULL ? row->id.name : v->scope.transaction;
+    struct action_spec spec;
+    struct err_text why;
+    if (name == NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "to abort a transaction, press T and select one");
+    } else if (action_spec_abort(&spec, name, &why) != ERR_NONE) {
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+    } else {
+        open_action(ui, &spec);
+    }
+}
+
 /* Returns true if the command names its target; otherwise the selected row is the target. */
 static bool is_named(const struct ui *ui, enum command_id id, const char *const words[], int count)
 {
@@ -535,6 +551,9 @@ void action_dialog_start(struct ui *ui, enum input input)
         } else {
             ui_set_message(ui, STYLE_NORMAL, "to add a user, an ACL or a quota, press u first");
         }
+        break;
+    case INPUT_ABORT:
+        abort_transaction(ui);
         break;
     case INPUT_DELETE:
         prompt_delete(ui);

@@ -31,6 +31,10 @@ static void open_named(struct ui *ui, const char *kind, const char *name)
         to.id = VIEW_GROUP;
         to.group = name;
         exists = m != NULL && model_find_group(m, name) != NULL;
+    } else if (strcmp(kind, "transaction") == 0) {
+        to.id = VIEW_TRANSACTION;
+        to.transaction = name;
+        exists = m != NULL; /* Transactions are listed only once their view is open. */
     } else if (strcmp(kind, "topic") == 0) {
         to.topic = name;
         exists = m != NULL && model_find_topic(m, name) != NULL;

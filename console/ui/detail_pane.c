@@ -25,7 +25,8 @@ static bool preview_target(const struct view *v, const struct row *row, struct v
         to->broker = (int32_t)row->id.number;
         return true;
     }
-    return (v->id == VIEW_TOPICS || v->id == VIEW_GROUPS) && v->ops->open(v, row, to);
+    return (v->id == VIEW_TOPICS || v->id == VIEW_GROUPS || v->id == VIEW_TRANSACTIONS) &&
+           v->ops->open(v, row, to);
 }
 
 /* Shows another view in the rows that the table does not need, or in a third of a tall window. */

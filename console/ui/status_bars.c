@@ -204,14 +204,14 @@ static bool precedes(const struct key_binding *a, const struct key_binding *b)
 }
 
 /* Returns the view's hint that follows `after`, or its first hint if `after` is NULL. */
-static const struct key_binding *next_hint(const struct view_ops *ops,
-                                           const struct key_binding *after)
+static const struct key_binding *next_hint(const struct view *v, const struct key_binding *after)
 {
     int count = 0;
     const struct key_binding *table = keys_table(&count);
     const struct key_binding *next = NULL;
     for (const struct key_binding *b = table; b < table + count; b++) {
-        if (b->hint > 0 && view_supports_key(ops, b->input) &&
+        if (b->hint > 0 && view_supports_key(v->ops, b->input) &&
+            (b->input != INPUT_TRANSACTIONS || view_blocking_transaction(v) != NULL) &&
             (after == NULL || precedes(after, b)) && (next == NULL || precedes(b, next))) {
             next = b;
         }
@@ -290,12 +290,12 @@ static void draw_hints(const struct ui *ui, struct screen *s, int row)
     if (special != NULL) {
         return;
     }
-    const struct view_ops *ops = ui_view(ui)->ops;
+    const struct view *v = ui_view(ui);
     int available = screen_columns(s) + 2;
-    for (const struct key_binding *b = next_hint(ops, NULL); b != NULL; b = next_hint(ops, b)) {
+    for (const struct key_binding *b = next_hint(v, NULL); b != NULL; b = next_hint(v, b)) {
         available -= b->hint >= KEYS_HINT_ALWAYS ? hint_cells(b) : 0;
     }
-    for (const struct key_binding *b = next_hint(ops, NULL); b != NULL; b = next_hint(ops, b)) {
+    for (const struct key_binding *b = next_hint(v, NULL); b != NULL; b = next_hint(v, b)) {
         char name[16];
         if (b->hint < KEYS_HINT_ALWAYS && at + hint_cells(b) > available) {
             available = 0;

@@ -2,6 +2,7 @@
 #include "console/term/screen.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/security.h"
+#include "console/model/transactions.h"
 
 /* To add a screen, add a row here and bind its input to any free key in key_bindings.c. */
 static const struct tab {
@@ -9,11 +10,17 @@ static const struct tab {
     enum input input;
     enum view_id view;
 } tabs[] = {
-    {"Overview", INPUT_VIEW_1, VIEW_OVERVIEW}, {"Brokers", INPUT_VIEW_2, VIEW_BROKERS},
-    {"Topics", INPUT_VIEW_3, VIEW_TOPICS},     {"Partitions", INPUT_VIEW_4, VIEW_PARTITIONS},
-    {"Groups", INPUT_VIEW_5, VIEW_GROUPS},     {"Quorum", INPUT_VIEW_6, VIEW_QUORUM},
-    {"Events", INPUT_VIEW_7, VIEW_EVENTS},     {"Reassignments", INPUT_VIEW_8, VIEW_REASSIGNMENTS},
-    {"Configs", INPUT_VIEW_9, VIEW_CONFIGS},   {"Log dirs", INPUT_VIEW_0, VIEW_LOG_DIRS},
+    {"Overview", INPUT_VIEW_1, VIEW_OVERVIEW},
+    {"Brokers", INPUT_VIEW_2, VIEW_BROKERS},
+    {"Topics", INPUT_VIEW_3, VIEW_TOPICS},
+    {"Partitions", INPUT_VIEW_4, VIEW_PARTITIONS},
+    {"Groups", INPUT_VIEW_5, VIEW_GROUPS},
+    {"Quorum", INPUT_VIEW_6, VIEW_QUORUM},
+    {"Events", INPUT_VIEW_7, VIEW_EVENTS},
+    {"Reassignments", INPUT_VIEW_8, VIEW_REASSIGNMENTS},
+    {"Configs", INPUT_VIEW_9, VIEW_CONFIGS},
+    {"Log dirs", INPUT_VIEW_0, VIEW_LOG_DIRS},
+    {"Transactions", INPUT_TRANSACTIONS, VIEW_TRANSACTIONS},
     {"Security", INPUT_SECURITY, VIEW_USERS},
 };
 enum { TAB_COUNT = sizeof tabs / sizeof *tabs };
@@ -25,7 +32,9 @@ static int active_tab(const struct ui *ui)
         enum view_id id = ui->stack[depth]->id;
         id = security_is_view(id) ? VIEW_USERS : id;
         for (int i = 0; i < TAB_COUNT; i++) {
-            if (tabs[i].view == (id == VIEW_GROUP ? VIEW_GROUPS : id)) {
+            if (tabs[i].view == (id == VIEW_GROUP         ? VIEW_GROUPS
+                                 : id == VIEW_TRANSACTION ? VIEW_TRANSACTIONS
+                                                          : id)) {
                 return i;
             }
         }
@@ -35,6 +44,14 @@ static int active_tab(const struct ui *ui)
 
 bool tab_bar_handle_key(struct ui *ui, enum input input)
 {
+    const struct model_transaction *blocking =
+        input == INPUT_TRANSACTIONS ? view_blocking_transaction(ui_view(ui)) : NULL;
+    if (blocking != NULL) {
+        view_stack_push(ui, &(struct view_target){.id = VIEW_TRANSACTION,
+                                                  .transaction = blocking->name,
+                                                  .broker = MODEL_NO_BROKER});
+        return true;
+    }
     enum view_id current = ui_view(ui)->id;
     if ((input == INPUT_SECURITY || input == INPUT_NEXT_TAB) && current >= VIEW_USERS &&
         current < VIEW_CERTIFICATES) {

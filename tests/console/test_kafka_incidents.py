@@ -1,11 +1,9 @@
-"""Incidents on three nodes of Apache Kafka 4.4.0: transactions, a share group and a lost quorum.
+"""Incidents on three nodes of Apache Kafka 4.4.0: a share group and a lost quorum.
 
-APACHE_KAFKA_JARS must be set, and the confluent-kafka package must be installed.
+APACHE_KAFKA_JARS must be set.
 """
 import subprocess
 import unittest
-
-from confluent_kafka import Producer
 
 from apache_kafka_fixture import ApacheCluster, java
 from cluster_fixture import need
@@ -13,29 +11,6 @@ from incident_fixture import IncidentTest
 
 
 class Incidents(IncidentTest):
-    def transactions(self):
-        producer = Producer({'bootstrap.servers': self.cluster.bootstrap, 'transactional.id': 'payments-1', 'transaction.timeout.ms': 600000})
-        producer.init_transactions(120)
-        for topic, finish in ('marker', None), ('aborted', producer.abort_transaction), ('open', lambda: None):
-            self.change('topic', 'create', topic, '1', '3')
-            for count, end in (2, producer.commit_transaction), (3, finish):
-                if end:
-                    producer.begin_transaction()
-                    for _ in range(count):
-                        producer.produce(topic, b'value')
-                    producer.flush()
-                    end()
-            self.commit('reads-' + topic, topic, 2)
-        self.expect_causes('notice', 'group reads-open is blocked by open transaction payments-1: open-0 at offset 2, lag 3')
-        self.expect_on_screen('5', 'reads-open .* blocked by txn payments-1', r'reads-marker .* ok\b', r'reads-aborted .* ok\b')
-        self.expect_on_screen(['5', 'G', 'Enter'], 'open +0 .* blocked by txn payments-1')
-        self.expect_on_screen('4', 'open.* payments-1')
-        for group, lag in ('reads-marker', 1), ('reads-aborted', 5):
-            offset = self.cluster.console('group', group, '--timeout', '30')[0]['offsets'][0]
-            self.assertEqual([offset[key] for key in ('progress', 'lag', 'consumable_lag', 'lag_ms')], ['ok', lag, 0, 0])
-        producer.abort_transaction()
-        self.terminal.expect_gone('group reads-open is', 60)
-
     def share_group(self):
         def state():
             group, = self.cluster.console('group', 'workers') or [{}]
@@ -66,9 +41,8 @@ class Incidents(IncidentTest):
         self.expect_output(['--check'], 2, '^critical +no controller', address=self.cluster.broker(1).controller_address)
 
     def test_incidents(self):
-        self.start(ApacheCluster(3, 'offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1',
-                                 'share.coordinator.state.topic.num.partitions=1'))
-        for incident in self.transactions, self.share_group, self.quorum_lost:
+        self.start(ApacheCluster(3, 'offsets.topic.num.partitions=1', 'share.coordinator.state.topic.num.partitions=1'))
+        for incident in self.share_group, self.quorum_lost:
             with self.subTest(incident.__name__):
                 self.terminal.keys('1')
                 incident()

@@ -25,15 +25,16 @@ def varint(value):
     return bytes(out) + bytes([value])
 
 
-def batch_of(values):
-    """Returns a batch with one record for each byte string in `values`."""
+def batch_of(values, transactional_producer=None):
+    """Returns a batch with one record for each byte string in `values`. `transactional_producer` is (id, epoch)."""
     records = bytearray()
     for i, value in enumerate(values):
         record = b'\0\0' + varint(i) + b'\1' + varint(len(value)) + value + b'\0'
         records += varint(len(record)) + record
     now = int(time.time() * 1000)
     count = len(values)
-    body = struct.pack('>hiqqqhii', 0, count - 1, now, now, -1, -1, -1, count) + records
+    attributes, producer = (0x10, (*transactional_producer, 0)) if transactional_producer else (0, (-1, -1, -1))
+    body = struct.pack('>hiqqqhii', attributes, count - 1, now, now, *producer, count) + records
     return struct.pack('>qiibI', 0, 9 + len(body), -1, 2, crc32c(body)) + body
 
 

@@ -175,8 +175,14 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
     [ -z "$HAVE_JAVA" ] || try console-acls env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_security.py
     [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py
-    [ -z "$HAVE_JAVA" ] || try console-transactional-records env APACHE_KAFKA_JARS="$JARS" "$CACHE/python/bin/python" -B tests/console/test_transactional_records.py
-    [ -z "$HAVE_JAVA" ] || [ ! -x "$CACHE/python/bin/python" ] || try console-incidents env APACHE_KAFKA_JARS="$JARS" "$CACHE/python/bin/python" -B tests/console/test_kafka_incidents.py
+    local script
+    for script in transactions transactional_records; do
+        [ -x "$CACHE/python/bin/python" ] || continue
+        try "console-${script/_/-}" env APACHE_KAFKA_JARS= "$CACHE/python/bin/python" -B "tests/console/test_$script.py"
+        [ "${CI:-}" != true ] || [ "$script" != transactions ] || continue # It starts four Apache Kafka nodes.
+        [ -z "$HAVE_JAVA" ] || try "console-kafka-${script/_/-}" env APACHE_KAFKA_JARS="$JARS" "$CACHE/python/bin/python" -B "tests/console/test_$script.py"
+    done
+    [ -z "$HAVE_JAVA" ] || try console-incidents env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kafka_incidents.py
     # CI skips this slow test, which starts Apache Kafka twice.
     [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
 }

@@ -173,6 +173,7 @@ struct coordinator_call {
     struct arena *arena;
     struct wire_str client_id;
     const char *client_host; /* An IP address, without Kafka's leading "/". */
+    const char *principal;   /* For log messages. */
     /* Authorizes the client for a topic that its request does not name. */
     bool (*may_describe_topic)(struct coordinator_call *call, struct wire_str topic);
     void (*done)(struct coordinator_call *call);

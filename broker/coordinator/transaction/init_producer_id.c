@@ -62,8 +62,15 @@ static int16_t init_transactional(struct txn_shard *shard, struct transaction *t
 {
     const struct init_producer_id_request *request = call->request;
     struct init_producer_id_response *response = call->response;
+    bool was_ongoing = txn != NULL && txn->state.transaction_status == TXN_ONGOING;
     int16_t error = txn != NULL ? assign_next_epoch(txn, request, response)
                                 : assign_new_id(shard->service, response);
+    if (was_ongoing && txn->state.transaction_status != TXN_ONGOING) {
+        logger_info(env_logger(shard->service->env),
+                    "%s at %s fenced the producer of transactional id %s, which aborts its open "
+                    "transaction",
+                    call->principal, call->client_host, txn->id);
+    }
     if (error != KAFKA_NONE) {
         return error;
     }

@@ -47,6 +47,10 @@ static void send(struct executor *executor)
         admin_send_security(&executor->request, executor->client, a, false, on_response, executor);
         return;
     }
+    if (a->spec.id == ACTION_ABORT_TRANSACTION) {
+        admin_send_abort(&executor->request, executor->client, &a->plan, on_response, executor);
+        return;
+    }
     switch (a->batch.phase) {
     case ACTION_PHASE_REPLICAS:
         admin_send_reassignments(&executor->request, executor->client, &a->plan, a->batch,

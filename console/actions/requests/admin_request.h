@@ -64,6 +64,9 @@ void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
 void admin_send_security(struct admin_request *r, struct admin_client *client,
                          const struct action *a, bool validate_only, admin_request_done_fn *done,
                          void *ctx);
+/* Sends InitProducerId and WriteTxnMarkers (KIP-664). `plan` must stay valid until `done` runs. */
+void admin_send_abort(struct admin_request *r, struct admin_client *client,
+                      const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
 /* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
 void admin_request_free(struct admin_request *r);
 

@@ -271,6 +271,7 @@ static void read_consumer(struct model *draft, struct model_member *to,
         .member_id = text_of(draft, from->member_id),
         .client_id = text_of(draft, from->client_id),
         .host = text_of(draft, from->client_host),
+        .epoch = from->member_epoch,
         .partitions = arena_array(&draft->arena, (size_t)count + 1, sizeof *to->partitions)};
     for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
         const struct consumer_group_describe_response_topic *t =
@@ -302,7 +303,8 @@ void apply_consumer_groups(struct model *draft, const struct consumer_group_desc
         g->assigned_epoch = from->assignment_epoch;
         for (int32_t j = 0; j < from->members.count; j++) {
             read_consumer(draft, &g->members[j], &from->members.items[j]);
-            g->members_behind += is_behind(&from->members.items[j], from->assignment_epoch);
+            g->members[j].reconciling = is_behind(&from->members.items[j], from->assignment_epoch);
+            g->members_behind += g->members[j].reconciling;
         }
         merge_assignments(draft, g);
     }

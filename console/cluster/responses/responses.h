@@ -60,9 +60,6 @@ void apply_replica_sizes(struct model *draft, int32_t broker,
 /* Applies the eligible leader replicas (KIP-966) from DescribeTopicPartitions. */
 void apply_eligible_leaders(struct model *draft,
                             const struct describe_topic_partitions_response *r);
-/* These name the open transaction that a group waits for: first its producer, then its id. */
-void apply_blocking_producers(struct model *draft, const struct describe_producers_response *r);
-void apply_blocking_transactions(struct model *draft, const struct list_transactions_response *r);
 /* Finds the next consumable record of each group whose position a read_committed Fetch has read. */
 void apply_committed_records(struct model *draft, const struct fetch_request *request,
                              const struct fetch_response *r);

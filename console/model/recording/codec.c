@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "console/model/transactions.h"
 
 struct codec {
     struct bytes *out; /* NULL when decoding. */
@@ -300,6 +301,8 @@ static void visit_member(struct codec *c, struct model_member *mb)
     visit_name(c, &mb->member_id);
     visit_name(c, &mb->client_id);
     visit_name(c, &mb->host);
+    visit_int32(c, &mb->epoch);
+    visit_bool(c, &mb->reconciling);
     mb->partition_count = visit_count(c, mb->partition_count, 2);
     mb->partitions = visit_array(c, mb->partitions, mb->partition_count, sizeof *mb->partitions);
     for (int i = 0; i < mb->partition_count && !c->failed; i++) {
@@ -331,6 +334,7 @@ static void visit_offset(struct codec *c, struct model_offset *o, int members)
         visit_int64(c, &b->record_ms);
         visit_int64(c, &b->producer_id);
         visit_string(c, &b->transactional_id);
+        visit_bool(c, &b->hanging);
     }
 }
 
@@ -365,6 +369,41 @@ static void visit_group(struct codec *c, struct model_group *g)
     g->offsets = visit_array(c, g->offsets, g->offset_count, sizeof *g->offsets);
     for (int i = 0; i < g->offset_count && !c->failed; i++) {
         visit_offset(c, &g->offsets[i], g->member_count);
+    }
+}
+
+static void visit_transaction(struct codec *c, struct model_transaction *t)
+{
+    visit_name(c, &t->name);
+    visit_int64(c, &t->producer_id);
+    t->status = (enum transaction_status)visit_enum(c, (int)t->status, TRANSACTION_HANGING + 1);
+    visit_string(c, &t->doubt);
+    visit_int32(c, &t->coordinator);
+    visit_string(c, &t->state);
+    visit_int64(c, &t->producer_epoch);
+    visit_int64(c, &t->timeout_ms);
+    visit_int64(c, &t->started_ms);
+    t->partition_count = visit_count(c, t->partition_count, 6);
+    t->partitions = visit_array(c, t->partitions, t->partition_count, sizeof *t->partitions);
+    for (int i = 0; i < t->partition_count && !c->failed; i++) {
+        struct transaction_partition *p = &t->partitions[i];
+        visit_name(c, &p->topic);
+        visit_int32(c, &p->partition);
+        p->status = (enum transaction_status)visit_enum(c, (int)p->status, TRANSACTION_HANGING + 1);
+        visit_int64(c, &p->first_offset);
+        visit_int64(c, &p->last_record_ms);
+        visit_int32(c, &p->producer_epoch);
+    }
+}
+
+static void visit_transactions(struct codec *c, struct model_transactions *all)
+{
+    all->unchecked = visit_enum(c, all->unchecked, INT32_MAX / 2);
+    visit_bool(c, &all->idle_omitted);
+    all->count = visit_count(c, all->count, 10);
+    all->items = visit_array(c, all->items, all->count, sizeof *all->items);
+    for (int i = 0; i < all->count && !c->failed; i++) {
+        visit_transaction(c, &all->items[i]);
     }
 }
 
@@ -466,6 +505,7 @@ static void visit_model(struct codec *c)
     }
     if (!c->failed) {
         visit_security(c, &m->security);
+        visit_transactions(c, &m->transactions);
         visit_quorum(c, &m->quorum);
         visit_trends(c, m);
     }

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/buf.h"
+#include "console/model/transactions.h"
 
 struct redactor {
     struct model *m;
@@ -111,6 +112,13 @@ const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT
     }
     for (int i = 0; i < r.m->group_count; i++) {
         redact_group(&r, &r.m->groups[i]);
+    }
+    for (int i = 0; i < r.m->transactions.count; i++) {
+        struct model_transaction *t = &r.m->transactions.items[i];
+        redact_name(&r, "txn", &t->name);
+        for (int j = 0; j < t->partition_count; j++) {
+            redact_topic(&r, &t->partitions[j].topic);
+        }
     }
     for (int i = 0; i < r.m->event_count; i++) {
         redact_event(&r, &r.m->events[i]);

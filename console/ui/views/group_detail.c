@@ -6,6 +6,7 @@
 #include "console/ui/views/view.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
+#include "console/model/group_rebalance.h"
 
 struct line {
     const struct model_offset *offset; /* NULL for a member without partitions. */
@@ -89,6 +90,10 @@ static void client_value(const struct row *row, struct cell *c)
     const struct line *l = row->item;
     cell_text(c, l->member == NULL ? glyph(GLYPH_NONE) : l->member->client_id);
     c->style = l->member == NULL ? STYLE_DIM : STYLE_NORMAL;
+    if (l->member != NULL && group_waits_for(row->owner, l->member)) {
+        text_add(c->text, " (awaited)");
+        c->style = STYLE_WARNING;
+    }
 }
 
 static void host_value(const struct row *row, struct cell *c)
@@ -179,19 +184,13 @@ static const char *describe_problem(const struct model_group *g, char out[TEXT_M
     for (int i = 0; i < g->offset_count; i++) {
         uncommitted = uncommitted || g->offsets[i].committed == MODEL_NONE;
     }
-    if (model_group_is_rebalancing(g)) {
-        return "rebalance in progress: consumption is paused until membership is stable";
-    }
-    if (model_group_cause(g, &cause)) {
-        out[0] = '\0';
-        text_add(out, "%s; %s", cause.what, cause.remedy);
+    out[0] = '\0';
+    if (group_describe_rebalance(g, out)) {
         return out;
     }
-    if (g->epoch != g->assigned_epoch) {
-        return "members or subscriptions changed; a new assignment is pending";
-    }
-    if (g->members_behind > 0) {
-        return "rebalance in progress: members are still revoking or acquiring partitions";
+    if (model_group_cause(g, &cause)) {
+        text_add(out, "%s; %s", cause.what, cause.remedy);
+        return out;
     }
     return uncommitted ? "some partitions have no committed offset" : NULL;
 }
@@ -245,6 +244,16 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     return true;
 }
 
+static const struct model_offset *group_offset(const struct view *v, const struct row *row)
+{
+    const struct line *l = row->item;
+    int count;
+    (void)v;
+    return l->offset != NULL && l->offset->progress == MODEL_BLOCKED
+               ? l->offset
+               : model_worst_offset(row->owner, &count);
+}
+
 const struct view_ops view_group = {
     .name = "group",
     .columns = columns,
@@ -253,6 +262,7 @@ const struct view_ops view_group = {
     .rows_from = MODEL_GROUPS,
     .resets = true,
     .load = load,
+    .group_offset = group_offset,
     .has_problem = has_problem,
     .open = open_row,
     .head = header_line,

@@ -1,6 +1,7 @@
 #include "console/ui/views/view.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
+#include "console/model/group_rebalance.h"
 
 static void name_value(const struct row *row, struct cell *c)
 {
@@ -89,6 +90,13 @@ static void progress_value(const struct row *row, struct cell *c)
     c->number = (int64_t)progress;
     c->numeric = true;
     c->style = view_progress_style(progress);
+    /* A rebalance explains why partitions are stalled or have no member. */
+    char awaited[TEXT_MAX] = "waits for ";
+    if (progress <= MODEL_STALLED && !model_is_stale(row->owner, g->members_read_ms) &&
+        group_name_awaited(g, awaited) != NULL) {
+        cell_text(c, awaited);
+        c->style = progress == MODEL_STALLED ? STYLE_CRITICAL : STYLE_WARNING;
+    }
 }
 
 static const struct column columns[] = {
@@ -118,7 +126,7 @@ static void load(struct view *v)
 static bool has_problem(const struct row *row)
 {
     const struct model_group *g = row->item;
-    return g->progress > MODEL_KEEPS_UP || g->error != NULL ||
+    return g->progress > MODEL_KEEPS_UP || g->error != NULL || g->members_behind > 0 ||
            (g->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(g) > 0);
 }
 
@@ -128,6 +136,13 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     to->id = VIEW_GROUP;
     to->group = row->id.name;
     return true;
+}
+
+static const struct model_offset *group_offset(const struct view *v, const struct row *row)
+{
+    int count;
+    (void)v;
+    return model_worst_offset(row->item, &count);
 }
 
 const struct view_ops view_groups = {
@@ -140,6 +155,7 @@ const struct view_ops view_groups = {
     .resets = true,
     .deletes = true,
     .load = load,
+    .group_offset = group_offset,
     .has_problem = has_problem,
     .open = open_row,
 };

@@ -159,6 +159,8 @@ static enum view_id detail_view(enum model_reason_id id)
         return VIEW_GROUPS;
     case MODEL_REASON_CERTIFICATE:
         return VIEW_CERTIFICATES;
+    case MODEL_REASON_HANGING:
+        return VIEW_TRANSACTIONS;
     case MODEL_REASON_THROTTLED:
         return VIEW_TOPICS;
     case MODEL_REASON_REASSIGNING:
@@ -208,6 +210,15 @@ static const struct model_group *lagging_group(const struct view *v, size_t inde
     return o != NULL && index < (size_t)o->groups.count ? o->groups.top[index].item : NULL;
 }
 
+static const struct model_offset *group_offset(const struct view *v, const struct row *row)
+{
+    const struct overview_line *l = row->item;
+    int count;
+    return l->cause.group == NULL
+               ? NULL
+               : model_worst_offset(model_find_group(v->model, l->cause.group), &count);
+}
+
 const struct view_ops view_overview = {
     .name = "overview",
     .columns = columns,
@@ -217,6 +228,7 @@ const struct view_ops view_overview = {
     .elects = VIEW_ELECTS_ALL,
     .lagging_group = lagging_group,
     .load = load,
+    .group_offset = group_offset,
     .has_problem = has_problem,
     .open = open_row,
     .head = header_line,

@@ -229,6 +229,11 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     return position_parse_browsing("", 0, &to->from);
 }
 
+static const struct model_offset *group_offset(const struct view *v, const struct row *row)
+{
+    return model_blocked_offset(v->model, row->item);
+}
+
 const struct view_ops view_partitions = {
     .name = "partitions",
     .columns = columns,
@@ -238,6 +243,7 @@ const struct view_ops view_partitions = {
     .elects = VIEW_ELECTS_PARTITION,
     .has_settings = true,
     .load = load,
+    .group_offset = group_offset,
     .has_problem = has_problem,
     .open = open_row,
 };

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/model/transactions.h"
 
 static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_OVERVIEW] = &view_overview,
@@ -22,6 +23,8 @@ static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_CONTEXTS] = &view_contexts,
     [VIEW_DRAFT] = &view_draft,
     [VIEW_HELP] = &view_help,
+    [VIEW_TRANSACTIONS] = &view_transactions,
+    [VIEW_TRANSACTION] = &view_transaction,
     [VIEW_USERS] = &view_users,
     [VIEW_ACLS] = &view_acls,
     [VIEW_QUOTAS] = &view_quotas,
@@ -41,7 +44,7 @@ bool view_is_specific_key(enum input input)
            input == INPUT_RESET || input == INPUT_EVACUATE || input == INPUT_DESCRIBE ||
            input == INPUT_DELETE || input == INPUT_CANCEL || input == INPUT_SEEK ||
            input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
-           input == INPUT_REPUBLISH || input == INPUT_ADD;
+           input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -59,6 +62,8 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops->elects == VIEW_ELECTS_PARTITION;
     case INPUT_CANCEL:
         return ops == &view_reassignments || ops == &view_messages;
+    case INPUT_ABORT:
+        return ops->rows_from == MODEL_TRANSACTIONS;
     case INPUT_RESET:
         return ops->resets;
     case INPUT_EVACUATE:
@@ -91,13 +96,17 @@ const char *view_required_acls(enum model_part_id part)
         [MODEL_SETTINGS] = "DescribeConfigs (DESCRIBE_CONFIGS on topics or the cluster)",
         [MODEL_OFFSETS] = "ListOffsets (DESCRIBE on topics)",
         [MODEL_GROUPS] = "ListGroups (DESCRIBE on groups or the cluster)",
-        [MODEL_MEMBERS] = ("DescribeGroups, ConsumerGroupDescribe, ShareGroupDescribe, "
-                           "OffsetFetch, DescribeShareGroupOffsets (DESCRIBE on groups and "
-                           "topics); to explain lag, Fetch, DescribeProducers (READ on topics), "
-                           "ListTransactions (DESCRIBE on transactional ids)"),
+        [MODEL_MEMBERS] =
+            ("DescribeGroups, ConsumerGroupDescribe, ShareGroupDescribe, "
+             "OffsetFetch, DescribeShareGroupOffsets (DESCRIBE on groups and "
+             "topics); to explain lag, Fetch, DescribeProducers (READ on topics), "
+             "ListTransactions, DescribeTransactions (DESCRIBE on transactional ids)"),
         [MODEL_USERS] = "DescribeUserScramCredentials (DESCRIBE on the cluster)",
         [MODEL_ACLS] = "DescribeAcls (DESCRIBE on the cluster)",
         [MODEL_QUOTAS] = "DescribeClientQuotas (DESCRIBE_CONFIGS on the cluster)",
+        [MODEL_TRANSACTIONS] = ("ListTransactions, DescribeTransactions (DESCRIBE on transactional "
+                                "ids); to find hanging ones, DescribeProducers (READ on topics), "
+                                "DescribeAcls (DESCRIBE on the cluster)"),
         [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
         [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",
         [MODEL_REASSIGNMENTS] = "ListPartitionReassignments (DESCRIBE on the cluster)",
@@ -119,7 +128,8 @@ bool view_by_name(const char *name, enum view_id *id)
 
 bool view_extra_by_name(const char *name, enum view_id *id)
 {
-    static const enum view_id ids[] = {VIEW_GROUP, VIEW_MESSAGES, VIEW_EXPLAIN, VIEW_CONTEXTS};
+    static const enum view_id ids[] = {VIEW_GROUP, VIEW_TRANSACTION, VIEW_MESSAGES, VIEW_EXPLAIN,
+                                       VIEW_CONTEXTS};
     for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
         if (strcmp(views[ids[i]]->name, name) == 0) {
             *id = ids[i];
@@ -137,6 +147,7 @@ struct view *view_new(const struct view_target *to)
     v->scope.topic = to->topic == NULL ? NULL : mem_strdup(to->topic);
     v->scope.group = to->group == NULL ? NULL : mem_strdup(to->group);
     v->scope.command = to->command == NULL ? NULL : mem_strdup(to->command);
+    v->scope.transaction = to->transaction == NULL ? NULL : mem_strdup(to->transaction);
     v->scope.broker = to->broker;
     v->scope.reason = to->reason;
     v->scope.partition = to->partition;
@@ -166,6 +177,7 @@ void view_free(struct view *v)
     mem_free(v->message);
     mem_free(v->scope.command);
     mem_free(v->scope.topic);
+    mem_free(v->scope.transaction);
     mem_free(v->scope.group);
     mem_free(v);
 }
@@ -201,6 +213,13 @@ void view_release_snapshot(struct view *v)
     v->model = NULL;
 }
 
+const struct model_transaction *view_blocking_transaction(const struct view *v)
+{
+    const struct row *row = v->ops->group_offset == NULL ? NULL : table_selected(&v->table);
+    const struct model_offset *o = row == NULL ? NULL : v->ops->group_offset(v, row);
+    return o != NULL && o->progress == MODEL_BLOCKED ? transaction_blocking(v->model, o) : NULL;
+}
+
 char *view_title(const struct view *v, char out[TEXT_MAX])
 {
     char safe[TEXT_MAX];
@@ -218,6 +237,9 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     }
     if (v->scope.group != NULL) {
         text_add(out, " %s", text_sanitize(v->scope.group, safe));
+    }
+    if (v->scope.transaction != NULL) {
+        text_add(out, " %s", text_sanitize(v->scope.transaction, safe));
     }
     if (v->scope.broker != MODEL_NO_BROKER) {
         text_add(out, " on broker %d", (int)v->scope.broker);

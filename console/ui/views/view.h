@@ -22,18 +22,20 @@ enum view_id {
     VIEW_QUORUM,
     VIEW_EVENTS, /* Changes observed since the console started. */
     VIEW_REASSIGNMENTS,
+    VIEW_TRANSACTIONS,
     VIEW_USERS, /* These four share the Security tab, in the order of enum security_kind. */
     VIEW_ACLS,
     VIEW_QUOTAS,
     VIEW_CERTIFICATES,
     VIEW_CONFIGS,
     VIEW_LOG_DIRS,
-    VIEW_GROUP,    /* One group's members and offsets. */
-    VIEW_MESSAGES, /* The records of a topic or partition that match a query. */
-    VIEW_MESSAGE,  /* One record in full. */
-    VIEW_DRAFT,    /* The preview of a record to produce. */
-    VIEW_CONTEXTS, /* The clusters defined in console.ini. */
-    VIEW_EXPLAIN,  /* How the ACLs decide one request. */
+    VIEW_GROUP,       /* One group's members and offsets. */
+    VIEW_MESSAGES,    /* The records of a topic or partition that match a query. */
+    VIEW_MESSAGE,     /* One record in full. */
+    VIEW_DRAFT,       /* The preview of a record to produce. */
+    VIEW_CONTEXTS,    /* The clusters defined in console.ini. */
+    VIEW_EXPLAIN,     /* How the ACLs decide one request. */
+    VIEW_TRANSACTION, /* The partitions of one transaction. */
     VIEW_HELP,
     VIEW_COUNT,
     VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
@@ -44,6 +46,7 @@ struct view_scope {
     char *topic;       /* Show only this topic, or all topics if NULL. The view owns the string. */
     int32_t partition; /* The partition whose records are shown; used only by the message views. */
     char *group;
+    char *transaction;
     char *command;  /* The list or explain command whose result is shown, or NULL. */
     int32_t broker; /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
@@ -97,6 +100,7 @@ struct view_target {
     struct position from;
     const struct message *message;
     const char *group;
+    const char *transaction;
     const char *command;
     int32_t broker;
     enum model_reason_id reason;
@@ -142,6 +146,8 @@ struct view_ops {
     /* Called when the user presses Enter on `row`. Stores the detail view to open in `to`, or
      * returns false if the row has none. This callback may be NULL. */
     bool (*open)(const struct view *v, const struct row *row, struct view_target *to);
+    /* Returns the group offset whose status the row shows, or NULL. This callback may be NULL. */
+    const struct model_offset *(*group_offset)(const struct view *v, const struct row *row);
     /* Writes line number `index` of the text above the table to `line`, or returns false if there
      * is no such line. This callback may be NULL. */
     bool (*head)(const struct view *v, int index, struct cell *line);
@@ -175,6 +181,8 @@ extern const struct view_ops view_acls;
 extern const struct view_ops view_quotas;
 extern const struct view_ops view_certificates;
 extern const struct view_ops view_explain;
+extern const struct view_ops view_transactions;
+extern const struct view_ops view_transaction;
 extern const struct view_ops view_help;
 
 const struct view_ops *view_ops_of(enum view_id id);
@@ -188,8 +196,8 @@ bool view_is_specific_key(enum input input);
 const char *view_required_acls(enum model_part_id part);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
-/* Looks up "group", "messages", "explain" or "contexts" by name. --once accepts these views in
- * addition to the cluster-wide ones. */
+/* Looks up "group", "transaction", "messages", "explain" or "contexts" by name. --once accepts
+ * these views in addition to the cluster-wide ones. */
 bool view_extra_by_name(const char *name, enum view_id *id);
 
 /* Creates the view described by `to`, copying its strings. Free it with view_free. */
@@ -203,6 +211,8 @@ void view_show(struct view *v, const struct model *m);
 void view_release_snapshot(struct view *v);
 /* Reloads the rows after a change to hide_internal, problems_only or format. */
 void view_reload(struct view *v);
+/* Returns the open transaction that blocks the selected row, or NULL. */
+const struct model_transaction *view_blocking_transaction(const struct view *v);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */
 char *view_title(const struct view *v, char out[TEXT_MAX]);
 

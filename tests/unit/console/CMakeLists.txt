@@ -45,6 +45,10 @@ foreach(test test_console_responses test_console_quorum test_console_configs)
     USES console_responses console_model wire base)
 endforeach()
 
+unit_test(test_console_transactions
+  SOURCES test_console_transactions.c
+  USES console_actions console_responses console_recording console_model wire base)
+
 unit_test(test_console_poller
   SOURCES test_console_poller.c fake_cluster.c
   USES console_cluster console_model client wire base

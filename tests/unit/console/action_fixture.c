@@ -65,3 +65,11 @@ void save_response(void *ctx, const struct action_response *reply)
     last_response = *reply;
     snprintf(last_message, sizeof last_message, "%s", reply->message == NULL ? "" : reply->message);
 }
+
+void admin_client_defer(struct admin_client *a, uint64_t delay_ms, void (*callback)(void *ctx),
+                        void *ctx)
+{
+    (void)a;
+    (void)delay_ms;
+    callback(ctx);
+}

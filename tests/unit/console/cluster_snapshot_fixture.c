@@ -69,8 +69,8 @@ static void add_groups(struct model *m)
     g[0].offsets_state = MODEL_READ;
     g[0].members = arena_array(&m->arena, 2, sizeof *g[0].members);
     g[0].member_count = 2;
-    g[0].members[0] = (struct model_member){"m-1", "rdkafka", "/127.0.0.1", assigned, 2};
-    g[0].members[1] = (struct model_member){"m-2", "rdkafka", "/127.0.0.1", NULL, 0};
+    g[0].members[0] = (struct model_member){"m-1", "rdkafka", "/127.0.0.1", assigned, 2, 0, false};
+    g[0].members[1] = (struct model_member){"m-2", "rdkafka", "/127.0.0.1", NULL, 0, 0, false};
     g[0].offsets = arena_array(&m->arena, 3, sizeof *g[0].offsets);
     g[0].offset_count = 3;
     static const int64_t committed[] = {60, MODEL_NONE, 5};

@@ -1,0 +1,133 @@
+#include "console/model/transactions.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "console/model/freshness.h"
+
+void transactions_copy(struct arena *arena, struct model_transactions *all)
+{
+    const struct model_transaction *from = all->items;
+    all->items = arena_array(arena, (size_t)all->count, sizeof *from);
+    for (int i = 0; i < all->count; i++) {
+        struct model_transaction *t = &all->items[i];
+        *t = from[i];
+        t->name = arena_strdup(arena, t->name);
+        t->state = t->state == NULL ? NULL : arena_strdup(arena, t->state);
+        t->doubt = t->doubt == NULL ? NULL : arena_strdup(arena, t->doubt);
+        t->partitions = arena_array(arena, (size_t)t->partition_count, sizeof *t->partitions);
+        for (int j = 0; j < t->partition_count; j++) {
+            t->partitions[j] = from[i].partitions[j];
+            t->partitions[j].topic = arena_strdup(arena, t->partitions[j].topic);
+        }
+    }
+}
+
+int transaction_count_partitions(const struct model_transaction *t, enum transaction_status status)
+{
+    int count = 0;
+    for (int i = 0; i < t->partition_count; i++) {
+        count += t->partitions[i].status == status;
+    }
+    return count;
+}
+
+int transactions_count(const struct model *m, enum transaction_status status)
+{
+    int count = 0;
+    for (int i = 0; i < m->transactions.count; i++) {
+        count += transaction_count_partitions(&m->transactions.items[i], status) > 0;
+    }
+    return count;
+}
+
+const struct model_transaction *transaction_find(const struct model *m, const char *name)
+{
+    const struct model_transaction *by_producer = NULL;
+    for (int i = 0; i < m->transactions.count; i++) {
+        const struct model_transaction *t = &m->transactions.items[i];
+        char alias[32];
+        if (strcmp(t->name, name) == 0) {
+            return t;
+        }
+        snprintf(alias, sizeof alias, "producer:%lld", (long long)t->producer_id);
+        by_producer = strcmp(alias, name) == 0 ? t : by_producer;
+    }
+    return by_producer;
+}
+
+const struct model_transaction *transaction_blocking(const struct model *m,
+                                                     const struct model_offset *o)
+{
+    for (int i = 0; model_at_open_transaction(o) && i < m->transactions.count; i++) {
+        if (m->transactions.items[i].producer_id == model_backlog_of(o)->producer_id) {
+            return &m->transactions.items[i];
+        }
+    }
+    return NULL;
+}
+
+bool transaction_blocks_group(const struct transaction_partition *p, const struct model_group *g)
+{
+    const struct model_offset *o =
+        g->progress == MODEL_KEEPS_UP
+            ? NULL
+            : model_find_offset(g, g->offset_count, p->topic, p->partition);
+    return o != NULL && model_at_open_transaction(o) && o->stable_offset == p->first_offset;
+}
+
+bool transaction_state_is_active(const char *state)
+{
+    return state != NULL && strcmp(state, "Empty") != 0 && strcmp(state, "Dead") != 0 &&
+           strcmp(state, "CompleteCommit") != 0 && strcmp(state, "CompleteAbort") != 0;
+}
+
+int64_t transaction_age_ms(const struct model *m, const struct model_transaction *t)
+{
+    int64_t since_ms = t->status == TRANSACTION_OWNED ? t->started_ms : 0;
+    for (int i = 0; t->status > TRANSACTION_OWNED && i < t->partition_count; i++) {
+        const struct transaction_partition *p = &t->partitions[i];
+        if (p->status == t->status && p->last_record_ms > since_ms) {
+            since_ms = p->last_record_ms;
+        }
+    }
+    return t->status == TRANSACTION_IDLE ? MODEL_NONE
+                                         : model_age_ms(m, since_ms > 0 ? since_ms : 0);
+}
+
+const char *transaction_status_name(enum transaction_status status)
+{
+    static const char *const names[] = {"idle", "open", "unverified", "checking", "hanging"};
+    return names[status];
+}
+
+void transaction_list_partitions(const struct model_transaction *t, char out[TEXT_MAX])
+{
+    enum { MAX_LISTED = 3 };
+    int count = 0;
+    for (int i = 0; i < t->partition_count; i++) {
+        const struct transaction_partition *p = &t->partitions[i];
+        if (p->status == t->status && ++count <= MAX_LISTED) {
+            text_add(out, "%s%s-%d", count == 1 ? "" : ", ", p->topic, (int)p->partition);
+        }
+    }
+    if (count > MAX_LISTED) {
+        text_add(out, " and %d more", count - MAX_LISTED);
+    }
+}
+
+void transactions_describe_hanging(const struct model *m, struct model_cause *out)
+{
+    int count = 0;
+    for (int i = 0; i < m->transactions.count; i++) {
+        const struct model_transaction *t = &m->transactions.items[i];
+        if (t->status == TRANSACTION_HANGING && ++count == 1) {
+            text_add(out->what, "transaction %s is hanging", t->name);
+            text_add(out->symptoms, "it blocks read_committed consumers of ");
+            transaction_list_partitions(t, out->symptoms);
+        }
+    }
+    if (count > 1) {
+        text_add(out->symptoms, " (%d hanging transactions in total)", count);
+    }
+}

@@ -1,0 +1,343 @@
+/* The list of transactions, and the partitions of one transaction. */
+#include "console/model/transactions.h"
+
+#include "console/model/freshness.h"
+#include "console/ui/views/view.h"
+
+static void cell_duration(struct cell *c, int64_t time_ms)
+{
+    cell_estimate(c, model_or_unknown(time_ms));
+    if (model_known(time_ms)) {
+        text_age(time_ms, c->text);
+    }
+}
+
+static void cell_status(struct cell *c, enum transaction_status status)
+{
+    static const enum style styles[] = {STYLE_DIM, STYLE_GOOD, STYLE_WARNING, STYLE_WARNING,
+                                        STYLE_CRITICAL};
+    cell_text(c, transaction_status_name(status));
+    c->number = status;
+    c->numeric = true;
+    c->style = styles[status];
+}
+
+static void cell_waiting_groups(struct cell *c, const struct model *m,
+                                const struct transaction_partition *partitions, int count)
+{
+    cell_text(c, "");
+    c->style = STYLE_WARNING;
+    for (int i = 0; count > 0 && i < m->group_count; i++) {
+        bool waits = false;
+        for (int j = 0; j < count && !waits; j++) {
+            waits = transaction_blocks_group(&partitions[j], &m->groups[i]);
+        }
+        if (waits) {
+            text_add(c->text, "%s%s", c->text[0] == '\0' ? "" : ", ", m->groups[i].group);
+        }
+    }
+}
+
+static bool is_overdue(const struct model *m, const struct model_transaction *t)
+{
+    return t->status == TRANSACTION_OWNED && t->timeout_ms > 0 &&
+           transaction_age_ms(m, t) > t->timeout_ms;
+}
+
+static void name_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    cell_text(c, t->name);
+}
+
+static void status_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    cell_status(c, t->status);
+}
+
+static void state_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    cell_text(c, t->state);
+}
+
+static void age_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    cell_duration(c, transaction_age_ms(row->owner, t));
+    if (is_overdue(row->owner, t)) {
+        c->style = STYLE_WARNING;
+    }
+}
+
+static void timeout_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    cell_duration(c, t->timeout_ms);
+}
+
+static void elapsed_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    int64_t age_ms = transaction_age_ms(row->owner, t);
+    if (t->status == TRANSACTION_OWNED && t->timeout_ms > 0 && model_known(age_ms)) {
+        cell_meter(c, age_ms * 100 / t->timeout_ms, 100);
+        text_add(c->text, "%lld%%", (long long)c->number); /* Printed tables have no meters. */
+    }
+}
+
+static void coordinator_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    cell_id(c, t->coordinator == MODEL_NO_BROKER ? MODEL_UNKNOWN : t->coordinator);
+}
+
+static void producer_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    cell_id(c, t->producer_id);
+}
+
+static void epoch_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    cell_id(c, t->producer_epoch);
+}
+
+static void count_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    cell_number(c, t->partition_count);
+}
+
+static void partitions_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    transaction_list_partitions(t, c->text);
+}
+
+static void groups_value(const struct row *row, struct cell *c)
+{
+    const struct model_transaction *t = row->item;
+    cell_waiting_groups(c, row->owner, t->partitions, t->partition_count);
+}
+
+static const struct column list_columns[] = {
+    {"transaction", 20, 0, TEXT_NAME, 0, name_value},
+    {"status", 7, 0, TEXT_LEFT, 0, status_value},
+    {"state", 7, 0, TEXT_LEFT, 1, state_value},
+    {"age", 3, 0, TEXT_RIGHT, 0, age_value},
+    {"timeout", 7, 0, TEXT_RIGHT, 2, timeout_value},
+    {"timeout used", 12, 12, TEXT_LEFT, 8, elapsed_value},
+    {"coord", 5, 0, TEXT_RIGHT, 3, coordinator_value},
+    {"producer", 8, 0, TEXT_RIGHT, 4, producer_value},
+    {"epoch", 5, 0, TEXT_RIGHT, 7, epoch_value},
+    {"parts", 5, 0, TEXT_RIGHT, 1, count_value},
+    {"partitions", 14, 48, TEXT_LEFT, 6, partitions_value},
+    {"waiting groups", 14, 32, TEXT_LEFT, 5, groups_value},
+};
+
+static void load_list(struct view *v)
+{
+    for (int i = 0; i < v->model->transactions.count; i++) {
+        const struct model_transaction *t = &v->model->transactions.items[i];
+        if (v->scope.reason == MODEL_REASON_NONE || t->status == TRANSACTION_HANGING) {
+            table_add(&v->table, (struct row){{t->name, 0}, t, v->model});
+        }
+    }
+}
+
+static bool has_problem(const struct row *row)
+{
+    const struct model_transaction *t = row->item;
+    struct cell groups = {0};
+    groups_value(row, &groups);
+    return t->status > TRANSACTION_OWNED || is_overdue(row->owner, t) || groups.text[0] != '\0';
+}
+
+static bool open_transaction(const struct view *v, const struct row *row, struct view_target *to)
+{
+    (void)v;
+    to->id = VIEW_TRANSACTION;
+    to->transaction = row->id.name;
+    return true;
+}
+
+static bool list_header(const struct view *v, int index, struct cell *line)
+{
+    const struct model_transactions *all = &v->model->transactions;
+    int counts[TRANSACTION_HANGING + 1] = {0};
+    if (index > 0 || v->model->parts[MODEL_TRANSACTIONS].read_ms == 0) {
+        return false;
+    }
+    for (int i = 0; i < all->count; i++) {
+        counts[all->items[i].status]++;
+    }
+    for (enum transaction_status status = TRANSACTION_HANGING; status > TRANSACTION_IDLE;
+         status--) {
+        if (counts[status] > 0 || status == TRANSACTION_OWNED) {
+            text_add(line->text, "%d %s, ", counts[status], transaction_status_name(status));
+        }
+    }
+    if (all->idle_omitted) {
+        text_add(line->text, "too many idle ids to show");
+    } else {
+        text_add(line->text, "%d idle", counts[TRANSACTION_IDLE]);
+    }
+    if (all->unchecked > 0) {
+        text_add(line->text, "; partitions not checked (unavailable or no Read ACL): %d",
+                 (int)all->unchecked);
+    }
+    line->style = counts[TRANSACTION_HANGING] + all->unchecked > 0 ? STYLE_WARNING : STYLE_NORMAL;
+    return true;
+}
+
+static void partition_name_value(const struct row *row, struct cell *c)
+{
+    const struct transaction_partition *p = row->item;
+    text_add(c->text, "%s-%d", p->topic, (int)p->partition);
+}
+
+static void partition_status_value(const struct row *row, struct cell *c)
+{
+    const struct transaction_partition *p = row->item;
+    cell_status(c, p->status);
+}
+
+static void partition_leader_value(const struct row *row, struct cell *c)
+{
+    const struct transaction_partition *p = row->item;
+    const struct model_partition *part = model_find_partition(row->owner, p->topic, p->partition);
+    cell_id(c, part == NULL || part->leader == MODEL_NO_BROKER ? MODEL_NONE : part->leader);
+}
+
+static void partition_offset_value(const struct row *row, struct cell *c)
+{
+    const struct transaction_partition *p = row->item;
+    cell_number(c, p->first_offset);
+}
+
+static void partition_epoch_value(const struct row *row, struct cell *c)
+{
+    const struct transaction_partition *p = row->item;
+    cell_id(c, model_known(p->first_offset) ? p->producer_epoch : MODEL_UNKNOWN);
+}
+
+static void partition_record_value(const struct row *row, struct cell *c)
+{
+    const struct transaction_partition *p = row->item;
+    cell_duration(c, model_age_ms(row->owner, p->last_record_ms > 0 ? p->last_record_ms : 0));
+    text_add(c->text, "%s", model_known(c->number) ? " ago" : "");
+}
+
+static void partition_groups_value(const struct row *row, struct cell *c)
+{
+    const struct transaction_partition *p = row->item;
+    cell_waiting_groups(c, row->owner, p, 1);
+}
+
+static const struct column partition_columns[] = {
+    {"partition", 14, 0, TEXT_NAME, 0, partition_name_value},
+    {"status", 7, 0, TEXT_LEFT, 0, partition_status_value},
+    {"leader", 6, 0, TEXT_RIGHT, 3, partition_leader_value},
+    {"first offset", 12, 0, TEXT_RIGHT, 0, partition_offset_value},
+    {"epoch", 5, 0, TEXT_RIGHT, 4, partition_epoch_value},
+    {"last record", 11, 0, TEXT_RIGHT, 2, partition_record_value},
+    {"waiting groups", 14, 64, TEXT_LEFT, 1, partition_groups_value},
+};
+
+static void load_partitions(struct view *v)
+{
+    const struct model_transaction *t = transaction_find(v->model, v->scope.transaction);
+    for (int i = 0; t != NULL && i < t->partition_count; i++) {
+        const struct transaction_partition *p = &t->partitions[i];
+        table_add(&v->table, (struct row){{p->topic, p->partition}, p, v->model});
+    }
+}
+
+static bool open_records(const struct view *v, const struct row *row, struct view_target *to)
+{
+    const struct transaction_partition *p = row->item;
+    (void)v;
+    to->id = VIEW_MESSAGES;
+    to->topic = p->topic;
+    to->partition = p->partition;
+    to->from = (struct position){POSITION_OFFSET, p->first_offset};
+    return model_known(p->first_offset);
+}
+
+static void summarize(const struct model *m, const struct model_transaction *t, char out[TEXT_MAX])
+{
+    char text[TEXT_MAX];
+    if (t->state == NULL) {
+        text_add(out, "no coordinator lists producer %lld", (long long)t->producer_id);
+        return;
+    }
+    text_add(out, "state %s", t->state);
+    if (t->status == TRANSACTION_OWNED && t->started_ms > 0) {
+        text_add(out, ", age %s", text_age(transaction_age_ms(m, t), text));
+    }
+    if (t->timeout_ms > 0) {
+        text_add(out, ", timeout %s", text_age(t->timeout_ms, text));
+    }
+    text_add(out, ", coordinator %d, producer %lld, epoch %s", (int)t->coordinator,
+             (long long)t->producer_id, text_number(t->producer_epoch, text));
+}
+
+static bool detail_header(const struct view *v, int index, struct cell *line)
+{
+    const struct model_transaction *t = transaction_find(v->model, v->scope.transaction);
+    line->style = t == NULL || index > 0 ? STYLE_WARNING : STYLE_NORMAL;
+    if (t == NULL) {
+        text_add(line->text, "%s",
+                 v->model->parts[MODEL_TRANSACTIONS].state == MODEL_READ
+                     ? "no such transaction is open"
+                     : "waiting for the transaction coordinators");
+        return index == 0;
+    }
+    if (index == 0) {
+        summarize(v->model, t, line->text);
+    } else if (t->status == TRANSACTION_HANGING) {
+        text_add(
+            line->text,
+            "hanging: it will not time out, and blocks read_committed consumers until aborted");
+    } else if (t->doubt != NULL) {
+        text_add(line->text, "cannot tell if it is hanging: %s", t->doubt);
+    } else if (is_overdue(v->model, t)) {
+        text_add(
+            line->text,
+            "past its timeout: if it does not end soon, check its partitions' leaders and ISRs");
+    } else {
+        return false;
+    }
+    return index <= 1;
+}
+
+enum {
+    PARTS =
+        1u << MODEL_CLUSTER | 1u << MODEL_TRANSACTIONS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS
+};
+
+const struct view_ops view_transactions = {
+    .name = "transactions",
+    .columns = list_columns,
+    .column_count = sizeof list_columns / sizeof *list_columns,
+    .parts = PARTS,
+    .rows_from = MODEL_TRANSACTIONS,
+    .load = load_list,
+    .has_problem = has_problem,
+    .open = open_transaction,
+    .head = list_header,
+};
+
+const struct view_ops view_transaction = {
+    .name = "transaction",
+    .columns = partition_columns,
+    .column_count = sizeof partition_columns / sizeof *partition_columns,
+    .parts = PARTS,
+    .rows_from = MODEL_TRANSACTIONS,
+    .load = load_partitions,
+    .open = open_records,
+    .head = detail_header,
+};
