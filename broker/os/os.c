@@ -124,7 +124,9 @@ static void on_prepare(uv_prepare_t *prepare)
         return;
     }
     os_update_clock(os);
+    os_workers_defer_wakeups(os);
     env_run_due(&os->env);
+    os_workers_wake(os);
     os_update_clock(os);
     set_wake(os, os->stopping ? 0 : env_wait_ms(&os->env));
 }

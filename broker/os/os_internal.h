@@ -29,7 +29,8 @@ struct os_thread_pool {
     struct os *os;
     const char *name;
     unsigned size;
-    unsigned started; /* The number of threads started. Only the event loop uses this. */
+    unsigned started;          /* The number of threads started. Only the event loop uses this. */
+    unsigned deferred_wakeups; /* At most `size`. Only the event loop uses this. */
     pthread_t threads[OS_THREADS_MAX];
     pthread_mutex_t lock;
     pthread_cond_t work;
@@ -87,6 +88,7 @@ struct os {
     size_t random_left;
 
     struct os_thread_pool pools[OS_POOLS];
+    bool defers_wakeups;
     pthread_mutex_t done_lock;
     struct list done;              /* Completed jobs; guarded by done_lock. */
     size_t outstanding;            /* The number of submitted jobs whose `done` has not run yet. */
@@ -108,6 +110,10 @@ void os_update_clock(struct os *os);
 void os_workers_init(struct os *os);
 void os_workers_end(struct os *os); /* Joins the threads. No job may be outstanding. */
 void os_workers_deliver(struct os *os);
+/* Jobs that are submitted between these two calls share their thread wakeups. Waking a thread
+ * costs about as much as a small write, and one loop iteration often writes to many logs. */
+void os_workers_defer_wakeups(struct os *os);
+void os_workers_wake(struct os *os);
 struct env_queue *os_pool_queue_open(struct os_thread_pool *pool);
 struct env_queue *os_queue_open(struct env *env, enum env_worker worker);
 void os_queue_close(struct env *env, struct env_queue *queue);

@@ -150,19 +150,10 @@ void os_queue_close(struct env *env, struct env_queue *queue)
     }
 }
 
-void os_job_submit(struct env *env, struct env_queue *queue, struct env_job *job)
+/* Wakes or starts one thread, if a job is ready to run. */
+static void wake_worker(struct os_thread_pool *pool)
 {
-    struct os *os = (struct os *)env;
-    struct os_thread_pool *pool = queue->pool;
-    ASSERT(!queue->closed && !os->drained);
-    os->outstanding++;
-    queue->outstanding++;
-
     pthread_mutex_lock(&pool->lock);
-    list_push(&queue->jobs, &job->node);
-    if (!queue->running && list_empty(&queue->node)) {
-        list_push(&pool->ready_queues, &queue->node);
-    }
     bool has_work = !list_empty(&pool->ready_queues);
     bool has_idle_thread = pool->idle_count > 0;
     bool enough = pool->idle_count > pool->signalled_count;
@@ -182,6 +173,42 @@ void os_job_submit(struct env *env, struct env_queue *queue, struct env_job *job
             run_one(pool);
         }
         pthread_mutex_unlock(&pool->lock);
+    }
+}
+
+void os_job_submit(struct env *env, struct env_queue *queue, struct env_job *job)
+{
+    struct os *os = (struct os *)env;
+    struct os_thread_pool *pool = queue->pool;
+    ASSERT(!queue->closed && !os->drained);
+    os->outstanding++;
+    queue->outstanding++;
+
+    pthread_mutex_lock(&pool->lock);
+    list_push(&queue->jobs, &job->node);
+    if (!queue->running && list_empty(&queue->node)) {
+        list_push(&pool->ready_queues, &queue->node);
+    }
+    pthread_mutex_unlock(&pool->lock);
+    if (!os->defers_wakeups) {
+        wake_worker(pool);
+    } else if (pool->deferred_wakeups < pool->size) {
+        pool->deferred_wakeups++;
+    }
+}
+
+void os_workers_defer_wakeups(struct os *os)
+{
+    os->defers_wakeups = true;
+}
+
+void os_workers_wake(struct os *os)
+{
+    os->defers_wakeups = false;
+    for (int i = 0; i < OS_POOLS; i++) {
+        for (; os->pools[i].deferred_wakeups > 0; os->pools[i].deferred_wakeups--) {
+            wake_worker(&os->pools[i]);
+        }
     }
 }
 

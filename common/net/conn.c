@@ -304,6 +304,10 @@ static void on_socket(uv_poll_t *poll, int status, int events)
         net_layers_open(c);
         return;
     }
+    if (c->paused && !c->blocked && status < 0) {
+        s->events = 0; /* The error is reported after the pause, behind the remaining input. */
+        return;
+    }
     if (status < 0) {
         handle_socket_error(c);
         return;
@@ -315,6 +319,8 @@ static void on_socket(uv_poll_t *poll, int status, int events)
     if (events & UV_READABLE) {
         if (c->closed_by_owner) {
             discard_input(c);
+        } else if (c->paused) {
+            net_socket_poll(s, s->events & ~UV_READABLE, on_socket);
         } else {
             read_input(c);
         }
@@ -336,6 +342,9 @@ void net_conn_watch(struct net_conn *c)
         bool wants_input =
             is_reading(c) || ((c->closed_by_owner || c->state == NET_LINGER) && !c->input_ended);
         events = (wants_input ? UV_READABLE : 0) | (c->blocked ? UV_WRITABLE : 0);
+        /* Most pauses end before more input arrives, so polling stops only when it does arrive.
+         * That saves the system calls which remove and add the socket. */
+        events |= c->paused ? c->socket->events & UV_READABLE : 0;
     }
     net_socket_poll(c->socket, events, on_socket);
 }

@@ -348,6 +348,25 @@ static void nothing_is_delivered_while_paused(void **state)
     fixture_free(f);
 }
 
+static void a_reset_during_a_pause_is_reported_after_the_input(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new();
+    int fd = fixture_raw(f);
+    net_conn_pause(f->server.conn, true);
+    fixture_spin(f, 5);
+    assert_int_equal(write(fd, "\0\0\0\1a", 5), 5);
+    struct linger reset = {.l_onoff = 1};
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
+    close(fd);
+    fixture_spin(f, 20);
+    assert_int_equal(f->server.closed, 0);
+    net_conn_pause(f->server.conn, false);
+    UNTIL(f, f->server.closed == 1);
+    assert_int_equal(f->server.frames, 1);
+    fixture_free(f);
+}
+
 static void a_paused_reader_stops_the_writer(void **state)
 {
     (void)state;
@@ -397,6 +416,7 @@ int main(void)
         cmocka_unit_test(reset_is_reported),
         cmocka_unit_test(frames_before_a_reset_are_delivered),
         cmocka_unit_test(nothing_is_delivered_while_paused),
+        cmocka_unit_test(a_reset_during_a_pause_is_reported_after_the_input),
         cmocka_unit_test(a_paused_reader_stops_the_writer),
         cmocka_unit_test(nothing_is_sent_from_inside_the_call),
     };
