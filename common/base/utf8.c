@@ -40,9 +40,24 @@ size_t utf8_next(enum utf8_form form, const char *data, size_t size, uint32_t *c
     return length;
 }
 
+/* Returns true if all eight bytes are between 1 and 127. The subtraction sets a zero's top bit. */
+static bool is_ascii_word(const char *data)
+{
+    uint64_t word;
+    memcpy(&word, data, sizeof word);
+    return ((word | (word - 0x0101010101010101U)) & 0x8080808080808080U) == 0;
+}
+
 bool utf8_is_plain(const char *data, size_t size)
 {
-    for (size_t at = 0; at < size;) {
+    size_t at = 0;
+    while (size - at >= 8 && is_ascii_word(data + at)) {
+        at += 8;
+    }
+    if (at > 0 && size - at < 8 && is_ascii_word(data + size - 8)) {
+        return true;
+    }
+    while (at < size) {
         uint32_t code = (uint8_t)data[at];
         at += code < 0x80 ? 1 : utf8_next(UTF8_STANDARD, data + at, size - at, &code);
         if (code == 0 || code == UTF8_MALFORMED) {

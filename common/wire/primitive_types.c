@@ -31,11 +31,16 @@ const uint8_t *wire_get_raw(struct wire_in *in, size_t size)
     return at;
 }
 
-static uint64_t get_be(struct wire_in *in, size_t size)
+/* Once this is inlined and unrolled, the loop compiles to one load and a byte swap. */
+static inline uint64_t get_be(struct wire_in *in, size_t size)
 {
     const uint8_t *at = wire_get_raw(in, size);
+    if (at == NULL) {
+        return 0;
+    }
     uint64_t v = 0;
-    for (size_t i = 0; at != NULL && i < size; i++) {
+#pragma GCC unroll 8
+    for (size_t i = 0; i < size; i++) {
         v = (v << 8) | at[i];
     }
     return v;

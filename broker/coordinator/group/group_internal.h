@@ -39,7 +39,8 @@ struct groups {
 struct group_shard {
     struct coordinator_shard base;
     struct groups *service;
-    struct group *groups; /* Keyed by group ID. */
+    struct group *groups;     /* Keyed by group ID. */
+    struct group *last_found; /* Saves hashing the ID for each record of a commit. May be NULL. */
     struct pending_offsets pending_offsets;
     struct coordinator_timer expiry;
 };

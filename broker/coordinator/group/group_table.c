@@ -83,9 +83,13 @@ const struct image_topic *groups_find_topic(const struct groups *service, struct
 
 struct group *group_find(struct group_shard *shard, struct wire_str id)
 {
-    struct group *group = NULL;
-    if (shard != NULL) {
+    if (shard == NULL) {
+        return NULL;
+    }
+    struct group *group = shard->last_found;
+    if (group == NULL || !wire_str_equal(wire_str(group->id), id)) {
         HASH_FIND(hh, shard->groups, id.data, (unsigned)id.size, group);
+        shard->last_found = group;
     }
     return group;
 }
@@ -127,6 +131,7 @@ void group_free(struct group *group, int16_t error)
     }
     offsets_free(&group->offsets);
     HASH_DEL(group->shard->groups, group);
+    group->shard->last_found = NULL;
     mem_free(group->id);
     mem_free(group);
 }

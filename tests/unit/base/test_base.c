@@ -17,6 +17,7 @@
 #include "common/base/list.h"
 #include "tests/support/rng.h"
 #include "common/base/logger.h"
+#include "common/base/utf8.h"
 #include "common/base/uuid.h"
 
 static void arena_gives_zeroed_aligned_memory(void **state)
@@ -253,9 +254,30 @@ static void logger_filters_and_sanitizes(void **state)
     logger_error(NULL, "a NULL logger is ignored");
 }
 
+static void test_utf8_is_plain_checks_every_byte(void **state)
+{
+    (void)state;
+    char text[25];
+    for (size_t size = 1; size <= sizeof text; size++) {
+        for (size_t at = 0; at < size; at++) {
+            memset(text, 'a', size);
+            for (int byte = 0; byte < 256; byte++) {
+                text[at] = (char)byte;
+                assert_int_equal(utf8_is_plain(text, size), byte > 0 && byte < 128);
+            }
+            if (at > 0) {
+                text[at - 1] = '\xc3';
+                text[at] = '\xa9';
+                assert_true(utf8_is_plain(text, size));
+            }
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_utf8_is_plain_checks_every_byte),
         cmocka_unit_test(arena_gives_zeroed_aligned_memory),
         cmocka_unit_test(slices_keep_their_buf),
         cmocka_unit_test(bytes_grow),
