@@ -14,10 +14,13 @@ JARS = os.environ.get('APACHE_KAFKA_JARS', '')
 CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw'
 DEFAULTS = {'controller.listener.names': 'CONTROLLER', 'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
          'inter.broker.listener.name': 'PLAINTEXT', 'group.initial.rebalance.delay.ms': '0'}
+# Tests favour a fast start. Benchmarks need Kafka's usual heap and collector, and the optimizing compiler.
+JVM_OPTIONS = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
+BENCHMARK_JVM_OPTIONS = ['-Xms1g', '-Xmx1g', '-XX:+UseG1GC', '-XX:-UseDynamicNumberOfCompilerThreads']
 
 
 def java(*args):
-    return ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', JARS + '/*'] + list(args)
+    return ['java', *JVM_OPTIONS, '-cp', JARS + '/*'] + list(args)
 
 
 class ApacheBroker(cluster_fixture.Broker):
