@@ -79,6 +79,14 @@ test_kcat() {
         cmp - "$WORK/in"
 }
 
+# kcat commits its transaction at the end of its input. Offset 2 is the first commit marker.
+test_kcat_transactions() {
+    local kcat=(timeout 60 kcat -b "$ADDRESS" -t transactions-kcat)
+    seq 1 2 | "${kcat[@]}" -P -m 30 -X transactional.id=kcat &&
+        echo 3 | "${kcat[@]}" -P -m 30 -X transactional.id=kcat &&
+        "${kcat[@]}" -C -c 3 -f '%o:%s ' | cmp - <(printf '0:1 1:2 3:3 ')
+}
+
 test_librdkafka() {
     "$BUILD"/tests/integration/sequence_producer "$ADDRESS" interop-librdkafka 20000 0 >"$WORK/acked" || return 1
     kcat -C -b "$ADDRESS" -t interop-librdkafka -e -q -o beginning | cmp - <(seq 0 19999)
@@ -170,7 +178,9 @@ cluster_tests() {
     try client-failover python3 -B $HERE/three_broker_compatibility.py failover "${clients[@]}"
     [ -z "$HAVE_JAVA" ] || try kafka-joins-barnabas python3 -B $HERE/three_broker_compatibility.py apache
     [ -z "$HAVE_JAVA" ] || try barnabas-joins-kafka python3 -B $HERE/three_broker_compatibility.py joins
-    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try mixed-transactions "$CACHE/python/bin/python" -B $HERE/mixed_transactions.py
+    [ -z "$HAVE_JAVA" ] || try exactly-once "$CACHE/python/bin/python" -B $HERE/exactly_once.py
+    [ -z "$HAVE_JAVA" ] || try transactions-tool "$CACHE/python/bin/python" -B $HERE/transactions_tool.py
+    [ -z "$HAVE_JAVA" ] || try mixed-transactions "$CACHE/python/bin/python" -B $HERE/mixed_transactions.py
     [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/compare_console_with_kafka_tools.py
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
     [ -z "$HAVE_JAVA" ] || try console-acls env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_security.py
@@ -252,6 +262,7 @@ export CACHE JARS=$CACHE/java/jars CLASSES=$WORK/classes
 mkdir -p "$CACHE"
 start_broker
 try kcat test_kcat
+try kcat-transactions test_kcat_transactions
 try librdkafka test_librdkafka
 python_clients
 node_client

@@ -306,7 +306,7 @@ class Apache:
         self.log_path = os.path.join(self.root, 'log.%d' % self.starts)
         with open(self.log_path, 'w') as log:
             self.process = java('info', 'kafka.Kafka', self.settings, stdout=log, stderr=log)
-        end = time.monotonic() + 60
+        end = time.monotonic() + 180
         while 'Kafka Server started' not in self.log():
             assert self.process.poll() is None and time.monotonic() < end, 'Apache Kafka did not start:\n' + self.log()[-5000:]
             time.sleep(0.1)

@@ -1,4 +1,4 @@
-// Tests franz-go: topic creation, produce, group consumption, offset commit and deletion.
+// Tests franz-go: topic creation, produce, group consumption, offset commit, deletion and transactions.
 package main
 
 import (
@@ -95,5 +95,6 @@ func main() {
 	check(err, "delete group")
 	_, err = admin.DeleteTopics(ctx, topic)
 	check(err, "delete topic")
+	testTransactions(ctx, address, client)
 	fmt.Println("OK")
 }

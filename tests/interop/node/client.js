@@ -1,4 +1,4 @@
-// Tests kafkajs: topic creation, produce, group consumption, offset commit and deletion.
+// Tests kafkajs: topic creation, produce, group consumption, offset commit, deletion and transactions.
 const { Kafka, CompressionTypes, logLevel } = require('kafkajs')
 const assert = require('assert')
 
@@ -6,11 +6,11 @@ const [address] = process.argv.slice(2)
 const TOPIC = 'interop-kafkajs', GROUP = 'group-kafkajs', COUNT = 600
 const kafka = new Kafka({ clientId: 'interop', brokers: [address], logLevel: logLevel.ERROR })
 
-async function consume (expected, quietMs) {
+async function consume (expected, quietMs, topic = TOPIC) {
   const consumer = kafka.consumer({ groupId: GROUP })
   const got = []
   await consumer.connect()
-  await consumer.subscribe({ topics: [TOPIC], fromBeginning: true })
+  await consumer.subscribe({ topics: [topic], fromBeginning: true })
   await new Promise((resolve, reject) => {
     const timer = setTimeout(() => expected ? reject(new Error(`only ${got.length} records`)) : resolve(), quietMs)
     consumer.run({
@@ -22,6 +22,23 @@ async function consume (expected, quietMs) {
   })
   await consumer.disconnect()
   return got
+}
+
+// Aborts the second of three transactions. The first two also commit an offset.
+async function testTransactions (admin) {
+  const topic = 'interop-kafkajs-transactions'
+  await admin.createTopics({ topics: [{ topic, numPartitions: 1, replicationFactor: 1 }] })
+  const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
+  await producer.connect()
+  for (const value of ['1', '2', '3']) {
+    const transaction = await producer.transaction()
+    await transaction.send({ topic, messages: [{ value }] })
+    if (value !== '3') await transaction.sendOffsets({ consumerGroupId: topic, topics: [{ topic, partitions: [{ partition: 0, offset: value }] }] })
+    await (value === '2' ? transaction.abort() : transaction.commit())
+  }
+  await producer.disconnect()
+  assert.deepStrictEqual((await consume(2, 60000, topic)).map(message => String(message.value)), ['1', '3'])
+  assert.strictEqual((await admin.fetchOffsets({ groupId: topic, topics: [topic] }))[0].partitions[0].offset, '1')
 }
 
 async function main () {
@@ -52,6 +69,7 @@ async function main () {
   assert.strictEqual((await consume(0, 6000)).length, 0)
   await admin.deleteGroups([GROUP])
   await admin.deleteTopics({ topics: [TOPIC] })
+  await testTransactions(admin)
   await admin.disconnect()
   console.log('OK')
 }

@@ -1,8 +1,8 @@
-"""Tests kafka-python: topic creation, produce, group consumption, offset commit and deletion."""
+"""Tests kafka-python: topic creation, produce, group consumption, offset commit, deletion and transactions."""
 import sys
 import time
 
-from kafka import KafkaConsumer, KafkaProducer, TopicPartition
+from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
 from kafka.admin import KafkaAdminClient, NewTopic
 
 ADDRESS, TOPIC, GROUP, COUNT = sys.argv[1], 'interop-kafka-python', 'group-kafka-python', 600
@@ -41,5 +41,24 @@ assert committed == COUNT, committed
 again, committed = consume(0, 20)
 assert again == [] and committed == COUNT
 admin.delete_topics([TOPIC])
+
+# The second of three transactions is aborted. The first two also commit an offset.
+name = TOPIC + '-transactions'
+partition = TopicPartition(name, 0)
+admin.create_topics([NewTopic(name, num_partitions=1, replication_factor=1)])
+producer = KafkaProducer(bootstrap_servers=ADDRESS, transactional_id=name)
+producer.init_transactions()
+for number, end in enumerate([producer.commit_transaction, producer.abort_transaction, producer.commit_transaction], 1):
+    producer.begin_transaction()
+    producer.send(name, b'%d' % number).get(60)
+    if number < 3:
+        producer.send_offsets_to_transaction({partition: OffsetAndMetadata(number, '', -1)}, name)
+    end()
+producer.close()
+consumer = KafkaConsumer(name, bootstrap_servers=ADDRESS, isolation_level='read_committed', auto_offset_reset='earliest',
+                         consumer_timeout_ms=60000)
+assert [next(consumer).value, next(consumer).value] == [b'1', b'3']
+assert admin.list_consumer_group_offsets(name)[partition].offset == 1
+consumer.close()
 admin.close()
 print('OK')

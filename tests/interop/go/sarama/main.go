@@ -102,4 +102,5 @@ func main() {
 		expect("the offset found by time", must(client.GetOffset(topic, 0, timestamp)), 1+i)
 		expect("the consumed timestamp", (<-records).Timestamp.UnixMilli(), timestamp)
 	}
+	testTransactions(admin)
 }

@@ -1,0 +1,28 @@
+// A Kafka Streams application for exactly_once.py. It repartitions numbers by their last digit, and emits every running sum.
+// Usage: ExactlyOnceStreams BOOTSTRAP NAME
+import java.util.Properties;
+import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.*;
+
+public class ExactlyOnceStreams {
+    public static void main(String[] args) {
+        var config = new Properties();
+        config.put("bootstrap.servers", args[0]);
+        config.put("application.id", args[1]);
+        config.put("processing.guarantee", "exactly_once_v2");
+        config.put("replication.factor", 3);
+        config.put("statestore.cache.max.bytes", 0);
+        config.put("commit.interval.ms", 300);
+        config.put("transaction.timeout.ms", 60000);
+        config.put("session.timeout.ms", 6000);
+        config.put("heartbeat.interval.ms", 500);
+        config.put("default.key.serde", Serdes.StringSerde.class);
+        config.put("default.value.serde", Serdes.StringSerde.class);
+        var builder = new StreamsBuilder();
+        builder.<String, String>stream("input")
+                .groupBy((key, value) -> value.substring(value.length() - 1))
+                .reduce((sum, value) -> "" + (Long.parseLong(sum) + Long.parseLong(value)))
+                .toStream().to(args[1]);
+        new KafkaStreams(builder.build(), config).start();
+    }
+}
