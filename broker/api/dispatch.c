@@ -13,6 +13,9 @@
 #include "broker/api/handlers.h"
 #include "common/wire/string_codec.h"
 
+/* A request of at most UNCOUNTED_MAX_BYTES is too small to reach ELEMENTS_MAX. */
+enum { ELEMENTS_MAX = 1 << 20, LONG_NAME_BYTES = 256, UNCOUNTED_MAX_BYTES = 8 << 10 };
+
 int16_t request_decode_header(struct request *request, struct wire_in *in, struct err_text *why)
 {
     struct wire_request_header *header = &request->header;
@@ -42,6 +45,16 @@ int16_t request_decode_header(struct request *request, struct wire_in *in, struc
     return KAFKA_NONE;
 }
 
+/* An array element can take a single byte in a request, but hundreds in a handler's state and in
+ * the response. Handlers also copy or hash a topic's or group's name for each of its partitions. */
+static bool has_too_many_elements(const struct request *request, const struct wire_api *api)
+{
+    struct wire_value body =
+        wire_value_of(api->request, request->header.api_version, request->body);
+    return request->frame->size > UNCOUNTED_MAX_BYTES &&
+           wire_value_count_nested(body, LONG_NAME_BYTES) > ELEMENTS_MAX;
+}
+
 int16_t request_decode_body(struct request *request, struct wire_in *in, struct err_text *why)
 {
     const struct wire_api *api = wire_api_of(request->header.api_key);
@@ -55,6 +68,13 @@ int16_t request_decode_body(struct request *request, struct wire_in *in, struct 
     if (error != ERR_NONE) {
         err_set(why, "cannot decode %s request version %d: %s", api->name,
                 request->header.api_version, err_name(error));
+        return KAFKA_INVALID_REQUEST;
+    }
+    if (has_too_many_elements(request, api)) {
+        err_set(why,
+                "the %s request has too many entries (the limit is %d, or fewer with long names); "
+                "send several smaller requests",
+                api->name, ELEMENTS_MAX);
         return KAFKA_INVALID_REQUEST;
     }
     return KAFKA_NONE;

@@ -9,7 +9,8 @@
  * When the cache is full, a session that has been idle for two minutes is evicted, or else one of
  * lower priority (Kafka's FetchSessionCacheShard.tryEvict). If none can be evicted, or the cache
  * holds too many partitions, the request is served without a session. Follower sessions are large,
- * so they always expire after 30 idle seconds.
+ * so they always expire after 30 idle seconds. Other idle sessions expire once the cache holds half
+ * of its partition limit.
  *
  * Sessions are independent of connections, but belong to one principal. A delayed request fails if
  * its session is evicted, and gets an empty response if the client closes the session. */
@@ -23,6 +24,7 @@
 enum { FOLLOWER_IDLE_MS = 30000, SWEEP_EVERY_MS = 10000 };
 enum { EVICT_AFTER_MS = 120000, PARTITIONS_MAX = 1 << 20, EVICTION_BACKOFF_MS = 1000 };
 enum { EPOCH_NONE = -1, EPOCH_FULL = 0 };
+enum { TOPIC_NAME_MAX_BYTES = 249 };
 
 struct fetch_session {
     int32_t id;
@@ -155,7 +157,7 @@ static bool has_lower_priority(const struct fetch_session *a, const struct fetch
     return a->privileged != b->privileged ? b->privileged : a->size < b->size;
 }
 
-static void expire_follower_sessions(struct fetch_sessions *cache)
+static void expire_idle_sessions(struct fetch_sessions *cache)
 {
     int64_t now = env_now_ms(cache->env);
     if (now - cache->swept_ms < SWEEP_EVERY_MS) {
@@ -167,7 +169,8 @@ static void expire_follower_sessions(struct fetch_sessions *cache)
         if (now - session->used_ms < FOLLOWER_IDLE_MS) {
             break;
         }
-        if (session->privileged) {
+        if (session->privileged ||
+            (cache->size > PARTITIONS_MAX / 2 && now - session->used_ms > EVICT_AFTER_MS)) {
             session_end(cache, session);
         }
     }
@@ -224,6 +227,19 @@ static int32_t count_partitions(const struct fetch_request *body)
     return count < INT32_MAX ? (int32_t)count : INT32_MAX;
 }
 
+/* Returns true if the cache can hold the request's partitions. Followers have a higher limit, so
+ * that consumers cannot deprive them of sessions. */
+static bool can_cache(const struct fetch_sessions *cache, const struct fetch_request *body,
+                      bool privileged)
+{
+    for (int32_t i = 0; i < body->topics.count; i++) {
+        if (body->topics.items[i].topic.size > TOPIC_NAME_MAX_BYTES) {
+            return false; /* No such topic can exist, and each partition would store its name. */
+        }
+    }
+    return cache->size + count_partitions(body) <= (privileged ? 2 : 1) * (int64_t)PARTITIONS_MAX;
+}
+
 static struct fetch_set *create_session(struct fetch_sessions *cache, const struct request *request)
 {
     const struct fetch_request *body = request->body;
@@ -232,7 +248,7 @@ static struct fetch_set *create_session(struct fetch_sessions *cache, const stru
     candidate.privileged = replica_id >= 0 &&
                            image_broker(request->api->image, replica_id) != NULL &&
                            may_replicate(request);
-    if (cache->size + candidate.size > PARTITIONS_MAX || !reserve_slot(cache, &candidate)) {
+    if (!can_cache(cache, body, candidate.privileged) || !reserve_slot(cache, &candidate)) {
         return NULL;
     }
     struct fetch_session *session = mem_zalloc(sizeof *session);
@@ -269,7 +285,7 @@ static int16_t continue_session(struct fetch_sessions *cache, const struct reque
     if (session->set.fetch != NULL) {
         fetch_abort(session->set.fetch, KAFKA_INVALID_FETCH_SESSION_EPOCH);
     }
-    if (cache->size + count_partitions(body) > PARTITIONS_MAX) {
+    if (!can_cache(cache, body, session->privileged)) {
         session_end(cache, session);
         return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     }
@@ -298,7 +314,7 @@ int16_t fetch_session_resolve(struct request *request, struct fetch_set **set)
     if (request->header.api_version < 7) {
         return KAFKA_NONE;
     }
-    expire_follower_sessions(cache);
+    expire_idle_sessions(cache);
     if (body->session_epoch != EPOCH_FULL && body->session_epoch != EPOCH_NONE) {
         return continue_session(cache, request, set);
     }

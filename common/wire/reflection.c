@@ -65,6 +65,31 @@ struct wire_value wire_value_item(struct wire_value array, int32_t index)
     return array;
 }
 
+static int64_t count_nested(struct wire_value parent, int32_t name_bytes, int64_t weight)
+{
+    int64_t total = 0;
+    bool has_name = false;
+    for (int i = 0; i < field_count(parent); i++) {
+        struct wire_value value = field_at(parent, i);
+        if (value.is_array) {
+            int32_t count = wire_value_count(value);
+            total += count * weight;
+            for (int32_t k = 0; value.type != NULL && k < count; k++) {
+                total += count_nested(wire_value_item(value, k), name_bytes, weight);
+            }
+        } else if (!has_name && value.at != NULL && value.field->kind == WIRE_KIND_STR) {
+            has_name = true;
+            weight += wire_value_name(value).size / name_bytes;
+        }
+    }
+    return total;
+}
+
+int64_t wire_value_count_nested(struct wire_value value, int32_t name_bytes)
+{
+    return count_nested(value, name_bytes, 1);
+}
+
 void wire_value_extend(struct wire_value array, int32_t extra, struct arena *arena)
 {
     struct wire_array *elements = array.at;

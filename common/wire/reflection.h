@@ -39,4 +39,8 @@ void wire_value_remove_failed(struct wire_value array, const int16_t *errors);
 void wire_value_reject(struct wire_value result, struct wire_value requested, int16_t error,
                        const char *message, struct arena *arena);
 
+/* Counts the array elements in a struct, at all depths. An element counts once more for every
+ * `name_bytes` bytes in the name (the first string) of each struct that encloses it. */
+int64_t wire_value_count_nested(struct wire_value value, int32_t name_bytes);
+
 #endif
