@@ -145,6 +145,7 @@ struct request {
     struct buf *frame;           /* The raw request; strings and bytes in `body` point into it. */
     struct arena arena;          /* Holds the body, the response and the handler's state. */
     void *state;                 /* Private to the handler. */
+    size_t state_bytes;          /* An estimate of the handler's memory outside the arena. */
     /* Called if the client disconnects before the response is ready. A handler that responds
      * asynchronously must set this. */
     void (*cancel)(struct request *request);

@@ -577,11 +577,14 @@ static void on_timer(struct env_timer *timer)
     }
 }
 
-static struct fetch_set *new_sessionless_set(const struct request *request)
+static struct fetch_set *new_sessionless_set(struct request *request)
 {
     struct fetch_set *set = mem_zalloc(sizeof *set);
     fetch_set_init(set, request->header.api_version >= 13);
     fetch_set_update(set, request->body);
+    for (const struct fetch_part *part = set->parts; part != NULL; part = part->hh.next) {
+        request->state_bytes += sizeof *part + part->key_size;
+    }
     return set;
 }
 

@@ -51,6 +51,14 @@ static int64_t listener_number(const struct conn *conn, const char *mechanism, c
                          listener_setting_key(settings, conn->listener->name, mechanism, name));
 }
 
+static void limit_frame_size(const struct conn *conn)
+{
+    int64_t limit = listener_number(conn, NULL, "sasl.server.max.receive.size");
+    if (limit < conn->listener->env.max_frame_bytes) {
+        env_conn_set_max_frame(conn->broker->env, conn->id, (uint32_t)limit);
+    }
+}
+
 static void log_failure(const struct authentication *auth, const char *why)
 {
     const struct conn *conn = auth->conn;
@@ -189,6 +197,7 @@ static void handle_handshake(struct authentication *auth)
         exchange->mechanism = sasl_mechanism_of(name);
         auth->raw = request->header.api_version == 0;
         auth->state = AWAITING_MESSAGE;
+        limit_frame_size(auth->conn);
         respond(auth);
     }
 }
@@ -369,6 +378,11 @@ bool authentication_admit(const struct conn *conn, int16_t api_key, struct err_t
     return admitted;
 }
 
+bool authentication_is_incomplete(const struct conn *conn)
+{
+    return conn->authentication != NULL && conn->authentication->state != AUTHENTICATED;
+}
+
 bool authentication_is_paused(const struct conn *conn)
 {
     const struct authentication *auth = conn->authentication;
@@ -400,10 +414,7 @@ void authentication_start(struct conn *conn)
     auth->failure_delay.fire = on_failure_delay;
     env_post_init(&auth->keys_loaded, on_keys_loaded);
     env_timer_after(conn->broker->env, &auth->deadline, AUTHENTICATION_TIMEOUT_MS);
-    int64_t limit = listener_number(conn, NULL, "sasl.server.max.receive.size");
-    if (limit < conn->listener->env.max_frame_bytes) {
-        env_conn_set_max_frame(conn->broker->env, conn->id, (uint32_t)limit);
-    }
+    limit_frame_size(conn);
 }
 
 void authentication_free(struct conn *conn)

@@ -130,6 +130,7 @@ static void flush_responses(struct conn *conn)
         conn->request_bytes -= request->frame->size;
         conn->response_bytes -= response_size(request);
         if (request->piece_count > 0) {
+            client_backlog_on_send(conn, request);
             env_send(conn->broker->env, conn->id, request->pieces, request->piece_count);
             /* env_send() now owns the response's buffers and file references. */
             request->piece_count = 0;
@@ -160,6 +161,7 @@ void node_send_response(void *ctx, struct request *request)
     (void)ctx;
     if (!conn->closed) {
         conn->response_bytes += response_size(request);
+        client_backlog_add(conn, request);
         flush_responses(conn);
     }
 }
@@ -293,6 +295,11 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
             drop_request(conn->orphaned);
             conn->orphaned = NULL;
         }
+        if (!list_empty(&conn->requests)) {
+            request_memory_on_delay(conn);
+            client_backlog_add(conn, CONTAINER_OF(conn->requests.prev, struct request, node));
+        }
+        client_backlog_enforce(conn->broker);
     }
     conn->depth--;
     if (conn->closed) {

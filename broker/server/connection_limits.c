@@ -27,6 +27,15 @@ bool listener_is_reserved_for_nodes(const struct node_listener *listener)
             strcmp(listener->name, settings->inter_broker_listener) == 0);
 }
 
+bool conn_is_from_node(const struct conn *conn)
+{
+    struct authorizer *authorizer = conn->broker->api.authorizer;
+    struct acl_action action = {conn->principal->text, conn->peer.host, ACL_CLUSTER_ACTION,
+                                ACL_CLUSTER, ACL_CLUSTER_NAME};
+    return authorizer != NULL ? authorizer_allows(authorizer, &action)
+                              : listener_is_reserved_for_nodes(conn->listener);
+}
+
 /* The number of further connections that a listener may accept, and the limit that decides it. */
 struct capacity {
     int free;

@@ -20,4 +20,10 @@ const char *connection_limits_check_address(const struct node_listener *listener
 void connection_limits_count(struct node_listener *listener, const struct env_peer *peer,
                              int change);
 
+struct conn;
+
+/* Returns true if the connection may use the memory that is reserved for other nodes. That takes
+ * ClusterAction on the cluster or, without an authorizer, a listener that is reserved for nodes. */
+bool conn_is_from_node(const struct conn *conn);
+
 #endif

@@ -1,7 +1,6 @@
 #include "broker/server/request_memory.h"
 
-#include <string.h>
-
+#include "broker/server/client_authentication.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 
@@ -53,10 +52,12 @@ struct memory_charge {
     int64_t bytes;
     struct buf *frame;
     struct conn *blocked; /* The connection whose overdraft this is, or NULL. */
+    bool is_delayed; /* The bytes are in the connection's `delayed_bytes` instead of the pool. */
 };
 
 struct request_memory {
     struct broker *broker;
+    int64_t budget_bytes;
     int64_t timeout_ms;
     struct memory_pool pools[POOL_COUNT];
     /* Frames that have outlived their requests, such as acks=0 batches that wait for the disk. They
@@ -202,11 +203,23 @@ static void check_progress(struct env_timer *timer)
                     why.text);
 }
 
-static enum pool_id select_pool(const struct conn *conn, int api_key, uint32_t size)
+static bool may_produce(struct conn *conn)
 {
-    if (security_protocol_uses_sasl(conn->listener->protocol) &&
-        strcmp(conn->principal->name, "ANONYMOUS") == 0) {
+    struct authorizer *authorizer = conn->broker->api.authorizer;
+    struct acl_action write = {conn->principal->text, conn->peer.host, ACL_WRITE, ACL_TOPIC,
+                               wire_str("")};
+    conn->memory.may_produce =
+        conn->memory.may_produce || authorizer == NULL || authorizer_allows_any(authorizer, &write);
+    return conn->memory.may_produce;
+}
+
+static enum pool_id select_pool(struct conn *conn, int api_key, uint32_t size)
+{
+    if (authentication_is_incomplete(conn)) {
         return POOL_UNAUTHENTICATED;
+    }
+    if (!may_produce(conn) && !conn_is_from_node(conn)) {
+        return POOL_OTHER; /* Such a client must not be able to delay producers. */
     }
     if (size > LARGE_REQUEST_BYTES) {
         return POOL_LARGE;
@@ -214,7 +227,7 @@ static enum pool_id select_pool(const struct conn *conn, int api_key, uint32_t s
     if (api_key == WIRE_PRODUCE) {
         return POOL_PRODUCE;
     }
-    return listener_is_reserved_for_nodes(conn->listener) ? POOL_CLUSTER : POOL_OTHER;
+    return conn_is_from_node(conn) ? POOL_CLUSTER : POOL_OTHER;
 }
 
 void request_memory_on_partial_frame(struct conn *conn, const struct buf *received, uint32_t size)
@@ -270,12 +283,44 @@ void request_memory_on_frame(struct conn *conn, struct buf *frame)
     }
 }
 
+/* Returns true if the connection's responses wait only for Produce requests. Those stay in their
+ * pool, so that producers slow down when the disks or the followers do. */
+static bool waits_only_for_appends(struct conn *conn)
+{
+    LIST_FOREACH(node, &conn->requests) {
+        const struct request *request = CONTAINER_OF(node, struct request, node);
+        if (!request->completed && request->header.api_key != WIRE_PRODUCE) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void request_memory_on_delay(struct conn *conn)
+{
+    struct conn_memory *state = &conn->memory;
+    ASSERT(state->charge_count > 0);
+    if (authentication_is_incomplete(conn) || waits_only_for_appends(conn)) {
+        return;
+    }
+    struct memory_charge *charge = CONTAINER_OF(state->charges.prev, struct memory_charge, node);
+    charge->is_delayed = true;
+    charge->blocked = NULL;
+    state->overdraft = NULL;
+    state->delayed_bytes += (size_t)charge->bytes;
+    release_bytes(conn->broker->request_memory, charge->pool, charge->bytes);
+}
+
 void request_memory_release_finished(struct conn *conn)
 {
     struct request_memory *memory = conn->broker->request_memory;
     for (; conn->memory.charge_count > conn->request_count; conn->memory.charge_count--) {
         struct memory_charge *charge =
             CONTAINER_OF(conn->memory.charges.next, struct memory_charge, node);
+        if (charge->is_delayed) {
+            conn->memory.delayed_bytes -= (size_t)charge->bytes;
+            charge->pool->used_bytes += charge->bytes;
+        }
         if (is_frame_in_use(charge)) {
             list_remove(&charge->node);
             list_push(&memory->retained, &charge->node);
@@ -325,6 +370,7 @@ struct request_memory *request_memory_new(struct broker *broker)
     struct request_memory *memory = mem_zalloc(sizeof *memory);
     int64_t budget = settings_long(broker->settings->values, "queued.max.request.bytes");
     memory->broker = broker;
+    memory->budget_bytes = budget;
     memory->timeout_ms =
         settings_int(broker->settings->values, "socket.request.receive.timeout.ms");
     memory->sweep_timer.fire = sweep;
@@ -336,6 +382,11 @@ struct request_memory *request_memory_new(struct broker *broker)
         list_init(&memory->pools[i].waiters);
     }
     return memory;
+}
+
+int64_t request_memory_budget(const struct request_memory *memory)
+{
+    return memory->budget_bytes;
 }
 
 void request_memory_free(struct request_memory *memory)

@@ -6,7 +6,10 @@
  * that wait for replication therefore cannot keep out the Fetch requests that would complete them,
  * and clients cannot keep out the cluster's own traffic.
  *
- * Small requests never queue. While their pool is full, each connection is limited to one. */
+ * Small requests never queue. While their pool is full, each connection is limited to one.
+ *
+ * A request that waits for a time of the client's choosing leaves its pool, and counts towards the
+ * limit of client_backlog.h instead. */
 #ifndef BROKER_SERVER_REQUEST_MEMORY_H
 #define BROKER_SERVER_REQUEST_MEMORY_H
 
@@ -18,11 +21,15 @@ struct conn;
 struct request_memory *request_memory_new(struct broker *broker);
 /* All connections must have been detached. */
 void request_memory_free(struct request_memory *memory);
+/* Returns queued.max.request.bytes, which is not positive if there is no limit. */
+int64_t request_memory_budget(const struct request_memory *memory);
 
 /* The part of a connection that this module owns. */
 struct conn_memory {
     struct list charges; /* One for each pending request, in order of arrival. */
     int charge_count;
+    size_t delayed_bytes; /* The size of the pending requests that have left their pools. */
+    bool may_produce;     /* The client has been found to have Write on some topic. */
     struct memory_charge *overdraft; /* The small request that must be freed before the next. */
 
     /* The remaining fields describe the request that is being received. */
@@ -44,6 +51,8 @@ void request_memory_detach(struct conn *conn);
 void request_memory_on_partial_frame(struct conn *conn, const struct buf *received, uint32_t size);
 /* Charges a complete request until the last other reference to `frame` has been released. */
 void request_memory_on_frame(struct conn *conn, struct buf *frame);
+/* Call this if the latest request is still pending after its handler has returned. */
+void request_memory_on_delay(struct conn *conn);
 /* Releases the memory of requests that conn->request_count no longer includes. */
 void request_memory_release_finished(struct conn *conn);
 

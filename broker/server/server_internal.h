@@ -9,6 +9,7 @@
 #include "broker/controller/controller.h"
 #include "broker/security/client_quotas.h"
 #include "broker/server/broker.h"
+#include "broker/server/client_backlog.h"
 #include "broker/server/connection_limits.h"
 #include "broker/server/listener_tls.h"
 #include "broker/server/request_memory.h"
@@ -64,6 +65,7 @@ struct conn {
     int64_t used_ms;
     struct list requests; /* Pending requests, in order of arrival. */
     struct conn_memory memory;
+    struct conn_backlog backlog;
     int request_count;
     size_t request_bytes;     /* Total frame size of the pending requests. */
     size_t response_bytes;    /* Total size of the responses queued behind an unfinished request. */
@@ -239,6 +241,8 @@ struct broker {
     struct env_timer idle_conns;
     bool serving;
     struct token_bucket connection_rate;
+    size_t backlog_growth_bytes; /* Private to client_backlog.c. */
+    struct warning_limit backlog_warning;
     struct warning_limit quota_warning;
     struct warning_limit redirect_warning;
     struct warning_limit conn_limit_warning;
