@@ -23,7 +23,8 @@ enum {
     CALL_MS = 15000,
     CALL_MIN_MS = 1000,
     CALL_MAX_MS = 60000,
-    LEADER_CHECK_MS = 100
+    LEADER_CHECK_MS = 100,
+    ENVELOPE_OVERHEAD_BYTES = 256 /* An upper bound for its header, address and length fields. */
 };
 
 struct pending_call {
@@ -250,8 +251,9 @@ static void on_remote(void *ctx, const struct client_result *reply)
 }
 
 /* Returns a connection to the leader's controller listener, or NULL if its address is unknown. The
- * quorum has separate connections, so that Raft requests never wait behind admin requests. */
-static struct node_client *client_for_leader(struct broker *broker, int32_t leader)
+ * quorum, the node's own requests and forwarded requests have separate connections, so that no
+ * client can delay or interrupt heartbeats. */
+static struct node_client *client_for_leader(struct broker *broker, int32_t leader, bool forwards)
 {
     struct quorum_endpoint at;
     if (!quorum_leader_endpoint(broker->quorum, NULL, &at)) {
@@ -260,14 +262,15 @@ static struct node_client *client_for_leader(struct broker *broker, int32_t lead
     for (size_t i = 0; i < broker->controller_conn_count; i++) {
         const struct controller_connection *connection = &broker->controller_conns[i];
         if (connection->id == leader && connection->port == at.port &&
-            strcmp(connection->host, at.host) == 0) {
+            connection->forwards == forwards && strcmp(connection->host, at.host) == 0) {
             return connection->client;
         }
     }
     char name[320];
     struct controller_connection *connection = MEM_PUSH(
         broker->controller_conns, broker->controller_conn_count, broker->controller_conn_capacity);
-    *connection = (struct controller_connection){.id = leader, .port = at.port};
+    *connection =
+        (struct controller_connection){.id = leader, .port = at.port, .forwards = forwards};
     memcpy(connection->host, at.host, sizeof connection->host);
     snprintf(name, sizeof name, "controller %" PRId32 " at %s:%u", leader, at.host,
              (unsigned)at.port);
@@ -317,6 +320,20 @@ static struct client_request build_request(struct pending_call *pending, int64_t
     return client_request_of(WIRE_ENVELOPE, pending->envelope, timeout_ms, on_remote, pending);
 }
 
+/* A controller would close the connection that all forwarded requests share. Its limit is assumed
+ * to equal this node's. */
+static bool is_too_large_to_forward(const struct broker *broker, const struct request *client)
+{
+    return client->frame->size + strlen(client->context.principal->text) + ENVELOPE_OVERHEAD_BYTES >
+           (size_t)settings_int(broker->settings->values, "socket.request.max.bytes");
+}
+
+static void reject_too_large(struct env_timer *timer)
+{
+    fail(CONTAINER_OF(timer, struct pending_call, retry), KAFKA_INVALID_REQUEST,
+         "the forwarded request would exceed socket.request.max.bytes; send smaller requests");
+}
+
 static void dispatch_call(struct pending_call *pending)
 {
     struct broker *broker = pending->broker;
@@ -328,6 +345,12 @@ static void dispatch_call(struct pending_call *pending)
     }
     if (pending->outer->client != NULL) {
         request_reset_authorization(pending->outer->client);
+        if (is_too_large_to_forward(broker, pending->outer->client)) {
+            pending->remote = NULL;
+            pending->retry.fire = reject_too_large; /* A call never completes during submission. */
+            env_timer_after(broker->env, &pending->retry, 0);
+            return;
+        }
     }
     if (now_ms >= pending->deadline_ms) {
         bool ours = pending->outer->client == NULL;
@@ -336,7 +359,8 @@ static void dispatch_call(struct pending_call *pending)
         return;
     }
     bool elsewhere = leader >= 0 && leader != broker->node_id;
-    pending->remote = elsewhere ? client_for_leader(broker, leader) : NULL;
+    pending->remote =
+        elsewhere ? client_for_leader(broker, leader, pending->outer->client != NULL) : NULL;
     if (pending->remote == NULL) {
         schedule_retry(pending);
         return;

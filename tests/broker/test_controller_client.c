@@ -205,6 +205,11 @@ static void test_forwarded_request(void **state)
     assert_int_equal(fake_voters_count(t, WIRE_CREATE_TOPICS, 0), 0);
     struct recorded_request *received = fake_voters_last(t, WIRE_ENVELOPE);
     const struct envelope_request *envelope = fake_voters_decode(t, received);
+    struct operation *own = new_producer_ids_operation(t);
+    submit(own);
+    fake_voters_run(t, SHORT_MS);
+    assert_ptr_not_equal(fake_voters_last(t, WIRE_ALLOCATE_PRODUCER_IDS)->link, received->link);
+    operation_free(own);
     assert_int_equal(envelope->request_data.size, op->client.frame->size);
     assert_memory_equal(envelope->request_data.data, op->client.frame->data,
                         op->client.frame->size);
