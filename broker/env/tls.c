@@ -11,7 +11,13 @@ enum err env_tls_load(struct env *env, const struct env_tls_config *config, stru
 
 void env_tls_reload(struct env *env, const struct env_tls_config *config)
 {
-    env->ops->tls->reload(env, config);
+    env->ops->tls->reload(env, config, NULL, NULL);
+}
+
+void env_tls_check(struct env *env, const struct env_tls_config *config, env_tls_checked done,
+                   void *ctx)
+{
+    env->ops->tls->reload(env, config, done, ctx);
 }
 
 void env_tls_start(struct env *env, env_conn conn, const char *listener, const char *host)

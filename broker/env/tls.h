@@ -40,6 +40,12 @@ enum err env_tls_load(struct env *env, const struct env_tls_config *config, stru
 /* Replaces a loaded context in the background, and logs the result. Established connections are not
  * affected. If the new stores are unusable, the old context stays in use. */
 void env_tls_reload(struct env *env, const struct env_tls_config *config);
+/* Receives the reason why new stores are unusable, or NULL. The text is valid during the call. */
+typedef void (*env_tls_checked)(void *ctx, const char *failure);
+/* Finds out whether env_tls_reload() would succeed, and changes nothing. `done` is called exactly
+ * once, from a later event-loop callback. */
+void env_tls_check(struct env *env, const struct env_tls_config *config, env_tls_checked done,
+                   void *ctx);
 
 /* Secures a connection with the context of `listener`, which must have been loaded. Call this right
  * after env_connect() or in the `accepted` callback. The handshake runs on a worker thread, and
@@ -52,7 +58,9 @@ bool env_tls_peer_subject(struct env *env, env_conn conn, struct bytes *out);
 
 struct env_tls_ops {
     enum err (*load)(struct env *env, const struct env_tls_config *config, struct err_text *text);
-    void (*reload)(struct env *env, const struct env_tls_config *config);
+    /* Only checks the stores if `checked` is not NULL. */
+    void (*reload)(struct env *env, const struct env_tls_config *config, env_tls_checked checked,
+                   void *ctx);
     void (*start)(struct env *env, env_conn conn, const char *listener, const char *host);
     bool (*peer_subject)(struct env *env, env_conn conn, struct bytes *out);
 };

@@ -154,7 +154,9 @@ struct reload_job {
     struct env_job job;
     struct os_tls_context *context;
     struct env_tls_config config;
-    struct arena arena; /* Holds the strings of `config`. */
+    struct arena arena;      /* Holds the strings of `config`. */
+    env_tls_checked checked; /* NULL if the stores are to be installed. */
+    void *ctx;
     struct net_tls *tls;
     enum err error;
     struct err_text text;
@@ -173,8 +175,12 @@ static void reload_done(struct env_job *job)
     struct net_tls_allowed_changes allowed = {.subject = reload->config.allow_dn_changes,
                                               .fewer_alt_names = reload->config.allow_san_changes,
                                               .loss_of_trust = !reload->config.connects_nodes};
-    if (reload->error == ERR_NONE &&
-        net_tls_can_replace(context->tls, reload->tls, allowed, &reload->text)) {
+    bool is_usable = reload->error == ERR_NONE &&
+                     net_tls_can_replace(context->tls, reload->tls, allowed, &reload->text);
+    if (reload->checked != NULL) {
+        net_tls_free(reload->tls);
+        reload->checked(reload->ctx, is_usable ? NULL : reload->text.text);
+    } else if (is_usable) {
         struct net_tls_validity validity;
         logger_info(env_logger(context->env), "listener %s: reloaded the TLS certificates; %s",
                     context->listener,
@@ -191,10 +197,13 @@ static void reload_done(struct env_job *job)
     mem_free(reload);
 }
 
-static void tls_reload(struct env *env, const struct env_tls_config *config)
+static void tls_reload(struct env *env, const struct env_tls_config *config,
+                       env_tls_checked checked, void *ctx)
 {
     struct reload_job *reload = mem_zalloc(sizeof *reload);
     reload->job = (struct env_job){.run = reload_run, .done = reload_done};
+    reload->checked = checked;
+    reload->ctx = ctx;
     reload->context = find_context((struct os *)env, config->listener);
     ASSERT(reload->context != NULL);
     struct env_tls_config *copy = &reload->config;

@@ -15,6 +15,7 @@
 #include "broker/server/envelope.h"
 #include "broker/server/node_client.h"
 #include "broker/server/server_internal.h"
+#include "broker/server/tls_config_check.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -35,6 +36,7 @@ struct pending_call {
     struct api_call call;
     bool local;
     bool at_quorum;
+    struct tls_config_check *tls_check; /* Set while the request waits for this check. */
     struct node_client *remote;
     int32_t leader; /* The id of the node that the request was sent to. */
     struct arena arena;
@@ -401,6 +403,23 @@ static int64_t call_timeout_ms(const struct broker *broker, const struct api_cal
     }
 }
 
+static void on_tls_checked(void *ctx, const char *failure)
+{
+    struct pending_call *pending = ctx;
+    pending->tls_check = NULL;
+    if (failure == NULL) {
+        dispatch_call(pending);
+        return;
+    }
+    logger_warn(env_logger(pending->broker->env), "rejected the TLS settings that %s requested: %s",
+                pending->outer->principal, failure);
+    fail(pending, KAFKA_INVALID_REQUEST,
+         arena_printf(pending->outer->arena,
+                      "node %" PRId32
+                      " cannot use the new TLS settings, so no config was changed: %s",
+                      pending->broker->node_id, failure));
+}
+
 void node_controller_submit(void *ctx, struct api_call *outer)
 {
     struct broker *broker = ctx;
@@ -418,7 +437,12 @@ void node_controller_submit(void *ctx, struct api_call *outer)
     env_post_init(&pending->completion, on_local_completion);
     outer->error_code = 0;
     outer->forward = pending;
-    dispatch_call(pending);
+    if (outer->client != NULL) {
+        pending->tls_check = tls_config_check_start(broker, outer->client, on_tls_checked, pending);
+    }
+    if (pending->tls_check == NULL) {
+        dispatch_call(pending);
+    }
 }
 
 void node_controller_request(struct broker *broker, struct api_call *call, struct arena *arena,
@@ -442,7 +466,9 @@ void node_controller_cancel(void *ctx, struct api_call *outer)
     if (pending == NULL) {
         return;
     }
-    if (pending->at_quorum) {
+    if (pending->tls_check != NULL) {
+        tls_config_check_cancel(pending->tls_check);
+    } else if (pending->at_quorum) {
         quorum_cancel(broker->quorum, &pending->call);
     } else if (pending->local) {
         controller_cancel(broker->controller, &pending->call);

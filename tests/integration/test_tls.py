@@ -148,7 +148,11 @@ class Tls(unittest.TestCase):
                 shutil.copy(source, path)
                 broker.process.send_signal(signal.SIGHUP)
                 broker.wait_log(message)
+                # Kafka 4.3.1's ConfigAdminManager also fails such a request with INVALID_REQUEST.
+                self.assertEqual(established.set_broker_config('1', PREFIX + 'ssl.keystore.location', source), 42)
                 self.assertEqual(self.served_certificate(broker), der(self.node))
+            self.assertEqual(established.set_broker_config('1', PREFIX + 'ssl.keystore.location', ''), 42)
+            self.assertNotIn('ssl.keystore.location set dynamically', broker.log())
 
             def set_location(location):
                 self.assertEqual(established.set_broker_config('1', PREFIX + 'ssl.keystore.location', location), 0)

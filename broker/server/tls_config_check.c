@@ -1,0 +1,193 @@
+/* The proposed values are applied to the node's settings and withdrawn within one event-loop
+ * callback, so that the usual rules of precedence decide which stores each listener would get. */
+#include "broker/server/tls_config_check.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "broker/security/tls_settings.h"
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
+
+enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
+
+struct tls_config_check {
+    struct env *env;
+    env_tls_checked done; /* NULL once the check has been cancelled. */
+    void *ctx;
+    int running; /* The number of listeners whose stores are being loaded. */
+    struct env_post completion;
+    struct err_text failure; /* Empty unless a listener's stores are unusable. */
+};
+
+struct replaced_value {
+    struct replaced_value *earlier;
+    const char *key;
+    const char *value; /* NULL if the key had no dynamic value. */
+};
+
+struct proposal {
+    const struct settings_table *table;
+    struct settings *values;
+    struct arena arena;
+    struct replaced_value *replaced;
+};
+
+/* Applies a value if it is a TLS setting. Invalid values are left for the controller to reject. */
+static void propose(struct proposal *proposal, struct wire_str name, struct wire_str value)
+{
+    struct arena *arena = &proposal->arena;
+    struct replaced_value old = {proposal->replaced, wire_str_dup(arena, name), NULL};
+    struct setting_info info;
+    const struct setting_def *def = settings_table_resolve(proposal->table, old.key);
+    if (def == NULL || strncmp(def->name, "ssl.", 4) != 0) {
+        return;
+    }
+    if (settings_info_of(proposal->values, old.key, &info)) {
+        old.value = wire_str_dup(arena, wire_str(info.layers[SETTING_LAYER_BROKER]));
+    }
+    if (settings_override(proposal->values, old.key, SETTING_LAYER_BROKER,
+                          wire_str_dup(arena, value), NULL) == ERR_NONE) {
+        proposal->replaced = arena_dup(arena, &old, sizeof old);
+    }
+}
+
+static void withdraw(struct proposal *proposal)
+{
+    for (const struct replaced_value *old = proposal->replaced; old != NULL; old = old->earlier) {
+        enum err error =
+            settings_override(proposal->values, old->key, SETTING_LAYER_BROKER, old->value, NULL);
+        ASSERT(error == ERR_NONE);
+    }
+    arena_free(&proposal->arena);
+}
+
+static void propose_changes(struct proposal *proposal, const struct request *request,
+                            const char *node)
+{
+    const struct incremental_alter_configs_request *body = request->body;
+    for (int32_t i = 0; i < body->resources.count; i++) {
+        const struct incremental_alter_configs_request_resource *resource =
+            &body->resources.items[i];
+        bool is_own = resource->resource_type == IMAGE_RESOURCE_BROKER &&
+                      wire_str_is(resource->resource_name, node);
+        for (int32_t k = 0; is_own && k < resource->configs.count; k++) {
+            int8_t operation = resource->configs.items[k].config_operation;
+            if (operation == OPERATION_SET || operation == OPERATION_DELETE) {
+                propose(proposal, resource->configs.items[k].name,
+                        operation == OPERATION_SET ? resource->configs.items[k].value
+                                                   : WIRE_STR_NULL);
+            }
+        }
+    }
+}
+
+static void propose_replacement(struct proposal *proposal, const struct request *request,
+                                const char *node)
+{
+    const struct alter_configs_request *body = request->body;
+    const struct image_configs *current =
+        image_configs(request->api->image, IMAGE_RESOURCE_BROKER, node);
+    for (int32_t i = 0; i < body->resources.count; i++) {
+        const struct alter_configs_request_resource *resource = &body->resources.items[i];
+        if (resource->resource_type != IMAGE_RESOURCE_BROKER ||
+            !wire_str_is(resource->resource_name, node)) {
+            continue;
+        }
+        for (int32_t k = 0; current != NULL && k < current->count; k++) {
+            propose(proposal, wire_str(current->items[k].key), WIRE_STR_NULL);
+        }
+        for (int32_t k = 0; k < resource->configs.count; k++) {
+            propose(proposal, resource->configs.items[k].name, resource->configs.items[k].value);
+        }
+        return; /* The controller rejects a repeated resource. */
+    }
+}
+
+/* Other listeners are not checked, so that expired certificates can be replaced one at a time. */
+static bool affects(struct proposal *proposal, const char *listener)
+{
+    const char *prefix = arena_printf(&proposal->arena, "listener.name.%s.ssl.", listener);
+    for (const struct replaced_value *old = proposal->replaced; old != NULL; old = old->earlier) {
+        if (strncmp(old->key, "ssl.", 4) == 0 ||
+            strncasecmp(old->key, prefix, strlen(prefix)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void complete(struct env_post *post)
+{
+    struct tls_config_check *check = CONTAINER_OF(post, struct tls_config_check, completion);
+    if (check->done != NULL) {
+        check->done(check->ctx, check->failure.text[0] != '\0' ? check->failure.text : NULL);
+    }
+    mem_free(check);
+}
+
+static void on_checked(void *ctx, const char *failure)
+{
+    struct tls_config_check *check = ctx;
+    if (failure != NULL) {
+        err_set(&check->failure, "%s", failure);
+    }
+    if (--check->running == 0) {
+        complete(&check->completion);
+    }
+}
+
+static struct tls_config_check *check_listeners(struct broker *broker, struct proposal *proposal,
+                                                env_tls_checked done, void *ctx)
+{
+    struct tls_config_check *check = mem_alloc(sizeof *check);
+    *check = (struct tls_config_check){.env = broker->env, .done = done, .ctx = ctx};
+    env_post_init(&check->completion, complete);
+    struct channel_config listeners[TLS_LISTENERS_MAX];
+    size_t count = tls_settings_listeners(broker->settings, listeners);
+    for (size_t i = 0; i < count; i++) {
+        struct env_tls_config config;
+        if (affects(proposal, listeners[i].listener) &&
+            tls_settings_read(&listeners[i], &proposal->arena, &config, &check->failure) ==
+                ERR_NONE) {
+            check->running++;
+            env_tls_check(broker->env, &config, on_checked, check);
+        }
+    }
+    if (check->running == 0) {
+        env_post(broker->env, &check->completion);
+    }
+    return check;
+}
+
+struct tls_config_check *tls_config_check_start(struct broker *broker, struct request *request,
+                                                env_tls_checked done, void *ctx)
+{
+    int16_t key = request->header.api_key;
+    /* The result tells the client about this node's files, so authorization must come first. */
+    if ((key != WIRE_ALTER_CONFIGS && key != WIRE_INCREMENTAL_ALTER_CONFIGS) ||
+        !api_is_allowed(request, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        return NULL;
+    }
+    struct proposal proposal = {.table = broker->settings->broker_table,
+                                .values = broker->settings->values};
+    const char *node = arena_printf(&proposal.arena, "%d", broker->node_id);
+    if (key == WIRE_ALTER_CONFIGS) {
+        propose_replacement(&proposal, request, node);
+    } else {
+        propose_changes(&proposal, request, node);
+    }
+    struct tls_config_check *check =
+        proposal.replaced != NULL ? check_listeners(broker, &proposal, done, ctx) : NULL;
+    withdraw(&proposal);
+    return check;
+}
+
+void tls_config_check_cancel(struct tls_config_check *check)
+{
+    check->done = NULL;
+    if (check->running == 0) {
+        env_post_cancel(check->env, &check->completion);
+        mem_free(check);
+    }
+}

@@ -1,0 +1,18 @@
+/* Loads the TLS stores that an AlterConfigs or IncrementalAlterConfigs request proposes for this
+ * node, before the controller stores the change (KIP-226). Only this node can read the files. */
+#ifndef BROKER_SERVER_TLS_CONFIG_CHECK_H
+#define BROKER_SERVER_TLS_CONFIG_CHECK_H
+
+#include "broker/api/api.h"
+#include "broker/env/tls.h"
+
+struct broker;
+
+/* Returns NULL if the request changes no TLS setting of this node, or if its client may not do
+ * so. Otherwise calls `done` from a later event-loop callback, and then frees the result. */
+struct tls_config_check *tls_config_check_start(struct broker *broker, struct request *request,
+                                                env_tls_checked done, void *ctx);
+/* Prevents the call to `done`. */
+void tls_config_check_cancel(struct tls_config_check *check);
+
+#endif
