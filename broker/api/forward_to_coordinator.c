@@ -20,6 +20,11 @@ static bool may_describe_topic(struct coordinator_call *call, struct wire_str to
     return api_is_allowed(call->ctx, ACL_DESCRIBE, ACL_TOPIC, topic);
 }
 
+static bool may_describe_transaction(struct coordinator_call *call, struct wire_str id)
+{
+    return api_is_allowed(call->ctx, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, id);
+}
+
 struct coordinator_call *api_coordinator_call(struct request *request)
 {
     struct coordinator_call *call = arena_alloc(&request->arena, sizeof *call);
@@ -32,6 +37,7 @@ struct coordinator_call *api_coordinator_call(struct request *request)
     call->client_host = request->context.peer.host;
     call->principal = request->context.principal->text;
     call->may_describe_topic = may_describe_topic;
+    call->may_describe_transaction = may_describe_transaction;
     call->done = on_done;
     call->ctx = request;
     request->state = call;

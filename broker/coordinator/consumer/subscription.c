@@ -184,6 +184,9 @@ int16_t consumer_group_check_topics(struct consumer_group *group, bool epoch_rai
 
 struct resolution {
     struct regex *regex;
+    struct env *env;
+    int64_t deadline_us; /* In CPU time. */
+    bool timed_out;
     struct coordinator_call *call;
     struct wire_str *names;
     size_t count;
@@ -194,11 +197,14 @@ static bool add_if_matching(void *ctx, const struct image_topic *topic)
 {
     struct resolution *r = ctx;
     struct wire_str name = wire_str(topic->name);
-    if (regex_matches(r->regex, name.data, (size_t)name.size) &&
-        r->call->may_describe_topic(r->call, name)) {
+    if (!r->call->may_describe_topic(r->call, name)) {
+        return true;
+    }
+    if (regex_matches(r->regex, name.data, (size_t)name.size)) {
         *MEM_PUSH(r->names, r->count, r->capacity) = name;
     }
-    return true;
+    r->timed_out = env_thread_cpu_us(r->env) > r->deadline_us;
+    return !r->timed_out;
 }
 
 static bool is_outdated(const struct groups *service, const struct resolved_regex *regex)
@@ -221,12 +227,18 @@ int16_t consumer_member_resolve_regex(struct consumer_member *member, struct coo
         return KAFKA_NONE;
     }
     struct resolution r = {.regex = regex_compile(pattern.data, (size_t)pattern.size, NULL, 0),
+                           .env = service->env,
+                           .deadline_us = env_thread_cpu_us(service->env) + REGEX_CPU_MAX_US,
                            .call = call};
     if (r.regex == NULL) {
         return KAFKA_INVALID_REGULAR_EXPRESSION; /* A coordinator with other limits accepted it. */
     }
     image_each_topic(service->image, add_if_matching, &r);
     regex_free(r.regex);
+    if (r.timed_out) {
+        mem_free(r.names);
+        return KAFKA_INVALID_REGULAR_EXPRESSION;
+    }
     struct consumer_group_regular_expression_value value = {
         {r.names, (int32_t)r.count}, image_offset(service->image), env_wall_ms(service->env)};
     bool changed = old == NULL

@@ -174,8 +174,9 @@ struct coordinator_call {
     struct wire_str client_id;
     const char *client_host; /* An IP address, without Kafka's leading "/". */
     const char *principal;   /* For log messages. */
-    /* Authorizes the client for a topic that its request does not name. */
+    /* These authorize the client for a topic or transactional ID that its request does not name. */
     bool (*may_describe_topic)(struct coordinator_call *call, struct wire_str topic);
+    bool (*may_describe_transaction)(struct coordinator_call *call, struct wire_str id);
     void (*done)(struct coordinator_call *call);
     void *ctx;
     /* For TxnOffsetCommit and AddPartitionsToTxn, an error from the caller's own checks. The

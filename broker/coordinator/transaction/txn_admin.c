@@ -1,7 +1,6 @@
 /* DescribeTransactions and ListTransactions (KIP-664, KIP-994, KIP-1152). They report the latest
  * state without waiting for its replication, so they also work while replication is stalled. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/regex/regex.h"
@@ -84,6 +83,33 @@ static int compare_ids(const void *a, const void *b)
     return (*x > *y) - (*x < *y);
 }
 
+static int16_t filter_by_pattern(struct transactions *service, struct coordinator_call *call,
+                                 const struct regex *regex)
+{
+    struct list_transactions_response *response = call->response;
+    struct list_transactions_response_transaction_state *items = response->transaction_states.items;
+    int64_t deadline_us = env_thread_cpu_us(service->env) + REGEX_CPU_MAX_US;
+    int32_t kept = 0;
+    for (int32_t i = 0; i < response->transaction_states.count; i++) {
+        struct wire_str id = items[i].transactional_id;
+        if (id.size > REGEX_TEXT_MAX_BYTES || env_thread_cpu_us(service->env) > deadline_us) {
+            logger_line(env_logger(service->env), txn_warning_level(service),
+                        "rejected the ListTransactions pattern from %s, because %s; list the "
+                        "transactions without a pattern",
+                        call->client_host,
+                        id.size > REGEX_TEXT_MAX_BYTES ? "a transactional ID is too long to match"
+                                                       : "matching takes too long");
+            response->transaction_states.count = 0;
+            return KAFKA_INVALID_REGULAR_EXPRESSION;
+        }
+        if (regex_matches(regex, id.data, (size_t)id.size)) {
+            items[kept++] = items[i];
+        }
+    }
+    response->transaction_states.count = kept;
+    return KAFKA_NONE;
+}
+
 static int16_t list_matching(struct transactions *service, struct coordinator_call *call)
 {
     const struct list_transactions_request *request = call->request;
@@ -120,7 +146,7 @@ static int16_t list_matching(struct transactions *service, struct coordinator_ca
                 state->transaction_start_timestamp_ms < started_before_ms &&
                 (id_count == 0 ||
                  bsearch(&state->producer_id, ids, id_count, sizeof *ids, compare_ids) != NULL) &&
-                (regex == NULL || regex_matches(regex, txn->id, strlen(txn->id)))) {
+                call->may_describe_transaction(call, wire_str(txn->id))) {
                 out->transactional_id = coordinator_call_str(call, txn->id);
                 out->producer_id = state->producer_id;
                 out->transaction_state = wire_str(status_names[state->transaction_status]);
@@ -129,8 +155,9 @@ static int16_t list_matching(struct transactions *service, struct coordinator_ca
             }
         }
     }
+    int16_t error = regex != NULL ? filter_by_pattern(service, call, regex) : KAFKA_NONE;
     regex_free(regex);
-    return KAFKA_NONE;
+    return error;
 }
 
 void txn_list(struct transactions *service, struct coordinator_call *call)
