@@ -159,7 +159,9 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
             return ERR_INVALID;
         }
         if (code < FIRST_ROW) {
-            err_set(text, "unknown argument '%s': see barnabasd --help", argument);
+            /* The value is omitted, because it may contain a password. */
+            err_set(text, "unknown argument '%.*s': see barnabasd --help",
+                    (int)strcspn(argument, "="), argument);
             return ERR_INVALID;
         }
         if (apply(&rows[code - FIRST_ROW], optarg, out, text) != ERR_NONE) {

@@ -52,9 +52,11 @@ static bool check_super_users(const struct broker_settings *bs, struct err_text 
     struct setting_list users = broker_settings_super_users(bs, &arena);
     bool is_valid = true;
     for (size_t i = 0; is_valid && i < users.count; i++) {
-        if (strchr(users.items[i], ':') == NULL || strstr(users.items[i], ",User:") != NULL) {
+        /* Every principal has the type User, so any other entry could never match. */
+        if (strncmp(users.items[i], "User:", 5) != 0 || strstr(users.items[i], ",User:") != NULL ||
+            strstr(users.items[i], " User:") != NULL) {
             err_set(text,
-                    "super.users contains \"%s\": write TYPE:NAME and separate principals with "
+                    "super.users contains \"%s\": write User:NAME and separate principals with "
                     "semicolons, as in User:admin;User:broker",
                     users.items[i]);
             is_valid = false;

@@ -53,7 +53,7 @@ enum err broker_settings_set(struct broker_settings *bs, const char *assignment,
 {
     const char *equals = strchr(assignment, '=');
     if (equals == NULL || equals == assignment) {
-        err_set(text, "--set %.100s: expected KEY=VALUE", assignment);
+        err_set(text, "--set %.*s: expected KEY=VALUE", (int)strcspn(assignment, ": "), assignment);
         return ERR_INVALID;
     }
     char *key = mem_dup(assignment, (size_t)(equals - assignment) + 1);

@@ -100,7 +100,11 @@ static enum err prepare_slot(struct settings *s, const char *name, const char *v
     const struct setting_def *def = settings_table_resolve(s->table, name);
     if (def == NULL) {
         const char *nearest = settings_table_nearest(s->table, name);
-        if (nearest != NULL) {
+        size_t word = strcspn(name, " \t");
+        if (name[word] != '\0') {
+            /* The rest is probably the value, which may be a password. */
+            err_set(text, "expected '=' after '%.*s'", (int)word, name);
+        } else if (nearest != NULL) {
             err_set(text, "unknown setting '%.100s': did you mean '%s'?", name, nearest);
         } else {
             err_set(text, "unknown setting '%.100s': no setting has a similar name", name);

@@ -8,6 +8,7 @@
  * the parser by reporting the end of input. If several lines are invalid, the first is reported. */
 #include "common/base/ini.h"
 
+#include <ctype.h>
 #include <ini.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -158,6 +159,18 @@ static void append_value(struct ini_reader *r, const char *from)
     bytes_append(&r->value, "", 1);
 }
 
+/* Returns true if the current line starts with a dotted name and an equals sign. */
+static bool looks_like_setting(const struct ini_reader *r)
+{
+    const char *at = r->content;
+    bool has_dot = false;
+    for (; at < r->content_end && (isalnum((unsigned char)*at) || strchr("._- \t", *at) != NULL);
+         at++) {
+        has_dot = has_dot || *at == '.';
+    }
+    return has_dot && at < r->content_end && *at == '=';
+}
+
 static void continue_value(struct ini_reader *r)
 {
     const char *key = (const char *)r->key.data;
@@ -173,6 +186,11 @@ static void continue_value(struct ini_reader *r)
         reject_line(r, "only list settings can continue on an indented line, and the previous "
                        "setting is not a list: start the line in the first column, or end the "
                        "previous line with a backslash");
+        return;
+    }
+    if (is_list && !has_backslash && !is_jaas(r) && looks_like_setting(r)) {
+        reject_line(r, "this setting is indented, so it would become part of the previous list: "
+                       "start the line in the first column");
         return;
     }
     r->value.size -= has_backslash ? 2 : 1;
