@@ -4,6 +4,10 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
+/* A larger response would exceed NODE_CLIENT_MAX_FRAME_BYTES. The forwarding broker would then drop
+ * the connection and repeat all of its requests. */
+enum { EMBEDDED_RESPONSE_MAX_BYTES = 99 << 20 };
+
 void request_free(struct request *request)
 {
     for (int i = 0; i < request->piece_count; i++) {
@@ -75,7 +79,7 @@ static void encode_in_envelope(const struct request *request, const void *respon
     ASSERT(embedded.splice_count == 0);
     struct envelope_response envelope = {.error_code = KAFKA_UNKNOWN_SERVER_ERROR,
                                          .response_data = {NULL, -1}};
-    if (embedded.bytes.size < INT32_MAX) {
+    if (embedded.bytes.size <= EMBEDDED_RESPONSE_MAX_BYTES) {
         envelope = (struct envelope_response){
             .response_data = {embedded.bytes.data, (int32_t)embedded.bytes.size}};
     }

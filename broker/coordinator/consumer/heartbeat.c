@@ -236,6 +236,10 @@ static int16_t advance(struct heartbeat *h)
         fill_response(h, changed);
         error = consumer_member_resolve_regex(member, h->call);
     }
+    if (error == KAFKA_INVALID_REGULAR_EXPRESSION) {
+        return reject(h, error,
+                      "the subscription's regular expression is too complex; simplify it");
+    }
     return error;
 }
 
