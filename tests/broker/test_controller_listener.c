@@ -174,9 +174,9 @@ static void test_invalid_envelopes(void **state)
                        request_new(not_forwarded[i], &arena));
         expect_rejected(c, &envelope, KAFKA_INVALID_REQUEST);
     }
-    build_envelope(&envelope, WIRE_CONSUMER_GROUP_DESCRIBE, 0,
-                   request_new(WIRE_CONSUMER_GROUP_DESCRIBE, &arena));
-    /* ConsumerGroupDescribe is a valid Kafka API that this broker does not implement. */
+    build_envelope(&envelope, WIRE_SHARE_GROUP_DESCRIBE, 1,
+                   request_new(WIRE_SHARE_GROUP_DESCRIBE, &arena));
+    /* ShareGroupDescribe is a valid Kafka API that this broker does not implement. */
     expect_rejected(c, &envelope, KAFKA_UNSUPPORTED_VERSION);
     build_envelope(&envelope, WIRE_CREATE_TOPICS, 7, new_create_request(&arena, "a"));
     envelope.out.bytes.data[0] = 99; /* Unknown API key. */
