@@ -344,7 +344,8 @@ static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
     if (sent_tls_to_plaintext || (reason != ERR_CLOSED && conn->in_tls_handshake)) {
         listener_tls_log_failure(conn, why);
     } else if (reason != ERR_CLOSED) {
-        log_closed(conn, LOGGER_INFO, why);
+        bool is_limited = node_rejection_level(conn->listener) == LOGGER_DEBUG;
+        log_closed(conn, is_limited ? LOGGER_DEBUG : LOGGER_INFO, why);
     }
     drop_requests(conn);
     if (conn->heartbeat_broker_id >= 0) {

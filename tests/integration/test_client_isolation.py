@@ -103,15 +103,16 @@ class ClientIsolation(unittest.TestCase):
         self.assertEqual(conn.request(17, 1, text('PLAIN')).take('h'), 0)
         self.assertRaises(ConnectionError, conn.authenticate, b'x' * 1000)
 
-    def test_messages_about_bad_requests_are_limited(self):
+    def test_messages_about_oversized_frames_are_limited(self):
         broker = Broker(*SECURED).start()
 
-        def send_unknown_api():
+        def send_size():
             with self.assertRaises(ConnectionError), Conn(broker.address) as conn:
-                conn.request(999, 0, b'')
-            return 'too many connection errors' in broker.log()
-        wait_for('the limit', send_unknown_api)
-        self.assertIn('too many connection errors', [line for line in broker.log().splitlines() if ' WARN ' in line][-1])
+                conn.sock.sendall(pack('>i', 1 << 20))
+                conn.receive(1)
+            return 'too many rejected requests' in broker.log()
+        wait_for('the limit', send_size)
+        self.assertIn('too many rejected requests', [line for line in broker.log().splitlines() if 'too many' in line or 'closed' in line][-1])
 
     def test_a_request_must_fit_into_its_envelope(self):
         cluster = Cluster(2, 'socket.request.max.bytes=10000').start()
