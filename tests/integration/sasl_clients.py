@@ -38,8 +38,8 @@ def bearer_message(token):
 class SaslConn(Conn):
     """A connection that has completed SaslHandshake."""
 
-    def __init__(self, address, mechanism, version=1):
-        super().__init__(address)
+    def __init__(self, address, mechanism, version=1, tls=None):
+        super().__init__(address, tls=tls)
         assert self.request(17, version, text(mechanism)).take('h') == 0
         self.lifetime_ms = None
 
