@@ -160,8 +160,9 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
         }
         if (code < FIRST_ROW) {
             /* The value is omitted, because it may contain a password. */
-            err_set(text, "unknown argument '%.*s': see barnabasd --help",
-                    (int)strcspn(argument, "="), argument);
+            err_set(text, "unknown argument '%.*s%s': see barnabasd --help",
+                    (int)strcspn(argument, "="), argument,
+                    strchr(argument, '=') != NULL ? "=..." : "");
             return ERR_INVALID;
         }
         if (apply(&rows[code - FIRST_ROW], optarg, out, text) != ERR_NONE) {

@@ -32,7 +32,7 @@ class Arguments(unittest.TestCase):
 
     def test_malformed_arguments(self):
         for argument, message in (('--config', 'option --config requires a value (FILE)'),
-                                  ('--verbose=1', "'--verbose=1'"),
+                                  ('--verbose=1', "'--verbose=...'"),
                                   ('-xy', "'-xy'"), ('--ver', "'--ver'"), ('formats', "'formats'")):
             done = run('--check-config', argument)
             self.assertEqual(done.returncode, 2, argument)
