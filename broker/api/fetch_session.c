@@ -24,7 +24,7 @@
 enum { FOLLOWER_IDLE_MS = 30000, SWEEP_EVERY_MS = 10000 };
 enum { EVICT_AFTER_MS = 120000, PARTITIONS_MAX = 1 << 20, EVICTION_BACKOFF_MS = 1000 };
 enum { EPOCH_NONE = -1, EPOCH_FULL = 0 };
-enum { TOPIC_NAME_MAX_BYTES = 249 };
+enum { CACHED_NAME_MAX_BYTES = 255 };
 
 struct fetch_session {
     int32_t id;
@@ -233,7 +233,7 @@ static bool can_cache(const struct fetch_sessions *cache, const struct fetch_req
                       bool privileged)
 {
     for (int32_t i = 0; i < body->topics.count; i++) {
-        if (body->topics.items[i].topic.size > TOPIC_NAME_MAX_BYTES) {
+        if (body->topics.items[i].topic.size > CACHED_NAME_MAX_BYTES) {
             return false; /* No such topic can exist, and each partition would store its name. */
         }
     }

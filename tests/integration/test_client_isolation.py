@@ -91,7 +91,7 @@ class ClientIsolation(unittest.TestCase):
         broker = Broker().start()
         with Conn(broker.address) as conn:
             self.assertNotEqual(conn.request(1, 7, fetch_body('x' * 249, 1, epoch=0)).take('ihi')[2], 0)
-            self.assertEqual(conn.request(1, 7, fetch_body('x' * 250, 1, epoch=0)).take('ihi')[2], 0)
+            self.assertEqual(conn.request(1, 7, fetch_body('x' * 256, 1, epoch=0)).take('ihi')[2], 0)
         for name, count in (('t', 1 << 20), ('t' * 768, 1 << 18)):
             with self.assertRaises(ConnectionError), Conn(broker.address) as conn:
                 conn.request(9, 2, text('g') + pack('>i', 1) + text(name) + pack('>i', count) + bytes(4 * count))
