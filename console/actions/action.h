@@ -393,6 +393,7 @@ struct action_copy {
     int64_t baseline_throttle;
     int64_t paused_ms; /* When the next batch began to wait for the cluster's health, or 0. */
     char pause_reason[TEXT_MAX];
+    char wait_reason[TEXT_MAX]; /* Why the current batch cannot finish, or empty. */
 };
 
 /* The throttle of an action that copies replicas; see replication_throttle.h. */

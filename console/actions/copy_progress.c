@@ -32,6 +32,21 @@ static void measure_row(struct action_row *row, const struct model *m)
     row->copied_bytes = copied > row->copied_bytes ? copied : row->copied_bytes;
 }
 
+/* A reassignment waits indefinitely for a destination that is down, so the operator must be told.
+ */
+static void check_destinations(struct action_copy *c, const struct action_row *row,
+                               const struct model *m)
+{
+    for (int i = 0; i < row->to_replicas.count && c->wait_reason[0] == '\0'; i++) {
+        int32_t id = row->to_replicas.ids[i];
+        const struct model_broker *b = model_find_broker(m, id);
+        if (action_row_adds(row, id) && (b == NULL || !b->alive)) {
+            text_add(c->wait_reason, "broker %d is down; start it, or cancel its reassignments",
+                     (int)id);
+        }
+    }
+}
+
 /* One direction of a broker's replication traffic during a batch. */
 struct channel {
     double bytes_per_s;
@@ -98,17 +113,20 @@ void copy_progress_update(struct action *a, const struct model *m)
     const double limit = 1e15; /* Keeps the conversions to integers in range. */
     struct action_copy *c = &a->copy;
     c->total_bytes = c->copied_bytes = 0;
+    c->wait_reason[0] = '\0';
     for (int i = 0; i < a->plan.row_count; i++) {
         struct action_row *row = &a->plan.rows[i];
         if (row->state == ACTION_ROW_DONE) {
             row->copied_bytes = action_row_copy_bytes(row);
         } else if (i >= a->batch.from && i < a->batch.to) {
             measure_row(row, m);
+            check_destinations(c, row, m);
         }
         c->total_bytes = model_sum(c->total_bytes, action_row_copy_bytes(row));
         c->copied_bytes = model_sum(c->copied_bytes, row->copied_bytes);
     }
-    if (a->sent_count == 0 || c->baseline_throttle != a->throttle.rate) {
+    if (a->sent_count == 0 || c->wait_reason[0] != '\0' ||
+        c->baseline_throttle != a->throttle.rate) {
         c->baseline_ms = m->taken_ms;
         c->baseline_bytes = c->copied_bytes;
         c->baseline_throttle = a->throttle.rate;
@@ -168,6 +186,10 @@ char *copy_progress_bytes(const struct action *a, char out[TEXT_MAX])
     char size[TEXT_MAX];
     text_size(a->copy.copied_bytes, out);
     text_add(out, " of %s, ", text_size(a->copy.total_bytes, size));
+    if (a->copy.wait_reason[0] != '\0') {
+        text_add(out, "ETA unknown");
+        return out;
+    }
     if (model_known(a->copy.bytes_per_s)) {
         text_add(out, "%s/s, ", text_size(a->copy.bytes_per_s, size));
     }

@@ -94,38 +94,82 @@ static const char *take_list(struct arena *arena, struct bytes *list)
     return text;
 }
 
-bool throttle_add_lists(struct action_plan *plan, const struct model_topic *t,
-                        const struct action_row *starting, int count)
+struct listed_partition {
+    bool replaced; /* The partition's existing entries are dropped. */
+    const struct action_row *starting;
+};
+
+/* Returns the index of the row's partition in `t`, or -1 if it is not one of the topic's. */
+static int index_in_topic(const struct model_topic *t, const struct action_row *row)
+{
+    const struct model_partition *p =
+        strcmp(row->topic, t->name) == 0 ? model_partition_of(t, row->partition) : NULL;
+    return p == NULL ? -1 : (int)(p - t->partitions);
+}
+
+/* Appends the entries of `existing` (which may be NULL) that are not replaced. Returns true if it
+ * dropped any. */
+static bool keep_entries(struct bytes *list, const char *existing, const struct model_topic *t,
+                         const struct listed_partition *partitions)
+{
+    bool dropped = false;
+    if (existing != NULL && strchr(existing, '*') != NULL) {
+        list->size = 0; /* The wildcard covers every replica and must stand alone. */
+        bytes_append(list, "*", 1);
+        return false;
+    }
+    for (const char *at = existing; at != NULL && *at != '\0'; at += strspn(at, ", ")) {
+        int size = (int)strcspn(at, ", ");
+        const struct model_partition *p = model_partition_of(t, (int32_t)strtol(at, NULL, 10));
+        if (p != NULL && partitions[p - t->partitions].replaced) {
+            dropped = true;
+        } else if (size > 0) {
+            bytes_printf(list, "%s%.*s", list->size == 0 ? "" : ",", size, at);
+        }
+        at += size;
+    }
+    return dropped;
+}
+
+bool throttle_change_lists(struct action_plan *plan, const struct model_topic *t,
+                           const struct throttle_list_change *change)
 {
     struct bytes lists[THROTTLE_SIDES] = {{0}};
-    const struct action_row **planned =
-        mem_array((size_t)t->partition_count + 1, sizeof(struct action_row *));
-    for (int i = 0; i < count; i++) {
-        const struct action_row *row = &starting[i];
-        const struct model_partition *p = model_partition_of(t, row->partition);
-        if (p != NULL && row->state == ACTION_ROW_PENDING && action_row_copies(row) > 0 &&
-            strcmp(row->topic, t->name) == 0) {
-            planned[p - t->partitions] = row;
+    struct listed_partition *partitions =
+        mem_array((size_t)t->partition_count + 1, sizeof *partitions);
+    for (int i = 0; i < change->unlisted_count; i++) {
+        int index = index_in_topic(t, &change->unlisted[i]);
+        if (index >= 0) {
+            partitions[index].replaced = true;
         }
     }
-    for (int i = 0; i < t->partition_count; i++) {
-        if (planned[i] != NULL || model_is_reassigning(&t->partitions[i])) {
-            list_partition(lists, &t->partitions[i], planned[i]);
+    for (int i = 0; i < change->starting_count; i++) {
+        const struct action_row *row = &change->starting[i];
+        int index = index_in_topic(t, row);
+        if (index >= 0 && row->state == ACTION_ROW_PENDING && action_row_copies(row) > 0) {
+            partitions[index].starting = row;
         }
     }
-    mem_free(planned);
+    for (int i = 0; i < t->partition_count && change->enabled; i++) {
+        if (partitions[i].starting != NULL || model_is_reassigning(&t->partitions[i])) {
+            list_partition(lists, &t->partitions[i], partitions[i].starting);
+            partitions[i].replaced = true;
+        }
+    }
+    bool listed = lists[THROTTLE_FOLLOWER].size > 0;
+    bool dropped = change->force;
+    lists[THROTTLE_LEADER].size = listed ? lists[THROTTLE_LEADER].size : 0;
+    for (int side = 0; side < THROTTLE_SIDES; side++) {
+        dropped |= keep_entries(&lists[side], t->throttled_replicas[side], t, partitions);
+    }
+    mem_free(partitions);
     const char *leaders = take_list(&plan->arena, &lists[THROTTLE_LEADER]);
     const char *followers = take_list(&plan->arena, &lists[THROTTLE_FOLLOWER]);
-    if (followers != NULL) {
+    if (listed || dropped) {
         action_resource_row(plan, t->name, t->throttled ? "throttled" : NULL, leaders)
             ->to_followers = followers;
     }
-    return followers != NULL;
-}
-
-void throttle_remove_lists(struct action_plan *plan, const struct model_topic *t)
-{
-    action_resource_row(plan, t->name, "throttled", NULL);
+    return listed;
 }
 
 /* Returns true if both of the broker's rates equal `rate`, where 0 stands for none. */
@@ -199,12 +243,21 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
         text_add(action_add_detail(plan, "warning"),
                  "a partition that is written faster than this will never finish moving");
     }
+    int throttled = 0;
     bool read = add_brokers(plan, m, spec->offset);
     for (int i = 0; read && i < m->topic_count; i++) {
         const struct model_topic *t = &m->topics[i];
-        if ((off || !throttle_add_lists(plan, t, NULL, 0)) && t->throttled) {
-            throttle_remove_lists(plan, t);
+        throttled += t->throttled;
+        if (!off) {
+            throttle_change_lists(plan, t, &(struct throttle_list_change){.enabled = true});
+        } else if (t->throttled) {
+            action_resource_row(plan, t->name, "throttled", NULL);
         }
+    }
+    if (!off && throttled > 0) {
+        text_add(action_add_detail(plan, "note"),
+                 "the rate also applies to the replicas already listed as throttled in %d topic%s",
+                 throttled, action_plural(throttled));
     }
     plan->possible = read && plan->change_count > 0;
     plan->already_applied = read && plan->change_count == 0;

@@ -2,7 +2,8 @@
  *
  * A throttle consists of a rate on each broker, and of lists on each topic that name the replicas
  * to which the rate applies. The rate has no effect by itself, and stays until `throttle off`. The
- * lists name only partitions that are being reassigned, so other followers recover at full speed.
+ * console lists only partitions that are being reassigned, so other followers recover at full
+ * speed. Entries for other partitions, and the wildcard, stay until `throttle off`.
  */
 #ifndef CONSOLE_ACTIONS_REPLICATION_THROTTLE_H
 #define CONSOLE_ACTIONS_REPLICATION_THROTTLE_H
@@ -18,12 +19,19 @@ int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_si
  * added before topics. */
 void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_t broker,
                          int64_t rate);
-/* Adds a row that sets the topic's lists to its reassignments in progress and to the pending rows
- * among `starting`. Returns false, and adds nothing, if the lists would be empty. */
-bool throttle_add_lists(struct action_plan *plan, const struct model_topic *t,
-                        const struct action_row *starting, int count);
-/* Adds a row that removes the topic's lists. */
-void throttle_remove_lists(struct action_plan *plan, const struct model_topic *t);
+/* A change to one topic's lists. Rows of other topics are ignored. */
+struct throttle_list_change {
+    const struct action_row *unlisted; /* The existing entries of these partitions are dropped. */
+    int unlisted_count;
+    /* List the reassignments in progress and the pending rows among `starting`. */
+    bool enabled;
+    const struct action_row *starting;
+    int starting_count;
+    bool force; /* The topic may have entries to drop that the snapshot does not show yet. */
+};
+/* Adds a row to `plan` if the change has an effect. Returns true if it lists a new replica. */
+bool throttle_change_lists(struct action_plan *plan, const struct model_topic *t,
+                           const struct throttle_list_change *change);
 
 /* The functions below (throttle_batches.c) maintain the throttle of an action that copies data. */
 

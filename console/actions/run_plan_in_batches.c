@@ -114,10 +114,20 @@ static bool next_batch(struct action *a)
     return changes > 0;
 }
 
+/* Returns the severity of the worst known problem. Unlike the cluster's health, it is never
+ * unknown, so later snapshots can always be compared with it. */
+static enum model_health known_severity(const struct model *m)
+{
+    struct model_reason reasons[MODEL_MAX_REASONS];
+    return model_reasons(m, reasons) > 0 && reasons[0].severity > MODEL_HEALTH_OK
+               ? reasons[0].severity
+               : MODEL_HEALTH_OK;
+}
+
 void batch_begin(struct action *a, const struct model *m)
 {
     a->health = model_count(m);
-    a->health_status = model_evaluate_health(m);
+    a->health_status = known_severity(m);
     a->batch = (struct action_batch){0};
     bool any = next_batch(a);
     ASSERT(any);
@@ -373,7 +383,7 @@ static enum model_health compare_health(const struct action *a, const struct mod
                  action_plural(now.under_min_isr - a->health.under_min_isr));
         return MODEL_HEALTH_CRITICAL;
     }
-    if (status > a->health_status && a->health_status != MODEL_HEALTH_UNKNOWN) {
+    if (status > a->health_status) {
         struct model_reason reasons[MODEL_MAX_REASONS];
         char text[TEXT_MAX];
         /* model_reasons() lists health problems by severity, so reasons[0] is the worst. */

@@ -1,7 +1,7 @@
 /* Keeps the throttled-replica lists in step with the batches of a running reassignment.
  *
  * Happy path: before each batch, one request lists its replicas and drops those of the previous
- * batch. A last request removes the lists. Nothing is sent if no broker has a rate.
+ * batch. A last request drops the rest. Nothing is sent if no broker has a rate.
  *
  * Failure modes: a batch that cannot be throttled is not started. If the action ends while replicas
  * are being copied, they stay throttled, and the outcome says how to remove the throttle. */
@@ -70,11 +70,13 @@ static void add_topics(struct action *a, const struct model *m, bool enabled)
         if (topic == NULL) {
             continue;
         }
-        if (enabled && throttle_add_lists(&t->update, topic, rows + a->batch.from, starting)) {
-            t->update_lists = true;
-        } else if (topic->throttled || (t->listed && i < t->to)) {
-            throttle_remove_lists(&t->update, topic);
-        }
+        struct throttle_list_change change = {.unlisted = rows,
+                                              .unlisted_count = a->plan.row_count,
+                                              .enabled = enabled,
+                                              .starting = rows + a->batch.from,
+                                              .starting_count = starting,
+                                              .force = t->listed && i < t->to};
+        t->update_lists |= throttle_change_lists(&t->update, topic, &change);
     }
     t->to = a->batch.to;
 }

@@ -62,6 +62,12 @@ void print_progress(struct progress_printer *p, const struct action *a, int64_t 
     const char *term = getenv("TERM");
     struct action_progress t = action_progress(a);
     bool copies = copy_progress_applies(a) && a->copy.total_bytes > 0;
+    bool waiting = action_is_running(a) && a->copy.wait_reason[0] != '\0';
+    if (waiting && !p->waiting) {
+        print_progress_end(p);
+        fprintf(stderr, "barnabas: waiting: %s\n", a->copy.wait_reason);
+    }
+    p->waiting = waiting;
     if (!action_is_running(a) || (!copies && (t.done == 0 || t.left == 0))) {
         return;
     }
@@ -95,30 +101,37 @@ void print_progress_end(struct progress_printer *p)
     }
 }
 
-static void add_option(char out[TEXT_MAX], const char *option, const char *value)
+static void print_option(const char *dashes, const char *name, const char *value, FILE *to)
 {
-    if (value != NULL) {
-        text_add(out, " %s ", option);
-        action_add_shell_word(out, value);
+    char word[TEXT_MAX] = "";
+    action_add_shell_word(word, value);
+    fprintf(to, " %s%s %s", dashes, name, word);
+}
+
+/* Prints a command with the options that it needs to reach the same cluster. */
+static void print_command(const char *verb, const char *id, const struct target *t, FILE *to)
+{
+    fprintf(to, "To %s: barnabas %s %s", verb, verb, id);
+    print_option("-", t->context != NULL ? "c" : "b",
+                 t->context != NULL ? t->context : t->bootstrap, to);
+    for (int i = 0; i < t->set_count; i++) {
+        /* No change uses the schema registry, and its URL may contain a password. */
+        if (strcmp(t->set[i].name, "schema.registry.url") != 0) {
+            print_option("--", t->set[i].option, t->set[i].value, to);
+        }
     }
+    fputc('\n', to);
 }
 
 void print_next_commands(const struct action *a, const struct options *o, FILE *to)
 {
-    char cluster[TEXT_MAX] = "";
-    if (o->target.context != NULL) {
-        add_option(cluster, "-c", o->target.context);
-    } else {
-        add_option(cluster, "-b", o->target.bootstrap);
-    }
-    add_option(cluster, "--command-config", o->target.command_config);
     if (action_is_running(a) && a->throttle.listed) {
         fprintf(to, "The moving replicas stay throttled until you resume or run `throttle off`.\n");
     }
     if (action_resumable(a)) {
-        fprintf(to, "To resume: barnabas resume %s%s\n", a->entry_id, cluster);
+        print_command("resume", a->entry_id, &o->target, to);
     }
     if (a->entry_id[0] != '\0' && a->touched && action_reversible(a)) {
-        fprintf(to, "To undo: barnabas undo %s%s\n", a->entry_id, cluster);
+        print_command("undo", a->entry_id, &o->target, to);
     }
 }

@@ -12,6 +12,7 @@ struct progress_printer {
     int done;
     int64_t printed_ms;
     int64_t paused_ms;
+    bool waiting;
     bool line_open; /* The terminal's cursor is on a progress bar. */
 };
 

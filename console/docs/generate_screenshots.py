@@ -115,9 +115,9 @@ class Demo:
             self.tmux('new-session', '-d', '-s', name, '-x', str(columns), '-y', str(rows), 'env', 'TERM=tmux-256color',
                       *environment, self.options.barnabas, '-c', 'shop', '--interval', '1')
 
-    def press(self, *keys):
+    def press(self, *keys, terminals=TERMINALS):
         for key in keys:
-            for name, *_ in TERMINALS:
+            for name, *_ in terminals:
                 self.tmux('send-keys', '-t', name + ':', key)
             time.sleep(0.4)  # Without a pause, Escape and the next key would form an escape sequence.
 
@@ -160,10 +160,12 @@ def capture(demo):
     time.sleep(15)
     demo.tour(BROKER_DOWN)
     demo.command('throttle', '200KB')
-    demo.spawn(demo.options.barnabas, '-c', 'shop', 'drain', '2')
     demo.press('Escape', '8')
+    demo.press(':drain 2', 'Enter', terminals=TERMINALS[:1])  # Only one console can run the drain.
+    time.sleep(3)
+    demo.press('End', 'y', terminals=TERMINALS[:1])
     time.sleep(8)
-    demo.tour([('reassignments',)])
+    demo.tour([('drain-progress',), ('reassignments', 'Escape', '8')])
     demo.brokers[3].kill()
     demo.press('1')
     time.sleep(20)

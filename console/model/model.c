@@ -186,6 +186,8 @@ static void copy_topics(struct model *to, const struct model *from)
         struct model_topic *t = &to->topics[i];
         t->name = copy_text(a, t->name);
         t->error = copy_text(a, t->error);
+        t->throttled_replicas[0] = copy_text(a, t->throttled_replicas[0]);
+        t->throttled_replicas[1] = copy_text(a, t->throttled_replicas[1]);
         t->partitions = copy_array(a, t->partitions, t->partition_count, sizeof *t->partitions);
         for (int j = 0; j < t->partition_count; j++) {
             struct model_partition *p = &t->partitions[j];

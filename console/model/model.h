@@ -237,6 +237,8 @@ struct model_topic {
     bool denied;
     int64_t min_insync; /* The topic's min.insync.replicas. */
     bool throttled;     /* The topic has throttled replicas configured. */
+    /* The leader and the follower list of those replicas; NULL if empty, and in recordings. */
+    const char *throttled_replicas[2];
     struct model_partition *partitions;
     int partition_count;
 };

@@ -103,7 +103,9 @@ static void add_copy_progress(struct lines *l, const struct action *a)
     if (throttle->error[0] != '\0') {
         text_add(add_line(l, "", STYLE_WARNING), "%s", throttle->error);
     }
-    if (a->copy.paused_ms != 0) {
+    if (a->copy.wait_reason[0] != '\0') {
+        text_add(add_line(l, "", STYLE_WARNING), "Waiting: %s.", a->copy.wait_reason);
+    } else if (a->copy.paused_ms != 0) {
         text_add(add_line(l, "", STYLE_WARNING), "Paused: %s.", a->copy.pause_reason);
     }
     text_add(add_line(l, "", STYLE_KEY), "t: throttle   %sEsc: continue in background",

@@ -77,6 +77,18 @@ class Reassignment(unittest.TestCase):
         self.assertEqual({int(value) for value in read if value != FILLER}, set(range(written)))
         self.assertEqual(read.count(FILLER), 500 * PARTITIONS[TOPIC])
 
+    def test_configs_list_brokers_in_order(self):
+        self.assertIn('1: 1, 2: 2, 3: 3, 4: 4', subprocess.check_output(self.command + ['config', 'describe', '--timeout', '60'], text=True))
+
+    def test_throttled_replicas_set_by_hand_are_kept(self):
+        self.run_json('config', 'topic', 'empty', 'leader.replication.throttled.replicas=*', 'follower.replication.throttled.replicas=4:1')
+        self.run_json('throttle', '50MiB')
+        self.addCleanup(self.run_json, 'throttle', 'off')
+        self.run_json('reassign', 'empty-0', '1,2,3,4')
+        describe = self.command + ['topic', 'describe', 'empty']
+        self.servers.until('both lists are extended or kept', lambda: re.search(
+            r'follower\S*=0:\d,4:1\s+leader\S*=\*', subprocess.check_output(describe, text=True)))
+
     def test_throttled_drain_is_interrupted_resumed_and_undone(self):
         self.run_json('throttle', '20KiB')
         self.assertEqual(self.throttled_topics(), [])

@@ -212,6 +212,10 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     previous = previous != NULL && uuid_equal(&previous->id, &t->id) ? previous : NULL;
     t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;
     t->throttled = previous != NULL && previous->throttled;
+    for (int i = 0; i < 2 && t->throttled; i++) {
+        const char *list = previous->throttled_replicas[i];
+        t->throttled_replicas[i] = list == NULL ? NULL : arena_strdup(&draft->arena, list);
+    }
     if (from->error_code != KAFKA_NONE) {
         t->denied = is_authorization_error(from->error_code);
         t->error = kafka_error_name(from->error_code);

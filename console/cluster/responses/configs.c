@@ -39,10 +39,13 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
         t->throttled = t->throttled && from->error_code != KAFKA_NONE;
         for (int32_t j = 0; j < from->configs.count; j++) {
             const struct describe_configs_response_config *c = &from->configs.items[j];
+            bool is_follower = wire_str_is(c->name, "follower.replication.throttled.replicas");
             if (wire_str_is(c->name, "min.insync.replicas")) {
                 t->min_insync = parse_number(c->value);
             } else if (wire_str_is(c->name, "leader.replication.throttled.replicas") ||
-                       wire_str_is(c->name, "follower.replication.throttled.replicas")) {
+                       is_follower) {
+                t->throttled_replicas[is_follower] =
+                    c->value.size > 0 ? wire_str_dup(&draft->arena, c->value) : NULL;
                 t->throttled = t->throttled || c->value.size > 0;
             }
         }

@@ -69,10 +69,10 @@ static const struct column columns[] = {
 static void compare_brokers(const struct model *m, const char *name, struct line *l)
 {
     const struct model_setting *first = NULL;
-    for (int i = 0; i < m->settings_count; i++) {
-        const struct model_settings *resource = &m->settings[i];
+    for (int i = 0; i < m->broker_count; i++) {
+        const struct model_settings *resource = model_find_settings(m, NULL, m->brokers[i].id);
         const struct model_setting *s =
-            resource->topic == NULL ? model_find_setting(resource, name) : NULL;
+            resource != NULL ? model_find_setting(resource, name) : NULL;
         if (s == NULL) {
             continue;
         }

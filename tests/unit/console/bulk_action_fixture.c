@@ -66,6 +66,7 @@ const struct model *bulk_snapshot(const struct cluster_state *s)
         m->parts[i] = (struct model_part){MODEL_READ, s->read_ms, NULL};
     }
     m->parts[MODEL_REASSIGNMENTS].state = s->no_controller ? MODEL_FAILED : MODEL_READ;
+    m->parts[MODEL_QUORUM].state = s->health_unknown ? MODEL_FAILED : MODEL_READ;
     m->quorum.leader = 1;
     struct model_broker *b = model_set_brokers(m, BULK_BROKERS);
     for (int i = 0; i < BULK_BROKERS; i++) {
@@ -82,6 +83,7 @@ const struct model *bulk_snapshot(const struct cluster_state *s)
     t->name = "orders";
     t->id = uuid_from_number((uint64_t)s->recreated);
     t->min_insync = s->min_isr;
+    memcpy(t->throttled_replicas, s->throttled_replicas, sizeof t->throttled_replicas);
     struct model_partition *p = model_set_partitions(m, t, s->count);
     for (int i = 0; i < s->count; i++) {
         p[i].partition = i;

@@ -25,6 +25,8 @@ struct cluster_state {
     int32_t absent;       /* A broker that is not part of the cluster. */
     int min_isr;
     const char *rate; /* The throttle rate of all brokers, or NULL. */
+    const char *throttled_replicas[2];
+    bool health_unknown;
     bool no_controller;
     int recreated; /* Changing this number simulates recreating the topic. */
     struct bulk_partition p[BULK_MAX_PARTITIONS];

@@ -103,6 +103,50 @@ static void test_warning_pauses_and_then_stops(void **state)
     assert_true(panel_contains(&action, "10 done, 0 failed, 2 not attempted."));
 }
 
+static void test_health_is_checked_if_unknown_at_the_start(void **state)
+{
+    (void)state;
+    cluster.health_unknown = true;
+    bulk_confirm(&cluster, &action, &drain);
+    respond(KAFKA_NONE);
+    cluster.health_unknown = false;
+    cluster.p[12].out_of_sync = 4;
+    poll_after(500);
+    assert_true(panel_contains(&action, "Paused: cluster health degraded to warning"));
+}
+
+static void test_destination_goes_down(void **state)
+{
+    (void)state;
+    bulk_confirm(&cluster, &action, &drain);
+    respond(KAFKA_NONE);
+    keep_copying(0, true);
+    cluster.down = 4;
+    poll_after(500);
+    assert_true(panel_contains(&action, "Waiting: broker 4 is down"));
+    assert_true(panel_contains(&action, "ETA unknown"));
+    cluster.down = 0;
+    poll_after(500);
+    assert_string_equal(action.copy.wait_reason, "");
+}
+
+static void test_other_throttled_replicas_are_kept(void **state)
+{
+    (void)state;
+    const struct action_plan *update = &action.throttle.update;
+    cluster.rate = "51200";
+    cluster.throttled_replicas[THROTTLE_LEADER] = "*";
+    cluster.throttled_replicas[THROTTLE_FOLLOWER] = "1:4, 12:4";
+    bulk_confirm(&cluster, &action, &drain);
+    for (int batch = 0; batch < 2; batch++) {
+        respond(KAFKA_NONE);
+        respond(KAFKA_NONE);
+        poll_after(500);
+        assert_string_equal(update->rows[0].to_text, "*");
+        assert_string_equal(update->rows[0].to_followers, batch == 0 ? "10:4,11:4,12:4" : "12:4");
+    }
+}
+
 static void test_copying_partitions_are_not_done(void **state)
 {
     (void)state;
@@ -209,6 +253,10 @@ static void test_rejection_leaves_no_throttle(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_health_is_checked_if_unknown_at_the_start, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_destination_goes_down, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_other_throttled_replicas_are_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(test_leader_handover_does_not_stop, setup, teardown),
         cmocka_unit_test_setup_teardown(test_preview_waits_for_the_first_poll, setup, teardown),
         cmocka_unit_test_setup_teardown(test_own_copies_do_not_degrade_health, setup, teardown),
