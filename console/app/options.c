@@ -196,9 +196,9 @@ static const struct option_row rows[] = {
     {"interval", 0, "SECONDS", "refresh interval (default: 2)", .parse = parse_interval},
     {"version", 0, NULL, "print the version and exit", FIELD(version)},
     {"help", 'h', "[=man]", "print this help, or the manual page, and exit", .parse = parse_help},
-    {"partitions", 0, "COUNT", "the number of partitions", FIELD(new_topic.partitions),
+    {"partitions", 'p', "COUNT", "the number of partitions", FIELD(new_topic.partitions),
      .commands = "topic create"},
-    {"replication-factor", 0, "COUNT", "the number of replicas of each partition",
+    {"replication-factor", 'r', "COUNT", "the number of replicas of each partition",
      FIELD(new_topic.replicas), .commands = "topic create"},
     {"config", 0, "KEY=VALUE", "a topic setting; may be repeated", .parse = parse_config,
      .commands = "topic create"},
@@ -283,9 +283,9 @@ static const char *store_option(struct options *o, const struct option_row *row,
 }
 
 /* Parses the option at argv[1] and leaves optind at the argument after it. Sets the option's
- * element of `seen`. */
-static enum err parse_option(int argc, char **argv, struct options *o, bool seen[OPTION_COUNT],
-                             struct err_text *text)
+ * element of `seen`. If options share a letter, that of `command` (which may be NULL) is used. */
+static enum err parse_option(int argc, char **argv, const struct command *command,
+                             struct options *o, bool seen[OPTION_COUNT], struct err_text *text)
 {
     char letters[TEXT_MAX] = "+:";
     struct option long_options[OPTION_COUNT + 1] = {{0}};
@@ -303,9 +303,9 @@ static enum err parse_option(int argc, char **argv, struct options *o, bool seen
     int code = result == '?' || result == ':' ? optopt : result;
     const struct option_row *row = NULL;
     for (int i = 0; i < OPTION_COUNT; i++) {
-        if (code == FIRST_LONG_OPTION + i || (code != 0 && code == rows[i].letter)) {
+        if (code == FIRST_LONG_OPTION + i || (code != 0 && code == rows[i].letter &&
+                                              (row == NULL || !option_belongs_to(row, command)))) {
             row = &rows[i];
-            seen[i] = true;
         }
     }
     if (row == NULL) {
@@ -315,6 +315,7 @@ static enum err parse_option(int argc, char **argv, struct options *o, bool seen
     } else if (result == ':') {
         err_set(text, "--%s needs a value: %s", row->name, row->value);
     } else {
+        seen[row - rows] = true;
         const char *value = optarg == NULL ? "" : optarg;
         const char *expected = store_option(o, row, value);
         if (expected == NULL) {
@@ -464,7 +465,8 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
         if (!options_ended && strcmp(argv[i], "--") == 0) {
             options_ended = true;
         } else if (!options_ended && !options_is_operand(argv[i])) {
-            if (parse_option(argc - i + 1, argv + i - 1, out, seen, text) != ERR_NONE) {
+            if (parse_option(argc - i + 1, argv + i - 1, find_command(words, count), out, seen,
+                             text) != ERR_NONE) {
                 return ERR_INVALID;
             }
             i += optind - 2;

@@ -8,15 +8,19 @@
 
 enum { MAX_WORDS = 64, MAX_CONTEXTS = 64, CLUSTER_TIMEOUT_MS = 1000 };
 
-static const char bash_script[] = "_barnabas() {\n"
-                                  "    local found\n"
-                                  "    COMPREPLY=()\n"
-                                  "    found=$(\"$1\" " SHELL_COMPLETION_ARGUMENT
-                                  " \"${COMP_LINE:0:COMP_POINT}\" 2>/dev/null) ||\n"
-                                  "        compopt -o default\n"
-                                  "    [ -z \"$found\" ] || mapfile -t COMPREPLY <<<\"$found\"\n"
-                                  "}\n"
-                                  "complete -F _barnabas barnabas\n";
+/* Bash replaces only the part of a word after a colon, so the script strips what precedes it. */
+static const char bash_script[] =
+    "_barnabas() {\n"
+    "    local found line=${COMP_LINE:0:COMP_POINT}\n"
+    "    local word=${line##* }\n"
+    "    COMPREPLY=()\n"
+    "    found=$(\"${1/#\\~/$HOME}\" " SHELL_COMPLETION_ARGUMENT " \"$line\" 2>/dev/null) ||\n"
+    "        compopt -o default\n"
+    "    [ -z \"$found\" ] || mapfile -t COMPREPLY <<<\"$found\"\n"
+    "    [[ $word != *:* || $COMP_WORDBREAKS != *:* ]] ||\n"
+    "        COMPREPLY=(\"${COMPREPLY[@]#\"${word%:*}\":}\")\n"
+    "}\n"
+    "complete -F _barnabas barnabas\n";
 
 static const char zsh_script[] =
     "#compdef barnabas\n"
@@ -28,6 +32,7 @@ static const char zsh_script[] =
     "        _files\n"
     "    fi\n"
     "}\n"
+    "(( $+functions[compdef] )) || { autoload -Uz compinit && compinit; }\n"
     "if [ \"${funcstack[1]}\" = _barnabas ]; then _barnabas; else compdef _barnabas barnabas; fi\n";
 
 int shell_completion_print_script(const char *shell)

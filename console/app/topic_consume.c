@@ -13,6 +13,7 @@
 #include "console/model/clock.h"
 #include "console/model/meter.h"
 #include "console/records/scanner.h"
+#include "console/records/topic_client.h"
 
 enum { PROGRESS_MS = 250, WARNING_MS = 10000, FOLLOW_OFFSETS = 10, MAX_GAP_LINES = 20 };
 
@@ -39,13 +40,25 @@ static void print_notice(const char *text)
     }
 }
 
+/* Decides whether `name`, such as orders-0, means a partition of `topic`. An existing topic with
+ * the whole name takes precedence. */
+static bool names_partition(const struct options *o, const char *name, const char *topic)
+{
+    if (name[strlen(topic)] != '-' || o->replay != NULL) {
+        return true;
+    }
+    return o->records.partition == NULL &&
+           topic_client_look_up(&o->target, name, o->timeout_ms) == ERR_NOT_FOUND &&
+           topic_client_look_up(&o->target, topic, o->timeout_ms) == ERR_NONE;
+}
+
 bool topic_parse_operand(const struct options *o, struct query *q, struct err_text *error)
 {
     char topic[TEXT_MAX];
     int32_t partition = ANY_PARTITION;
     const char *name = o->words[o->once ? 0 : 1];
-    bool split = (o->once || strchr(name, ':') != NULL) &&
-                 text_parse_partition(name, topic, sizeof topic, &partition);
+    bool split = text_parse_partition(name, topic, sizeof topic, &partition) &&
+                 names_partition(o, name, topic);
     query_init(q, split ? topic : name, split ? partition : ANY_PARTITION);
     err_set(error, "the partition is given twice");
     return o->records.partition == NULL ||

@@ -25,6 +25,31 @@ static int compare_events(const void *left, const void *right)
     return a->offset != b->offset ? (a->offset < b->offset ? -1 : 1) : a->is_marker - b->is_marker;
 }
 
+static void sort_events(struct transaction_event *events, size_t count)
+{
+    if (count > 1) {
+        qsort(events, count, sizeof *events, compare_events);
+    }
+}
+
+/* Returns the index of the first event that sorts after the batch, or `count`. */
+static size_t event_after(const struct transaction_event *events, size_t count,
+                          const struct batch *batch)
+{
+    struct transaction_event key = {.producer_id = batch->producer_id,
+                                    .offset = batch_last_offset(batch)};
+    size_t next = 0;
+    for (size_t end = count; next < end;) {
+        size_t middle = (next + end) / 2;
+        if (compare_events(&events[middle], &key) <= 0) {
+            next = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    return next;
+}
+
 static enum message_status marker_outcome(const uint8_t *data, const struct batch *batch)
 {
     struct record_iterator records;
@@ -64,9 +89,71 @@ void batch_reader_init(struct batch_reader *r, const struct fetch_response_parti
                 batch.producer_id, batch.base_offset, true, marker_outcome(in.at, &batch)};
         }
     }
-    if (r->event_count > 1) {
-        qsort(r->events, r->event_count, sizeof *r->events, compare_events);
+    sort_events(r->events, r->event_count);
+}
+
+void marker_index_add(struct marker_index *index, struct wire_records records, int64_t keep_from)
+{
+    struct batch batch;
+    for (struct wire_in in = wire_in_of(records.data, (size_t)records.size);
+         batch_parse(in.at, wire_in_left(&in), &batch, NULL) == ERR_NONE; in.at += batch.size) {
+        if (batch_next_offset(&batch) <= index->next_offset) {
+            continue;
+        }
+        index->next_offset = batch_next_offset(&batch);
+        if ((batch.attributes & BATCH_CONTROL) != 0) {
+            *MEM_PUSH(index->events, index->count, index->capacity) = (struct transaction_event){
+                batch.producer_id, batch.base_offset, true, marker_outcome(in.at, &batch)};
+        }
     }
+    sort_events(index->events, index->count);
+    /* Of a producer's consecutive markers with one outcome, the last can stand for all. This keeps
+     * the index small behind a transaction that has been hanging for days. */
+    size_t kept = 0;
+    for (size_t i = 0; i < index->count; i++) {
+        const struct transaction_event *e = &index->events[i];
+        if (e->offset >= keep_from &&
+            (i + 1 == index->count || e[1].producer_id != e->producer_id ||
+             e[1].outcome != e->outcome)) {
+            index->events[kept++] = *e;
+        }
+    }
+    index->count = kept;
+}
+
+bool marker_index_resolves(const struct marker_index *index, const struct batch *batch)
+{
+    size_t next = event_after(index->events, index->count, batch);
+    return next < index->count && index->events[next].producer_id == batch->producer_id;
+}
+
+bool marker_index_find_unresolved(const struct marker_index *index, struct wire_records records,
+                                  int64_t end_offset, struct batch *out)
+{
+    for (struct wire_in in = wire_in_of(records.data, (size_t)records.size);
+         batch_parse(in.at, wire_in_left(&in), out, NULL) == ERR_NONE &&
+         out->base_offset < end_offset;
+         in.at += out->size) {
+        if ((out->attributes & (BATCH_TRANSACTIONAL | BATCH_CONTROL)) == BATCH_TRANSACTIONAL &&
+            !marker_index_resolves(index, out)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void marker_index_free(struct marker_index *index)
+{
+    mem_free(index->events);
+    *index = (struct marker_index){0};
+}
+
+void batch_reader_add_markers(struct batch_reader *r, const struct marker_index *index)
+{
+    for (size_t i = 0; i < index->count; i++) {
+        *MEM_PUSH(r->events, r->event_count, r->event_capacity) = index->events[i];
+    }
+    sort_events(r->events, r->event_count);
 }
 
 void batch_reader_free(struct batch_reader *r)
@@ -80,18 +167,8 @@ void batch_reader_free(struct batch_reader *r)
 static enum message_status transaction_status(const struct batch_reader *r,
                                               const struct batch *batch)
 {
-    struct transaction_event key = {.producer_id = batch->producer_id,
-                                    .offset = batch_last_offset(batch)};
-    size_t next = 0;
-    for (size_t end = r->event_count; next < end;) {
-        size_t middle = (next + end) / 2;
-        if (compare_events(&r->events[middle], &key) <= 0) {
-            next = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
-    if (next > 0 && r->events[next - 1].producer_id == key.producer_id &&
+    size_t next = event_after(r->events, r->event_count, batch);
+    if (next > 0 && r->events[next - 1].producer_id == batch->producer_id &&
         !r->events[next - 1].is_marker) {
         return MESSAGE_ABORTED;
     }
@@ -99,7 +176,7 @@ static enum message_status transaction_status(const struct batch_reader *r,
         return MESSAGE_COMMITTED;
     }
     /* Another producer's open transaction may be what holds the last stable offset back. */
-    bool ended = next < r->event_count && r->events[next].producer_id == key.producer_id;
+    bool ended = next < r->event_count && r->events[next].producer_id == batch->producer_id;
     return ended ? r->events[next].outcome : MESSAGE_UNCOMMITTED;
 }
 

@@ -31,6 +31,26 @@ void batch_reader_init(struct batch_reader *r, const struct fetch_response_parti
                        int64_t next_offset, int64_t end_offset);
 void batch_reader_free(struct batch_reader *r);
 
+/* The transaction markers beyond a partition's last stable offset. Brokers do not report outcomes
+ * there, and a record's marker may come in a later response. A zeroed struct is empty. */
+struct marker_index {
+    int64_t next_offset; /* The end of the batches that have been indexed. */
+    struct transaction_event *events;
+    size_t count;
+    size_t capacity;
+};
+
+/* Indexes the batches that follow those already indexed, and forgets markers before `keep_from`. */
+void marker_index_add(struct marker_index *index, struct wire_records records, int64_t keep_from);
+/* Returns true if the index has the marker that ends the transaction of `batch`. */
+bool marker_index_resolves(const struct marker_index *index, const struct batch *batch);
+/* Finds the first transactional batch before `end_offset` that the index does not resolve. */
+bool marker_index_find_unresolved(const struct marker_index *index, struct wire_records records,
+                                  int64_t end_offset, struct batch *out);
+void marker_index_free(struct marker_index *index);
+/* Copies the index's markers into a reader that has not been read from yet. */
+void batch_reader_add_markers(struct batch_reader *r, const struct marker_index *index);
+
 enum batch_read {
     BATCH_READ_RECORD,  /* `out` is valid until the next call. */
     BATCH_READ_AGAIN,   /* A batch was opened or closed, which may have taken some time. */

@@ -21,7 +21,7 @@ struct scan_report {
     bool incomplete;     /* Records may have been missed; `problem` or `decode_problem` says why. */
     int partitions;      /* The partitions selected; 0 until metadata has arrived. */
     int partitions_read; /* The partitions that were read to the end without a problem. */
-    int64_t offsets_total;
+    int64_t offsets_total; /* An estimate while some partition's range is unknown. */
     int64_t offsets_read;
     int64_t first_offset; /* Where reading started, if one partition is selected. */
     int problem_count;

@@ -158,6 +158,7 @@ bool scanner_describe_gap(const struct scanner *s, int index, char out[TEXT_MAX]
 static void build_report(const struct scanner *s, struct scan_report *r)
 {
     bool started = s->partition_count > 0;
+    int ranged = 0;
     *r = (struct scan_report){.counts = s->counts,
                               .partitions = s->partition_count,
                               .finished = started,
@@ -179,6 +180,11 @@ static void build_report(const struct scanner *s, struct scan_report *r)
         r->offsets_read += p->next - p->first;
         int64_t end = s->query->follow && p->has_range ? p->high_watermark : p->end;
         r->offsets_total += (p->next > end ? p->next : end) - p->first;
+        ranged += p->has_range;
+    }
+    if (ranged > 0 && !s->query->follow) {
+        /* A partition whose range is unknown counts as an average one, not as finished. */
+        r->offsets_total += (r->offsets_total / ranged + 1) * (s->partition_count - ranged);
     }
     if (s->counts.undecoded > 0) {
         text_add(r->decode_problem, "%" PRId64 " not decoded: %s", s->counts.undecoded,
@@ -270,6 +276,7 @@ void scanner_free(struct scanner *s)
     for (int i = 0; i < s->partition_count; i++) {
         mem_free(s->partitions[i].error);
         mem_free(s->partitions[i].gap);
+        marker_index_free(&s->partitions[i].markers);
     }
     mem_free(s->partitions);
     schema_registry_free(s->registry);

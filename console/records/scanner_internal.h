@@ -19,6 +19,7 @@ enum scan_phase {
     SCAN_LIST_TIME,
     SCAN_FETCH_STABLE,   /* Only a read_committed fetch lists the aborted transactions. */
     SCAN_FETCH_UNSTABLE, /* Only a read_uncommitted fetch passes the last stable offset. */
+    SCAN_FETCH_MARKERS,  /* Reads ahead to learn the outcome of the `unresolved` batch. */
     SCAN_ENDED
 };
 
@@ -32,6 +33,9 @@ struct scan_partition {
     int64_t end; /* Exclusive. A scan that follows the log continues past it. */
     int64_t log_start;
     int64_t high_watermark;
+    struct marker_index markers;
+    struct batch unresolved;
+    int64_t markers_end; /* The limit for reading ahead: the high watermark when fetching began. */
     struct scan_request *request; /* The request in flight or being processed, or NULL. */
     bool awaits_response;
     uint64_t last_turn; /* The number of the last request that listed this partition first. */
@@ -52,6 +56,7 @@ struct scan_request {
     struct buf *frame; /* The Fetch response that `readers` point into, or NULL while in flight. */
     struct batch_reader *readers;
     int reader_count;
+    bool has_batches; /* A partition of the response had records. */
 };
 
 struct scanner {

@@ -191,6 +191,8 @@ static void start_fetching(const struct query *q, struct scan_partition *p)
         scan_partition_add_gap(p, gap);
         clear_error(p);
     }
+    marker_index_free(&p->markers);
+    p->markers_end = p->high_watermark;
     p->phase = p->next >= p->end && !q->follow ? SCAN_ENDED : SCAN_FETCH_STABLE;
 }
 
@@ -248,6 +250,24 @@ static void handle_open_transaction(struct scanner *s, struct scan_partition *p)
     }
 }
 
+/* Indexes the markers of a read_uncommitted response. Returns true if its records can be delivered;
+ * otherwise they are fetched again once the outcomes of their transactions are known. */
+static bool resolve_transactions(struct scan_partition *p, struct wire_records records)
+{
+    bool is_ahead = p->phase == SCAN_FETCH_MARKERS;
+    int64_t indexed = p->markers.next_offset;
+    marker_index_add(&p->markers, records, p->next);
+    if (is_ahead && p->markers.next_offset == indexed) {
+        p->markers_end = indexed; /* The scan reports the corrupt batch when it gets there. */
+    }
+    bool unresolved =
+        p->markers.next_offset < p->markers_end &&
+        (is_ahead ? !marker_index_resolves(&p->markers, &p->unresolved)
+                  : marker_index_find_unresolved(&p->markers, records, p->end, &p->unresolved));
+    p->phase = unresolved ? SCAN_FETCH_MARKERS : SCAN_FETCH_UNSTABLE;
+    return !is_ahead && !unresolved;
+}
+
 static void apply_records(struct scan_request *request, struct scan_partition *p,
                           const struct fetch_response_partition *entry)
 {
@@ -258,19 +278,23 @@ static void apply_records(struct scan_request *request, struct scan_partition *p
                      batch_parse(entry->records.data, (size_t)entry->records.size, &batch, NULL) !=
                          ERR_TRUNCATED;
     p->high_watermark = entry->high_watermark;
-    if (p->phase == SCAN_FETCH_UNSTABLE && is_stable) {
+    request->has_batches |= has_batch;
+    if (p->phase != SCAN_FETCH_STABLE && is_stable) {
         /* The transaction has ended meanwhile. Fetch again to learn its outcome. */
         p->phase = SCAN_FETCH_STABLE;
     } else if (has_batch) {
-        batch_reader_init(&request->readers[request->reader_count++], entry, p->next,
-                          s->query->follow ? INT64_MAX : p->end);
+        if (p->phase == SCAN_FETCH_STABLE || resolve_transactions(p, entry->records)) {
+            struct batch_reader *reader = &request->readers[request->reader_count++];
+            batch_reader_init(reader, entry, p->next, s->query->follow ? INT64_MAX : p->end);
+            batch_reader_add_markers(reader, &p->markers);
+        }
         s->counts.bytes += entry->records.size;
         p->blocked_since_ms = 0;
     } else if (p->phase == SCAN_FETCH_STABLE && !is_stable && p->next < p->high_watermark) {
         handle_open_transaction(s, p);
     } else if (p->next < MAX(p->end, p->high_watermark)) {
         /* Earlier partitions may have filled the response (KIP-74). */
-        if (request->reader_count == 0) {
+        if (!request->has_batches) {
             scan_partition_fail(s, p, true, "the leader returned no records");
         }
         return;
@@ -340,7 +364,9 @@ static struct client_request build_fetch(struct scan_request *request,
     for (int i = 0; i < count; i++) {
         wire_struct_defaults(&wire_struct_fetch_request_partition, &entries[i]);
         entries[i].partition = partitions[i]->id;
-        entries[i].fetch_offset = partitions[i]->next;
+        entries[i].fetch_offset = partitions[i]->phase == SCAN_FETCH_MARKERS
+                                      ? partitions[i]->markers.next_offset
+                                      : partitions[i]->next;
         entries[i].partition_max_bytes = s->fetch_bytes;
     }
     *topic = (struct fetch_request_topic){.topic = wire_str(s->query->topic),

@@ -1,6 +1,7 @@
 #include "console/records/topic_client.h"
 
 #include <stdio.h>
+#include <uv.h>
 
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
@@ -53,7 +54,7 @@ enum err topic_client_update(struct topic_client *c, const struct client_result 
     if (topic == NULL || topic->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
         err_set(error, "topic %s: not found", c->topic);
         /* A topic that was seen before may be missing only from this broker's metadata. */
-        return c->partition_count > 0 ? ERR_BUSY : ERR_INVALID;
+        return c->partition_count > 0 ? ERR_BUSY : ERR_NOT_FOUND;
     }
     if (topic->error_code != KAFKA_NONE || topic->partitions.count <= 0) {
         err_set(error, "topic %s: %s", c->topic,
@@ -83,4 +84,33 @@ enum err topic_client_update(struct topic_client *c, const struct client_result 
         }
     }
     return ERR_NONE;
+}
+
+struct lookup {
+    uv_loop_t loop;
+    struct topic_client client;
+    enum err result;
+};
+
+static void on_lookup(void *ctx, const struct client_result *result)
+{
+    struct lookup *l = ctx;
+    struct err_text error;
+    l->result = topic_client_update(&l->client, result, &error);
+    uv_stop(&l->loop);
+}
+
+enum err topic_client_look_up(const struct target *target, const char *topic, int64_t timeout_ms)
+{
+    struct lookup l = {.result = ERR_INVALID};
+    struct err_text error;
+    uv_loop_init(&l.loop);
+    if (topic_client_init(&l.client, &l.loop, target, topic, timeout_ms, &error) == ERR_NONE) {
+        topic_client_refresh(&l.client, on_lookup, &l);
+        uv_run(&l.loop, UV_RUN_DEFAULT);
+        topic_client_free(&l.client);
+    }
+    uv_run(&l.loop, UV_RUN_DEFAULT);
+    uv_loop_close(&l.loop);
+    return l.result;
 }

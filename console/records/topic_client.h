@@ -32,8 +32,10 @@ void topic_client_free(struct topic_client *c);
 void topic_client_refresh(struct topic_client *c,
                           void (*done)(void *ctx, const struct client_result *result), void *ctx);
 /* Applies the response to topic_client_refresh(). On failure, sets `error` and returns ERR_BUSY if
- * a retry may help, or ERR_INVALID if it cannot. */
+ * a retry may help, ERR_NOT_FOUND if the topic does not exist, and otherwise ERR_INVALID. */
 enum err topic_client_update(struct topic_client *c, const struct client_result *result,
                              struct err_text *error);
+/* Checks that a topic exists, blocking for up to `timeout_ms`. The errors are those above. */
+enum err topic_client_look_up(const struct target *target, const char *topic, int64_t timeout_ms);
 
 #endif

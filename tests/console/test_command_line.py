@@ -3,6 +3,7 @@
 Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
 """
 import os
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -78,6 +79,21 @@ class CommandLine(unittest.TestCase):
             self.assertIn('orders-1', output)
             self.assertNotIn('orders-0', output)
 
+    def test_records_of_a_partition_named_with_a_dash(self):
+        self.barnabas('topic create events -p 3 -r 1')
+        self.barnabas('topic create events-1 1')
+        self.barnabas('topic produce events-2 for-partition')
+        self.barnabas('topic produce events-1 for-topic')
+        self.assertIn('for-partition', self.barnabas('topic consume events -p 2'))
+        self.assertNotIn('for-topic', self.barnabas('topic consume events'))
+        for command in 'topic consume', '--once messages':
+            self.assertIn('for-partition', self.barnabas(command + ' events-2'))
+            self.assertIn('for-topic', self.barnabas(command + ' events-1'))
+            self.assertIn('topic missing-1: not found', self.barnabas(command + ' missing-1', 3))
+
+    def test_printed_commands_keep_connection_options(self):
+        self.assertRegex(self.barnabas('config topic orders segment.ms=1d --map far=near'), 'To undo: .* --map far=near\n')
+
     def test_an_address_does_not_bypass_its_context(self):
         os.mkdir(self.home + '/barnabas')
         for setting, expected in (('read.only', 'is read-only'), ('protected', 'requires --confirm prod')):
@@ -91,12 +107,20 @@ class CommandLine(unittest.TestCase):
         return subprocess.check_output(['bash', '-c', script, cluster_fixture.BARNABAS,
                                         'barnabas -b %s %s' % (self.cluster.bootstrap, line)], text=True, env=self.env).strip()
 
+    @unittest.skipUnless(shutil.which('zsh'), 'needs zsh')
+    def test_zsh_completion_loads_in_an_unconfigured_shell(self):
+        script = 'source <("$0" completion zsh); echo $_comps[barnabas]'
+        self.assertEqual(subprocess.check_output(['zsh', '-fc', script, cluster_fixture.BARNABAS], text=True,
+                                                 env=dict(self.env, ZDOTDIR=self.home)), '_barnabas\n')
+
     def test_bash_completion(self):
         for line, expected in (('to', 'topic'), ('topic de', 'describe delete'), ('topic create t --replic', '--replication-factor'),
                                ('drain --replic', ''), ('--format j', 'json'), ('reset-offsets billing e', 'earliest')):
             self.assertEqual(self.complete(line), expected)
+        self.cluster.kcat('-G', 'team:audit', '-X', 'auto.offset.reset=earliest', '-e', 'orders')
         # Completion gives the cluster only a second, which a busy machine can miss.
-        for line, expected in (('group describe ', 'billing'), ('lead ord', 'orders-0 orders-1'), ('drain ', '1')):
+        for line, expected in (('group describe ', 'billing team:audit'), ('group describe team:a', 'audit'),
+                               ('lead ord', 'orders-0 orders-1'), ('drain ', '1')):
             cluster_fixture.wait_for('completion of "%s"' % line, lambda: self.complete(line) == expected)
 
 

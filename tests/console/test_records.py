@@ -152,6 +152,11 @@ class Records(RecordsTest):
         self.addCleanup(leader.start)
         self.assertEqual(self.values('--timeout', '1.5', status=1), ['readable'])
         self.assertRegex(self.stderr, '(?s)INCOMPLETE.*2 of 3 partitions.*%s-0: not read: ' % self.topic)
+        terminal = tmux_driver.Terminal('%s -b %s --timeout 60' % (cluster_fixture.BARNABAS, self.servers.bootstrap), 80, 24)
+        self.addCleanup(terminal.close)
+        terminal.expect('^critical ', 60)
+        terminal.keys(':messages ' + self.topic, 'Enter', '/readable', 'Enter')
+        terminal.expect(r' 50%  x: cancel', 60)  # The offline partition is not counted as searched.
 
     def test_follow_includes_new_partitions(self):
         self.create(2)

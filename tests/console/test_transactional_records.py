@@ -56,6 +56,18 @@ class Transactions(RecordsTest):
         first.commit_transaction()
         self.assertEqual(tail.stdout.read().split(), list('cdfg'))
 
+    def test_markers_in_later_fetches_behind_an_open_transaction(self):
+        self.create()
+        still_open, other = self.begin(self.producer('1'), 'open'), self.producer('2')
+        for end in other.commit_transaction, other.commit_transaction, other.abort_transaction, other.commit_transaction:
+            self.begin(other, *['x' * 200000] * 8)
+            end()
+        self.wait_for_end(36)
+        outcomes = ['committed'] * 16 + ['aborted'] * 8 + ['committed'] * 8
+        self.assertEqual([r['transaction'] for r in self.consume()], ['uncommitted'] + outcomes)
+        self.assertEqual([r['transaction'] for r in self.consume('--from', '1', '--to', '19')], outcomes[:17])
+        still_open.abort_transaction()
+
     def test_aborted_transaction_spans_fetches(self):
         self.create()
         self.begin(self.producer('1'), *['x' * 100000] * 30).abort_transaction()
