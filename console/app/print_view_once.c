@@ -154,6 +154,8 @@ static bool needs_samples(const struct model *m, const struct model_group *g, bo
 
 int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group)
 {
+    enum { GROWTH_SAMPLE_MS = 2000 };
+    int64_t needed_ms = 0;
     if (m->quorum.unanswered_ms != 0) {
         return m->quorum.lost ? 0 : o->timeout_ms;
     }
@@ -170,8 +172,13 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
             needs_samples(m, g, group != NULL && o->once)) {
             return o->sample_ms;
         }
+        /* The cluster's health lists a group without members only if its lag grows. */
+        if (group == NULL && (o->check || o->view == VIEW_OVERVIEW) &&
+            g->progress == MODEL_STOPPED && g->lag_trend != MODEL_GROWING) {
+            needed_ms = o->sample_ms < GROWTH_SAMPLE_MS ? o->sample_ms : GROWTH_SAMPLE_MS;
+        }
     }
-    return 0;
+    return needed_ms;
 }
 
 static int64_t view_duration_ms(const struct options *o, const struct model *m)
@@ -452,6 +459,9 @@ int print_snapshot_run(const struct options *options)
     if (target.id == VIEW_GROUP && options->replay == NULL) {
         poll_scope_add_group(&scope, target.group);
     }
+    if (target.id == VIEW_TOPICS || target.id == VIEW_PARTITIONS) {
+        scope.parts |= 1u << MODEL_QUORUM; /* Without a controller, the states are out of date. */
+    }
     scope.topic_settings = target.id == VIEW_TOPICS;
     scope.broker_settings = target.id == VIEW_REASSIGNMENTS;
     if ((target.id == VIEW_CONFIGS && options->word_count > 0) || describes_topic(options)) {
@@ -470,6 +480,9 @@ int print_snapshot_run(const struct options *options)
         return 3;
     }
     print_errors(m, parts, stderr);
+    if (model_quorum_is_lost(m)) {
+        fprintf(stderr, "barnabas: %s\n", model_freshness_of(m, 1u << MODEL_CLUSTER).why);
+    }
     /* A controller endpoint reports only the quorum, not cluster metadata. */
     bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || target.id == VIEW_QUORUM;
     int status = has_data ? print_snapshot(options, m, &target) : 3;

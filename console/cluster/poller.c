@@ -516,9 +516,14 @@ static void on_response(void *ctx, const struct client_result *result)
     bool has_metadata = result->error == ERR_NONE && c->stage == STAGE_CLUSTER;
     int32_t active;
     apply_reachability(p->draft, c->broker, result->error, clock_ms());
+    /* A surviving voter can keep naming the dead leader, since it cannot start an epoch (KIP-996).
+     */
+    bool leader_is_down =
+        result->error == ERR_REFUSED && admin_client_uses_controllers(p->client, &active);
     /* A request that never reached a broker, or a malformed response, is no sign of a lost quorum.
      */
     if (c->part == MODEL_QUORUM && c->sent_ms == p->draft->quorum.unanswered_ms &&
+        !leader_is_down &&
         (result->not_sent || result->error == ERR_UNSUPPORTED || result->error == ERR_CORRUPT)) {
         p->draft->quorum.unanswered_ms = 0;
     }

@@ -64,6 +64,12 @@ bool model_broker_responds(const struct model *m, int32_t broker)
     return m->unreachable_ms == 0 && b != NULL && b->alive && b->unresponsive_since_ms == 0;
 }
 
+bool model_leader_is_unresponsive(const struct model *m, const struct model_partition *p)
+{
+    const struct model_broker *b = model_find_broker(m, p->leader);
+    return b != NULL && b->alive && !model_broker_responds(m, p->leader);
+}
+
 enum model_progress model_current_progress(const struct model *m, const struct model_group *g)
 {
     return model_is_stale(m, g->offsets_read_ms) ? MODEL_PROGRESS_UNKNOWN : g->progress;

@@ -22,6 +22,8 @@ struct model_freshness model_freshness_of(const struct model *m, unsigned parts)
 
 /* Returns true if the broker is registered, unfenced and responding to the console. */
 bool model_broker_responds(const struct model *m, int32_t broker);
+/* Returns true if the partition's leader is listed as alive but does not respond to the console. */
+bool model_leader_is_unresponsive(const struct model *m, const struct model_partition *p);
 /* Returns the group's status, or MODEL_PROGRESS_UNKNOWN if its offsets are stale. */
 enum model_progress model_current_progress(const struct model *m, const struct model_group *g);
 /* Returns false if model_group_lag() omits a partition and is therefore only a lower bound. */

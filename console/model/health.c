@@ -150,10 +150,13 @@ bool model_reason_of_dir(enum model_reason_id id, const struct model_dir *d)
     }
 }
 
-/* Returns true if consumer group `g` has the health problem `id`. A group without consumers is not
- * reported as falling behind. */
+/* Returns true if consumer group `g` has the health problem `id`. A group without consumers is
+ * reported only while its lag grows. */
 bool model_reason_of_group(enum model_reason_id id, const struct model_group *g)
 {
+    if (id == MODEL_REASON_GROUP_BEHIND && g->progress == MODEL_STOPPED) {
+        return g->lag_trend == MODEL_GROWING;
+    }
     return id == MODEL_REASON_NONE ||
            (id == MODEL_REASON_GROUP_BEHIND && g->progress > MODEL_STOPPED &&
             (g->progress != MODEL_BELOW_START || g->member_count > 0));

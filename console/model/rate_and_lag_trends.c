@@ -21,6 +21,7 @@ enum {
     RATE_WINDOW_MS = 10000,
     TREND_WINDOW_MS = 30000,
     COPY_WINDOW_MS = 20000,
+    STOPPED_WINDOW_MS = 600000,
     TREND_POINTS = 4,
     SPARK_EVERY_MS = 1000,
     STALE_MS = 90000,
@@ -341,6 +342,38 @@ static void update_offset(struct trends *h, const struct model *m, const struct 
     group_progress_update(g, o, commits, lags);
 }
 
+/* A group's lag rises between commits and drops at each commit. Returns the height of that swing,
+ * or 0 if the lag has recently moved in only one direction. */
+static int64_t commit_swing(const struct time_series *sums)
+{
+    int64_t rise = 0;
+    int64_t fall = 0;
+    for (int i = time_series_window(sums, TREND_WINDOW_MS, TREND_POINTS) + 1; i < sums->count;
+         i++) {
+        int64_t change = sums->points[i].value - sums->points[i - 1].value;
+        rise = change > rise ? change : rise;
+        fall = -change > fall ? -change : fall;
+    }
+    return rise > 0 && fall > 0 ? model_sum(rise, fall) : 0;
+}
+
+/* Returns true if records have arrived in a partition that no member of the group consumes. */
+static bool has_unconsumed_writes(struct trends *h, const struct model_group *g)
+{
+    for (int i = 0; i < g->offset_count; i++) {
+        const struct model_offset *o = &g->offsets[i];
+        const struct time_series *lags =
+            o->progress == MODEL_STOPPED
+                ? find_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic, false)
+                : NULL;
+        if (lags != NULL && lags->count > 1 &&
+            o->lag > lags->points[time_series_window(lags, STOPPED_WINDOW_MS, 2)].value) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Estimates the time until the lag reaches 0 from its recent rate of decrease. */
 static int64_t eta_of(const struct time_series *sums)
 {
@@ -353,7 +386,7 @@ static int64_t eta_of(const struct time_series *sums)
     if (to->value == 0) {
         return 0;
     }
-    if (to->value >= from->value) {
+    if (from->value - to->value <= commit_swing(sums)) {
         return MODEL_UNKNOWN;
     }
     double per_ms = (double)(from->value - to->value) / (double)(to->at_ms - from->at_ms);
@@ -386,7 +419,28 @@ static void sum_group(struct trends *h, struct model_group *g)
         struct time_series *sums = get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "");
         time_series_add(sums, g->offsets_read_ms, lag, point_limit(h));
         g->eta_ms = eta_of(sums);
-        g->lag_trend = trend_of(sums, MODEL_UNKNOWN);
+        g->lag_trend = g->progress != MODEL_STOPPED  ? trend_of(sums, commit_swing(sums))
+                       : has_unconsumed_writes(h, g) ? MODEL_GROWING
+                                                     : MODEL_STEADY;
+    }
+}
+
+/* Discards the commit history when a group's last member leaves. Otherwise that member's recent
+ * commits would be taken for those of a consumer that assigns partitions itself. */
+static void forget_departed_members(struct trends *h, const struct model_group *g)
+{
+    const struct model_group *previous =
+        h->last == NULL || g->member_count > 0 ? NULL : model_find_group(h->last, g->group);
+    if (previous == NULL || previous->member_count == 0 || g->members_state != MODEL_READ ||
+        !name_fits_key(g->group)) {
+        return;
+    }
+    for (int i = 0; i < g->offset_count; i++) {
+        const struct model_offset *o = &g->offsets[i];
+        if (name_fits_key(o->topic)) {
+            time_series_clear(get_series(h, KIND_COMMIT, o->partition, 0, g->group, o->topic));
+            time_series_clear(get_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic));
+        }
     }
 }
 
@@ -395,6 +449,7 @@ static void update_groups(struct trends *h, struct model *draft)
     int64_t since_ms = h->last == NULL ? 0 : h->last->taken_ms;
     for (int i = 0; i < draft->group_count; i++) {
         struct model_group *g = &draft->groups[i];
+        forget_departed_members(h, g);
         bool sampled = g->offsets_state == MODEL_READ && g->offsets_read_ms >= since_ms;
         for (int j = 0; sampled && name_fits_key(g->group) && j < g->offset_count; j++) {
             if (name_fits_key(g->offsets[j].topic)) {

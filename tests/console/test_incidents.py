@@ -9,6 +9,7 @@ import os
 import signal
 import struct
 import sys
+import threading
 import unittest
 
 from incident_fixture import IncidentTest
@@ -56,13 +57,19 @@ def only_replica_lost(t):
 
 
 def quorum_lost(t):
-    survivor, *others = t.cluster.brokers
+    # A follower is the harder case: it keeps naming the dead leader.
+    survivor = t.cluster.broker(2 if t.cluster.console('quorum')['leader'] == 1 else 1)
+    others = [node for node in t.cluster.brokers if node is not survivor]
     t.assertEqual(t.barnabas('--once', 'quorum', address=survivor.controller_address).stderr, '')
     for node in others:
         node.kill9()
     yield
     t.expect_on_screen('6', 'no controller', '3 +voter, unreachable')
     t.expect_on_screen('2', 'no: no controller')
+    t.expect_on_screen('3', r'^orders .* (leader silent|no controller|under|offline)')
+    listed = t.barnabas('topic', 'list', '--timeout', '20')
+    t.assertNotRegex(listed.stdout, r' ok\b')
+    t.assertIn('no controller: leaders and ISRs may be out of date', listed.stderr)
     t.expect_output(['--check'], 2, '^critical +no controller', address=survivor.controller_address)
     for node in others:
         node.start()
@@ -123,6 +130,22 @@ def consumer_stuck(t):
     t.commit('stuck', 'letters', 3)
 
 
+def consumer_gone(t):
+    t.commit('gone', 'orders', 0, join=False)
+    stop = threading.Event()
+    t.addCleanup(stop.set)
+
+    def produce():
+        while not stop.wait(0.3):
+            t.cluster.kcat('-P', '-t', 'orders', '-p', '0', data=b'unread\n')
+    producer = threading.Thread(target=produce)
+    producer.start()
+    yield
+    stop.set()
+    producer.join()
+    t.change('group', 'delete', 'gone', '--confirm', 'gone')
+
+
 def unread_records_deleted(t):
     t.commit('late', 'letters', 0)
     with Conn(t.cluster.broker(t.cluster.partitions('letters')[0]['leader']).address) as conn:
@@ -139,6 +162,7 @@ INCIDENTS = [
     (broker_evacuated, 'notice', 'broker 2 leads no replicated partitions'),
     (commit_beyond_end, 'notice', 'group ahead has committed beyond the log end: letters-0 at offset 100, log end 3'),
     (consumer_stuck, 'notice', 'group stuck is stalled: letters-0 at offset 2, lag 1'),
+    (consumer_gone, 'notice', 'group gone has lag but no assigned member: orders-0'),
     (unread_records_deleted, 'notice', 'group late lost unread records to deletion'),
     (broker_killed, 'warning', r'broker 2 is down: \d+ partitions under-replicated'),
     (broker_hung, 'warning', 'broker 1 is (down|not responding)'),

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "console/model/causes.h"
+#include "console/model/freshness.h"
 #include "console/ui/views/replicas.h"
 
 static void topic_value(const struct row *row, struct cell *c)
@@ -139,19 +140,12 @@ static void age_value(const struct row *row, struct cell *c)
     }
 }
 
-/* Returns true if the leader is listed as alive but does not respond to the console. */
-static bool leader_is_unresponsive(const struct row *row)
-{
-    const struct model_partition *p = row->item;
-    const struct model_broker *b = model_find_broker(row->owner, p->leader);
-    return b != NULL && b->alive && b->unresponsive_since_ms != 0;
-}
-
 static void state_value(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
     enum model_fault fault = model_partition_fault(p);
-    bool silent = fault < MODEL_UNDER_MIN_ISR && leader_is_unresponsive(row);
+    bool silent =
+        fault < MODEL_UNDER_MIN_ISR && model_leader_is_unresponsive(row->owner, row->item);
     cell_text(c, silent ? "leader silent" : view_fault_name(fault));
     c->number = (int64_t)fault;
     c->numeric = true;
@@ -216,7 +210,8 @@ static void load(struct view *v)
 
 static bool has_problem(const struct row *row)
 {
-    return model_partition_fault(row->item) != MODEL_HEALTHY || leader_is_unresponsive(row) ||
+    return model_partition_fault(row->item) != MODEL_HEALTHY ||
+           model_leader_is_unresponsive(row->owner, row->item) ||
            model_blocked_offset(row->owner, row->item) != NULL;
 }
 

@@ -54,8 +54,21 @@ static enum model_fault worst_fault(const struct model_topic *t, int *faulty)
     return worst;
 }
 
+static int count_unresponsive_leaders(const struct row *row)
+{
+    const struct model_topic *t = row->item;
+    const struct consumers *of = row->owner;
+    int count = 0;
+    for (int i = 0; i < t->partition_count; i++) {
+        count += model_leader_is_unresponsive(of->m, &t->partitions[i]);
+    }
+    return count;
+}
+
 static void state_value(const struct row *row, struct cell *c)
 {
+    const struct consumers *of = row->owner;
+    int unresponsive = count_unresponsive_leaders(row);
     const struct model_topic *t = row->item;
     int faulty = 0;
     enum model_fault worst = worst_fault(t, &faulty);
@@ -64,8 +77,17 @@ static void state_value(const struct row *row, struct cell *c)
         c->style = STYLE_WARNING;
         return;
     }
-    cell_text(c, view_fault_name(worst));
-    c->style = view_fault_style(worst);
+    if (worst < MODEL_UNDER_MIN_ISR && unresponsive > 0) {
+        cell_text(c, "leader silent");
+        c->style = STYLE_WARNING;
+        faulty = unresponsive;
+    } else if (worst == MODEL_HEALTHY && model_quorum_is_lost(of->m)) {
+        cell_text(c, "no controller");
+        c->style = STYLE_WARNING;
+    } else {
+        cell_text(c, view_fault_name(worst));
+        c->style = view_fault_style(worst);
+    }
     if (faulty > 0) {
         text_add(c->text, " (%d)", faulty);
     }
@@ -225,7 +247,8 @@ static bool has_problem(const struct row *row)
 {
     const struct model_topic *t = row->item;
     int faulty = 0;
-    return worst_fault(t, &faulty) != MODEL_HEALTHY || t->error != NULL;
+    return worst_fault(t, &faulty) != MODEL_HEALTHY || t->error != NULL ||
+           count_unresponsive_leaders(row) > 0;
 }
 
 static const struct model_group *lagging_group(const struct view *v, size_t index)

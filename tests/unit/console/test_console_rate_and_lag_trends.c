@@ -402,12 +402,34 @@ static void test_periodic_commits_are_healthy(void **state)
             s.committed = 993 + (ms - (ms + phase_ms) % 5000) / 10;
             step(&s, TICK_MS / 10, TICK_MS / 10, 0);
             assert_in_range(group(&s)->progress, ms < 10000 ? 0 : MODEL_KEEPS_UP, MODEL_KEEPS_UP);
+            assert_int_equal(group(&s)->lag_trend, MODEL_STEADY);
+            assert_int_equal(group(&s)->eta_ms, MODEL_UNKNOWN);
             if (ms > 10000 || model_known(group(&s)->rate_milli)) {
                 assert_in_range(group(&s)->rate_milli, 75000, 125000);
             }
         }
         end(&s);
     }
+}
+
+static void test_last_member_leaves(void **state)
+{
+    (void)state;
+    struct fixture s = begin_with(900);
+    steps(&s, 10, 100, 100);
+    s.members = 0;
+    steps(&s, 1, 100, 100);
+    assert_int_equal(group(&s)->progress, MODEL_STOPPED);
+    /* The group is reported even when the growth has become small relative to its lag. */
+    for (int i = 0; i < 1000; i++) {
+        steps(&s, 1, 100, 0);
+        assert_true(model_reason_of_group(MODEL_REASON_GROUP_BEHIND, group(&s)));
+    }
+    steps(&s, 1000, 0, 0);
+    assert_false(model_reason_of_group(MODEL_REASON_GROUP_BEHIND, group(&s)));
+    steps(&s, 2, 100, 100); /* A consumer that assigns partitions itself is not a member. */
+    assert_int_equal(group(&s)->progress, MODEL_KEEPS_UP);
+    end(&s);
 }
 
 /* The stored size of a compacted log says little about the size of new records. */
@@ -624,6 +646,7 @@ int main(void)
         cmocka_unit_test(test_unresponsive_follower_has_no_margin),
         cmocka_unit_test(test_stalled_follower_time_lag),
         cmocka_unit_test(test_group_status),
+        cmocka_unit_test(test_last_member_leaves),
         cmocka_unit_test(test_periodic_commits_are_healthy),
         cmocka_unit_test(test_byte_rate_follows_log_growth),
         cmocka_unit_test(test_rewound_status_expires),
