@@ -65,20 +65,24 @@ class Workload:
         assert self.committed_offset() == self.number - 1
 
 
+def move_leader(tools, at, topic, leader):
+    """Makes `leader` lead partition 0, with a follower of the other kind."""
+    with tempfile.NamedTemporaryFile('w') as plan:
+        json.dump(dict(version=1, partitions=[dict(topic=topic, partition=0, replicas=[leader, 1 if leader == KAFKA else KAFKA])]), plan)
+        plan.flush()
+        command = ['reassign.ReassignPartitionsCommand', *at, '--reassignment-json-file', plan.name]
+        tools('Successfully', *command, '--execute')
+        tools.until('is completed', *command, '--verify')
+    tools.until('Valid replica|Successfully', 'LeaderElectionCommand', *at, '--election-type', 'preferred', '--topic', topic, '--partition', '0')
+    tools.until(r'Partition: 0\s+Leader: %d' % leader, 'TopicCommand', *at, '--describe', '--topic', topic)
+
+
 def main():
     servers = Cluster(3, 'cluster.id=' + CLUSTER_ID, *SETTINGS).start()
     tools, at = Tools(), ['--bootstrap-server', servers.bootstrap]
 
     def move(topic, leader):
-        """Makes `leader` lead partition 0, with a follower of the other kind."""
-        with tempfile.NamedTemporaryFile('w') as plan:
-            json.dump(dict(version=1, partitions=[dict(topic=topic, partition=0, replicas=[leader, 1 if leader == KAFKA else KAFKA])]), plan)
-            plan.flush()
-            command = ['reassign.ReassignPartitionsCommand', *at, '--reassignment-json-file', plan.name]
-            tools('Successfully', *command, '--execute')
-            tools.until('is completed', *command, '--verify')
-        tools.until('Valid replica|Successfully', 'LeaderElectionCommand', *at, '--election-type', 'preferred', '--topic', topic, '--partition', '0')
-        tools.until(r'Partition: 0\s+Leader: %d' % leader, 'TopicCommand', *at, '--describe', '--topic', topic)
+        move_leader(tools, at, topic, leader)
 
     def restart(broker):
         broker.kill9()

@@ -165,6 +165,11 @@ void server_configure(struct server *server, const char *voters)
     }
     set_number(server, "offsets.topic.num.partitions", OFFSETS_PARTITIONS);
     set_number(server, "group.initial.rebalance.delay.ms", random_below(run, 500));
+    set_number(server, "group.consumer.assignment.interval.ms", 300 * (int64_t)(run->seed % 3));
+    set_number(server, "group.consumer.session.timeout.ms", CONSUMER_TIMEOUT_MS);
+    set_number(server, "group.consumer.min.session.timeout.ms", CONSUMER_TIMEOUT_MS);
+    set_number(server, "group.consumer.heartbeat.interval.ms", 250);
+    set_number(server, "group.consumer.min.heartbeat.interval.ms", 250);
     if (broker_settings_check(server->settings, &why) != ERR_NONE) {
         report_violation(&run->status, "settings: %s", why.text);
     }

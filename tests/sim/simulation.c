@@ -216,6 +216,10 @@ static void make_actors(struct simulation *run)
     }
     if (run->transactions != NULL) {
         add_transaction_actors(run);
+    } else if (random_chance(run, 75)) {
+        for (int i = 0; i < REBALANCERS; i++) {
+            add(run, rebalancer_new(run, i));
+        }
     }
 }
 

@@ -112,6 +112,10 @@ void actor_fini(struct actor *actor);
 struct actor *producer_new(struct simulation *run, int index);
 struct actor *consumer_new(struct simulation *run, int index, bool audit);
 struct actor *member_new(struct simulation *run, int index);
+/* The consumers of workloads/rebalancer.h, and their session and rebalance timeout. */
+enum { REBALANCERS = 4, CONSUMER_TIMEOUT_MS = 3000 };
+/* The consumers must be added to the run one after another. */
+struct actor *rebalancer_new(struct simulation *run, int index);
 struct actor *admin_new(struct simulation *run);
 struct actor *preferred_election_new(struct simulation *run);
 struct actor *reassignment_workload_new(struct simulation *run);

@@ -1,0 +1,45 @@
+/* Checks that a partition has one owner at a time (KIP-848), as the consumers see it.
+ *
+ * A paused consumer may believe that it owns partitions after it has been expired. Its claim counts
+ * only during a lease, which is shorter than its timeouts by more than any clock drift. */
+#include "tests/sim/workloads/rebalancer.h"
+
+enum { LEASE_US = CONSUMER_TIMEOUT_MS * 850 };
+
+void ownership_confirm(struct rebalancer *r, int64_t sent_us)
+{
+    struct simulation *run = r->actor.simulation;
+    struct rebalancer_process *p = &r->process;
+    int64_t now_us = sim_now_us(run->sim);
+    /* Heartbeats do not postpone the deadline of a revocation. */
+    if (r->coordinator_agreed && p->owned == p->assigned && !p->revocation_unreported) {
+        p->lease_us = sent_us + LEASE_US;
+    }
+    for (const struct rebalancer *other = r->next; other != r; other = other->next) {
+        const struct rebalancer_process *q = &other->process;
+        if (now_us < p->lease_us && now_us < q->lease_us && (p->owned & q->owned) != 0) {
+            report_violation(
+                &run->status,
+                "consumer group: partitions %#x are owned by both %s (epoch %d) and %s (epoch %d)",
+                p->owned & q->owned, p->id, p->epoch, q->id, q->epoch);
+        }
+    }
+}
+
+bool ownership_converged(const struct rebalancer *r)
+{
+    uint32_t subscribed = 0;
+    uint32_t owned = 0;
+    const struct rebalancer *at = r;
+    do {
+        const struct rebalancer_process *p = &at->process;
+        if (at->confirmed_stage != rebalancer_stage(r->actor.simulation) || !p->in_sync ||
+            p->owned != p->assigned || (p->owned & (owned | ~p->subscribed)) != 0) {
+            return false;
+        }
+        subscribed |= p->subscribed;
+        owned |= p->owned;
+        at = at->next;
+    } while (at != r);
+    return owned == subscribed;
+}
