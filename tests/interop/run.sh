@@ -181,7 +181,6 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try exactly-once "$CACHE/python/bin/python" -B $HERE/exactly_once.py
     [ -z "$HAVE_JAVA" ] || try transactions-tool "$CACHE/python/bin/python" -B $HERE/transactions_tool.py
     [ -z "$HAVE_JAVA" ] || try mixed-transactions "$CACHE/python/bin/python" -B $HERE/mixed_transactions.py
-    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try mixed-transactions "$CACHE/python/bin/python" -B $HERE/mixed_transactions.py
     [ -z "$HAVE_JAVA" ] || try consumer-protocol "$CACHE/python/bin/python" -B $HERE/consumer_protocol.py $([ "${CI:-}" = true ] || echo --kafka)
     [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/compare_console_with_kafka_tools.py
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py

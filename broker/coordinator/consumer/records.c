@@ -18,8 +18,8 @@ int16_t consumer_append(struct consumer_batch *batch)
     if (error != KAFKA_MESSAGE_TOO_LARGE) {
         return error;
     }
-    if (env_now_ms(service->env) >= service->next_size_warning_ms) {
-        service->next_size_warning_ms = env_now_ms(service->env) + WARNING_INTERVAL_MS;
+    if (logger_limit_is_first(&service->size_warnings, env_now_ms(service->env),
+                              WARNING_INTERVAL_MS)) {
         logger_warn(env_logger(service->env),
                     "group %.*s: a subscription or assignment is too large to store; raise "
                     "max.message.bytes of __consumer_offsets",

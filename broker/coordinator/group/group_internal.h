@@ -8,6 +8,7 @@
 
 #include "broker/coordinator/group/group.h"
 #include "broker/coordinator/group/offset_store.h"
+#include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 
@@ -32,7 +33,7 @@ struct groups {
     uint64_t topics_version; /* Starts at 1, and rises with every change to a topic. */
     /* The metadata offset of the last change that can alter the matches of a regular expression. */
     int64_t visible_topics_offset;
-    int64_t next_size_warning_ms;
+    struct logger_limit size_warnings;
     uint64_t last_serial; /* See mark_visited. */
 };
 
