@@ -36,8 +36,9 @@ def refresh(s):
     s.state.described = {member['MemberId']: member for member in described['Members']}
 
 
-def pick_subscription(s):
-    return [s.prefix + name for name in s.usually(s.pick('a', 'a', 'ab', 'b'), '', 'aa', 'az')]
+def pick_subscription(s, member):
+    # No member joins without topics, because Kafka may then put partitions in its target (broker/docs/compatibility.md).
+    return [s.prefix + name for name in s.usually(s.pick('a', 'a', 'ab', 'b'), '' if member.epoch else 'z', 'aa', 'az')]
 
 
 def pick_epoch(s, member):
@@ -51,7 +52,7 @@ def consumer_group_heartbeat(s):
         member.id, member.epoch = member.id + 'x', 0
     body = dict(GroupId=s.state.id, MemberId=member.id, InstanceId=member.instance_id, MemberEpoch=member.epoch)
     if member.epoch == 0 or s.chance(0.15):
-        body.update(RebalanceTimeoutMs=MAX_SESSION_TIMEOUT_MS, SubscribedTopicNames=pick_subscription(s), ServerAssignor='range',
+        body.update(RebalanceTimeoutMs=MAX_SESSION_TIMEOUT_MS, SubscribedTopicNames=pick_subscription(s, member), ServerAssignor='range',
                     RackId=s.pick(None, 'rack'))
     body.update(TopicPartitions=[] if member.epoch == 0 else s.pick(member.assigned, member.assigned, None))
     if member.epoch > 0 and s.chance(0.15):
