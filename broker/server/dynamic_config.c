@@ -87,6 +87,14 @@ static enum err apply_value(struct broker *broker, const struct image_config *co
                     info.name, info.def->type == SETTING_PASSWORD ? "(hidden)" : config->value,
                     layer_name(layer),
                     info.def->effect == EFFECT_IMPLEMENTED ? "" : " (ignored by Barnabas)");
+        if (info.source != SETTING_FROM_DEFAULT && info.text != NULL &&
+            strcmp(info.text, config->value) != 0) {
+            logger_warn(env_logger(broker->env),
+                        "settings: %s from %s has no effect while a dynamic value is set for %s; "
+                        "change that value with: barnabas config %s",
+                        info.name, info.origin, layer_name(layer),
+                        layer == SETTING_LAYER_CLUSTER ? "cluster" : "broker");
+        }
     }
     return error;
 }

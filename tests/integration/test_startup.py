@@ -38,6 +38,14 @@ class Arguments(unittest.TestCase):
             self.assertEqual(done.returncode, 2, argument)
             self.assertIn(message, done.stderr)
 
+    def test_overridden_setting_is_reported(self):
+        """The first start stores min.insync.replicas as a cluster-wide value (KIP-966), which overrides later edits."""
+        broker = Broker().start()
+        self.addCleanup(broker.close)
+        broker.stop()
+        broker.settings.append('min.insync.replicas=2')
+        broker.start().wait_log('min.insync.replicas from --set has no effect')
+
     def test_unknown_argument(self):
         done = run('--nonsense')
         self.assertEqual(done.returncode, 2)
