@@ -112,8 +112,12 @@ static void print_option(const char *dashes, const char *name, const char *value
 static void print_command(const char *verb, const char *id, const struct target *t, FILE *to)
 {
     fprintf(to, "To %s: barnabas %s %s", verb, verb, id);
-    print_option("-", t->context != NULL ? "c" : "b",
-                 t->context != NULL ? t->context : t->bootstrap, to);
+    if (t->context != NULL && !t->context_is_inferred) {
+        print_option("-", "c", t->context, to);
+    }
+    if (!t->address_from_context) {
+        print_option("-", "b", t->bootstrap, to);
+    }
     for (int i = 0; i < t->set_count; i++) {
         /* No change uses the schema registry, and its URL may contain a password. */
         if (strcmp(t->set[i].name, "schema.registry.url") != 0) {

@@ -184,8 +184,10 @@ static enum err inherit_restrictions(struct target *t, struct context *c, const 
     bool is_protected = settings_bool(other.settings, "protected");
     if (e == ERR_NONE && (read_only || is_protected) && addresses != NULL &&
         client_address_lists_overlap(addresses, t->bootstrap)) {
-        memcpy(c->name, other.name, sizeof c->name);
-        t->context = c->name;
+        if (t->context_is_inferred) {
+            memcpy(c->name, other.name, sizeof c->name);
+            t->context = c->name;
+        }
         t->read_only = t->read_only || read_only;
         t->is_protected = t->is_protected || is_protected;
     }
@@ -220,9 +222,10 @@ enum err context_apply(struct target *t, struct context *c, struct err_text *tex
         t->is_protected = settings_bool(c->settings, "protected");
         t->read_only = t->read_only || settings_bool(c->settings, "read.only");
     }
-    bool address_from_context = r.any && t->bootstrap == NULL;
+    t->context_is_inferred = !r.any;
+    t->address_from_context = r.any && t->bootstrap == NULL;
     e = merge_sources(t, c, r.any, text);
-    if (e == ERR_NONE && !address_from_context) {
+    if (e == ERR_NONE && !t->address_from_context) {
         inherit_all_restrictions(t, c);
     }
     bytes_append(&c->notice, "", 1);

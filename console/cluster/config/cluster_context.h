@@ -34,6 +34,8 @@ struct target {
     const char *command_config;            /* Path of the Kafka client properties file, or NULL. */
     const char *notice;                    /* A warning to show once at startup, or "". */
     const char *context;                   /* The cluster's section name in console.ini, or NULL. */
+    bool context_is_inferred;  /* The user did not select `context`; it only shares an address. */
+    bool address_from_context; /* `bootstrap` comes from the context, not from -b. */
     bool read_only;
     bool is_protected; /* True if the user must type the cluster's name to confirm each change. */
 };
