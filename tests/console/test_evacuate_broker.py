@@ -225,7 +225,7 @@ class Maintenance(unittest.TestCase):
         self.servers.kcat('-P', '-t', 'shop', data=b'x\n')
         self.servers.kcat('-G', 'clerks', '-X', 'auto.offset.reset=earliest', '-c', '1', 'shop')
         self.servers.until('a group without members',
-                           lambda: [g for g in self.servers.console('groups') if g['group'] == 'clerks' and g['members'] == []])
+                           lambda: [g for g in self.servers.console('groups', '--sample', '0') if g['group'] == 'clerks' and g['members'] == []])
         self.done('group', 'delete', 'clerks', '--confirm', 'clerks')
         self.done('topic', 'delete', 'shop', '--confirm', 'shop')
         self.assertEqual(self.servers.partitions('shop'), {})

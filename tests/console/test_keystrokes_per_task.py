@@ -50,7 +50,7 @@ class OperatorTasks(unittest.TestCase):
 
     @classmethod
     def committed(cls):
-        groups = cls.servers.console('groups') or []
+        groups = cls.servers.console('groups', '--sample', '0') or []
         return [g for g in groups if g['group'] == 'readers' and len([o for o in g['offsets'] or [] if o['committed']]) == 6]
 
     @classmethod

@@ -243,7 +243,7 @@ class ThreeBrokers(unittest.TestCase):
         self.assertEqual(self.replicas_from_kcat(), fewer + [gone])
 
     def group(self, name):
-        return next((g for g in self.servers.brokers[0].console('groups') if g['group'] == name), None)
+        return next((g for g in self.servers.brokers[0].console('groups', '--sample', '0') if g['group'] == name), None)
 
     def committed(self, name):
         group = self.group(name)

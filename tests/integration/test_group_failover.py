@@ -62,7 +62,7 @@ class GroupFailover(unittest.TestCase):
         self.servers.close()
 
     def group(self):
-        groups = [g for g in self.servers.console('groups') or [] if g['group'] == 'readers']
+        groups = [g for g in self.servers.console('groups', '--sample', '0') or [] if g['group'] == 'readers']
         return groups[0] if groups and groups[0]['members'] is not None and groups[0]['offsets'] is not None else None
 
     def balanced_group(self, members=2):

@@ -1,7 +1,6 @@
 """Three-broker tests: a group survives coordinator failure, and new partitions start replicating promptly."""
 import subprocess
 import threading
-import time
 import unittest
 
 import cluster_fixture
@@ -35,10 +34,12 @@ class Member(threading.Thread):
 
 
 class ThreeBrokers(unittest.TestCase):
+    extra_settings = []
+
     partitions = 1
 
     def setUp(self):
-        self.cluster = Cluster(3, 'num.partitions=%d' % self.partitions, *SETTINGS).start()
+        self.cluster = Cluster(3, 'num.partitions=%d' % self.partitions, *SETTINGS, *self.extra_settings).start()
 
     def tearDown(self):
         codes = [broker.stop() for broker in self.cluster.brokers]
@@ -48,18 +49,16 @@ class ThreeBrokers(unittest.TestCase):
 
 
 class NewPartitions(ThreeBrokers):
+    extra_settings = ['replica.fetch.wait.max.ms=20000', 'replica.lag.time.max.ms=30000']
+
     def test_the_first_record_does_not_wait(self):
-        """The first acks=all write to a new topic must not wait for the followers' delayed fetches (500 ms)."""
+        """The first acks=all write to a new topic must not wait for the followers' delayed fetches."""
         self.cluster.kcat('-P', '-t', 'first', '-X', 'acks=all', data=b'x\n')
-        took = []
         for i in range(8):
             topic = 't%d' % i
             self.cluster.kcat('-L', '-t', topic)
             self.cluster.wait_in_sync(topic, 1)
-            start = time.monotonic()
-            self.cluster.kcat('-P', '-t', topic, '-X', 'acks=all', '-X', 'linger.ms=0', data=b'x\n')
-            took.append(time.monotonic() - start)
-        self.assertLess(sorted(took)[4], 0.4, took)
+            self.cluster.kcat('-P', '-t', topic, '-X', 'acks=all', '-X', 'message.timeout.ms=10000', data=b'x\n')
         for i in range(8):
             self.assertEqual(self.cluster.kcat('-C', '-t', 't%d' % i, '-e', '-q'), b'x\n')
 
@@ -78,7 +77,7 @@ class Groups(ThreeBrokers):
         super().tearDown()
 
     def group(self):
-        rows = [g for g in self.cluster.console('groups') or [] if g['group'] == 'g']
+        rows = [g for g in self.cluster.console('groups', '--sample', '0') or [] if g['group'] == 'g']
         return rows[0] if rows else None
 
     def balanced_group(self):

@@ -52,7 +52,7 @@ class Rolling(unittest.TestCase):
         return read(os.path.join(self.servers.root, name)).split('\n')[:-1]
 
     def balanced_group(self):
-        groups = [g for g in self.servers.console('groups') or [] if g['group'] == 'readers' and g['members'] is not None]
+        groups = [g for g in self.servers.console('groups', '--sample', '0') or [] if g['group'] == 'readers' and g['members'] is not None]
         held = [len(member['partitions']) for member in groups[0]['members']] if groups else []
         return held == [PARTITIONS // 2] * 2
 

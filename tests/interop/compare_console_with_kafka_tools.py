@@ -321,7 +321,7 @@ def populate(servers, tools):
 
 def groups_caught_up(servers, members):
     """Returns whether each group has the expected members and the active groups have no lag."""
-    groups = index_by(servers.console('groups') or [], 'group')
+    groups = index_by(servers.console('groups', '--sample', '0') or [], 'group')
     return all(name in groups and len(groups[name]['members'] or []) == count and all(m['partitions'] for m in groups[name]['members']) and
                (count == 0 or groups[name]['state'] == 'Stable' and all(o['end_offset'] in (0, o['committed']) for o in groups[name]['offsets']))
                for name, count in members.items())

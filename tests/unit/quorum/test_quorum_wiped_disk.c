@@ -34,6 +34,7 @@ static void wiped_voter_does_not_elect_a_lagging_node(void **state)
         assert_null(cluster_leader(&cluster));
         member_start(leader);
         cluster_expect_progress(&cluster, 20000);
+        cluster_run(&cluster, NULL, 2000); /* the other two voters can make progress without it */
         assert_true(cluster_all_can_vote(&cluster)); /* the wiped voter has caught up */
         member_crash(cluster_leader(&cluster), SIM_KILL);
         cluster_expect_progress(&cluster, 20000); /* this election needs the wiped voter's vote */
