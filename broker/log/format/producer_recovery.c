@@ -80,7 +80,11 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
     struct replay replay = {.producers = p, .from = snapshot >= 0 ? snapshot : start_offset};
     enum err e = ERR_NONE;
     for (size_t i = 0; txns && e == ERR_NONE && i < base_count && replay.from > start_offset; i++) {
-        e = txns_read(fs, path, bases[i], replay.from, &p->aborted, text);
+        /* An interrupted compaction leaves entries for later segments in the first index of its
+         * group. They are ignored, because those segments may have been truncated since. */
+        int64_t below =
+            i + 1 < base_count && bases[i + 1] < replay.from ? bases[i + 1] : replay.from;
+        e = txns_read(fs, path, bases[i], below, &p->aborted, text);
         if (e == ERR_CORRUPT || e == ERR_TOO_LARGE) {
             /* The .txnindex is unusable, so replay the whole log to find the aborted
              * transactions. */

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "broker/log/format/format.h"
 #include "tests/unit/log/fixture.h"
 #include "tests/unit/log/txn_batches.h"
 
@@ -88,6 +89,9 @@ static void check(struct log_fixture *fx)
     int64_t end = log_end(fx->log);
     for (int64_t at = log_start(fx->log); at < end;) {
         struct buf *bytes = fixture_read(fx, at, 2000, &at);
+        if (bytes == NULL && f.compacted) {
+            break; /* The log was truncated in a range that compaction had emptied. */
+        }
         for (size_t i = 0; i < bytes->size;) {
             struct batch batch;
             assert_int_equal(batch_parse(bytes->data + i, bytes->size - i, &batch, NULL), ERR_NONE);
@@ -124,7 +128,10 @@ static void corrupt_txn_index(struct log_fixture *fx)
     for (int64_t base = 0; base < log_end(fx->log); base++) {
         char path[128];
         snprintf(path, sizeof path, "/data/logs/topic-3/%020lld.txnindex", (long long)base);
-        if (sim_disk_exists(fx->node, path)) {
+        const uint8_t *data = NULL;
+        size_t size = 0;
+        /* Flipping the bit again would make an outdated index valid. */
+        if (sim_disk_peek(fx->node, path, &data, &size) && size > 1 && data[1] == 0) {
             assert_true(sim_disk_flip(fx->node, path, 1, 0x10));
             return;
         }
@@ -270,12 +277,40 @@ static void test_truncated_marker(void **state)
     fixture_free(fx);
 }
 
+/* The same holds if an interrupted compaction has copied the entry to an earlier segment's index.
+ */
+static void test_truncated_marker_in_earlier_index(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(4);
+    fx->config.segment_bytes = 1500;
+    assert_true(fixture_open(fx));
+    for (int i = 0; i < STEPS; i++) {
+        append(fx, 0, TXN_DATA);
+    }
+    append(fx, 0, TXN_ABORT);
+    assert_true(fixture_wait_durable(fx) && fixture_close(fx));
+    struct txns merged = {.items = &(struct txn){1000, 0, STEPS, STEPS + 1}, .count = 1};
+    struct bytes index = {0};
+    txns_encode(&merged, 0, RANGE, &index);
+    sim_disk_put(fx->node, "/data/logs/topic-3/00000000000000000000.txnindex", index.data,
+                 index.size);
+    bytes_free(&index);
+    assert_true(fixture_open(fx));
+    log_truncate(fx->log, STEPS);
+    append(fx, 0, TXN_COMMIT);
+    assert_true(fixture_wait_durable(fx) && fixture_close(fx) && fixture_open(fx));
+    assert_int_equal(log_each_aborted_txn(fx->log, 0, RANGE, NULL, NULL), 0);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_marker_is_to_be_replicated),
         cmocka_unit_test(test_start_offset_in_open_transaction),
         cmocka_unit_test(test_truncated_marker),
+        cmocka_unit_test(test_truncated_marker_in_earlier_index),
         cmocka_unit_test(test_random_scenarios),
         cmocka_unit_test(test_random_scenarios_with_compaction),
     };
