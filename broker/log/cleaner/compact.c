@@ -8,7 +8,8 @@
  * - the latest record of each key, and all records past the end of the map, unless aborted;
  * - a tombstone until its delete horizon (KIP-534), or indefinitely if it follows an
  *   unreadable batch, which may contain its key;
- * - the header of each producer's last batch, and of the last cleanable batch;
+ * - the header of each producer's last batch, of each leader epoch's first batch, and of the last
+ *   cleanable batch;
  * - a transaction marker until its delete horizon, which is set by the first pass that finds no
  *   batch of its transaction;
  * - unreadable batches, unchanged.
@@ -32,6 +33,7 @@ void compaction_free(struct compaction *c)
     mem_free(c->path);
     mem_free(c->sources);
     mem_free(c->producers);
+    epochs_free(&c->epochs);
     offset_map_free(&c->map);
     env_file_unref(c->from);
     env_file_unref(c->to);
@@ -244,6 +246,15 @@ static bool count_retained(struct batch_filter *filter, const struct scanned_bat
     return true;
 }
 
+/* A follower learns where an epoch starts only from the batches that it fetches. If the first one
+ * were missing, it would later, as the leader, report a wrong end for the preceding epoch. Its own
+ * followers would then keep divergent records or truncate committed ones (KIP-101). */
+static bool begins_leader_epoch(const struct compaction *c, const struct batch *batch)
+{
+    return batch->partition_leader_epoch > 0 && epochs_at(&c->epochs, batch->base_offset) !=
+                                                    epochs_at(&c->epochs, batch->base_offset - 1);
+}
+
 /* Returns true if the batch header must be kept even when compaction removes all its records. A
  * producer's last batch is kept for its sequence number. The last batch of the compacted range is
  * kept so that followers can advance to the end of that range. */
@@ -251,7 +262,8 @@ static bool must_keep_header(const struct compaction *c, const struct batch *bat
 {
     size_t low = 0;
     size_t high = c->producer_count;
-    if (batch_next_offset(batch) == c->sources[c->source_count - 1].end_offset) {
+    if (batch_next_offset(batch) == c->sources[c->source_count - 1].end_offset ||
+        begins_leader_epoch(c, batch)) {
         return true;
     }
     while (low < high) {
@@ -408,8 +420,8 @@ static enum err write_index(struct compaction *c, struct env_fs *fs, const struc
 }
 
 /* Writes the .txnindex of the merged segment directly under its final name. Until the old segments
- * are removed, some aborted transactions are listed in two files, which is harmless. So is omitting
- * a transaction that has no batches left. */
+ * are removed, recovery ignores the entries that belong to them. Omitting a transaction that has no
+ * batches left is harmless. */
 static enum err write_txns(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     struct bytes content = {0};
@@ -440,7 +452,7 @@ static enum err seal_step(struct compaction *c, struct env_fs *fs, struct err_te
     if (e == ERR_NONE) {
         e = write_index(c, fs, &times, ".timeindex.cleaned", text);
     }
-    if (e == ERR_NONE && c->txns.abort_count > 0) {
+    if (e == ERR_NONE) {
         e = write_txns(c, fs, text);
     }
     if (e == ERR_NONE) {

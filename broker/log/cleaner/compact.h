@@ -55,7 +55,8 @@ struct compaction {
     /* The segments sources[group] to sources[group_end - 1] are being merged into one. */
     size_t group;
     size_t group_end;
-    int64_t position; /* file position in the current source segment */
+    int64_t position;     /* file position in the current source segment */
+    struct epochs epochs; /* a copy of the log's leader epoch cache */
     struct txn_tracker txns;
     struct env_file *from;
     struct env_file *to;

@@ -214,6 +214,9 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
                                        .size = segment->size};
     }
     copy_producers(c, log);
+    for (size_t i = 0; i < log->epochs.count; i++) {
+        *MEM_PUSH(c->epochs.entries, c->epochs.count, c->epochs.capacity) = log->epochs.entries[i];
+    }
     for (size_t i = 0; i < log->producers.aborted.count; i++) {
         txns_add(&c->aborted, &log->producers.aborted.items[i]);
     }

@@ -122,7 +122,8 @@ static void verify_compacted_file(void *ctx, const char *path, const uint8_t *da
         }
         struct committed_batch *reference = &tracked->batches[batch.base_offset];
         if (reference->next_offset == 0) {
-            *reference = (struct committed_batch){batch.base_offset, next, hash, range->server->id};
+            *reference = (struct committed_batch){batch.base_offset, next, hash, range->server->id,
+                                                  batch.partition_leader_epoch};
         }
         compare_batch(tracked, reference, range->server, &batch, hash);
     }
@@ -154,7 +155,7 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
             struct committed_batch *reference =
                 MEM_PUSH(tracked->batches, tracked->count, tracked->capacity);
             *reference = (struct committed_batch){batch.base_offset, batch_next_offset(&batch),
-                                                  hash, server->id};
+                                                  hash, server->id, batch.partition_leader_epoch};
             if (tracked->history != NULL) {
                 image_history_add(tracked->history, status, data, batch.size);
             }

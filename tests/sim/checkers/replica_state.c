@@ -157,6 +157,26 @@ static void check_quorum(struct checker *checker, struct server *server)
     cursor->snapshot = snapshot;
 }
 
+/* A replica must know that earlier epochs end before a committed batch, even if compaction removed
+ * that batch before the replica fetched it. */
+static void check_epoch_cache(const struct tracked_log *tracked, const struct server *server,
+                              const struct log *log, int64_t from, int64_t below)
+{
+    for (int64_t offset = from; offset < below && (size_t)offset < tracked->count; offset++) {
+        int32_t epoch = tracked->batches[offset].leader_epoch;
+        int32_t earlier = -1;
+        int64_t end = -1;
+        log_end_of_epoch(log, epoch - 1, &earlier, &end);
+        if (end > offset) {
+            report_violation(&server->simulation->status,
+                             "server %d ends epoch %d of %s at offset %lld, but offset %lld was "
+                             "committed in epoch %d",
+                             server->id, earlier, tracked->name, (long long)end, (long long)offset,
+                             epoch);
+        }
+    }
+}
+
 static void check_replica(void *ctx, struct replica *replica)
 {
     const struct visit *visit = ctx;
@@ -191,6 +211,9 @@ static void check_replica(void *ctx, struct replica *replica)
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
     cursor->corrupted = faults_is_corrupted(checker->u, visit->server, at);
+    if (tracked->compacted) {
+        check_epoch_cache(tracked, visit->server, replica_log(replica), cursor->next, high);
+    }
     tracked_log_verify(tracked, cursor, visit->server, log_dir_path(replica_dir(replica)), high);
 }
 

@@ -15,6 +15,7 @@ struct committed_batch {
     int64_t next_offset;
     uint32_t hash; /* CRC-32C of the whole batch. */
     int32_t seen_by;
+    int32_t leader_epoch;
 };
 
 /* The expected committed contents of one partition or of the metadata log, against which every

@@ -39,7 +39,8 @@ struct buf *build_batch(struct log_fixture *fx, const struct batch_spec *s)
 static int16_t append_and_unref(struct log_fixture *fx, struct buf *buf)
 {
     struct log_append_result result;
-    log_append_as_leader(fx->log, buf, 0, buf->size, 1, &result);
+    int32_t epoch = log_last_epoch(fx->log);
+    log_append_as_leader(fx->log, buf, 0, buf->size, epoch > 0 ? epoch : 0, &result);
     buf_unref(buf);
     return result.error;
 }
@@ -94,7 +95,7 @@ struct log_fixture *open_keyed_log(bool compacted)
     fx->config.min_cleanable_dirty_ratio = 0.01;
     fx->config.retention_ms = -1;
     assert_true(fixture_open(fx));
-    log_begin_epoch(fx->log, 1);
+    log_begin_epoch(fx->log, 0);
     return fx;
 }
 

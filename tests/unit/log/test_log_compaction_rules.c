@@ -57,6 +57,25 @@ static void test_empty_batch(void **state)
     fixture_free(fx);
 }
 
+/* Followers rebuild the leader epoch cache (KIP-101) from the batches, so each epoch's start must
+ * survive. Epoch 0 ends no earlier epoch. This is an intended difference from Kafka. */
+static void test_epoch_starts_stay(void **state)
+{
+    (void)state;
+    static const char *const expected[] = {"[2-2] [4-4] a5", "[0-0] [2-2] [4-4] a5"};
+    for (int32_t first = 0; first < 2; first++) {
+        struct log_fixture *fx = open_keyed_log(true);
+        for (int32_t epoch = first; epoch < first + 3; epoch++) {
+            log_begin_epoch(fx->log, epoch);
+            assert_int_equal(put(fx, "a"), 0);
+            assert_int_equal(put(fx, "a"), 0);
+            roll_and_compact(fx);
+        }
+        assert_string_equal(describe_log(fx), expected[first]);
+        fixture_free(fx);
+    }
+}
+
 static void first_batch(struct log_fixture *fx, int64_t offset, struct batch *b)
 {
     int64_t next = 0;
@@ -136,7 +155,7 @@ static void test_checkpoint_above_end(void **state)
     static const char checkpoint[] = "0\n1\ntopic 3 1000\n";
     sim_disk_put(fx->node, "/data/logs/cleaner-offset-checkpoint", checkpoint, strlen(checkpoint));
     assert_true(fixture_open(fx));
-    log_begin_epoch(fx->log, 1);
+    log_begin_epoch(fx->log, 0);
     assert_int_equal(put(fx, "ab"), 0);
     roll_and_compact(fx);
     assert_string_equal(describe_log(fx), "a2 b3");
@@ -207,7 +226,7 @@ static void test_compaction_ignores_decompressed_limit(void **state)
     assert_int_equal(put(fx, "a"), 0);
     struct buf *buf =
         build_batch(fx, &(struct batch_spec){.key = "a", .producer = -1, .codec = BATCH_GZIP});
-    log_append_as_leader(fx->log, buf, 0, buf->size, 1, &result);
+    log_append_as_leader(fx->log, buf, 0, buf->size, 0, &result);
     buf_unref(buf);
     roll_and_compact(fx);
     assert_string_equal(describe_log(fx), "a1");
@@ -224,7 +243,7 @@ static void test_truncation_resets_dirty_offset(void **state)
     roll_and_compact(fx);
     log_set_high_watermark(fx->log, 2);
     log_truncate(fx->log, 2);
-    log_begin_epoch(fx->log, 1);
+    log_begin_epoch(fx->log, 0);
     assert_int_equal(put(fx, "ee"), 0);
     assert_int_equal(put(fx, "fg"), 0);
     roll_and_compact(fx);
@@ -237,7 +256,7 @@ static void append_as_follower(struct log_fixture *fx, const struct batch_spec *
     int64_t next = 0;
     struct buf *buf = build_batch(fx, s);
     batch_set_base_offset(buf->data, log_assigned_end(fx->log));
-    batch_set_leader_epoch(buf->data, 1);
+    batch_set_leader_epoch(buf->data, 0);
     assert_int_equal(log_append_as_follower(fx->log, buf, 0, buf->size, &next, &fx->text), 0);
     buf_unref(buf);
 }
@@ -475,6 +494,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_last_batch_stays),
         cmocka_unit_test(test_empty_batch),
+        cmocka_unit_test(test_epoch_starts_stay),
         cmocka_unit_test(test_delete_horizon),
         cmocka_unit_test(test_future_records_are_compacted),
         cmocka_unit_test(test_checkpoint_above_end),

@@ -453,6 +453,7 @@ static void test_truncation_removes_epochs(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_keyed_log(false);
+    log_begin_epoch(fx->log, 1);
     assert_int_equal(put(fx, "ab"), 0);
     log_begin_epoch(fx->log, 3);
     log_truncate(fx->log, 2);
