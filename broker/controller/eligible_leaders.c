@@ -12,8 +12,8 @@
  * - Lowering min.insync.replicas may let the high watermark advance. The same batch clears the ELR.
  * - A leader and the controller could disagree on min.insync.replicas. The feature requires a
  *   cluster-wide value and forbids per-broker values.
- * - A leader could see an ISR shrink before an earlier increase of min.insync.replicas. Leaders
- *   therefore apply shrinks only from the metadata log.
+ * - A leader could see an ISR change before an earlier increase of min.insync.replicas. Leaders
+ *   therefore apply shrinks, and expansions from below the minimum, only from the metadata log.
  * - A replica may be removed and added back empty. Leaving the assignment also removes it from the
  *   ELR.
  *

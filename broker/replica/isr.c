@@ -7,7 +7,8 @@
  *
  * A shrink takes effect only with the metadata update. An earlier metadata record may have raised
  * min.insync.replicas, and advancing the high watermark under the old value could leave an eligible
- * leader replica without committed records (KIP-966).
+ * leader replica without committed records (KIP-966). The same applies to the expansion of an ISR
+ * that is below min.insync.replicas.
  *
  * Failure modes: if a member is ineligible, the leader returns to the committed ISR. If the
  * leader's epochs are stale, it waits for metadata. Other failures are retried, which is safe
@@ -192,7 +193,8 @@ static void handle_success(struct replica *replica,
                            const struct alter_partition_response_partition *part)
 {
     if (part->leader_epoch != replica->leader_epoch || part->isr.count < 1 ||
-        part->partition_epoch < replica->partition_epoch || replica->isr.change == ISR_SHRINKING) {
+        part->partition_epoch < replica->partition_epoch || replica->isr.change == ISR_SHRINKING ||
+        replica->isr.count < replica_min_isr(replica)) {
         replica->isr.awaits_metadata = true; /* The next metadata update will set the ISR. */
         return;
     }

@@ -229,6 +229,31 @@ static void test_high_watermark_waits_for_joining_follower(void **state)
     tear_down(&test);
 }
 
+/* The controller raised min.insync.replicas just before it expanded the ISR, so broker 3 stays an
+ * eligible leader and the high watermark must not advance (KIP-966). */
+static void test_expansion_from_below_min_isr(void **state)
+{
+    (void)state;
+    struct isr_test test;
+    struct record_list before = {0};
+    struct record_list after = {0};
+    set_up(&test, 5);
+    test.w->min_isr = 2;
+    put_config(&before, IMAGE_RESOURCE_TOPIC, "orders", "min.insync.replicas", "2");
+    fixture_apply(test.w, &before);
+    append(&test);
+    fetch(&test, EPOCH);
+    respond(&test, KAFKA_NONE, replica_leader_epoch(orders(&test)), 2);
+    test.w->min_isr = 3;
+    put_config(&after, IMAGE_RESOURCE_TOPIC, "orders", "min.insync.replicas", "3");
+    put_isr(&after, test.id, 0, three_brokers, 2);
+    fixture_apply(test.w, &after);
+    fetch(&test, EPOCH);
+    assert_int_equal(replica_isr_count(orders(&test)), 2);
+    assert_int_equal(replica_high_watermark(orders(&test)), 0);
+    tear_down(&test);
+}
+
 /* A follower stays in the ISR if each fetch reaches the log end offset as of its previous fetch
  * (Kafka's Replica.updateFetchStateOrThrow). */
 static void test_follower_stays_in_isr_under_load(void **state)
@@ -324,6 +349,7 @@ int main(void)
         cmocka_unit_test(test_stale_response_is_ignored),
         cmocka_unit_test(test_read_replica_candidates),
         cmocka_unit_test(test_high_watermark_waits_for_joining_follower),
+        cmocka_unit_test(test_expansion_from_below_min_isr),
         cmocka_unit_test(test_follower_stays_in_isr_under_load),
         cmocka_unit_test(test_high_watermark_survives_restart),
         cmocka_unit_test(test_leader_isolation),
