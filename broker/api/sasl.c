@@ -34,7 +34,8 @@ static void describe_user(struct request *request, const char *user,
 {
     int32_t count = 0;
     API_ARRAY(request, result->credential_infos, 2);
-    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= SASL_SCRAM_SHA_512; mechanism++) {
+    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= (int8_t)SASL_SCRAM_SHA_512;
+         mechanism++) {
         const struct image_scram *credential = image_scram(request->api->image, user, mechanism);
         if (credential != NULL) {
             result->credential_infos.items[count].mechanism = mechanism;

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/coordinator/consumer/migration.h"
+#include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

@@ -1,7 +1,7 @@
 /* LeaveGroup and member removal. From version 3, a request can remove several members (KIP-345). */
 #include <string.h>
 
-#include "broker/coordinator/consumer/migration.h"
+#include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

@@ -6,7 +6,7 @@
  * Failure modes: if the write fails, all waiting members get the error and the group rebalances. */
 #include <string.h>
 
-#include "broker/coordinator/consumer/migration.h"
+#include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

@@ -1,5 +1,5 @@
 /* The group coordinator's state machine: routes requests and records to their handlers. */
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/classic_group.h"
 #include "common/base/assert.h"
 

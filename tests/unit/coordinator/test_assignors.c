@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "broker/coordinator/consumer/assignor.h"
+#include "broker/coordinator/group/consumer/assignor.h"
 
 #include <cmocka.h>
 

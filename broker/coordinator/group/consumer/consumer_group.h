@@ -12,8 +12,8 @@
 #ifndef BROKER_COORDINATOR_CONSUMER_CONSUMER_GROUP_H
 #define BROKER_COORDINATOR_CONSUMER_CONSUMER_GROUP_H
 
-#include "broker/coordinator/consumer/multiset.h"
-#include "broker/coordinator/consumer/partition_set.h"
+#include "broker/coordinator/group/consumer/multiset.h"
+#include "broker/coordinator/group/consumer/partition_set.h"
 #include "broker/coordinator/group/group_internal.h"
 
 typedef struct consumer_group_member_metadata_value member_metadata;

@@ -1,6 +1,6 @@
 /* Converts a group between the classic and consumer types. One batch deletes the old membership and
  * writes the new one. The generation and the group epoch continue each other. */
-#include "broker/coordinator/consumer/migration.h"
+#include "broker/coordinator/group/consumer/migration.h"
 
 #include "broker/coordinator/group/classic_group.h"
 

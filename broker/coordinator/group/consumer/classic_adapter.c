@@ -1,7 +1,7 @@
 /* Serves the classic members of a consumer group. JoinGroup reports the member's partitions and
  * reconciles it, SyncGroup delivers the result, and Heartbeat tells it when to rejoin. The
  * generation is the member epoch. No member is made the leader, so none runs its own assignor. */
-#include "broker/coordinator/consumer/migration.h"
+#include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
 
 static int16_t check_join(const struct consumer_group *group,

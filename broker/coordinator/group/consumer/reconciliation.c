@@ -1,7 +1,7 @@
 /* Moves a member from its current assignment to its target, so that no partition ever has two
  * owners. The member first revokes what it must not keep, at its old epoch. It then enters the
  * assignment epoch, and receives each new partition once the previous owner has released it. */
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 
 void current_assignment_free(struct current_assignment *current)
 {

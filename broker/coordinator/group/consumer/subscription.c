@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/regex/regex.h"
 
 enum { REGEX_REFRESH_MIN_MS = 10000 };

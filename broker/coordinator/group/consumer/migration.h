@@ -4,7 +4,7 @@
 #ifndef BROKER_COORDINATOR_CONSUMER_MIGRATION_H
 #define BROKER_COORDINATOR_CONSUMER_MIGRATION_H
 
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 
 /* migration.c */
 

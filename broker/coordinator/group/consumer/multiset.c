@@ -1,4 +1,4 @@
-#include "broker/coordinator/consumer/multiset.h"
+#include "broker/coordinator/group/consumer/multiset.h"
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"

@@ -1,7 +1,7 @@
 /* Writes the records of consumer groups in Kafka's formats. Kafka refuses to load tombstones that
  * are out of order: a member's assignments must be deleted before the member, and the members and
  * the assignment epoch before the group. */
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 
 enum { WARNING_INTERVAL_MS = 10000 };
 

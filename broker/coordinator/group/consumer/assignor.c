@@ -1,4 +1,4 @@
-#include "broker/coordinator/consumer/assignor.h"
+#include "broker/coordinator/group/consumer/assignor.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  *
  * Every response waits until the state that it reflects is committed. Otherwise a new coordinator
  * could give the same partition to another member. */
-#include "broker/coordinator/consumer/migration.h"
+#include "broker/coordinator/group/consumer/migration.h"
 #include "broker/regex/regex.h"
 
 struct heartbeat {

@@ -1,6 +1,6 @@
 /* Adds, updates and removes the members of consumer groups. A change that calls for a new
  * assignment raises the group epoch in the same batch. */
-#include "broker/coordinator/consumer/migration.h"
+#include "broker/coordinator/group/consumer/migration.h"
 
 member_metadata consumer_metadata_for(const struct consumer_member *member,
                                       struct coordinator_call *call)

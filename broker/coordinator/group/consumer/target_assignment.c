@@ -1,8 +1,8 @@
 /* Runs an assignor on a consumer group, and stores the targets that have changed. */
 #include <stdlib.h>
 
-#include "broker/coordinator/consumer/assignor.h"
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/group/consumer/assignor.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 
 const char *consumer_group_assignor(const struct consumer_group *group, struct wire_str from,
                                     struct wire_str to)

@@ -1,7 +1,7 @@
 /* Applies the records of consumer groups. After compaction any record can be the first of its group
  * or member, so every value creates what it refers to, and a tombstone may find nothing to delete.
  */
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 
 /* A decoded record. `name` is a member ID or a regular expression. */
 struct change {

@@ -1,6 +1,6 @@
 /* Subscriptions and assignments of the classic protocol type "consumer". Each starts with an int16
  * version. Later versions only append fields, so an unknown one is read as the newest known one. */
-#include "broker/coordinator/consumer/migration.h"
+#include "broker/coordinator/group/consumer/migration.h"
 
 #include "common/base/assert.h"
 

@@ -1,5 +1,5 @@
 /* The consumer group type: lookups, its state, and the rules that it sets for committed offsets. */
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 
 struct consumer_group *consumer_group_find(struct group_shard *shard, struct wire_str id)
 {

@@ -1,4 +1,4 @@
-#include "broker/coordinator/consumer/partition_set.h"
+#include "broker/coordinator/group/consumer/partition_set.h"
 
 #include <stdlib.h>
 #include <string.h>

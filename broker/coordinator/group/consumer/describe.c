@@ -1,6 +1,6 @@
 /* ConsumerGroupDescribe (KIP-848, KIP-1099). It does not wait for pending writes, so a group can be
  * inspected while __consumer_offsets lacks replicas. */
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 #include "common/wire/acl_operations.h"
 
 static struct wire_str copy(struct arena *arena, struct wire_str text)
