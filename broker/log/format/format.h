@@ -180,10 +180,7 @@ struct producer {
     int64_t id;
     int16_t epoch;
     int16_t count;
-    bool
-        /* True if the log may hold batches of this producer other than the recent ones in
-         * `batches`. */
-        has_older_batches;
+    bool has_older_batches;    /* the log may hold batches of this producer that `batches` lacks */
     int32_t coordinator_epoch; /* epoch in the producer's last transaction marker, or -1 */
     /* The offset of the producer's last transaction marker; -1 if none, INT64_MAX if unknown. */
     int64_t marker_offset;
@@ -197,7 +194,11 @@ struct producer {
 
 struct producers {
     struct producer *by_id; /* hash table (uthash) */
-    int64_t open_txns;
+    struct {
+        int64_t *first_offsets; /* in ascending order */
+        size_t count;
+        size_t capacity;
+    } open;              /* the open transactions */
     struct txns aborted; /* all aborted transactions in the log */
     struct txns ended; /* completed transactions whose marker is not yet below the high watermark */
 };
@@ -219,6 +220,8 @@ struct producer_append {
 };
 
 void producers_free(struct producers *p);
+/* Sets the first offset of the producer's open transaction. A negative offset means none. */
+void producers_set_txn(struct producers *p, struct producer *producer, int64_t first_offset);
 /* Checks a batch's producer epoch and sequence. Returns NONE, INVALID_PRODUCER_EPOCH,
  * INVALID_TXN_STATE or OUT_OF_ORDER_SEQUENCE_NUMBER. Sets *duplicate if it repeats one of the
  * retained batches. */

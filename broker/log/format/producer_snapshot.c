@@ -69,7 +69,6 @@ static void restore_entry(struct producers *p, struct wire_in *in)
     struct producer *known = NULL;
     HASH_FIND(hh, p->by_id, &id, sizeof id, known);
     struct producer *producer = known != NULL ? known : mem_zalloc(sizeof *producer);
-    p->open_txns -= known != NULL && known->txn_first_offset >= 0;
     int16_t epoch = wire_get_i16(in);
     if (known == NULL || epoch != producer->epoch) {
         producer->count = 0;
@@ -83,8 +82,7 @@ static void restore_entry(struct producers *p, struct wire_in *in)
     producer->active = true;
     producer->coordinator_epoch = wire_get_i32(in);
     producer->marker_offset = producer->coordinator_epoch >= 0 ? INT64_MAX : -1;
-    producer->txn_first_offset = wire_get_i64(in);
-    p->open_txns += producer->txn_first_offset >= 0;
+    int64_t txn_first_offset = wire_get_i64(in);
     producer->has_older_batches = true;
     if (producer->count == PRODUCER_BATCHES) {
         memmove(producer->batches, producer->batches + 1,
@@ -102,8 +100,10 @@ static void restore_entry(struct producers *p, struct wire_in *in)
             .timestamp = producer->last_timestamp};
     }
     if (known == NULL) {
+        producer->txn_first_offset = -1;
         HASH_ADD(hh, p->by_id, id, sizeof producer->id, producer);
     }
+    producers_set_txn(p, producer, txn_first_offset);
 }
 
 enum err producers_restore(struct producers *p, const void *data, size_t size,

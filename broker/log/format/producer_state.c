@@ -20,15 +20,43 @@ static struct producer *find(const struct producers *p, int64_t id)
     return found;
 }
 
-static void set_txn(struct producers *p, struct producer *producer, int64_t first_offset)
+/* Returns the number of open transactions that begin before `offset`. */
+static size_t count_open_before(const struct producers *p, int64_t offset)
 {
-    p->open_txns += (first_offset >= 0) - (producer->txn_first_offset >= 0);
+    size_t low = 0;
+    for (size_t high = p->open.count; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (p->open.first_offsets[middle] < offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+void producers_set_txn(struct producers *p, struct producer *producer, int64_t first_offset)
+{
+    if (producer->txn_first_offset >= 0) {
+        size_t index = count_open_before(p, producer->txn_first_offset);
+        ASSERT(index < p->open.count);
+        int64_t *entry = &p->open.first_offsets[index];
+        p->open.count--;
+        memmove(entry, entry + 1, (p->open.count - index) * sizeof *entry);
+    }
+    if (first_offset >= 0) {
+        size_t index = count_open_before(p, first_offset);
+        (void)MEM_PUSH(p->open.first_offsets, p->open.count, p->open.capacity);
+        int64_t *entry = &p->open.first_offsets[index];
+        memmove(entry + 1, entry, (p->open.count - 1 - index) * sizeof *entry);
+        *entry = first_offset;
+    }
     producer->txn_first_offset = first_offset;
 }
 
 static void drop(struct producers *p, struct producer *producer)
 {
-    set_txn(p, producer, -1);
+    producers_set_txn(p, producer, -1);
     HASH_DEL(p->by_id, producer);
     mem_free(producer);
 }
@@ -41,9 +69,11 @@ void producers_free(struct producers *p)
     {
         drop(p, producer);
     }
-    ASSERT(p->by_id == NULL && p->open_txns == 0);
+    ASSERT(p->by_id == NULL && p->open.count == 0);
+    mem_free(p->open.first_offsets);
     txns_free(&p->aborted);
     txns_free(&p->ended);
+    *p = (struct producers){0};
 }
 
 bool producers_contain(const struct producers *p, int64_t id)
@@ -134,17 +164,7 @@ static struct producer *find_or_add(struct producers *p, const struct producer_a
 
 static int64_t first_open(const struct producers *p, int64_t limit)
 {
-    const struct producer *producer = NULL;
-    const struct producer *next = NULL;
-    if (p->open_txns > 0) {
-        HASH_ITER(hh, p->by_id, producer, next)
-        {
-            if (producer->txn_first_offset >= 0 && producer->txn_first_offset < limit) {
-                limit = producer->txn_first_offset;
-            }
-        }
-    }
-    return limit;
+    return p->open.count > 0 && p->open.first_offsets[0] < limit ? p->open.first_offsets[0] : limit;
 }
 
 int64_t producers_stable_offset(const struct producers *p, int64_t high_watermark)
@@ -174,7 +194,7 @@ static void end_txn(struct producers *p, struct producer *producer,
                       .last_offset = marker->last_offset};
     bool was_open =
         producer->txn_first_offset >= 0 && producer->txn_first_offset <= marker->last_offset;
-    set_txn(p, producer, -1);
+    producers_set_txn(p, producer, -1);
     producer->marker_offset = marker->last_offset;
     producer->coordinator_epoch = marker->coordinator_epoch;
     /* The `batches` array does not store transaction markers, so it no longer holds everything that
@@ -209,7 +229,7 @@ void producers_update(struct producers *p, const struct producer_append *append)
         return;
     }
     if (append->transactional && producer->txn_first_offset < 0) {
-        set_txn(p, producer, append->first_offset);
+        producers_set_txn(p, producer, append->first_offset);
     }
     if (producer->count == PRODUCER_BATCHES) {
         memmove(producer->batches, producer->batches + 1,
@@ -241,7 +261,7 @@ bool producers_truncate(struct producers *p, int64_t end_offset)
             producer->count--;
         }
         if (producer->txn_first_offset >= end_offset) {
-            set_txn(p, producer, -1);
+            producers_set_txn(p, producer, -1);
         }
         /* Truncating a transaction marker reopens its transaction, so the producer state must then
          * be rebuilt from the log. */

@@ -304,6 +304,32 @@ static void test_truncated_marker_in_earlier_index(void **state)
     fixture_free(fx);
 }
 
+/* The transactions begin, are stored in the snapshot, and end in three different orders. */
+static void test_oldest_open_transaction(void **state)
+{
+    (void)state;
+    enum { COUNT = 50 };
+    bool ended[COUNT + 1] = {false};
+    struct log_fixture *fx = fixture_new(4);
+    assert_true(fixture_open(fx));
+    for (int offset = 0; offset < COUNT; offset++) {
+        append(fx, offset * 7 % COUNT, TXN_DATA);
+    }
+    assert_true(fixture_wait_durable(fx) && fixture_close(fx) && fixture_open(fx));
+    for (int i = 0, oldest = 0; i < COUNT; i++) {
+        assert_int_equal(log_last_stable_offset(fx->log, COUNT + i), oldest);
+        int offset = i * 13 % COUNT;
+        append(fx, offset * 7 % COUNT, TXN_COMMIT);
+        assert_true(fixture_wait_durable(fx));
+        ended[offset] = true;
+        while (ended[oldest]) {
+            oldest++;
+        }
+    }
+    assert_int_equal(log_last_stable_offset(fx->log, log_end(fx->log)), log_end(fx->log));
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -313,6 +339,7 @@ int main(void)
         cmocka_unit_test(test_truncated_marker_in_earlier_index),
         cmocka_unit_test(test_random_scenarios),
         cmocka_unit_test(test_random_scenarios_with_compaction),
+        cmocka_unit_test(test_oldest_open_transaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
