@@ -61,7 +61,9 @@ static struct rejection check_batches(const struct log *log, const uint8_t *data
                 parsed == ERR_UNSUPPORTED ? KAFKA_INVALID_RECORD : KAFKA_CORRUPT_MESSAGE,
                 "the records are not complete record batches in message format v2"};
         }
-        if (batch.size > (uint32_t)log->config.max_message_bytes) {
+        /* A rejected marker would leave its transaction open. */
+        if (batch.size > (uint32_t)log->config.max_message_bytes &&
+            !(batch.attributes & BATCH_CONTROL)) {
             return (struct rejection){KAFKA_MESSAGE_TOO_LARGE,
                                       "the batch is larger than max.message.bytes"};
         }

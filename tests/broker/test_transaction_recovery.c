@@ -212,6 +212,66 @@ static void test_upgrade_during_transaction(void **state)
     txn_fixture_free(f);
 }
 
+static void set_max_message_bytes(struct txn_fixture *f, const char *topic, const char *value)
+{
+    struct incremental_alter_configs_request_config config = {.name = wire_str("max.message.bytes"),
+                                                              .value = wire_str(value)};
+    struct incremental_alter_configs_request_resource resource = {
+        IMAGE_RESOURCE_TOPIC, wire_str(topic), {&config, 1}};
+    struct incremental_alter_configs_request r = {.resources = {&resource, 1}};
+    const struct incremental_alter_configs_response *out =
+        call_leader(f, topic, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, &r);
+    assert_int_equal(out->responses.items->error_code, KAFKA_NONE);
+    brokers_run(f->cluster, 1000);
+}
+
+/* An operator can stop the writes to a topic without leaving its transactions open. */
+static void test_marker_ignores_size_limit(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(THREE_BROKERS);
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    set_max_message_bytes(f, "t", "0");
+    assert_int_equal(produce(f, 12, 0, 1), KAFKA_MESSAGE_TOO_LARGE);
+    assert_int_equal(end_txn(f, 5, 0, ABORT), KAFKA_NONE);
+    assert_string_equal(txn_state(f), "CompleteAbort");
+    assert_int_equal(fetch_committed(f, 0)->last_stable_offset, 2);
+    txn_fixture_free(f);
+}
+
+static void test_oversized_batch_stops_growing(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    set_max_message_bytes(f, "__transaction_state", "500");
+    struct coordinator_batch batch = coordinator_batch_of(&stored_txn(f)->shard->base);
+    for (int i = 0; i < 1000; i++) {
+        txn_add_tombstone(&batch, stored_txn(f));
+    }
+    assert_in_range(batch_builder_size(&batch.builder), 501, 600);
+    assert_int_equal(coordinator_append(&batch), KAFKA_MESSAGE_TOO_LARGE);
+    assert_string_equal(txn_state(f), "Empty");
+    txn_fixture_free(f);
+}
+
+static void test_expiry_with_small_size_limit(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    set_max_message_bytes(f, "__transaction_state", "500");
+    struct txn_shard *shard = stored_txn(f)->shard;
+    for (int i = 0; i < 100; i++) {
+        struct wire_str id = wire_str(arena_printf(&f->arena, "id-%d", i));
+        assert_int_equal(txn_write(shard, id, stored_txn(f)->state, (struct txn_partitions){0}),
+                         KAFKA_NONE);
+    }
+    shard->service->config.id_expiration_ms = 1;
+    coordinator_timer_after(&shard->base, &shard->expiry_check, 100);
+    brokers_run(f->cluster, 1000);
+    assert_null(shard->txns);
+    txn_fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +283,9 @@ int main(void)
         cmocka_unit_test(test_epoch_overflow),
         cmocka_unit_test(test_only_idle_ids_expire),
         cmocka_unit_test(test_upgrade_during_transaction),
+        cmocka_unit_test(test_marker_ignores_size_limit),
+        cmocka_unit_test(test_oversized_batch_stops_growing),
+        cmocka_unit_test(test_expiry_with_small_size_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,11 +19,25 @@ void coordinator_batch_set_producer(struct coordinator_batch *batch, int64_t pro
     batch->builder.base_sequence = 0;
 }
 
+/* Returns the topic's max.message.bytes. If the log has failed, the append fails in any case. */
+static size_t max_batch_bytes(const struct coordinator_shard *shard)
+{
+    const struct log *log = shard->state == SHARD_ACTIVE ? replica_log(shard->replica) : NULL;
+    return log != NULL ? (size_t)log_configuration(log)->max_message_bytes : FULL_BATCH_BYTES;
+}
+
 void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
                            const struct wire_message *key_schema, const void *key,
                            const struct wire_message *value_schema, int16_t value_version,
                            const void *value)
 {
+    /* Every record repeats its group ID, so the records can be far larger than their request. A
+     * batch stops growing once the log is certain to reject it. */
+    if (batch->builder.count > 0 &&
+        batch_builder_size(&batch->builder) > max_batch_bytes(batch->shard)) {
+        batch->encoding_failed = true;
+        return;
+    }
     struct wire_out *out = &batch->scratch;
     out->bytes.size = 0;
     wire_put_i16(out, type);
@@ -42,7 +56,8 @@ void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
 
 bool coordinator_batch_is_full(const struct coordinator_batch *batch)
 {
-    return batch_builder_size(&batch->builder) >= FULL_BATCH_BYTES;
+    size_t size = batch_builder_size(&batch->builder);
+    return size >= FULL_BATCH_BYTES || size >= max_batch_bytes(batch->shard) / 2;
 }
 
 void coordinator_batch_discard(struct coordinator_batch *batch)
