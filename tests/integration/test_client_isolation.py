@@ -162,6 +162,15 @@ class ClientIsolation(unittest.TestCase):
         self.assertEqual(re.findall(r'\w+-secret', responses.decode('latin-1') + broker.log() + broker.out() + checked.stdout + checked.stderr), [])
         self.assertEqual(subprocess.run(['grep', '-rE', '(scram|wrong|typo|key)-secret', broker.data]).returncode, 1)
 
+    def test_disabled_consumer_protocol_is_logged_once(self):
+        broker = Broker('group.coordinator.rebalance.protocols=classic').start()
+        heartbeat = b'\0\2g\2m' + pack('>ibbi', 1, 0, 0, -1) + bytes(5)
+        with Conn(broker.address) as conn:
+            for _ in range(3):
+                self.assertEqual(conn.request(68, 1, heartbeat).take('bih')[2], 35)  # UNSUPPORTED_VERSION
+        self.assertEqual(broker.stop(), 0)
+        self.assertEqual(len(re.findall('WARN group g: rejected a consumer.*group.coordinator.rebalance.protocols', broker.log())), 1)
+
     def test_configuration_errors_do_not_quote_secrets(self):
         path = os.path.join(Broker().root, 'broker.ini')
         for content, arguments, message in (('log.dirs=/data\n  ssl.key.password=a-secret', [], 'is indented'),

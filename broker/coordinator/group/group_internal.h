@@ -29,6 +29,7 @@ struct groups {
     struct coordinator coordinator;
     struct env *env;
     struct groups_config config;
+    struct logger_limit disabled_warning; /* For consumers of a disabled protocol. */
     const struct image *image;
     uint64_t topics_version; /* Starts at 1, and rises with every change to a topic. */
     /* The metadata offset of the last change that can alter the matches of a regular expression. */

@@ -6,6 +6,8 @@
 #include "broker/coordinator/group/consumer/migration.h"
 #include "broker/regex/regex.h"
 
+enum { DISABLED_WARNING_INTERVAL_MS = 60000 };
+
 struct heartbeat {
     struct groups *service;
     struct group_shard *shard;
@@ -59,6 +61,14 @@ static int16_t check_request(struct heartbeat *h)
 {
     h->message = consumer_protocol_disabled_reason(h->service);
     if (h->message != NULL) {
+        /* librdkafka reports only "API version not supported", without the message. */
+        struct env *env = h->service->env;
+        if (logger_limit_is_first(&h->service->disabled_warning, env_now_ms(env),
+                                  DISABLED_WARNING_INTERVAL_MS)) {
+            logger_warn(env_logger(env), "group %.*s: rejected a consumer at %s because %s",
+                        h->request->group_id.size, h->request->group_id.data, h->call->client_host,
+                        h->message);
+        }
         return KAFKA_UNSUPPORTED_VERSION;
     }
     h->message = find_malformed_field(h->request, h->call->api_version);
