@@ -186,6 +186,7 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
     [ -z "$HAVE_JAVA" ] || try console-acls env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_security.py
     [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py
+    [ ! -x "$CACHE/python/bin/python" ] || try secure-transactions "$CACHE/python/bin/python" -B $HERE/secure_transactions.py
     local script
     for script in transactions transactional_records; do
         [ -x "$CACHE/python/bin/python" ] || continue

@@ -97,8 +97,8 @@ def produce(s):
         sequence = producer.sequences[epoch, topic.id, partition]
         return dict(batch_codec.new_batch([record], flags), **fields, BaseSequence=sequence)
 
-    def send(partitions, flags):
-        return s.send(TransactionalId=name, Acks=-1, TimeoutMs=TIMEOUT_MS, TopicData=[
+    def send(partitions, flags, case=None):
+        return s.send(case, TransactionalId=name, Acks=-1, TimeoutMs=TIMEOUT_MS, TopicData=[
             dict(Name=topic.name, TopicId=topic.id, PartitionData=[dict(Index=i, Records=[batch(i, flags)]) for i in partitions])])
 
     response = send(pick_partitions(s, topic), batch_codec.TRANSACTIONAL)
@@ -108,6 +108,10 @@ def produce(s):
             s.state.end_offsets[topic.id, result['Index']] = result['BaseOffset'] + 1
             if s.chance(0.05):
                 send([result['Index']], 0)  # A non-transactional batch inside the transaction is rejected.
+        elif result['ErrorCode'] in ('TRANSACTION_ABORTABLE', 'INVALID_TXN_STATE') and s.step >= 85:  # The difference ends the scenario.
+            for _ in range(2):
+                plain = send([result['Index']], 0, 'after failed verification')['Responses'][0]['PartitionResponses'][0]
+                producer.sequences[epoch, topic.id, result['Index']] += plain['ErrorCode'] == 'NONE'
 
 
 @generator('TxnOffsetCommit', Changes.TRANSACTIONS, transactions=4)

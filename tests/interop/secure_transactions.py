@@ -1,0 +1,87 @@
+#!/usr/bin/env python3
+"""Runs transactions and a KIP-848 consumer on three nodes with TLS, SCRAM and only the ACLs that security.md lists.
+
+The inter-broker user is not a super user, so marker and verification requests are authorized too. Needs confluent-kafka.
+"""
+import os
+import sys
+
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
+from cluster_fixture import wait_for
+from secure_cluster_fixture import PASSWORD, SecureCluster, jaas
+
+TIMEOUT = 60
+PARTITIONS = 3
+INTER_BROKER_LOGIN = 'listener.name.plaintext.scram-sha-512.sasl.jaas.config='
+
+
+def start_cluster():
+    cluster = SecureCluster(3, 'offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1').start()
+    cluster.command('user', 'create', 'broker', data=PASSWORD)
+    cluster.command('acl', 'allow', 'broker', 'cluster-action,describe-configs', 'cluster', '--confirm', 'cluster')
+    cluster.command('acl', 'allow', 'app', 'read', 'topic:orders', 'group:billing')
+    cluster.command('acl', 'allow', 'app', 'write', 'topic:orders', 'transactional-id:shop')
+    for broker in cluster.brokers:
+        broker.kill9()
+        broker.settings[broker.settings.index(INTER_BROKER_LOGIN + jaas('node'))] = INTER_BROKER_LOGIN + jaas('broker')
+    cluster.start().command('topic', 'create', 'orders', str(PARTITIONS), '3')
+    cluster.wait_in_sync('orders', PARTITIONS)
+    return cluster
+
+
+def write(producer, value):
+    producer.begin_transaction()
+    for partition in range(PARTITIONS):
+        producer.produce('orders', value, partition=partition)
+    assert producer.flush(TIMEOUT) == 0
+
+
+def expect(consumer, value):
+    for _ in range(PARTITIONS):
+        message = consumer.poll(TIMEOUT)
+        assert message is not None and message.value() == value, (value, message and message.value())
+
+
+def error_of(operation):
+    try:
+        operation(TIMEOUT)
+    except KafkaException as error:
+        return error.args[0].code()
+
+
+def main():
+    cluster = start_cluster()
+    config = {'bootstrap.servers': cluster.bootstrap, 'log_level': 0, **dict(setting.split('=', 1) for setting in cluster.client_settings)}
+    assert error_of(Producer({**config, 'transactional.id': 'other'}).init_transactions) == KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+    consumer = Consumer({**config, 'group.id': 'billing', 'group.protocol': 'consumer', 'auto.offset.reset': 'earliest', 'enable.auto.commit': False})
+    consumer.subscribe(['orders'])
+    producer = Producer({**config, 'transactional.id': 'shop'})
+    producer.init_transactions(TIMEOUT)
+    write(producer, b'aborted')
+    producer.abort_transaction(TIMEOUT)
+    write(producer, b'first')
+    producer.commit_transaction(TIMEOUT)
+    expect(consumer, b'first')
+
+    write(producer, b'second')
+    offsets = consumer.position(consumer.assignment())
+    producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata(), TIMEOUT)
+    coordinator = wait_for('the console lists the transaction', lambda: cluster.console('transactions'))[0]['coordinator']
+    cluster.broker(coordinator).kill9()
+    producer.commit_transaction(TIMEOUT)
+    expect(consumer, b'second')
+    assert [entry.offset for entry in consumer.committed(offsets, TIMEOUT)] == [entry.offset for entry in offsets]
+
+    write(producer, b'fenced')
+    cluster.command('transaction', 'abort', 'shop', '--confirm', 'shop')
+    assert error_of(producer.commit_transaction) == KafkaError._FENCED
+    consumer.close()
+    assert not any('to User:broker' in broker.log() for broker in cluster.brokers), cluster.logs()
+    cluster.close()
+    print('transactions and the consumer protocol work on a secured cluster')
+
+
+if __name__ == '__main__':
+    main()
