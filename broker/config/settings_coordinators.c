@@ -232,7 +232,8 @@ const struct setting_def table_group[] = {
     NUMBER("offsets.retention.check.interval.ms", LONG, "600000", 1, INT64_MAX, "ms", IMPLEMENTED,
            0, "Specifies how often the broker checks for expired committed offsets."),
     NUMBER("offsets.retention.minutes", INT, "10080", 1, INT32_MAX, "minutes", IMPLEMENTED, 0,
-           "Specifies how long committed offsets are kept after their group becomes empty."),
+           "Specifies how long committed offsets are kept after a classic group becomes empty. For "
+           "other groups without members, the time counts from the last commit."),
     NUMBER("offsets.topic.compression.codec", INT, "0", 0, 0, "", IGNORED, 0,
            "The numeric id of the compression codec for the __consumer_offsets topic. A value of 0 "
            "means no compression."),
@@ -309,7 +310,8 @@ const struct setting_def table_group[] = {
     NUMBER("transaction.state.log.num.partitions", INT, "50", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The number of partitions with which the __transaction_state topic is created."),
     NUMBER("transaction.state.log.replication.factor", SHORT, "3", 1, INT16_MAX, "", IMPLEMENTED, 0,
-           "The replication factor of the __transaction_state topic."),
+           "The replication factor of the __transaction_state topic. If this is not set, the topic "
+           "gets 3 replicas, or one per broker in a smaller cluster."),
     NUMBER("transaction.state.log.segment.bytes", INT, "104857600", 1, INT32_MAX, "bytes",
            IMPLEMENTED, 0, "The segment size of the __transaction_state topic."),
     TEXT("transaction.two.phase.commit.enable", BOOL, "false",
