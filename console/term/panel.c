@@ -106,11 +106,12 @@ static void draw_bar(struct screen *s, struct area bar, double share, enum style
     static const char *const unicode[] = {"\u2581", "\u2582", "\u2583", "\u2584",
                                           "\u2585", "\u2586", "\u2587", "\u2588"};
     static const char *const ascii[] = {"_", ".", ".", ":", ":", ":", "#", "#"};
+    const char *const *glyphs = text_is_utf8() ? unicode : ascii;
     /* Zero is a dim baseline, which distinguishes it from the gap of an unknown value. */
     int eighths = MAX(1, (int)(share * bar.rows * 8 + 0.5));
     for (int row = bar.row + bar.rows - 1; eighths > 0; row--, eighths -= 8) {
         screen_put(s, row, bar.column, share > 0 ? style : STYLE_BORDER,
-                   (text_is_utf8() ? unicode : ascii)[MIN(eighths, 8) - 1]);
+                   glyphs[MIN(eighths, 8) - 1]);
     }
 }
 
