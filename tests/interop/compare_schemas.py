@@ -37,6 +37,8 @@ def sources(paths):
         if os.path.isdir(path):
             found = sorted(glob.glob(os.path.join(path, '**', '*'), recursive=True))
             yield from sources([p for p in found if p.endswith(('.json', '.jar'))])
+        elif os.path.basename(path).startswith('kafka-streams'):
+            continue  # Its schemas describe only client data, and are not strict JSON.
         elif path.endswith('.jar'):
             with zipfile.ZipFile(path) as jar:
                 for name in sorted(jar.namelist()):

@@ -8,4 +8,4 @@ if ! { cmake --preset release -DBARNABAS_TESTS=ON && cmake --build --preset rele
     tail -n 20 "$LOG"
     exit 1
 fi
-build/release/tests/sim/sim --seed 1 --count 600
+seq 1 100 600 | xargs -P "$(nproc)" -n 1 build/release/tests/sim/sim --count 100 --seed

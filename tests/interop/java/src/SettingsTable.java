@@ -43,7 +43,7 @@ public class SettingsTable {
             "log.cleaner.threads", "log.flush.interval.ms", "log.flush.scheduler.interval.ms", "log.roll.jitter.ms",
             "log.roll.ms", "metadata.log.segment.ms", "offset.metadata.max.bytes",
             "offsets.topic.segment.bytes", "replica.high.watermark.checkpoint.interval.ms", "replica.lag.time.max.ms",
-            "replica.socket.timeout.ms");
+            "replica.socket.timeout.ms", "sasl.oauthbearer.clock.skew.seconds", "sasl.server.max.receive.size");
     }
 
     static void intend(String aspect, String... names) {
