@@ -176,8 +176,10 @@ class SecureConnection(unittest.TestCase):
     def test_controller_listener(self):
         code, out, errors = self.run_once('CONTROLLER', view='quorum')
         self.assertEqual((code, json.loads(out)['leader']), (0, 1))
+        self.assertEqual(errors, '')
+        code, _, errors = self.run_once('CONTROLLER', view='topics')
+        self.assertEqual(code, 3)
         self.assertIn('connected to a controller, which has no topic data; use -b with a broker', errors)
-        self.assertEqual(self.run_once('CONTROLLER', view='topics')[0], 3)
         done = subprocess.run([cluster_fixture.BARNABAS, 'elect', '-b', self.addresses['CONTROLLER'], '--timeout', '30'], capture_output=True,
                               text=True, timeout=90)
         self.assertEqual(done.returncode, 3)

@@ -100,6 +100,9 @@ def main():
     features = ['FeatureCommand', *at]
     tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--metadata', '4.4-IV2')
     tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--feature', 'metadata.version=33')
+    # The tool prints only the first error, which concerns kraft.version until every voter has reported to the leader.
+    servers.until('the voters have reported', lambda: 'has not reported' not in tools.call(
+        *features, 'upgrade', '--release-version', '4.4-IV2', '--dry-run')[1])
     tools('select supported features with --feature', *features, 'upgrade', '--release-version', '4.4-IV2', code=1)
     tools('might lose', *features, 'downgrade', '--metadata', '4.2', code=1)
     tools('does not support the feature', *features, 'upgrade', '--feature', 'share.version=1', code=1)
