@@ -145,7 +145,7 @@ static bool loses_control(const struct acl_index *before, const struct acl_index
     for (request.operation = ACL_ALTER; request.operation <= ACL_DESCRIBE; request.operation++) {
         enum acl_outcome was = acl_decide(before, &request).outcome;
         enum acl_outcome next = acl_decide(after, &request).outcome;
-        /* Whoever manages ACLs without being allowed to is a super user, and stays one. */
+        /* A user who manages ACLs without an ACL for it is a super user, and stays one. */
         if (was == ACL_DENIED || was == ACL_NOT_GRANTED) {
             return false;
         }

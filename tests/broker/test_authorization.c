@@ -242,7 +242,7 @@ static void test_forwarding(void **state)
     three_brokers_free(t);
 }
 
-/* A node that has missed a revocation serves nobody from its outdated ACLs. */
+/* A node that has missed a revocation serves no client from its outdated ACLs. */
 static void test_restart_with_outdated_acls(void **state)
 {
     (void)state;
