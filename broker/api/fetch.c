@@ -12,15 +12,20 @@
 #include "broker/api/fetch.h"
 
 #include "broker/api/throttling.h"
+#include "broker/log/batch_cache.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* Sending records with zero-copy keeps their segment file open. To limit the number of open files,
- * small reads of older records are copied into memory instead: up to COPY_MAX_BYTES per read and
- * COPIED_MAX_BYTES per response.
+/* Sending records with zero-copy keeps their segment file open and takes several system calls.
+ * Small reads are therefore copied instead: up to COPY_MAX_BYTES per read and COPIED_MAX_BYTES per
+ * response.
  *
  * A Fetch request yields to the event loop after every CHECKS_PER_CALLBACK partitions. */
-enum { COPY_MAX_BYTES = 32 << 10, COPIED_MAX_BYTES = 4 << 20, CHECKS_PER_CALLBACK = 256 };
+enum {
+    COPY_MAX_BYTES = BATCH_CACHE_READ_MAX_BYTES,
+    COPIED_MAX_BYTES = 4 << 20,
+    CHECKS_PER_CALLBACK = 256
+};
 
 struct fetch {
     struct request *request;
@@ -442,6 +447,9 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
     read->copy_max_bytes = copies > COPY_MAX_BYTES ? COPY_MAX_BYTES
                            : copies > 0            ? (uint32_t)copies
                                                    : 1;
+    /* A request that waits for a lot of data discards the results of many passes. */
+    const struct fetch_request *body = fetch->request->body;
+    read->skip_batch_cache = body->min_bytes > COPY_MAX_BYTES && !fetch->wait_expired;
     read->done = on_read;
     read->ctx = fetch;
     fetch->log = log;

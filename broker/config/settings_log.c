@@ -29,6 +29,11 @@ const struct setting_def table_log[] = {
            "specify one."),
     TEXT("delete.topic.enable", BOOL, "true", IMPLEMENTED, 0,
          "Controls whether clients may delete topics with the DeleteTopics API."),
+    NUMBER(
+        "log.batch.cache.bytes", INT, "16777216", 0, INT32_MAX, "bytes", IMPLEMENTED,
+        OURS | UNLISTED,
+        "The maximum memory for small batches of the last few seconds, from which the broker "
+        "serves consumers and followers that are at the log end. A value of 0 disables the cache."),
     NUMBER("log.cleaner.backoff.ms", LONG, "15000", 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
            "Specifies how long the log cleaner sleeps when no log needs compaction."),
     NUMBER("log.cleaner.dedupe.buffer.size", LONG, "134217728", 1048576, INT64_MAX, "bytes",

@@ -30,6 +30,7 @@
 #include "common/base/uuid.h"
 #include "common/wire/compress.h"
 
+struct batch_cache;
 struct log_dir;
 struct log;
 
@@ -76,6 +77,8 @@ void log_dir_format(struct log_dir *dir, const struct log_dir_meta *meta,
                     void *ctx);
 /* Limits the number of segment files that the directory's logs keep open. */
 void log_dir_limit_open_files(struct log_dir *dir, int files);
+/* Lets the directory's logs use the batch cache, which must outlive them. */
+void log_dir_set_batch_cache(struct log_dir *dir, struct batch_cache *cache);
 const char *log_dir_path(const struct log_dir *dir);
 const struct uuid *log_dir_id(const struct log_dir *dir);
 /* Returns the free and total bytes of the volume at the last sample, or -1 before the first. A full
@@ -274,9 +277,10 @@ struct log_read {
     /* The largest result, in bytes, that the log may return as a copy in memory instead of as a
      * file range for sendfile. 0 disables copying, unless want_bytes is set.
      *
-     * The log copies when it had to read the data from disk anyway, or when too many files are
-     * open. In the second case it shortens the result to this size. */
+     * The log copies from the batch cache, when it had to read the data from disk anyway, or when
+     * too many files are open. In the last case it shortens the result to this size. */
     uint32_t copy_max_bytes;
+    bool skip_batch_cache; /* The caller will probably discard the result, so avoid copying it. */
     void (*done)(struct log_read *read);
     void *ctx;
     /* Results, which the log sets when the read completes. */

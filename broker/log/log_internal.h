@@ -174,7 +174,8 @@ struct log {
     struct position_cache positions;
     struct epochs epochs;
     struct producers producers;
-    bool producers_loaded; /* false while a truncation rebuilds producer state */
+    bool producers_loaded;      /* false while a truncation rebuilds producer state */
+    int32_t cache_credit_bytes; /* While this is positive, new batches go to the batch cache. */
 
     struct log_owner owner;
     struct log_opening opening;
@@ -227,6 +228,15 @@ bool log_read_hit_truncation(const struct log *log, enum err error);
  * with ERR_CANCELLED, which makes the reader retry. */
 void log_wait_for_truncation(struct log *log, struct task *task);
 void log_destroy(struct log *log);
+
+/* Caches the file position that a batch has just been given, and its bytes if the log has a tailing
+ * reader. Reads stop at the log end offset, so they cannot see the batch until it is written. */
+void log_remember_batch(struct log *log, const struct pending_batch *pending);
+/* Locates a read of `segment` from memory. Sets read->at, size and next_offset, and read->bytes on
+ * a hit in the batch cache. Returns false if a job must scan the file. It may then lower
+ * *limit_offset to the end of a span, so that the reader's next read needs no job. */
+bool log_read_cached(struct log *log, struct log_read *read, const struct segment *segment,
+                     int64_t *limit_offset);
 
 /* Queues the batch at byte `at` of `buf` and advances the assigned end offset. */
 void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch);

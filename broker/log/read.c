@@ -1,8 +1,8 @@
 /* Reads a range of whole batches from one segment.
  *
- * Happy path: the batch position cache covers the offset and the file is open, so the read
- * completes immediately. Otherwise a job seeks with the offset index and checks each batch, which
- * also loads the range into the page cache.
+ * Happy path: the batch position cache covers the offset, and the batches are in the batch cache or
+ * the file is open, so the read completes immediately. Otherwise a job seeks with the offset index
+ * and checks each batch, which also loads the range into the page cache.
  *
  * Failure modes: a read that races with truncation, compaction or deletion starts again. A corrupt
  * batch takes the log offline. */
@@ -51,15 +51,16 @@ static void read_release(struct task *task)
 
 /* Reads the next batch and validates its CRC and offsets. The CRC does not cover the base offset,
  * so that is checked against the neighbouring batches. *next is the end offset of the previous
- * batch, or -1 if unknown. For a batch at or past limit_offset, which may be partly written, only
- * the header is read. */
+ * batch, or -1 if unknown. Only the header is read of a batch that no longer fits, and of one at or
+ * past limit_offset, which may be partly written. */
 static enum err check_next(const struct read_task *t, struct batch_scanner *scan, int64_t *next,
                            struct scanned_batch *found, struct err_text *text)
 {
     struct scanned_batch after;
     struct err_text ignored;
     enum err e = batch_scanner_next(scan, false, found, text);
-    bool below_limit = e == ERR_NONE && found->batch.base_offset < t->limit_offset;
+    bool below_limit = e == ERR_NONE && found->batch.base_offset < t->limit_offset &&
+                       (t->size == 0 || t->size + (int64_t)found->batch.size <= t->max_bytes);
     if (below_limit) {
         scan->at = found->position;
         e = batch_scanner_next(scan, true, found, text);
@@ -306,35 +307,6 @@ static void submit_read(struct log *log, struct read_task *task, const struct se
     task_submit(&task->task, log->jobs.read_queue);
 }
 
-/* Finds the byte range to read in the batch position cache. Returns false if the requested offset
- * is not cached. */
-static bool locate_in_cache(const struct log *log, struct log_read *read, int64_t limit,
-                            int64_t *segment_base)
-{
-    size_t slot = 0;
-    const struct batch_position *first = position_cache_find(&log->positions, read->offset, &slot);
-    if (first == NULL) {
-        return false;
-    }
-    uint64_t size = 0;
-    int64_t next = read->offset;
-    for (; slot < log->positions.count; slot++) {
-        const struct batch_position *batch = position_cache_at(&log->positions, slot);
-        bool fits = size + (uint64_t)batch->size <= read->max_bytes ||
-                    (batch->base_offset == first->base_offset && read->min_one_batch);
-        if (batch->segment_base != first->segment_base || batch->last_offset >= limit || !fits) {
-            break;
-        }
-        size += (uint64_t)batch->size;
-        next = batch->last_offset + 1;
-    }
-    *segment_base = first->segment_base;
-    read->at = first->position;
-    read->size = (uint32_t)size;
-    read->next_offset = next;
-    return true;
-}
-
 /* Returns true if the batches must be copied into memory instead of being sent from the file with
  * sendfile. */
 static bool must_copy(struct log *log, const struct log_read *read, const struct segment *segment)
@@ -350,15 +322,14 @@ static bool read_segment(struct log *log, struct log_read *read, struct segment 
                          int64_t limit)
 {
     uint32_t wanted = read->max_bytes;
-    int64_t cached_base = 0;
     bool copies = must_copy(log, read, segment);
     if (copies && read->copy_max_bytes > 0 && wanted > read->copy_max_bytes) {
         read->max_bytes = read->copy_max_bytes;
     }
-    bool located =
-        locate_in_cache(log, read, limit, &cached_base) && cached_base == segment->base_offset;
-    bool completed = located && (read->size == 0 || (segment->file != NULL && !copies));
-    if (completed && read->size > 0) {
+    bool located = log_read_cached(log, read, segment, &limit);
+    bool needs_file = read->size > 0 && read->bytes == NULL;
+    bool completed = located && (!needs_file || (segment->file != NULL && !copies));
+    if (completed && needs_file) {
         bool pinned = read->copy_max_bytes == 0 || file_pins_add(log, segment);
         ASSERT(pinned);
         read->file = env_file_ref(segment->file);

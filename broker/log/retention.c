@@ -220,6 +220,7 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
         return;
     }
     producers_expire(&log->producers, env_now_ms(log->env), log->config.producer_id_expiration_ms);
+    position_cache_expire(&log->positions, env_now_ms(log->env), log->written);
     roll_by_age(log);
     if (log->retention.checkpoint == 0) {
         /* A roll may have left a segment entirely below the start offset. */

@@ -343,7 +343,7 @@ static int64_t batch_start(const struct log *log, int64_t offset)
 {
     size_t slot = 0;
     const struct batch_position *cached = position_cache_find(&log->positions, offset, &slot);
-    if (cached != NULL && cached->base_offset < offset) {
+    if (cached != NULL && !cached->merged && cached->base_offset < offset) {
         return cached->base_offset;
     }
     const struct list *lists[2] = {&log->writer.batches, &log->truncation.deferred};

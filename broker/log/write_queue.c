@@ -127,16 +127,11 @@ static void assign_position(struct log *log, struct pending_batch *pending)
     ASSERT(!active->sealed && active->size + (int64_t)batch->size <= INT32_MAX);
     pending->segment = active;
     pending->position = active->size;
-    struct batch_position cached = {.base_offset = batch->base_offset,
-                                    .last_offset = batch_last_offset(batch),
-                                    .segment_base = active->base_offset,
-                                    .position = (int32_t)active->size,
-                                    .size = (int32_t)batch->size};
     segment_append(active, batch, log->config.index_interval_bytes);
     if (batch->max_timestamp < 0) {
         active->modified_ms = env_wall_ms(log->env);
     }
-    position_cache_push(&log->positions, &cached);
+    log_remember_batch(log, pending);
     log->bytes += (int64_t)batch->size;
     list_push(&log->writer.batches, &pending->node);
 }

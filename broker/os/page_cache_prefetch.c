@@ -2,14 +2,15 @@
  * on a disk read.
  *
  * cachestat (Linux 6.5) counts the cached pages. Its count includes pages that are still being
- * read, so every 16th page is also probed with a non-blocking read. Older kernels use mincore,
+ * read, so every 64th page is also probed with a non-blocking read. Older kernels use mincore,
  * which is slower. If neither works, the range is sent without prefetching.
  *
- * The prefetch job requests readahead and then reads one byte of each page to wait for it. Pages
+ * The prefetch job requests readahead and then sends the range to /dev/null to wait for it. Pages
  * that are evicted again before they are sent are left to sendfile, which guarantees progress. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -18,7 +19,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { PAGES_MAX = 1024, SAMPLE_PAGES = 16, CACHESTAT = 451 };
+enum { PAGES_MAX = 1024, SAMPLE_PAGES = 64, CACHESTAT = 451 };
 
 /* The argument structs of cachestat(2), which older kernel headers lack. */
 struct cache_range {
@@ -67,9 +68,9 @@ static bool all_pages_cached(int fd, int64_t from, size_t pages, bool *known)
     if (!*known || count.cached < pages) {
         return false;
     }
-    bool all = !would_block(fd, from + (int64_t)(pages - 1) * page);
+    bool all = true;
     for (size_t i = 0; all && i < pages; i += SAMPLE_PAGES) {
-        all = !would_block(fd, from + (int64_t)i * page);
+        all = !would_block(fd, from + (int64_t)(pages - 1 - i) * page);
     }
     return all;
 }
@@ -103,20 +104,15 @@ bool os_file_resident(const struct env_file *file, int64_t at, size_t size)
 static void prefetch_run(struct env_job *job, struct env_fs *fs)
 {
     struct prefetch_job *prefetch = CONTAINER_OF(job, struct prefetch_job, job);
-    int64_t from = 0;
-    size_t pages = pages_of(prefetch->at, prefetch->size, &from);
-    int64_t page = sysconf(_SC_PAGESIZE);
-    (void)posix_fadvise(os_file_fd(prefetch->file), prefetch->at, 2 * (off_t)prefetch->size,
-                        POSIX_FADV_WILLNEED);
-    for (size_t i = 0; i < pages; i++) {
-        uint8_t byte = 0;
-        size_t got = 0;
-        if (env_fs_read(fs, prefetch->file, &byte, 1, from + (int64_t)i * page, &got, NULL) !=
-                ERR_NONE ||
-            got == 0) {
-            /* Stop prefetching. The later sendfile call will hit the same error and report it. */
-            break;
-        }
+    int fd = os_file_fd(prefetch->file);
+    off_t at = prefetch->at;
+    (void)fs;
+    (void)posix_fadvise(fd, at, 2 * (off_t)prefetch->size, POSIX_FADV_WILLNEED);
+    int sink = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (sink >= 0) {
+        /* The later sendfile call to the socket will meet any read error again and report it. */
+        (void)sendfile(sink, fd, &at, prefetch->size);
+        close(sink);
     }
 }
 

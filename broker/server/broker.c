@@ -2,6 +2,7 @@
 #include <stdarg.h>
 
 #include "broker/security/jwks_cache.h"
+#include "broker/log/batch_cache.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/quorum_client.h"
 #include "broker/server/replica_client.h"
@@ -142,6 +143,7 @@ void broker_free(struct broker *broker)
     for (int i = 0; i < broker->dir_count; i++) {
         log_dir_free(broker->dirs[i]);
     }
+    batch_cache_free(broker->batch_cache);
     for (int i = 0; i < broker->listener_count; i++) {
         listener_tls_free(&broker->listeners[i]);
     }

@@ -219,6 +219,7 @@ struct broker {
     struct cluster_id_resolver *cluster_id_resolver;
 
     struct log_dir *dirs[NODE_DIRS_MAX];
+    struct batch_cache *batch_cache;
     struct log_dir_open_result found[NODE_DIRS_MAX];
     int dir_count;
     int dirs_waiting; /* The number of directories being opened, formatted or closed. */

@@ -6,6 +6,7 @@
 #include "broker/security/tls_settings.h"
 #include "broker/server/client_authentication.h"
 #include "broker/server/cluster_id.h"
+#include "broker/log/batch_cache.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "broker/server/quorum_client.h"
@@ -204,8 +205,11 @@ static void open_dirs(struct broker *broker)
     struct setting_list paths = broker->settings->log_dirs;
     broker->dir_count = (int)paths.count;
     broker->dirs_waiting = broker->dir_count;
+    broker->batch_cache = batch_cache_new(
+        broker->env, settings_int(broker->settings->values, "log.batch.cache.bytes"));
     for (int i = 0; i < broker->dir_count; i++) {
         broker->dirs[i] = log_dir_open(broker->env, paths.items[i], on_dir_opened, broker);
+        log_dir_set_batch_cache(broker->dirs[i], broker->batch_cache);
         if (env_segment_files_max(broker->env) > 0) {
             log_dir_limit_open_files(broker->dirs[i],
                                      env_segment_files_max(broker->env) / broker->dir_count);

@@ -155,6 +155,8 @@ void server_configure(struct server *server, const char *voters)
     if (server->id % 2 == 0) {
         set(server, "compression.type", "lz4");
     }
+    /* The sizes range from less than one batch to more than a run ever fills. */
+    set_number(server, "log.batch.cache.bytes", random_below(run, 256 << random_below(run, 10)));
     set_snapshots(server);
     if (run->transactions != NULL) {
         set_transactions(server);

@@ -168,6 +168,7 @@ struct log_dir {
     struct sync_group partition_creator;
     struct sync_group epoch_writer;
     struct file_cache files;
+    struct batch_cache *batch_cache; /* shared with the other directories; may be NULL */
     struct disk_space space;
     struct dir_checkpoints checkpoints;
     struct dir_cleaner cleaner;

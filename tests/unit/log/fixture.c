@@ -58,6 +58,8 @@ static void free_log_and_dir(struct log_fixture *fx)
         log_dir_free(fx->dir);
         fx->dir = NULL;
     }
+    batch_cache_free(fx->batch_cache);
+    fx->batch_cache = NULL;
 }
 
 void fixture_free(struct log_fixture *fx)
@@ -202,6 +204,9 @@ bool fixture_open_dir(struct log_fixture *fx)
 {
     fx->completed = false;
     fx->dir = log_dir_open(fx->env, "/data/logs", on_dir, fx);
+    batch_cache_free(fx->batch_cache);
+    fx->batch_cache = batch_cache_new(fx->env, fx->batch_cache_bytes);
+    log_dir_set_batch_cache(fx->dir, fx->batch_cache);
     if (!fixture_wait(fx)) {
         return false;
     }

@@ -2,6 +2,7 @@
 #ifndef TESTS_UNIT_LOG_FIXTURE_H
 #define TESTS_UNIT_LOG_FIXTURE_H
 
+#include "broker/log/batch_cache.h"
 #include "broker/log/log.h"
 #include "tests/support/rng.h"
 #include "common/wire/batch.h"
@@ -32,6 +33,8 @@ struct log_fixture {
     struct env *env;
     struct rng rng;
     struct log_dir *dir;
+    struct batch_cache *batch_cache;
+    int32_t batch_cache_bytes; /* The capacity that fixture_open_dir() gives the cache. */
     struct log *log;
     struct log_config config;
     struct uuid topic_id;

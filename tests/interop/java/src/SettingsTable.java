@@ -31,6 +31,8 @@ public class SettingsTable {
         // Barnabas limits the memory and the time for receiving requests by default.
         intend("default", "queued.max.request.bytes");
         intend("extra", "socket.request.receive.timeout.ms");
+        // Kafka has no cache of recent batches.
+        intend("extra", "log.batch.cache.bytes");
         // These settings are not dynamic in Barnabas, which binds its listeners only at startup.
         intend("mode", "listeners", "listener.security.protocol.map");
         // Barnabas cannot load Java classes, so it accepts only the built-in replica selectors.

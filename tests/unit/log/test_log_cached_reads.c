@@ -1,0 +1,162 @@
+/* Tests reads that are served from the batch cache or located by the batch position cache.
+ * test_log_random_ops combines them with compaction, retention, deletion and disk faults. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "broker/log/log_internal.h"
+#include "tests/sim/env/sim_internal.h"
+#include "tests/unit/log/fixture.h"
+
+enum source { FROM_MEMORY, FROM_FILE, FROM_JOB };
+enum { CACHE_BYTES = 50000, READ_BYTES = 300000 };
+
+static struct log_fixture *open_log(void)
+{
+    struct log_fixture *fx = fixture_new(1);
+    fx->config = log_config_default();
+    fx->config.segment_bytes = 1 << 20;
+    fx->batch_cache_bytes = CACHE_BYTES;
+    assert_true(fixture_open(fx));
+    return fx;
+}
+
+/* Appends batches of one record, so that an offset is also an index into the model. */
+static void append(struct log_fixture *fx, int count)
+{
+    for (int i = 0; i < count; i++) {
+        assert_int_equal(fixture_append(fx, 1, 500 + rng_below(&fx->rng, 1000), -1), 0);
+    }
+    assert_true(fixture_wait_durable(fx));
+}
+
+static void on_read(struct log_read *read)
+{
+    ((struct log_fixture *)read->ctx)->completed = true;
+}
+
+/* Reads at *offset, compares the result with the model, and advances *offset. */
+static enum source read_next(struct log_fixture *fx, int64_t *offset, uint32_t max_bytes)
+{
+    struct log_read read = {.offset = *offset,
+                            .limit_offset = INT64_MAX,
+                            .max_bytes = max_bytes,
+                            .copy_max_bytes = BATCH_CACHE_READ_MAX_BYTES,
+                            .done = on_read,
+                            .ctx = fx};
+    fx->completed = false;
+    bool immediate = log_read(fx->log, &read);
+    assert_true(immediate || fixture_wait(fx));
+    assert_int_equal(read.error, ERR_NONE);
+    assert_in_range(read.size, 1, max_bytes);
+    enum source source = !immediate ? FROM_JOB : read.bytes != NULL ? FROM_MEMORY : FROM_FILE;
+    if (read.bytes == NULL) {
+        read.bytes = buf_new(read.size);
+        sim_file_peek(read.file, read.bytes->data, read.size, read.at);
+        env_file_unref(read.file);
+    }
+    size_t at = 0;
+    for (; *offset < read.next_offset; (*offset)++) {
+        const struct buf *expected = fx->model.items[*offset].bytes;
+        assert_memory_equal(read.bytes->data + at, expected->data, expected->size);
+        at += expected->size;
+    }
+    assert_int_equal(at, read.size);
+    buf_unref(read.bytes);
+    return source;
+}
+
+static int count_jobs_to_end(struct log_fixture *fx, int64_t offset, uint32_t max_bytes)
+{
+    int jobs = 0;
+    while (offset < log_end(fx->log)) {
+        jobs += read_next(fx, &offset, max_bytes) == FROM_JOB;
+    }
+    return jobs;
+}
+
+static void test_tailing_reader_is_served_from_memory(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log();
+    int64_t offset = 0;
+    append(fx, 3);
+    assert_int_equal(batch_cache_stats(fx->batch_cache).size_bytes, 0);
+    assert_int_equal(read_next(fx, &offset, READ_BYTES), FROM_FILE);
+    for (int i = 0; i < 100; i++) {
+        append(fx, 3);
+        assert_int_equal(read_next(fx, &offset, READ_BYTES), FROM_MEMORY);
+        assert_in_range(batch_cache_stats(fx->batch_cache).size_bytes, 1, CACHE_BYTES);
+    }
+    assert_int_equal(batch_cache_stats(fx->batch_cache).hits, 100);
+    assert_int_equal(batch_cache_stats(fx->batch_cache).misses, 1);
+
+    /* New batches replace truncated ones at the same offsets. */
+    offset -= 5;
+    fixture_truncate(fx, offset + 2);
+    append(fx, 5);
+    assert_int_equal(read_next(fx, &offset, READ_BYTES), FROM_MEMORY);
+
+    offset = 10; /* This batch has been evicted. */
+    assert_int_equal(read_next(fx, &offset, 5000), FROM_FILE);
+
+    /* The cache empties and stays empty once the reader has left. */
+    append(fx, 400);
+    fixture_run(fx, 2 * BATCH_CACHE_EXPIRY_MS + 1);
+    append(fx, 3);
+    assert_int_equal(batch_cache_stats(fx->batch_cache).size_bytes, 0);
+    fixture_free(fx);
+}
+
+static void test_sequential_reader_needs_at_most_one_job(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log();
+    append(fx, 3 * POSITION_CACHE_BATCHES_MAX);
+    count_jobs_to_end(fx, 0, READ_BYTES); /* This opens the files of the rolled segments. */
+    assert_int_equal(count_jobs_to_end(fx, 0, READ_BYTES), 0);
+    assert_int_equal(count_jobs_to_end(fx, 7, READ_BYTES), 1);
+    /* Reads that are smaller than a span still make progress. */
+    assert_true(count_jobs_to_end(fx, 0, 40000) > 1);
+    fixture_free(fx);
+}
+
+static void test_truncation_inside_a_span(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log();
+    append(fx, 2 * POSITION_CACHE_BATCHES_MAX);
+    fixture_truncate(fx, 500);
+    append(fx, 10);
+    assert_int_equal(log_end(fx->log), 510);
+    count_jobs_to_end(fx, 0, READ_BYTES);
+    fixture_free(fx);
+}
+
+static void test_positions_expire(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log();
+    append(fx, POSITION_CACHE_BATCHES_MAX + 10);
+    log_apply_retention(fx->log, 0);
+    assert_non_null(fx->log->positions.spans.items);
+    fixture_run(fx, POSITION_CACHE_EXPIRY_MS + 1);
+    log_apply_retention(fx->log, 0);
+    assert_null(fx->log->positions.spans.items);
+    assert_null(fx->log->positions.batches.items);
+    assert_true(count_jobs_to_end(fx, 0, READ_BYTES) > 0);
+    fixture_free(fx);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_tailing_reader_is_served_from_memory),
+        cmocka_unit_test(test_sequential_reader_needs_at_most_one_job),
+        cmocka_unit_test(test_truncation_inside_a_span),
+        cmocka_unit_test(test_positions_expire),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
