@@ -1,5 +1,5 @@
 # Each module depends only on those listed before it.
-foreach(dir env regex config metadata security log quorum controller replica coordinator api server os)
+foreach(dir env regex config metadata metrics security log quorum controller replica coordinator api server os)
   add_subdirectory(${dir})
 endforeach()
 program(barnabasd SOURCES main.c options.c USES os server config)

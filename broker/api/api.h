@@ -72,7 +72,8 @@ struct api_context {
     int32_t fetch_max_bytes; /* fetch.max.bytes */
     struct fetch_sessions *fetch_sessions;
     struct client_quotas *quotas;
-    bool rack_aware; /* replica.selector.class is RackAwareReplicaSelector */
+    struct counters *counters; /* NULL unless metrics.listener is set. */
+    bool rack_aware;           /* replica.selector.class is RackAwareReplicaSelector */
     /* The committed metadata. Pointers into it are valid only during one event-loop callback. */
     const struct image *image;
     struct authorizer *authorizer; /* NULL unless authorizer.class.name is set. */
@@ -149,6 +150,7 @@ struct request {
     /* Called if the client disconnects before the response is ready. A handler that responds
      * asynchronously must set this. */
     void (*cancel)(struct request *request);
+    int64_t dispatched_us; /* On the clock of env_stopwatch_us(). */
     int64_t arrived_ms;
     int64_t throttled_until_ms;   /* 0 unless the client has exceeded a quota. */
     const char *quota_client_id;  /* The client id as a C string, once a quota has needed it. */

@@ -13,6 +13,7 @@
 
 #include "broker/api/throttling.h"
 #include "broker/log/batch_cache.h"
+#include "broker/api/request_metrics.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -195,6 +196,7 @@ static void add_leader_hints(struct request *request, struct fetch_response *res
  * because `part` may belong to a fetch session and outlive the request. */
 static struct fetch_response_partition put_part(struct request *request, struct fetch_part *part)
 {
+    request_metrics_fetched(request, &part->topic_id, part->out.error_code, part->range.size);
     fetch_part_mark_sent(part);
     if (part->range.size > 0 && part->follower.throttled) {
         replicas_charge_leader_quota(request->api->replicas, part->range.size);

@@ -15,6 +15,7 @@
 #include "broker/api/handlers.h"
 #include "broker/api/batch_validation_job.h"
 #include "broker/coordinator/transaction/verification.h"
+#include "broker/api/request_metrics.h"
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 
@@ -132,6 +133,7 @@ static void fill_result(struct produce_part *part)
     out->base_offset = part->append.error == KAFKA_NONE ? part->append.base_offset : -1;
     out->log_append_time_ms = part->append.log_append_time_ms;
     out->log_start_offset = part->append.log_start_offset;
+    request_metrics_produced(part->produce->request, &part->topic_id, out->error_code);
 }
 
 /* KIP-467: tells the producer which records caused the rejection. */

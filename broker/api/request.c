@@ -1,6 +1,7 @@
 /* Completes a request: encodes the response and passes it to the server for sending. */
 #include "broker/api/throttling.h"
 #include "broker/api/api.h"
+#include "broker/api/request_metrics.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -92,12 +93,14 @@ static void complete_request(struct request *request)
 {
     ASSERT(!request->completed);
     request->completed = true;
+    request_metrics_complete(request);
 }
 
 void request_respond(struct request *request, const void *response)
 {
     struct wire_out out = {0};
     response = request_authorize_response(request, response);
+    request_metrics_errors(request, response);
     response = throttling_finish(request, response);
     wire_put_i32(&out, 0);
     if (request->envelope != NULL) {

@@ -1,6 +1,7 @@
 #include "broker/api/throttling.h"
 
 #include "broker/api/fetch.h"
+#include "broker/metrics/counters.h"
 
 /* A token of request_percentage is one percent of a second. As in Kafka, this quota delays a client
  * by at most a second at a time, so that a single slow request cannot end a consumer's session. */
@@ -47,6 +48,10 @@ static void throttle(struct request *request, enum quota_kind kind, int32_t dela
     int64_t until_ms = env_now_ms(request->api->env) + delay_ms;
     if (delay_ms <= 0 || until_ms <= request->throttled_until_ms) {
         return;
+    }
+    if (request->api->counters != NULL) {
+        int64_t added_ms = until_ms - request->throttled_until_ms;
+        request->api->counters->throttled_ms[kind] += added_ms < delay_ms ? added_ms : delay_ms;
     }
     request->throttled_until_ms = until_ms;
     /* An Envelope's connection belongs to the forwarding broker, which throttles the client. */

@@ -1,1 +1,1 @@
-module(controller USES metadata env acl sasl wire base)
+module(controller USES metrics metadata env acl sasl wire base)

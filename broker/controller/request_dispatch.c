@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metrics/counters.h"
 #include "common/wire/messages.h"
 
 #define NOT_ACTIVE "this node is not the active controller"
@@ -311,6 +312,8 @@ enum err controller_append(struct controller *controller, const struct record_li
     }
     if (error == ERR_NONE) {
         log_partition_failures(controller);
+        counters_add(controller->env->counters, COUNTER_UNCLEAN_ELECTIONS,
+                     (int64_t)controller->failures.unclean_count);
     }
     controller->failures = (struct partition_failures){0};
     return error;

@@ -15,6 +15,11 @@ int64_t env_thread_cpu_us(const struct env *env)
     return env->thread_cpu_us != NULL ? env->thread_cpu_us() : 0;
 }
 
+int64_t env_stopwatch_us(const struct env *env)
+{
+    return env->stopwatch_us != NULL ? env->stopwatch_us() : env->callback_start_us;
+}
+
 int64_t env_wall_ms(const struct env *env)
 {
     return env->wall_ms;

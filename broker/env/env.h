@@ -36,6 +36,9 @@ int64_t env_wall_ms(const struct env *env);
 /* Returns the CPU time that the calling thread has used, in microseconds. Worker threads may call
  * this too. In the simulator it is always 0. */
 int64_t env_thread_cpu_us(const struct env *env);
+/* Returns monotonic time in microseconds, on any thread. It advances during a callback, so use it
+ * only for metrics. In the simulator it is always 0. */
+int64_t env_stopwatch_us(const struct env *env);
 /* Outside the simulator, random values come from the kernel and are fit for cryptographic use. */
 uint64_t env_random(struct env *env);
 void env_random_bytes(struct env *env, uint8_t *to, size_t size);
@@ -334,6 +337,9 @@ struct env {
     int64_t now_ms;
     int64_t wall_ms;
     int64_t (*thread_cpu_us)(void); /* May be NULL. */
+    int64_t (*stopwatch_us)(void);  /* May be NULL. */
+    int64_t callback_start_us;      /* The stopwatch's value when now_ms was last updated. */
+    struct counters *counters;      /* See metrics/counters.h. The server owns them. */
     struct heap timers;
     struct list posts;
     int open_files_max;

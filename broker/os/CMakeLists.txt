@@ -4,5 +4,5 @@ pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET GLOBAL libsystemd)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.84)
 find_package(Threads REQUIRED)
 
-module(os USES env net_layers net base
+module(os USES metrics env net_layers net base
   LINKS PkgConfig::CURL PkgConfig::LIBUV PkgConfig::SYSTEMD Threads::Threads)

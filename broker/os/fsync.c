@@ -74,6 +74,13 @@ static struct sync_target target_of(enum sync_kind kind, const struct stat *st)
         .kind = kind, .device = st->st_dev, .inode = kind == SYNC_FILE_SYSTEM ? 0 : st->st_ino};
 }
 
+static void record_duration(struct os_syncs *syncs, int64_t duration_us)
+{
+    pthread_mutex_lock(&syncs->lock);
+    histogram_record(&syncs->durations, duration_us);
+    pthread_mutex_unlock(&syncs->lock);
+}
+
 enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *path,
                  struct err_text *text)
 {
@@ -96,11 +103,13 @@ enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *pat
     struct sync_call call;
     enum err result = ERR_NONE;
     sync_tracker_begin(&os->syncs.tracker, fs, &call, target_of(kind, &st));
+    int64_t start_us = env_stopwatch_us(&os->env);
     if (methods[kind].run(fd) != 0) {
         int errnum = errno;
         err_set(text, "%s %s: %s", methods[kind].verb, path, strerror(errnum));
         result = err_from_errno(errnum);
     }
+    record_duration(&os->syncs, env_stopwatch_us(&os->env) - start_us);
     return sync_tracker_end(&os->syncs.tracker, fs, &call, result, path, text);
 }
 

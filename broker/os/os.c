@@ -29,9 +29,17 @@ static int64_t clock_ms(clockid_t clock)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+static int64_t stopwatch_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
 void os_update_clock(struct os *os)
 {
-    int64_t now = clock_ms(CLOCK_MONOTONIC);
+    os->env.callback_start_us = stopwatch_us();
+    int64_t now = os->env.callback_start_us / 1000;
     ASSERT(now >= os->env.now_ms);
     os->env.now_ms = now;
     os->env.wall_ms = clock_ms(CLOCK_REALTIME);
@@ -209,6 +217,7 @@ struct os *os_open(struct logger *logger, struct err_text *text)
         return NULL;
     }
     env_init(&os->env, &os_ops, logger);
+    os->env.stopwatch_us = stopwatch_us;
     os->env.thread_cpu_us = thread_cpu_us;
     os->fs.ops = &os_fs_ops;
     os_syncs_init(os);

@@ -9,6 +9,7 @@
 
 #include "broker/env/fsync_error_tracker.h"
 #include "broker/env/tls.h"
+#include "broker/metrics/histogram.h"
 #include "broker/os/os.h"
 #include "common/net/net.h"
 
@@ -57,9 +58,10 @@ struct os_slot {
 };
 
 struct os_syncs {
-    pthread_mutex_t lock; /* guards `tracker` */
+    pthread_mutex_t lock; /* guards `tracker` and `durations` */
     pthread_cond_t changed;
     struct sync_tracker tracker;
+    struct histogram durations;
 };
 
 struct os {

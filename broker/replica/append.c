@@ -41,6 +41,18 @@ static int16_t init_append(struct replica *replica, struct replica_append *appen
     return replica_check(replica, -1, true);
 }
 
+static void count_append(const struct replica *replica, const struct log_append_result *result,
+                         size_t size)
+{
+    struct counters *counters = replica->manager->env->counters;
+    if (counters != NULL && !result->duplicate) {
+        const struct uuid *topic_id = replica_topic_id(replica);
+        counters_add_topic(counters, topic_id, COUNTER_BYTES_IN, (int64_t)size);
+        counters_add_topic(counters, topic_id, COUNTER_MESSAGES_IN,
+                           result->last_offset - result->base_offset + 1);
+    }
+}
+
 bool replica_append(struct replica *replica, struct buf *buf, size_t offset, size_t size,
                     int16_t acks, struct replica_append *append)
 {
@@ -67,6 +79,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
         }
         return reject_append(append, result.error, result.message);
     }
+    count_append(replica, &result, size);
     append->base_offset = result.base_offset;
     append->log_append_time_ms = result.append_time_ms;
     append->log_start_offset = log_start(replica->log);

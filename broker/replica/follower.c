@@ -283,6 +283,7 @@ static bool append_records(struct replica *replica, const struct wire_records *r
     struct buf *buf = records_buffer(records, frame, &offset);
     enum err error = log_append_as_follower(replica->log, buf, offset, size, &next, &text);
     buf_unref(buf);
+    counters_add(replica->manager->env->counters, COUNTER_REPLICATION_BYTES_IN, (int64_t)size);
     if (error != ERR_NONE || next == before) {
         back_off(
             replica,

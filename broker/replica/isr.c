@@ -54,6 +54,10 @@ static void drop_change(struct isr *isr)
 
 void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
 {
+    if (replica->leading && count != replica->isr.count) {
+        counters_add(replica->manager->env->counters,
+                     count < replica->isr.count ? COUNTER_ISR_SHRINKS : COUNTER_ISR_EXPANDS, 1);
+    }
     ASSERT(count >= 0);
     int32_t *copy = mem_dup(ids, (size_t)count * sizeof *copy);
     drop_change(&replica->isr);

@@ -4,6 +4,7 @@
 
 #include "common/base/hash.h"
 
+#include "broker/metrics/counters.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replication.h"
 #include "common/base/logger_limit.h"

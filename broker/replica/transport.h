@@ -22,6 +22,7 @@ enum replica_channel {
     REPLICA_CHANNEL_CATCH_UP,    /* Fetches for partitions that are far behind. */
     REPLICA_CHANNEL_TXN_MARKERS, /* WriteTxnMarkers, from the transaction coordinator. */
     REPLICA_CHANNEL_TXN_VERIFY,  /* AddPartitionsToTxn, from partition leaders. */
+    REPLICA_CHANNEL_METRICS,     /* ListOffsets, for the lag of consumer groups. */
     REPLICA_CHANNELS
 };
 enum { REPLICA_CONTROLLER = -1 };

@@ -52,6 +52,7 @@ static enum logger_level listener_warning_level(const struct node_listener *list
 
 enum logger_level node_auth_failure_level(struct node_listener *listener)
 {
+    listener->failed_authentications++;
     return listener_warning_level(listener, &listener->failures, "authentication failures");
 }
 

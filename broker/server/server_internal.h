@@ -48,6 +48,7 @@ struct node_listener {
     /* Failed logins have their own log limit, so that malformed requests cannot hide them. */
     struct logger_limit failures;
     struct logger_limit rejections;
+    int64_t failed_authentications;
     int conn_count;
     struct warning_limit full_warning;
     bool listening;
@@ -283,6 +284,7 @@ struct broker {
     /* The automatic topic creations in progress, in a hash table keyed by topic name. */
     struct auto_topic *auto_topics;
     struct api_context api;
+    struct scrape *scrape; /* The collection of metrics that is in progress, or NULL. */
 
     struct env_post step; /* Runs `next_step`, the next stage of startup or shutdown. */
     void (*next_step)(struct broker *broker);

@@ -380,6 +380,7 @@ static void init_api(struct broker *broker)
     broker->api = (struct api_context){
         .env = broker->env,
         .settings = broker->settings,
+        .counters = broker->env->counters,
         .broker_id = broker->node_id,
         .cluster_id = broker->cluster_id,
         .auto_create_topics = settings_bool(values, "auto.create.topics.enable"),

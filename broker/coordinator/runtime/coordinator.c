@@ -125,3 +125,13 @@ void coordinator_close(struct coordinator *coordinator)
         unload_shard(coordinator, coordinator->shards, KAFKA_COORDINATOR_NOT_AVAILABLE);
     }
 }
+
+void shard_scan_skip(struct shard_scan *scan, const void *item, const UT_hash_handle *hh)
+{
+    if (item == scan->current) {
+        *scan = item == scan->last ? (struct shard_scan){0}
+                                   : (struct shard_scan){.current = hh->next, .last = scan->last};
+    } else if (item == scan->last) {
+        scan->last = hh->prev;
+    }
+}

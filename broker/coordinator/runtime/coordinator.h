@@ -68,6 +68,22 @@ struct coordinator {
 
 enum shard_state { SHARD_LOADING, SHARD_ACTIVE, SHARD_UNLOADING };
 
+/* An iteration over a shard's hash table that spans event-loop callbacks, for metrics. It omits
+ * items that are added after it begins, so that a recreated item is not visited twice. */
+struct shard_scan {
+    void *current; /* NULL at the end. */
+    void *last;
+    bool partly_visited; /* The scan stopped inside `current`. */
+};
+
+#define SHARD_SCAN_OF(head)                                                                        \
+    ((struct shard_scan){                                                                          \
+        .current = (head),                                                                         \
+        .last = (head) != NULL ? ELMT_FROM_HH((head)->hh.tbl, (head)->hh.tbl->tail) : NULL})
+
+/* Excludes an item from the scan. Call this after visiting the item, and before deleting it. */
+void shard_scan_skip(struct shard_scan *scan, const void *item, const UT_hash_handle *hh);
+
 /* State machines read these fields and do not change them. */
 struct coordinator_shard {
     struct coordinator *coordinator;

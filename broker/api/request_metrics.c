@@ -1,0 +1,78 @@
+#include "broker/api/request_metrics.h"
+
+#include "broker/api/fetch.h"
+#include "broker/metrics/counters.h"
+#include "common/wire/reflection.h"
+
+static void count_request(const struct request *request, int type, int64_t duration_us)
+{
+    struct request_counters *counters = counters_of_request(request->api->counters, type);
+    if (request->encode_version >= 0 && request->encode_version < COUNTED_VERSIONS) {
+        counters->by_version[request->encode_version]++;
+    }
+    histogram_record(&counters->duration, duration_us);
+}
+
+void request_metrics_complete(const struct request *request)
+{
+    if (request->api->counters == NULL) {
+        return;
+    }
+    int64_t duration_us = env_stopwatch_us(request->api->env) - request->dispatched_us;
+    count_request(request, request->row->key, duration_us);
+    if (request->row->key == WIRE_FETCH) {
+        bool is_follower = fetch_replica_id(request) >= 0;
+        count_request(request,
+                      is_follower ? REQUEST_TYPE_FETCH_FOLLOWER : REQUEST_TYPE_FETCH_CONSUMER,
+                      duration_us);
+    }
+}
+
+void request_metrics_errors(const struct request *request, const void *response)
+{
+    if (request->api->counters != NULL) {
+        int16_t key = request->row->key;
+        wire_count_errors(wire_api_of(key)->response, request->encode_version, response,
+                          counters_of_request(request->api->counters, key)->by_error,
+                          COUNTED_ERRORS);
+    }
+}
+
+/* Returns false for success, and for errors that only reflect a client's outdated view. */
+static bool is_failure(int16_t error)
+{
+    switch (error) {
+    case KAFKA_NONE:
+    case KAFKA_NOT_LEADER_OR_FOLLOWER:
+    case KAFKA_FENCED_LEADER_EPOCH:
+    case KAFKA_UNKNOWN_LEADER_EPOCH:
+    case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
+    case KAFKA_UNKNOWN_TOPIC_ID:
+    case KAFKA_OFFSET_OUT_OF_RANGE:
+        return false;
+    default:
+        return true;
+    }
+}
+
+void request_metrics_produced(const struct request *request, const struct uuid *topic_id,
+                              int16_t error)
+{
+    counters_add_topic(request->api->counters, topic_id, COUNTER_PRODUCE_REQUESTS, 1);
+    if (is_failure(error)) {
+        counters_add_topic(request->api->counters, topic_id, COUNTER_FAILED_PRODUCE_REQUESTS, 1);
+    }
+}
+
+void request_metrics_fetched(const struct request *request, const struct uuid *topic_id,
+                             int16_t error, int64_t bytes)
+{
+    struct counters *counters = request->api->counters;
+    if (fetch_replica_id(request) >= 0) {
+        counters_add(counters, COUNTER_REPLICATION_BYTES_OUT, bytes);
+    } else {
+        counters_add_topic(counters, topic_id, COUNTER_BYTES_OUT, bytes);
+    }
+    counters_add_topic(counters, topic_id, COUNTER_FAILED_FETCH_REQUESTS, is_failure(error));
+    counters_add_topic(counters, topic_id, COUNTER_FETCH_REQUESTS, 1);
+}

@@ -1,0 +1,18 @@
+/* Counts requests for the metrics endpoint. These functions do nothing if it is disabled.
+ * Source: Kafka's RequestMetrics and BrokerTopicMetrics. */
+#ifndef BROKER_API_REQUEST_METRICS_H
+#define BROKER_API_REQUEST_METRICS_H
+
+#include "broker/api/api.h"
+
+/* Counts a finished request and records its duration. */
+void request_metrics_complete(const struct request *request);
+/* Counts the error codes in the request's response. */
+void request_metrics_errors(const struct request *request, const void *response);
+/* These count one partition of a response. `error` is its Kafka error code. */
+void request_metrics_produced(const struct request *request, const struct uuid *topic_id,
+                              int16_t error);
+void request_metrics_fetched(const struct request *request, const struct uuid *topic_id,
+                             int16_t error, int64_t bytes);
+
+#endif

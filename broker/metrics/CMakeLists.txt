@@ -1,0 +1,1 @@
+module(metrics USES metadata base)

@@ -1,0 +1,106 @@
+#include "broker/metrics/counters.h"
+
+#include "common/base/assert.h"
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+
+struct topic_counters {
+    struct uuid id;
+    int64_t values[TOPIC_COUNTERS];
+    UT_hash_handle hh;
+};
+
+struct counters *counters_new(const struct image *image)
+{
+    struct counters *counters = mem_zalloc(sizeof *counters);
+    counters->image = image;
+    return counters;
+}
+
+void counters_free(struct counters *counters)
+{
+    if (counters == NULL) {
+        return;
+    }
+    struct topic_counters *topic = counters->topics;
+    HASH_CLEAR(hh, counters->topics);
+    while (topic != NULL) {
+        struct topic_counters *next = topic->hh.next;
+        mem_free(topic);
+        topic = next;
+    }
+    for (int i = 0; i < REQUEST_TYPES; i++) {
+        mem_free(counters->requests[i]);
+    }
+    mem_free(counters);
+}
+
+/* The controller chooses topic ids at random, so they need no hash function. */
+static unsigned hash_of(const struct uuid *id)
+{
+    unsigned hash;
+    memcpy(&hash, id, sizeof hash);
+    return hash;
+}
+
+static struct topic_counters *find_topic(const struct counters *counters, const struct uuid *id)
+{
+    struct topic_counters *topic = NULL;
+    HASH_FIND_BYHASHVALUE(hh, counters->topics, id, sizeof *id, hash_of(id), topic);
+    return topic;
+}
+
+void counters_add(struct counters *counters, enum counter counter, int64_t amount)
+{
+    if (counters != NULL) {
+        counters->totals[counter] += amount;
+    }
+}
+
+void counters_add_topic(struct counters *counters, const struct uuid *topic_id,
+                        enum counter counter, int64_t amount)
+{
+    if (counters == NULL || amount == 0) {
+        return;
+    }
+    ASSERT(counter < TOPIC_COUNTERS);
+    counters->totals[counter] += amount;
+    struct topic_counters *topic = find_topic(counters, topic_id);
+    if (topic == NULL) {
+        /* Followers fetch idle topics too, which must not cost memory. */
+        if (counter == COUNTER_FETCH_REQUESTS ||
+            image_topic_by_id(counters->image, topic_id) == NULL) {
+            return;
+        }
+        topic = mem_zalloc(sizeof *topic);
+        topic->id = *topic_id;
+        HASH_ADD_BYHASHVALUE(hh, counters->topics, id, sizeof topic->id, hash_of(topic_id), topic);
+    }
+    topic->values[counter] += amount;
+}
+
+const int64_t *counters_of_topic(const struct counters *counters, const struct uuid *topic_id)
+{
+    const struct topic_counters *topic = find_topic(counters, topic_id);
+    return topic != NULL ? topic->values : NULL;
+}
+
+void counters_remove_deleted(struct counters *counters, const struct image_delta *delta)
+{
+    for (size_t i = 0; counters != NULL && i < delta->topic_count; i++) {
+        struct topic_counters *topic = find_topic(counters, &delta->topics[i]->id);
+        if (topic != NULL && delta->topics[i]->deleted) {
+            HASH_DEL(counters->topics, topic);
+            mem_free(topic);
+        }
+    }
+}
+
+struct request_counters *counters_of_request(struct counters *counters, int type)
+{
+    ASSERT(type >= 0 && type < REQUEST_TYPES);
+    if (counters->requests[type] == NULL) {
+        counters->requests[type] = mem_zalloc(sizeof(struct request_counters));
+    }
+    return counters->requests[type];
+}

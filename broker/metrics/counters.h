@@ -1,0 +1,71 @@
+/* The counters that a node updates as it works. Gauges are not stored: a scrape computes them from
+ * the modules' state. Event loop only.
+ *
+ * env.counters is NULL unless metrics.listener is set. The counters_add functions accept NULL. No
+ * decision of the broker may depend on a counter. */
+#ifndef BROKER_METRICS_COUNTERS_H
+#define BROKER_METRICS_COUNTERS_H
+
+#include "broker/metadata/image.h"
+#include "broker/metrics/histogram.h"
+
+enum counter {
+    /* These are kept for each topic as well as for the node. */
+    COUNTER_MESSAGES_IN,
+    COUNTER_BYTES_IN,
+    COUNTER_BYTES_OUT,
+    COUNTER_PRODUCE_REQUESTS,
+    COUNTER_FAILED_PRODUCE_REQUESTS,
+    COUNTER_FETCH_REQUESTS,
+    COUNTER_FAILED_FETCH_REQUESTS,
+    TOPIC_COUNTERS,
+
+    COUNTER_REPLICATION_BYTES_IN = TOPIC_COUNTERS,
+    COUNTER_REPLICATION_BYTES_OUT,
+    COUNTER_ISR_SHRINKS,
+    COUNTER_ISR_EXPANDS,
+    COUNTER_UNCLEAN_ELECTIONS,
+    COUNTERS
+};
+
+enum {
+    /* A request type is an API key, or one of the two kinds of Fetch. */
+    REQUEST_TYPE_FETCH_CONSUMER = 126,
+    REQUEST_TYPE_FETCH_FOLLOWER,
+    REQUEST_TYPES,
+    COUNTED_VERSIONS = 32,
+    COUNTED_ERRORS = 192,
+    COUNTED_QUOTAS = 8
+};
+
+struct request_counters {
+    int64_t by_version[COUNTED_VERSIONS];
+    struct histogram duration;
+    int64_t by_error[COUNTED_ERRORS]; /* Indexed by the Kafka error code plus 1. */
+    struct histogram_window window;
+};
+
+struct counters {
+    int64_t totals[COUNTERS];
+    int64_t throttled_ms[COUNTED_QUOTAS];             /* Indexed by enum quota_kind. */
+    struct request_counters *requests[REQUEST_TYPES]; /* NULL until the type is first used. */
+    struct topic_counters *topics;
+    const struct image *image;
+};
+
+/* `image` is the node's committed metadata, and must outlive the counters. */
+struct counters *counters_new(const struct image *image);
+void counters_free(struct counters *counters); /* Accepts NULL. */
+
+void counters_add(struct counters *counters, enum counter counter, int64_t amount);
+/* Adds to the node's total, and to the topic's if that topic exists. */
+void counters_add_topic(struct counters *counters, const struct uuid *topic_id,
+                        enum counter counter, int64_t amount);
+/* Returns a topic's TOPIC_COUNTERS values, or NULL if it has had no traffic. */
+const int64_t *counters_of_topic(const struct counters *counters, const struct uuid *topic_id);
+/* Frees the counters of the topics that `delta` deletes. `counters` may be NULL. */
+void counters_remove_deleted(struct counters *counters, const struct image_delta *delta);
+/* Returns the counters of a request type, which are created on first use. */
+struct request_counters *counters_of_request(struct counters *counters, int type);
+
+#endif
