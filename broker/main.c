@@ -7,7 +7,9 @@
 #include "broker/server/broker.h"
 #include "broker/options.h"
 #include "broker/os/os.h"
-#include "broker/config/broker_config.h"
+#include "broker/os/log_output.h"
+#include "broker/config/config_loader.h"
+#include "broker/configuration.h"
 #include "common/base/hash.h"
 
 struct program {
@@ -72,54 +74,6 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
     os_stop(program->os, (int)code);
 }
 
-static void log_ignored_settings(const struct broker_settings *settings,
-                                 const struct logger *logger)
-{
-    struct bytes names = {0};
-    size_t count = broker_settings_list_ignored(settings, &names);
-    if (count > 0) {
-        logger_info(logger,
-                    "settings: %zu ignored because they have no effect in Barnabas (see "
-                    "--help=settings): %s",
-                    count, (const char *)names.data);
-    }
-    bytes_free(&names);
-}
-
-static enum err set_one(struct broker_settings *settings, const char *key, const char *value,
-                        struct err_text *text)
-{
-    char assignment[4096];
-    snprintf(assignment, sizeof assignment, "%s=%s", key, value);
-    return broker_settings_set(settings, assignment, text);
-}
-
-static enum err load(struct broker_settings *settings, struct os *os, const struct options *options,
-                     struct err_text *text)
-{
-    enum { CONFIG_MAX_BYTES = 1 << 20 };
-    enum err error = ERR_NONE;
-    if (options->config != NULL) {
-        struct bytes file = {0};
-        error = env_fs_read_file(os_fs(os), options->config, CONFIG_MAX_BYTES, &file, text);
-        if (error == ERR_NONE) {
-            error = settings_load(settings->values, options->config, (const char *)file.data,
-                                  file.size, text);
-        }
-        bytes_free(&file);
-    }
-    if (error == ERR_NONE && options->data_dir != NULL) {
-        error = set_one(settings, "log.dirs", options->data_dir, text);
-    }
-    if (error == ERR_NONE && options->cluster_id != NULL) {
-        error = set_one(settings, "cluster.id", options->cluster_id, text);
-    }
-    for (int i = 0; i < options->set_count && error == ERR_NONE; i++) {
-        error = broker_settings_set(settings, options->sets[i], text);
-    }
-    return error == ERR_NONE ? broker_settings_check(settings, text) : error;
-}
-
 static int run(struct os *os, const struct logger *logger, struct broker_settings *settings,
                const struct options *options)
 {
@@ -162,26 +116,31 @@ static void print_settings(const struct broker_settings *settings)
     printf("\n");
 }
 
-static int with_settings(struct os *os, const struct logger *logger, const struct options *options)
+static void print_config(const struct broker_settings *settings)
 {
-    struct broker_settings *settings = broker_settings_new();
-    struct err_text text = {""};
+    struct bytes lines = {0};
+    broker_settings_print(settings, &lines);
+    fwrite(lines.data, 1, lines.size, stdout);
+    bytes_free(&lines);
+}
+
+static int with_settings(struct os *os, struct logger *logger, const struct options *options)
+{
+    struct broker_settings *settings =
+        options->help ? broker_settings_new() : configuration_load_initial(os, options, logger);
     int code = BROKER_EXIT_OK;
-    if (options->help_settings) {
+    if (settings == NULL) {
+        code = BROKER_EXIT_USAGE;
+    } else if (options->help_settings) {
         broker_settings_help(settings, print_line, NULL);
     } else if (options->help_man) {
         print_man(settings);
-    } else if (load(settings, os, options, &text) != ERR_NONE ||
-               (options->check_config &&
-                broker_check_certificates(os_env(os), settings, &text) != ERR_NONE)) {
-        code = report_error(BROKER_EXIT_USAGE, text.text);
+    } else if (options->print_config) {
+        print_config(settings);
+    } else if (options->check_config) {
+        print_settings(settings);
     } else {
-        log_ignored_settings(settings, logger);
-        if (options->check_config) {
-            print_settings(settings);
-        } else {
-            code = run(os, logger, settings, options);
-        }
+        code = run(os, logger, settings, options);
     }
     broker_settings_free(settings);
     return code;
@@ -210,5 +169,6 @@ int main(int argc, char **argv)
     hash_set_key(env_random(os_env(os)), env_random(os_env(os)));
     int code = with_settings(os, &logger, &options);
     os_free(os);
+    log_output_close();
     return code;
 }

@@ -17,6 +17,7 @@ enum option_id {
     OPT_DATA_DIR,
     OPT_SET,
     OPT_CHECK,
+    OPT_PRINT_CONFIG,
     OPT_VERBOSE,
     OPT_VERSION,
     OPT_HELP
@@ -44,12 +45,15 @@ static const struct option_row {
      "when formatting, create a user, as 'SCRAM-SHA-256=[name=NAME,password=PASSWORD]'; may be "
      "repeated; use the same users on every controller"},
     {"--config", "FILE", OPT_CONFIG,
-     "read settings from an INI file that uses Apache Kafka's setting names"},
+     "read settings from an INI file, or from an Apache Kafka file whose name ends in .properties"},
     {"--data-dir", "DIR", OPT_DATA_DIR,
      "store data in DIR (default ./barnabas-data); short for --set log.dirs=DIR"},
     {"--set", "KEY=VALUE", OPT_SET,
-     "set the value of a setting, overriding the configuration file; may be repeated"},
-    {"--check-config", NULL, OPT_CHECK, "validate the settings and exit"},
+     "set the value of a setting, overriding the file and the KAFKA_* environment variables; may "
+     "be repeated"},
+    {"--check-config", NULL, OPT_CHECK, "report every mistake in the settings and exit"},
+    {"--print-config", NULL, OPT_PRINT_CONFIG,
+     "print the effective settings and their sources, with secrets hidden, and exit"},
     {"--verbose", NULL, OPT_VERBOSE, "log DEBUG messages"},
     {"--version", NULL, OPT_VERSION, "print the version and exit"},
     {"--help", "settings|man", OPT_HELP,
@@ -113,6 +117,9 @@ static enum err apply(const struct option_row *row, const char *value, struct op
         break;
     case OPT_CHECK:
         out->check_config = true;
+        break;
+    case OPT_PRINT_CONFIG:
+        out->print_config = true;
         break;
     case OPT_VERBOSE:
         out->verbose = true;
@@ -248,6 +255,13 @@ void options_man(struct bytes *to)
         option_text(&rows[i], left);
         man_term(to, left, rows[i].help);
     }
+    man_heading(to, "ENVIRONMENT");
+    man_term(to, "KAFKA_NAME",
+             "Overrides a setting of the file. Write its name in upper case, with _ for a dot, __ "
+             "for an underscore and ___ for a hyphen, as in KAFKA_NODE_ID.");
+    man_term(to, "CREDENTIALS_DIRECTORY",
+             "The directory from which ${credential:NAME} in a value is read.");
+    man_term(to, "STATE_DIRECTORY", "The default log directory.");
     man_heading(to, "EXIT STATUS");
     for (size_t i = 0; i < sizeof exits / sizeof exits[0]; i++) {
         man_term(to, exits[i].code, exits[i].meaning);
@@ -255,7 +269,7 @@ void options_man(struct bytes *to)
     man_heading(to, "SEE ALSO");
     man_text(to, "barnabas(1)");
     man_heading(to, "SETTINGS");
-    man_text(to, "Settings have the same names and meanings as in Apache Kafka. The file is in INI "
-                 "format, and section names are ignored. Each setting is listed with its default, "
+    man_text(to, "Settings have the same names and meanings as in Apache Kafka. The section names "
+                 "of an INI file are ignored. Each setting is listed with its default, "
                  "type and valid values.");
 }

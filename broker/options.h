@@ -22,6 +22,7 @@ struct options {
     const char *scram[OPTIONS_SCRAM_MAX]; /* The arguments of --add-scram. */
     int scram_count;
     bool check_config;
+    bool print_config;
     bool version;
     bool help;
     bool help_settings; /* --help=settings */

@@ -1,1 +1,1 @@
-module(config USES sasl base)
+module(config USES regex sasl base)

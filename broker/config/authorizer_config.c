@@ -73,7 +73,8 @@ static bool check_super_users(const struct broker_settings *bs, struct err_text 
 
 static bool check_early_listeners(const struct broker_settings *bs, struct err_text *text)
 {
-    if (!settings_has_value(bs->values, "early.start.listeners")) {
+    /* There are no listeners if they are invalid, which is reported separately. */
+    if (!settings_has_value(bs->values, "early.start.listeners") || bs->listeners.count == 0) {
         return true;
     }
     struct setting_list names = settings_list(bs->values, "early.start.listeners");

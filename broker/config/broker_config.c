@@ -26,6 +26,7 @@ struct broker_settings *broker_settings_new(void)
     bs->values = settings_new(bs->broker_table);
     bs->inter_broker_listener = "";
     bs->cluster_id = "";
+    bs->node_id = -1;
     broker_settings_refresh(bs);
     return bs;
 }
@@ -36,6 +37,7 @@ void broker_settings_free(struct broker_settings *bs)
         return;
     }
     topic_defaults_free(bs);
+    mem_free(bs->jaas_file);
     endpoints_free(&bs->listeners);
     endpoints_free(&bs->advertised);
     endpoints_free(&bs->advertised_controllers);
@@ -48,18 +50,25 @@ void broker_settings_free(struct broker_settings *bs)
     mem_free(bs);
 }
 
+const char *split_assignment(char *assignment, struct err_text *text)
+{
+    char *equals = strchr(assignment, '=');
+    if (equals == NULL || equals == assignment) {
+        err_set(text, "--set %.*s: expected KEY=VALUE", (int)strcspn(assignment, ": "), assignment);
+        return NULL;
+    }
+    *equals = '\0';
+    return equals + 1;
+}
+
 enum err broker_settings_set(struct broker_settings *bs, const char *assignment,
                              struct err_text *text)
 {
-    const char *equals = strchr(assignment, '=');
-    if (equals == NULL || equals == assignment) {
-        err_set(text, "--set %.*s: expected KEY=VALUE", (int)strcspn(assignment, ": "), assignment);
-        return ERR_INVALID;
-    }
-    char *key = mem_dup(assignment, (size_t)(equals - assignment) + 1);
-    key[equals - assignment] = '\0';
+    char *key = mem_strdup(assignment);
+    const char *value = split_assignment(key, text);
     enum err error =
-        settings_set(bs->values, key, equals + 1, SETTING_FROM_ARGUMENT, "--set", text);
+        value == NULL ? ERR_INVALID
+                      : settings_set(bs->values, key, value, SETTING_FROM_ARGUMENT, "--set", text);
     mem_free(key);
     return error;
 }

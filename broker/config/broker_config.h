@@ -3,8 +3,9 @@
  * One table holds every key of Kafka's KafkaConfig and another every key of its LogConfig. Each
  * setting is implemented, ignored or unsupported; settings_table_macros.h defines these classes.
  *
- * Call broker_settings_new, settings_load, broker_settings_set and broker_settings_check in that
- * order. Read values that have no parsed field with the getters of common/base/config.h. */
+ * After broker_settings_new, call broker_settings_load (config_loader.h), or broker_settings_set
+ * and broker_settings_check. Read values that have no parsed field with the getters of
+ * common/base/config.h. */
 #ifndef BROKER_CONFIG_BROKER_CONFIG_H
 #define BROKER_CONFIG_BROKER_CONFIG_H
 
@@ -33,6 +34,8 @@ struct channel_config {
 
 struct broker_settings {
     struct settings *values;
+    /* Returns the name to advertise in place of an empty host. If NULL, that is "localhost". */
+    const char *(*host_name)(void);
     /* This field and the following ones are valid only after broker_settings_check() has
      * succeeded. */
     int32_t node_id;
@@ -59,12 +62,15 @@ struct broker_settings {
     struct channel_config inter_broker_channel; /* Zeroed on a controller-only node. */
     struct channel_config controller_channel;   /* Zeroed if there is no controller listener. */
     struct setting_list log_dirs;
-    int metadata_dir_index; /* The index of metadata.log.dir in log_dirs, or 0 if it is unset. */
+    const char *metadata_dir; /* metadata.log.dir, or else the first log directory. */
+    /* The index of metadata_dir in log_dirs, or log_dirs.count if it is a separate directory. */
+    int metadata_dir_index;
     const char *cluster_id; /* The value of cluster.id, or "" if it is not set. */
     /* The remaining fields are private to the config module. */
     struct settings_table *broker_table;
     struct settings_table *group_table;
     struct settings_table *topic_table;
+    char *jaas_file;       /* The contents of the static JAAS file, or NULL. */
     char **topic_defaults; /* The default of each topic setting, in the order of topic_table. */
 };
 
@@ -181,7 +187,7 @@ size_t help_line_length(const char *text, size_t width);
 /* Emits the text of --help=settings line by line, without newlines. */
 void broker_settings_help(const struct broker_settings *bs,
                           void (*line)(void *ctx, const char *line), void *ctx);
-/* Appends the documentation of all broker and topic settings to the manual page in `to`. */
+/* Appends the documentation of all settings to the manual page in `to`. */
 void broker_settings_man(const struct broker_settings *bs, struct bytes *to);
 
 /* The values of compression.type. The non-negative values equal the codec ids in a record batch's

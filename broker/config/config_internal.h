@@ -2,7 +2,22 @@
 #ifndef BROKER_CONFIG_CONFIG_INTERNAL_H
 #define BROKER_CONFIG_CONFIG_INTERNAL_H
 
-#include "broker/config/broker_config.h"
+#include <string.h>
+
+#include "broker/config/config_loader.h"
+
+#define JAAS_FILE_SETTING "java.security.auth.login.config"
+
+static inline bool starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static inline bool ends_with(const char *text, const char *suffix)
+{
+    return strlen(text) >= strlen(suffix) &&
+           strcmp(text + strlen(text) - strlen(suffix), suffix) == 0;
+}
 
 enum { TOPIC_SYNONYMS_MAX = 3 };
 
@@ -13,9 +28,23 @@ struct topic_synonym {
     int64_t scale;
 };
 
-/* Validates each value from the configuration file and the command line. Constraints between
- * settings are not checked here. */
-enum err broker_settings_check_values(const struct broker_settings *bs, struct err_text *text);
+/* Ends "KEY=VALUE" after the key and returns the value, or NULL with a message in `text`. */
+const char *split_assignment(char *assignment, struct err_text *text);
+/* Returns true if `value` contains a variable of the form ${ALIAS:...}. */
+bool has_provider_variable(const char *value);
+
+/* Returns true if `error` is ERR_NONE. Otherwise adds `text` to the report, unless it is there. */
+bool config_report_check(struct config_report *report, enum err error, const struct err_text *text);
+/* Like broker_settings_check, but reports all errors that do not follow from another. The roles,
+ * listeners and voters are checked only if `has_topology`. */
+enum err broker_settings_check_all(struct broker_settings *bs, bool has_topology,
+                                   struct config_report *report);
+/* Validates each static value on its own, and returns the first error. */
+enum err broker_settings_check_values(const struct broker_settings *bs,
+                                      struct config_report *report);
+/* Checks that every SASL listener can authenticate clients and that this node can log in to other
+ * nodes. The listeners must have been parsed. */
+void sasl_check_settings(const struct broker_settings *bs, struct config_report *report);
 
 /* Returns the name of an invalid authorizer setting, with a message in `text`, or else NULL. */
 const char *broker_settings_check_authorizer(const struct broker_settings *bs,

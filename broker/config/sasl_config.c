@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "broker/config/config_internal.h"
+
 static const char jaas_setting[] = "sasl.jaas.config";
 static const char mechanisms_setting[] = "sasl.enabled.mechanisms";
 
@@ -18,9 +20,36 @@ static bool is_blank(const char *value)
     return value == NULL || value[0] == '\0';
 }
 
-static bool starts_with(const char *text, const char *prefix)
+/* Reads a listener's entry in the static JAAS file. As in Kafka's JaasContext, a section with the
+ * listener's name in lower case hides the whole KafkaServer section. */
+static enum err read_static_jaas(const struct broker_settings *bs, const char *listener,
+                                 enum jaas_module module, struct jaas *out, struct err_text *text)
 {
-    return strncmp(text, prefix, strlen(prefix)) == 0;
+    char section[ENDPOINT_NAME_BYTES + 20];
+    snprintf(section, sizeof section, "%s.KafkaServer", listener);
+    for (size_t i = 0; listener[i] != '\0' && i < ENDPOINT_NAME_BYTES; i++) {
+        section[i] = (char)tolower((unsigned char)section[i]);
+    }
+    enum err error = jaas_read_section(bs->jaas_file, section, module, out, text);
+    if (error == ERR_NOT_FOUND) {
+        error = jaas_read_section(bs->jaas_file, "KafkaServer", module, out, text);
+    }
+    return error == ERR_NOT_FOUND ? ERR_NONE : error;
+}
+
+static enum err check_static_jaas(const struct broker_settings *bs, const char *listener,
+                                  struct err_text *text)
+{
+    for (enum jaas_module module = 0; bs->jaas_file != NULL && module <= JAAS_OAUTHBEARER;
+         module++) {
+        struct jaas jaas;
+        if (read_static_jaas(bs, listener, module, &jaas, text) != ERR_NONE) {
+            err_wrap(text, "%s", settings_string(bs->values, JAAS_FILE_SETTING));
+            return ERR_INVALID;
+        }
+        jaas_free(&jaas);
+    }
+    return ERR_NONE;
 }
 
 struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *listener,
@@ -32,6 +61,8 @@ struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *lis
     struct jaas jaas = {0};
     if (!is_blank(config)) {
         (void)jaas_read(config, &jaas, NULL); /* sasl_check_value() has reported any error. */
+    } else if (bs->jaas_file != NULL) {
+        (void)read_static_jaas(bs, listener, sasl_mechanism_module(mechanism), &jaas, NULL);
     }
     return jaas;
 }
@@ -46,7 +77,8 @@ static enum err report_missing_jaas(const char *listener, enum sasl_mechanism me
     }
     err_set(text,
             "listener %s lacks %s credentials: set listener.name.%s.%s = "
-            "org.apache.kafka.common.security.%sLoginModule required %s;",
+            "org.apache.kafka.common.security.%sLoginModule required %s; or name a JAAS file "
+            "in " JAAS_FILE_SETTING,
             listener, sasl_mechanism_name(mechanism), prefix, jaas_setting,
             mechanism == SASL_PLAIN ? "plain.Plain" : "scram.Scram", options);
     return ERR_INVALID;
@@ -245,6 +277,9 @@ static enum err check_listener(const struct broker_settings *bs, const char *lis
         err_wrap(text, "listener %s", listener);
         return ERR_INVALID;
     }
+    if (check_static_jaas(bs, listener, text) != ERR_NONE) {
+        return ERR_INVALID;
+    }
     struct jaas jaas = sasl_listener_jaas(bs, listener, SASL_PLAIN);
     bool has_jaas = jaas.strings != NULL;
     jaas_free(&jaas);
@@ -261,7 +296,8 @@ static enum err check_channel(const struct channel_config *channel, struct err_t
     if (!security_protocol_uses_sasl(channel->protocol)) {
         return ERR_NONE;
     }
-    if (sasl_channel_login(channel, &mechanism, &jaas, text) != ERR_NONE) {
+    if (check_static_jaas(channel->settings, channel->listener, text) != ERR_NONE ||
+        sasl_channel_login(channel, &mechanism, &jaas, text) != ERR_NONE) {
         return ERR_INVALID;
     }
     jaas_free(&jaas);
@@ -274,15 +310,15 @@ static enum err check_channel(const struct channel_config *channel, struct err_t
     return ERR_NONE;
 }
 
-enum err sasl_check_settings(const struct broker_settings *bs, struct err_text *text)
+void sasl_check_settings(const struct broker_settings *bs, struct config_report *report)
 {
+    struct err_text text = {""};
     for (size_t i = 0; i < bs->listeners.count; i++) {
         const struct endpoint *listener = &bs->listeners.items[i];
-        if (security_protocol_uses_sasl(listener->protocol) &&
-            check_listener(bs, listener->name, text) != ERR_NONE) {
-            return ERR_INVALID;
+        if (security_protocol_uses_sasl(listener->protocol)) {
+            config_report_check(report, check_listener(bs, listener->name, &text), &text);
         }
     }
-    enum err error = check_channel(&bs->inter_broker_channel, text);
-    return error != ERR_NONE ? error : check_channel(&bs->controller_channel, text);
+    config_report_check(report, check_channel(&bs->inter_broker_channel, &text), &text);
+    config_report_check(report, check_channel(&bs->controller_channel, &text), &text);
 }

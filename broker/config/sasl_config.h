@@ -8,8 +8,8 @@
 struct setting_list sasl_enabled_mechanisms(const struct broker_settings *bs, const char *listener);
 bool sasl_is_enabled(const struct broker_settings *bs, const char *listener,
                      enum sasl_mechanism mechanism);
-/* Parses listener.name.LISTENER.MECHANISM.sasl.jaas.config. The result has no options if the
- * setting is absent. The caller frees it with jaas_free(). */
+/* Parses listener.name.LISTENER.MECHANISM.sasl.jaas.config, or else the entry in the JAAS file. The
+ * result has no options if both are absent. The caller frees it with jaas_free(). */
 struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *listener,
                                enum sasl_mechanism mechanism);
 /* Gets the mechanism, and the JAAS options "username" and "password", with which this node logs in
@@ -37,8 +37,5 @@ struct oauth_config sasl_oauth_config(const struct broker_settings *bs, const ch
  * value of a setting that has no rule here. */
 enum err sasl_check_value(const struct setting_def *def, const char *name,
                           const struct setting_value *value, bool dynamic, struct err_text *text);
-/* Checks that every SASL listener can authenticate clients and that this node can log in to other
- * nodes. broker_settings_check() calls this once it has parsed the listeners. */
-enum err sasl_check_settings(const struct broker_settings *bs, struct err_text *text);
 
 #endif

@@ -111,8 +111,8 @@ const struct setting_def table_cluster[] = {
            "The maximum rate at which this broker sends data to followers from the replicas that "
            "are listed in leader.replication.throttled.replicas."),
     TEXT("metadata.log.dir", STRING, NULL, IMPLEMENTED, 0,
-         "The directory that holds the metadata log. It must be one of the directories in "
-         "log.dirs, and defaults to the first of them."),
+         "The directory that holds the metadata log. The default is the first entry of log.dirs. A "
+         "directory outside log.dirs receives no partitions."),
     NUMBER("metadata.log.max.record.bytes.between.snapshots", LONG, "20971520", 1, INT64_MAX, "",
            IMPLEMENTED, 0,
            "The number of bytes that may be appended to the metadata log before the node writes a "

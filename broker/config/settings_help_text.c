@@ -53,13 +53,14 @@ const char *setting_documentation(const struct setting_def *def, struct arena *a
                : def->doc;
 }
 
-/* Formats a setting's description as "[CLASS, UPDATE MODE] Description." */
-static const char *body_of(const struct setting_def *def, bool of_topic, struct arena *arena)
+/* Formats a setting's description as "[CLASS, UPDATE MODE] Description." `scope` is the update mode
+ * of a topic or group setting, and NULL for a broker setting. */
+static const char *body_of(const struct setting_def *def, const char *scope, struct arena *arena)
 {
     static const char *const CLASSES[] = {[EFFECT_IMPLEMENTED] = "implemented",
                                           [EFFECT_IGNORED] = "ignored",
                                           [EFFECT_UNSUPPORTED] = "unsupported"};
-    const char *mode = of_topic                               ? "per-topic"
+    const char *mode = scope != NULL                          ? scope
                        : def->flags & SETTING_DYNAMIC_CLUSTER ? "cluster-wide"
                        : def->flags & SETTING_DYNAMIC_BROKER  ? "per-broker"
                                                               : "read-only";
@@ -77,7 +78,8 @@ struct output {
     void *ctx;
 };
 
-static void write_table(const struct settings_table *table, bool of_topic, const struct output *out)
+static void write_table(const struct settings_table *table, const char *scope,
+                        const struct output *out)
 {
     static const enum setting_effect ORDER[] = {EFFECT_IMPLEMENTED, EFFECT_UNSUPPORTED,
                                                 EFFECT_IGNORED};
@@ -91,10 +93,10 @@ static void write_table(const struct settings_table *table, bool of_topic, const
             char head[512];
             head_of(def, head, sizeof head);
             if (out->page != NULL) {
-                man_term(out->page, head, body_of(def, of_topic, &arena));
+                man_term(out->page, head, body_of(def, scope, &arena));
             } else {
                 wrap(head, 0, out->line, out->ctx);
-                wrap(body_of(def, of_topic, &arena), HELP_INDENT, out->line, out->ctx);
+                wrap(body_of(def, scope, &arena), HELP_INDENT, out->line, out->ctx);
             }
         }
     }
@@ -111,6 +113,10 @@ static const char BROKER_INTRO[] =
 static const char TOPIC_INTRO[] =
     "Topic settings can be given when a topic is created, or changed later with kafka-configs. A "
     "topic that does not override a setting uses the value of the corresponding broker setting.";
+static const char GROUP_INTRO[] =
+    "Group settings apply to consumer groups that use the KIP-848 protocol, and are changed with "
+    "kafka-configs. A group that does not override a setting uses the broker setting whose name "
+    "has the prefix group.";
 
 void broker_settings_help(const struct broker_settings *bs,
                           void (*line)(void *ctx, const char *line), void *ctx)
@@ -119,12 +125,17 @@ void broker_settings_help(const struct broker_settings *bs,
     line(ctx, "BROKER SETTINGS");
     wrap(BROKER_INTRO, HELP_INDENT, line, ctx);
     line(ctx, "");
-    write_table(bs->broker_table, false, &out);
+    write_table(bs->broker_table, NULL, &out);
     line(ctx, "");
     line(ctx, "TOPIC SETTINGS");
     wrap(TOPIC_INTRO, HELP_INDENT, line, ctx);
     line(ctx, "");
-    write_table(bs->topic_table, true, &out);
+    write_table(bs->topic_table, "per-topic", &out);
+    line(ctx, "");
+    line(ctx, "GROUP SETTINGS");
+    wrap(GROUP_INTRO, HELP_INDENT, line, ctx);
+    line(ctx, "");
+    write_table(bs->group_table, "per-group", &out);
 }
 
 void broker_settings_man(const struct broker_settings *bs, struct bytes *to)
@@ -134,8 +145,11 @@ void broker_settings_man(const struct broker_settings *bs, struct bytes *to)
     /* Turn off text justification, which troff cannot apply to a line that holds one long Java
      * class name. */
     bytes_printf(to, ".na\n");
-    write_table(bs->broker_table, false, &out);
+    write_table(bs->broker_table, NULL, &out);
     man_heading(to, "TOPIC SETTINGS");
     man_text(to, TOPIC_INTRO);
-    write_table(bs->topic_table, true, &out);
+    write_table(bs->topic_table, "per-topic", &out);
+    man_heading(to, "GROUP SETTINGS");
+    man_text(to, GROUP_INTRO);
+    write_table(bs->group_table, "per-group", &out);
 }

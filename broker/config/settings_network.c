@@ -6,15 +6,17 @@
 const struct setting_def table_server[] = {
     TEXT("advertised.listeners", LIST, NULL, IMPLEMENTED, 0,
          "The addresses that this node advertises to clients and other nodes, as a list of "
-         "NAME://HOST:PORT. If this is not set, the value of the listeners setting is used."),
+         "NAME://HOST:PORT. If this is not set, the value of the listeners setting is used. An "
+         "empty host stands for the name of this host."),
     TEXT("alter.config.policy.class.name", CLASS, NULL, UNSUPPORTED(NO_PLUGINS), 0,
          "The Java class that approves or rejects configuration changes."),
     NUMBER("background.threads", INT, "10", 1, INT32_MAX, "", IGNORED, CLUSTER,
            "The number of threads that run the broker's background tasks."),
     TEXT("client.quota.callback.class", CLASS, NULL, UNSUPPORTED(NO_PLUGINS), 0,
          "The Java class that computes client quotas."),
-    TEXT("config.providers", LIST, "", UNSUPPORTED(NO_PLUGINS), CLUSTER,
-         "The Java plug-ins that resolve variables in configuration values."),
+    TEXT("config.providers", LIST, "", IMPLEMENTED, CLUSTER,
+         "The aliases of the providers that resolve ${ALIAS:PATH:KEY} variables. Kafka's file, "
+         "directory and environment providers are available, in the static configuration only."),
     NUMBER("connections.max.idle.ms", LONG, "600000", 0, 0, "ms", IMPLEMENTED, 0,
            "Specifies how long a connection may be idle before the broker closes it. A value of 0 "
            "or less disables the timeout."),
@@ -42,6 +44,14 @@ const struct setting_def table_server[] = {
          0,
          "The addresses on which this node accepts connections, as a list of NAME://HOST:PORT. An "
          "empty host binds to all network interfaces."),
+    CHOICE("logger.format", STRING, "auto", "auto|text|json", IMPLEMENTED,
+           OURS | UNLISTED | ANY_CASE,
+           "The format of log messages on standard error. With auto, they are journal entries with "
+           "structured fields under systemd, and text elsewhere."),
+    CHOICE("logger.level", STRING, "info", "error|warn|info|debug", IMPLEMENTED,
+           OURS | UNLISTED | ANY_CASE,
+           "The least severe level of the messages that are logged. At the debug level, repeated "
+           "messages are not suppressed."),
     NUMBER("max.connection.creation.rate", INT, "2147483647", 0, INT32_MAX, "", IMPLEMENTED,
            CLUSTER | LISTENER,
            "The maximum number of new connections that the broker accepts per second."),

@@ -25,6 +25,9 @@ const struct setting_def table_security[] = {
     TEXT("delegation.token.secret.key", PASSWORD, NULL, UNSUPPORTED(NO_DELEGATION_TOKENS), 0,
          "The secret key that is used to sign and verify delegation tokens. It must be the same on "
          "every node."),
+    TEXT("java.security.auth.login.config", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
+         "The path of a JAAS file, which Apache Kafka takes as a JVM option. Its KafkaServer "
+         "section applies to the listeners that have no sasl.jaas.config."),
     TEXT("principal.builder.class", CLASS,
          "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
          UNSUPPORTED(NO_PLUGINS), PER_BROKER | LISTENER,

@@ -11,7 +11,6 @@
 #include <strings.h>
 
 #include "broker/config/config_internal.h"
-#include "broker/config/sasl_config.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
@@ -241,6 +240,17 @@ static void add_endpoint(struct endpoint_list *list, const struct endpoint *e)
     *MEM_PUSH(list->items, list->count, capacity) = *e;
 }
 
+/* As in Kafka, an empty host stands for the name of this host. */
+static void advertise(struct broker_settings *bs, struct endpoint e)
+{
+    if (every_interface(&e)) {
+        snprintf(e.host, sizeof e.host, "%s",
+                 bs->host_name != NULL ? bs->host_name() : "localhost");
+    }
+    bool is_controller = broker_settings_is_controller_listener(bs, e.name);
+    add_endpoint(is_controller ? &bs->advertised_controllers : &bs->advertised, &e);
+}
+
 /* Uses a listener's bind address as its advertised address, when advertised.listeners has no entry
  * for it. */
 static enum err advertise_own(struct broker_settings *bs, const struct endpoint *e,
@@ -251,14 +261,14 @@ static enum err advertise_own(struct broker_settings *bs, const struct endpoint 
     const struct voter *voter = voters_find(&bs->voters, bs->node_id);
     if (every_interface(e) && controller && voter != NULL) {
         memcpy(advertised.host, voter->host, sizeof advertised.host);
-    } else if (every_interface(e)) {
+    } else if (every_interface(e) && !controller && e->host[0] != '\0') {
         err_set(text,
                 "%s listens on every interface, so it needs an advertised address: set "
                 "advertised.listeners=%s://HOST:%d",
                 e->name, e->name, (int)e->port);
         return at(bs, "listeners", text);
     }
-    add_endpoint(controller ? &bs->advertised_controllers : &bs->advertised, &advertised);
+    advertise(bs, advertised);
     return ERR_NONE;
 }
 
@@ -278,15 +288,12 @@ static enum err check_advertised(struct broker_settings *bs, const char *map, st
             err_set(text, "listener %s is advertised but is not defined in the listeners setting",
                     e->name);
             error = at(bs, "advertised.listeners", text);
-        } else if (every_interface(e)) {
+        } else if (every_interface(e) && e->host[0] != '\0') {
             err_set(text, "%s: '%s' is a wildcard address: specify a host that clients can reach",
                     e->name, e->host);
             error = at(bs, "advertised.listeners", text);
         } else {
-            add_endpoint(broker_settings_is_controller_listener(bs, e->name)
-                             ? &bs->advertised_controllers
-                             : &bs->advertised,
-                         e);
+            advertise(bs, *e);
         }
     }
     bool any_broker = bs->advertised.count > 0;
@@ -408,6 +415,31 @@ static enum err check_voters(struct broker_settings *bs, struct err_text *text)
     return ERR_NONE;
 }
 
+/* Skips the slashes and "." components at the start of `path`. */
+static const char *skip_separators(const char *path)
+{
+    while (path[0] == '/' || (path[0] == '.' && (path[1] == '/' || path[1] == '\0'))) {
+        path++;
+    }
+    return path;
+}
+
+/* Compares two paths without following links. The lock file detects other aliases. */
+static bool is_same_path(const char *a, const char *b)
+{
+    bool is_same = (a[0] == '/') == (b[0] == '/');
+    while (is_same && (*a != '\0' || *b != '\0')) {
+        a = skip_separators(a);
+        b = skip_separators(b);
+        size_t a_size = strcspn(a, "/");
+        size_t b_size = strcspn(b, "/");
+        is_same = a_size == b_size && memcmp(a, b, a_size) == 0;
+        a += a_size;
+        b += b_size;
+    }
+    return is_same;
+}
+
 static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
 {
     const char *key = settings_list(bs->values, "log.dirs").count > 0 ? "log.dirs" : "log.dir";
@@ -422,28 +454,21 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
             return at(bs, key, text);
         }
         for (size_t j = 0; j < i; j++) {
-            if (strcmp(bs->log_dirs.items[i], bs->log_dirs.items[j]) == 0) {
+            if (is_same_path(bs->log_dirs.items[i], bs->log_dirs.items[j])) {
                 err_set(text, "%.200s is given twice", bs->log_dirs.items[i]);
                 return at(bs, key, text);
             }
         }
     }
     const char *metadata = settings_string(bs->values, "metadata.log.dir");
-    for (size_t i = 0; i < bs->log_dirs.count; i++) {
-        const char *path = bs->log_dirs.items[i];
-        size_t length = strlen(path);
-        while (length > 1 && path[length - 1] == '/') {
-            length--;
-        }
-        if (metadata == NULL ||
-            (strlen(metadata) == length && memcmp(path, metadata, length) == 0)) {
-            bs->metadata_dir_index = (int)i;
-            return ERR_NONE;
-        }
+    bs->metadata_dir = metadata != NULL && metadata[0] != '\0' ? metadata : bs->log_dirs.items[0];
+    size_t index = 0;
+    while (index < bs->log_dirs.count &&
+           !is_same_path(bs->log_dirs.items[index], bs->metadata_dir)) {
+        index++;
     }
-    err_set(text, "a separate metadata directory is not supported: set metadata.log.dir to the "
-                  "entry of log.dirs that holds __cluster_metadata-0 (without a trailing slash)");
-    return at(bs, "metadata.log.dir", text);
+    bs->metadata_dir_index = (int)index;
+    return ERR_NONE;
 }
 
 /* Pairs of settings whose values constrain each other: the value of `low`, multiplied by
@@ -460,8 +485,9 @@ static const struct {
     {"replica.fetch.wait.max.ms", "replica.lag.time.max.ms", 1},
 };
 
-static enum err check_numbers(const struct broker_settings *bs, struct err_text *text)
+static void check_numbers(const struct broker_settings *bs, struct config_report *report)
 {
+    struct err_text *text = &(struct err_text){""};
     for (size_t i = 0; i < sizeof ORDERED / sizeof ORDERED[0]; i++) {
         int64_t low = settings_long(bs->values, ORDERED[i].low);
         int64_t high = settings_long(bs->values, ORDERED[i].high);
@@ -470,61 +496,74 @@ static enum err check_numbers(const struct broker_settings *bs, struct err_text 
                     "%" PRId64 " is more than %s%s (%" PRId64
                     "): decrease the first setting or increase the second",
                     low, ORDERED[i].low_times == 2 ? "half of " : "", ORDERED[i].high, high);
-            return at(bs, ORDERED[i].low, text);
+            config_report_check(report, at(bs, ORDERED[i].low, text), text);
         }
     }
     if (settings_int(bs->values, "max.connections.per.ip") == 0 &&
         settings_string(bs->values, "max.connections.per.ip.overrides")[0] == '\0') {
         err_set(text, "0 would reject every connection: list the permitted addresses in "
                       "max.connections.per.ip.overrides");
-        return at(bs, "max.connections.per.ip", text);
+        config_report_check(report, at(bs, "max.connections.per.ip", text), text);
     }
+}
+
+/* Checks the roles, listeners and voters. A step is skipped if one that it depends on failed. */
+static bool check_topology(struct broker_settings *bs, struct config_report *report)
+{
+    struct err_text text = {""};
+    bool has_lists = config_report_check(report, check_list_lengths(bs, &text), &text);
+    if (!config_report_check(report, check_node(bs, &text), &text) || !has_lists) {
+        return false;
+    }
+    find_controller_names(bs);
+    struct bytes buffer = {0};
+    protocol_map(bs, &buffer);
+    const char *map = (const char *)buffer.data;
+    bool has_listeners = config_report_check(report, check_listeners(bs, map, &text), &text);
+    bool has_voters = config_report_check(report, check_voters(bs, &text), &text);
+    has_listeners = has_listeners &&
+                    config_report_check(report, check_advertised(bs, map, &text), &text) &&
+                    config_report_check(report, check_inter_broker(bs, &text), &text);
+    bytes_free(&buffer);
+    if (has_listeners) {
+        sasl_check_settings(bs, report);
+    }
+    if (has_listeners && has_voters) {
+        add_lone_voter(bs);
+    }
+    return has_listeners && has_voters;
+}
+
+enum err broker_settings_check_all(struct broker_settings *bs, bool has_topology,
+                                   struct config_report *report)
+{
+    struct err_text text = {""};
+    enum err error = broker_settings_check_values(bs, report);
+    report->has_topology = has_topology && check_topology(bs, report);
+    config_report_check(report, check_dirs(bs, &text), &text);
+    const char *invalid = broker_settings_check_authorizer(bs, &text);
+    if (invalid != NULL) {
+        config_report_check(report, at(bs, invalid, &text), &text);
+    }
+    invalid = broker_settings_check_groups(bs, &text);
+    if (invalid != NULL) {
+        config_report_check(report, at(bs, invalid, &text), &text);
+    }
+    check_numbers(bs, report);
+    if (report->totals[CONFIG_ERROR] > 0) {
+        return error != ERR_NONE ? error : ERR_INVALID;
+    }
+    broker_settings_refresh(bs);
     return ERR_NONE;
 }
 
 enum err broker_settings_check(struct broker_settings *bs, struct err_text *text)
 {
-    enum err error = broker_settings_check_values(bs, text);
-    if (error == ERR_NONE) {
-        error = check_list_lengths(bs, text);
+    struct config_report report = {0};
+    enum err error = broker_settings_check_all(bs, true, &report);
+    if (report.count > 0) {
+        err_set(text, "%s", report.items[0].message.text);
     }
-    if (error == ERR_NONE) {
-        error = check_node(bs, text);
-    }
-    if (error != ERR_NONE) {
-        return error;
-    }
-    find_controller_names(bs);
-    struct bytes map = {0};
-    protocol_map(bs, &map);
-    error = check_listeners(bs, (const char *)map.data, text);
-    if (error == ERR_NONE) {
-        error = check_voters(bs, text);
-    }
-    if (error == ERR_NONE) {
-        error = check_advertised(bs, (const char *)map.data, text);
-    }
-    bytes_free(&map);
-    if (error == ERR_NONE) {
-        add_lone_voter(bs);
-        error = check_inter_broker(bs, text);
-    }
-    if (error == ERR_NONE) {
-        error = sasl_check_settings(bs, text);
-    }
-    if (error == ERR_NONE) {
-        error = check_dirs(bs, text);
-    }
-    if (error == ERR_NONE) {
-        const char *invalid = broker_settings_check_authorizer(bs, text);
-        invalid = invalid != NULL ? invalid : broker_settings_check_groups(bs, text);
-        error = invalid != NULL ? at(bs, invalid, text) : ERR_NONE;
-    }
-    if (error == ERR_NONE) {
-        error = check_numbers(bs, text);
-    }
-    if (error == ERR_NONE) {
-        broker_settings_refresh(bs);
-    }
+    config_report_free(&report);
     return error;
 }

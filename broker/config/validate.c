@@ -191,6 +191,15 @@ enum err broker_settings_override_check(const struct broker_settings *bs, const 
                 name);
         return ERR_INVALID;
     }
+    /* Resolving these would let a client that may alter configs read the broker's files. */
+    if (has_provider_variable(value) ||
+        (strcmp(name, "config.providers") == 0 && value[0] != '\0')) {
+        err_set(
+            text,
+            "%.150s: config providers and ${...} variables work only in the static configuration",
+            name);
+        return ERR_INVALID;
+    }
     if (strcmp(name, "max.connections.per.ip") == 0 && strtol(value, NULL, 10) == 0) {
         err_set(text,
                 "%s=0 can be set only in the configuration file, because a dynamic change could "
@@ -205,18 +214,21 @@ enum err broker_settings_override_check(const struct broker_settings *bs, const 
     return group_timing_check(bs, name, value, text);
 }
 
-enum err broker_settings_check_values(const struct broker_settings *bs, struct err_text *text)
+enum err broker_settings_check_values(const struct broker_settings *bs,
+                                      struct config_report *report)
 {
+    enum err first = ERR_NONE;
     for (size_t i = 0; i < settings_count(bs->values); i++) {
         struct setting_info info = settings_info(bs->values, i);
         if (info.source == SETTING_FROM_DEFAULT) {
             continue;
         }
-        enum err error = check_value(info.def, info.name, info.text, false, text);
+        struct err_text text = {""};
+        enum err error = check_value(info.def, info.name, info.text, false, &text);
         if (error != ERR_NONE) {
-            err_wrap(text, "%s", info.origin);
-            return error;
+            config_report_add(report, CONFIG_ERROR, "%s: %s", info.origin, text.text);
+            first = first != ERR_NONE ? first : error;
         }
     }
-    return ERR_NONE;
+    return first;
 }

@@ -14,6 +14,7 @@ struct load {
     bool old_time_indexes;
     /* An earlier run had an I/O error, so data may be in the page cache but not on disk. */
     bool had_write_failure;
+    bool is_metadata_log;
     bool verify; /* check the CRC of every batch in the log */
     bool compacted;
     int32_t index_interval_bytes;

@@ -1,5 +1,6 @@
 /* Opens and frees a log, and delivers its events to the owner. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/load.h"
@@ -139,6 +140,7 @@ static void copy_entry(struct load *load, const struct log *log)
     struct dir_entry *entry = log->entry;
     load->fresh = !entry->on_disk && log->writer.worker != ENV_WORKER_META;
     load->clean = entry->clean;
+    load->is_metadata_log = strcmp(log->name, "__cluster_metadata-0") == 0;
     load->old_time_indexes = log->dir->old_time_indexes;
     load->had_write_failure = log->dir->had_write_failure;
     load->manifest = entry->manifest;

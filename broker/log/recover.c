@@ -619,6 +619,11 @@ static bool load_from_manifest(struct load *load, struct env_fs *fs)
 
 enum err load_segments(struct load *load, struct env_fs *fs)
 {
+    /* Apache Kafka does not remove the clean shutdown marker from a directory that holds only the
+     * metadata log. It may have run and crashed since the marker was written. */
+    if (load->is_metadata_log && load->clean && !files_match_manifest(load, fs)) {
+        load->clean = false;
+    }
     enum err e = load_epochs(load, fs);
     size_t check_from = first_to_check(load);
     struct bytes as_read = {0};

@@ -17,10 +17,10 @@
 
 struct os;
 
-/* Returns a logger that writes "2026-11-22T20:46:30.123Z INFO message" to stderr. If stderr is the
- * systemd journal, it writes "<6>message", because the journal records the time and level
- * itself. */
+/* Returns a logger that writes to standard error or the systemd journal; see log_output.h. */
 struct logger os_logger(enum logger_level level);
+/* Returns this host's fully qualified name as a static string. The first call may wait for DNS. */
+const char *os_host_name(void);
 
 /* Creates the event loop, raises the open file limit to the hard limit and ignores SIGPIPE. Threads
  * start on demand. The logger must stay valid until os_free(). On failure, returns NULL and sets

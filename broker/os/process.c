@@ -1,13 +1,12 @@
-/* Process-level services: logging to stderr, resource limits, signals and systemd notification. */
+/* Process-level services: the host name, resource limits, signals and systemd notification. */
 #include <limits.h>
 #include <errno.h>
+#include <netdb.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
-#include <sys/uio.h>
 #include <systemd/sd-daemon.h>
 #include <time.h>
 #include <unistd.h>
@@ -15,60 +14,24 @@
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 
-/* Uses a single write, so that lines from several processes do not interleave. */
-static void put_line(const char *head, const char *line)
+const char *os_host_name(void)
 {
-    struct iovec iov[] = {{(void *)(uintptr_t)head, strlen(head)},
-                          {(void *)(uintptr_t)line, strlen(line)},
-                          {(void *)(uintptr_t) "\n", 1}};
-    ssize_t n;
-    do {
-        n = writev(STDERR_FILENO, iov, 3);
-    } while (n < 0 && errno == EINTR);
-    /* A failure to write to stderr cannot be reported. */
-}
-
-static void to_terminal(void *ctx, enum logger_level level, const char *line)
-{
-    (void)ctx;
-    struct timespec now;
-    struct tm utc;
-    char date[32];
-    char head[64];
-    clock_gettime(CLOCK_REALTIME, &now);
-    gmtime_r(&now.tv_sec, &utc);
-    strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &utc);
-    snprintf(head, sizeof head, "%s.%03ldZ %s ", date, now.tv_nsec / 1000000,
-             logger_level_name(level));
-    put_line(head, line);
-}
-
-static void to_journal(void *ctx, enum logger_level level, const char *line)
-{
-    (void)ctx;
-    static const char *const heads[] = {[LOGGER_ERROR] = SD_ERR,
-                                        [LOGGER_WARN] = SD_WARNING,
-                                        [LOGGER_INFO] = SD_INFO,
-                                        [LOGGER_DEBUG] = SD_DEBUG};
-    ASSERT((size_t)level < sizeof heads / sizeof heads[0]);
-    put_line(heads[level], line);
-}
-
-/* Returns true if stderr goes to the systemd journal. systemd sets JOURNAL_STREAM to the journal's
- * "device:inode". It is compared with stderr, which may have been redirected since. */
-static bool stderr_is_journal(void)
-{
-    const char *stream = getenv("JOURNAL_STREAM");
-    unsigned long long device = 0;
-    unsigned long long inode = 0;
-    struct stat st;
-    return stream != NULL && sscanf(stream, "%llu:%llu", &device, &inode) == 2 &&
-           fstat(STDERR_FILENO, &st) == 0 && st.st_dev == device && st.st_ino == inode;
-}
-
-struct logger os_logger(enum logger_level level)
-{
-    return (struct logger){.level = level, .sink = stderr_is_journal() ? to_journal : to_terminal};
+    static char name[256];
+    if (name[0] != '\0') {
+        return name;
+    }
+    if (gethostname(name, sizeof name - 1) != 0) {
+        return "localhost";
+    }
+    struct addrinfo *found;
+    if (getaddrinfo(name, NULL, &(struct addrinfo){.ai_flags = AI_CANONNAME}, &found) == 0) {
+        /* /etc/hosts may list the name as an alias of localhost, which is useless to clients. */
+        if (found->ai_canonname != NULL && strncmp(found->ai_canonname, "localhost", 9) != 0) {
+            snprintf(name, sizeof name, "%s", found->ai_canonname);
+        }
+        freeaddrinfo(found);
+    }
+    return name;
 }
 
 int os_raise_open_files(const struct logger *logger)

@@ -141,7 +141,7 @@ void broker_free(struct broker *broker)
     if (broker->quorum != NULL) {
         quorum_free(broker->quorum);
     }
-    for (int i = 0; i < broker->dir_count; i++) {
+    for (int i = 0; i < broker->all_dir_count; i++) {
         log_dir_free(broker->dirs[i]);
     }
     batch_cache_free(broker->batch_cache);

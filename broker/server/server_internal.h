@@ -219,13 +219,15 @@ struct broker {
     /* Set while the voters are being queried for the cluster id. */
     struct cluster_id_resolver *cluster_id_resolver;
 
-    struct log_dir *dirs[NODE_DIRS_MAX];
     struct batch_cache *batch_cache;
-    struct log_dir_open_result found[NODE_DIRS_MAX];
-    int dir_count;
-    int dirs_waiting; /* The number of directories being opened, formatted or closed. */
-    bool stop_waits;  /* Shutdown is waiting for directories that are being opened or formatted. */
-    bool is_restart;  /* The metadata log already had records at startup. */
+    /* The entries of log.dirs, followed by metadata.log.dir if it is not one of them. */
+    struct log_dir *dirs[NODE_DIRS_MAX + 1];
+    struct log_dir_open_result found[NODE_DIRS_MAX + 1];
+    int dir_count;     /* The directories that may hold partitions. */
+    int all_dir_count; /* Also counts a separate metadata directory. */
+    int dirs_waiting;  /* The number of directories being opened, formatted or closed. */
+    bool stop_waits;   /* Shutdown is waiting for directories that are being opened or formatted. */
+    bool is_restart;   /* The metadata log already had records at startup. */
     bool format_only;
     struct broker_format_options format_options;
     struct image_feature_range supported[NODE_FEATURES_MAX]; /* Feature ranges for ApiVersions. */

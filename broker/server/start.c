@@ -27,7 +27,7 @@ static bool load_cluster_id(struct broker *broker)
 {
     snprintf(broker->cluster_id, sizeof broker->cluster_id, "%s", broker->settings->cluster_id);
     const char *from = "the setting cluster.id";
-    for (int i = 0; i < broker->dir_count; i++) {
+    for (int i = 0; i < broker->all_dir_count; i++) {
         const struct log_dir_meta *meta = &broker->found[i].meta;
         if (!broker->found[i].formatted) {
             continue;
@@ -82,7 +82,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
 static void format_dirs(struct broker *broker)
 {
     broker->dirs_waiting = 0;
-    for (int i = 0; i < broker->dir_count; i++) {
+    for (int i = 0; i < broker->all_dir_count; i++) {
         if (broker->found[i].formatted || broker->found[i].error != ERR_NONE) {
             continue;
         }
@@ -105,7 +105,7 @@ static void format_dirs(struct broker *broker)
 /* `barnabasd format` fails if any directory is already formatted. */
 static bool may_format(struct broker *broker)
 {
-    for (int i = 0; broker->format_only && i < broker->dir_count; i++) {
+    for (int i = 0; broker->format_only && i < broker->all_dir_count; i++) {
         const struct log_dir_meta *meta = &broker->found[i].meta;
         if (broker->found[i].formatted) {
             node_fail(broker, BROKER_EXIT_REFUSED,
@@ -152,14 +152,47 @@ static void log_unclean_dirs(const struct broker *broker)
     }
 }
 
+/* Rejects a metadata.log.dir that points to the wrong place. The node would otherwise forget its
+ * votes, and a sole voter would create an empty cluster in which every partition is a stray. */
+static bool check_metadata_location(struct broker *broker)
+{
+    const struct broker_settings *settings = broker->settings;
+    const struct uuid topic_id = quorum_topic_id();
+    bool creates_cluster =
+        !broker->format_only && !broker->found[settings->metadata_dir_index].formatted &&
+        settings->voters.count == 1 && (settings->roles & BROKER_ROLE_CONTROLLER);
+    for (int i = 0; i < broker->dir_count; i++) {
+        const struct log_dir *dir = broker->dirs[i];
+        if (i == settings->metadata_dir_index || broker->found[i].error != ERR_NONE) {
+            continue;
+        }
+        if (log_dir_has_partition(dir, QUORUM_TOPIC, 0, &topic_id)) {
+            node_fail(broker, BROKER_EXIT_REFUSED,
+                      "%s holds " QUORUM_TOPIC "-0, but the metadata directory is %s: correct "
+                      "metadata.log.dir, or move the metadata log",
+                      log_dir_path(dir), settings->metadata_dir);
+            return false;
+        }
+        if (creates_cluster && log_dir_partition_count(dir) > 0) {
+            node_fail(broker, BROKER_EXIT_REFUSED,
+                      "%s holds partitions, but the metadata directory %s is not formatted: mount "
+                      "its disk, or correct metadata.log.dir",
+                      log_dir_path(dir), settings->metadata_dir);
+            return false;
+        }
+    }
+    return true;
+}
+
 static void all_dirs_open(struct broker *broker)
 {
-    for (int i = 0; i < broker->dir_count; i++) {
+    for (int i = 0; i < broker->all_dir_count; i++) {
         if (broker->found[i].error != ERR_NONE && !tolerate_offline_dir(broker, i)) {
             return;
         }
     }
-    if (!may_format(broker) || !load_cluster_id(broker) || !node_format_plan(broker)) {
+    if (!may_format(broker) || !load_cluster_id(broker) || !check_metadata_location(broker) ||
+        !node_format_plan(broker)) {
         return;
     }
     log_unclean_dirs(broker);
@@ -190,7 +223,7 @@ static void configure_checkpoints(const struct broker *broker, struct log_dir *d
 static void on_dir_opened(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct broker *broker = ctx;
-    for (int i = 0; i < broker->dir_count; i++) {
+    for (int i = 0; i < broker->all_dir_count; i++) {
         if (broker->dirs[i] == dir) {
             broker->found[i] = *found;
         }
@@ -204,15 +237,18 @@ static void open_dirs(struct broker *broker)
 {
     struct setting_list paths = broker->settings->log_dirs;
     broker->dir_count = (int)paths.count;
-    broker->dirs_waiting = broker->dir_count;
+    broker->all_dir_count =
+        broker->dir_count + (broker->settings->metadata_dir_index == broker->dir_count);
+    broker->dirs_waiting = broker->all_dir_count;
     broker->batch_cache = batch_cache_new(
         broker->env, settings_int(broker->settings->values, "log.batch.cache.bytes"));
-    for (int i = 0; i < broker->dir_count; i++) {
-        broker->dirs[i] = log_dir_open(broker->env, paths.items[i], on_dir_opened, broker);
+    for (int i = 0; i < broker->all_dir_count; i++) {
+        const char *path = i < broker->dir_count ? paths.items[i] : broker->settings->metadata_dir;
+        broker->dirs[i] = log_dir_open(broker->env, path, on_dir_opened, broker);
         log_dir_set_batch_cache(broker->dirs[i], broker->batch_cache);
         if (env_segment_files_max(broker->env) > 0) {
             log_dir_limit_open_files(broker->dirs[i],
-                                     env_segment_files_max(broker->env) / broker->dir_count);
+                                     env_segment_files_max(broker->env) / broker->all_dir_count);
         }
         struct log_cleaner_config cleaner = node_cleaner_settings(broker);
         log_dir_configure_cleaner(broker->dirs[i], &cleaner);
@@ -237,7 +273,7 @@ void node_start_dirs(struct broker *broker)
     } else if (listener_tls_load_all(broker)) {
         logger_info(env_logger(broker->env), "starting barnabasd %s as node %d", BARNABAS_VERSION,
                     broker->node_id);
-        node_preflight(broker, paths.items[broker->settings->metadata_dir_index], open_dirs);
+        node_preflight(broker, broker->settings->metadata_dir, open_dirs);
     }
 }
 
@@ -328,7 +364,7 @@ static bool listen_all(struct broker *broker)
 
 static void dirs_formatted(struct broker *broker)
 {
-    for (int i = 0; i < broker->dir_count; i++) {
+    for (int i = 0; i < broker->all_dir_count; i++) {
         broker->found[i].formatted = broker->found[i].error == ERR_NONE;
     }
     if (broker->format_only) {

@@ -61,8 +61,10 @@ static void on_offline_dir_closed(void *ctx, enum err error, const struct err_te
  * failed before log recovery ran, a directory that still needs recovery must not get that file. */
 static bool may_close(const struct broker *broker, int i)
 {
+    bool is_recovered =
+        broker->settings->roles & BROKER_ROLE_BROKER ? broker->publishing : broker->quorum != NULL;
     return broker->found[i].error == ERR_NONE && broker->found[i].formatted &&
-           (broker->publishing || broker->found[i].clean_shutdown);
+           (is_recovered || broker->found[i].clean_shutdown);
 }
 
 void node_close_dirs(struct broker *broker)
@@ -75,7 +77,7 @@ void node_close_dirs(struct broker *broker)
     /* Start the count at 1, so that it cannot reach zero before the loop has begun closing every
      * directory. */
     broker->dirs_waiting = 1;
-    for (int i = 0; i < broker->dir_count; i++) {
+    for (int i = 0; i < broker->all_dir_count; i++) {
         if (may_close(broker, i)) {
             int64_t found_epoch = broker->found[i].clean_shutdown_broker_epoch;
             bool offline = log_dir_failed(broker->dirs[i]);

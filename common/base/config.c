@@ -1,10 +1,8 @@
 #include "common/base/config.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/base/ini.h"
 #include "common/base/mem.h"
 
 enum { SCOPED_MAX = 1024 }; /* limit on listener-prefixed settings, which are searched linearly */
@@ -20,9 +18,6 @@ struct slot {
     char *text;        /* the configured value, or NULL if the default applies */
     char *origin;      /* where the value was set; NULL for the default */
     enum setting_source source;
-    /* The sequence number of the config file load that set this value, or 0. It is used to detect a
-     * key that appears twice in one file. */
-    uint32_t load;
     bool has_value;
     struct setting_value value;
     struct layer layers[SETTING_LAYERS];
@@ -33,7 +28,6 @@ struct settings {
     struct slot *slots; /* one per defined setting, then one per listener-prefixed setting in use */
     size_t count;
     size_t capacity;
-    uint32_t loads;
 };
 
 struct settings *settings_new(const struct settings_table *table)
@@ -145,7 +139,6 @@ enum err settings_set(struct settings *s, const char *name, const char *value,
     slot->text = mem_strdup(value);
     slot->origin = mem_strdup(origin);
     slot->source = source;
-    slot->load = 0;
     slot->has_value = true;
     slot->value = parsed;
     return ERR_NONE;
@@ -183,41 +176,6 @@ enum err settings_override(struct settings *s, const char *name, enum setting_la
         *slot = s->slots[--s->count];
     }
     return ERR_NONE;
-}
-
-static bool is_list(void *ctx, const char *key)
-{
-    const struct settings *s = ctx;
-    const struct setting_def *def = settings_table_resolve(s->table, key);
-    /* Treat an unknown key as a list, so that parsing continues and reports it as an unknown
-     * setting. */
-    return def == NULL || def->type == SETTING_LIST;
-}
-
-static enum err load_entry(void *ctx, const struct ini_entry *entry, struct err_text *text)
-{
-    struct settings *s = ctx;
-    char origin[256];
-    snprintf(origin, sizeof origin, "%.200s:%d", entry->file, entry->line);
-    size_t index;
-    if (find_slot(s, entry->key, &index) && s->slots[index].load == s->loads) {
-        err_set(text, "%s: %s is given twice (first at %s): keep one", origin, entry->key,
-                s->slots[index].origin);
-        return ERR_DUPLICATE;
-    }
-    enum err error = settings_set(s, entry->key, entry->value, SETTING_FROM_FILE, origin, text);
-    if (error == ERR_NONE && find_slot(s, entry->key, &index)) {
-        s->slots[index].load = s->loads;
-    }
-    return error;
-}
-
-enum err settings_load(struct settings *s, const char *file, const char *data, size_t size,
-                       struct err_text *text)
-{
-    s->loads++;
-    const struct ini_visitor visitor = {.is_list = is_list, .entry = load_entry, .ctx = s};
-    return ini_read(file, data, size, &visitor, text);
 }
 
 static const struct slot *checked_slot(const struct settings *s, const char *name, unsigned types)

@@ -82,6 +82,8 @@ const struct setting_def *settings_table_find(const struct settings_table *table
 bool settings_table_index_of(const struct settings_table *table, const char *name, size_t *index);
 /* Suggests a name for a misspelt one, by edit distance. Returns NULL if no name is similar. */
 const char *settings_table_nearest(const struct settings_table *table, const char *name);
+/* Returns the number of edits between two names, or SIZE_MAX if one is too long to compare. */
+size_t setting_name_distance(const char *a, const char *b);
 
 struct setting_list {
     const char *const *items;
@@ -114,6 +116,7 @@ struct settings;
 enum setting_source {
     SETTING_FROM_DEFAULT,
     SETTING_FROM_FILE,
+    SETTING_FROM_ENVIRONMENT,
     SETTING_FROM_ARGUMENT, /* the --set command-line option */
 };
 
@@ -128,9 +131,6 @@ const struct settings_table *settings_table_of(const struct settings *s);
  * ERR_INVALID for an invalid value. */
 enum err settings_set(struct settings *s, const char *name, const char *value,
                       enum setting_source source, const char *origin, struct err_text *text);
-/* Loads the contents of an INI file. A key that appears twice in the file is ERR_DUPLICATE. */
-enum err settings_load(struct settings *s, const char *file, const char *data, size_t size,
-                       struct err_text *text);
 
 /* Dynamic configs override static values (KIP-226). A per-broker value takes precedence over the
  * cluster-wide default. */
@@ -152,7 +152,7 @@ const char *settings_string(const struct settings *s, const char *name);
 struct setting_list settings_list(const struct settings *s, const char *name);
 /* Returns true if the setting `name` has a configured value or a default. */
 bool settings_has_value(const struct settings *s, const char *name);
-/* True if the setting was given in a file or on the command line. Ignores dynamic overrides. */
+/* True if the setting was given a static value. Ignores dynamic overrides. */
 bool settings_is_set(const struct settings *s, const char *name);
 /* Returns the origin of the static value, such as "conf/b.ini:12", "--set" or "default". */
 const char *settings_origin(const struct settings *s, const char *name);

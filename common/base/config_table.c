@@ -139,6 +139,12 @@ static size_t edit_distance(const char *a, size_t a_size, const char *b, size_t 
     return last[b_size];
 }
 
+size_t setting_name_distance(const char *a, const char *b)
+{
+    bool fits = strlen(a) <= NEAREST_MAX_BYTES && strlen(b) <= NEAREST_MAX_BYTES;
+    return fits ? edit_distance(a, strlen(a), b, strlen(b)) : SIZE_MAX;
+}
+
 const char *settings_table_nearest(const struct settings_table *table, const char *name)
 {
     size_t size = strlen(name);

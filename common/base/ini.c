@@ -5,7 +5,8 @@
  * inih sees only the start of a long line, so on_pair takes each value from the input itself.
  *
  * Failure modes: next_line rejects lines that inih (release 55) would silently misread, and stops
- * the parser by reporting the end of input. If several lines are invalid, the first is reported. */
+ * the parser by reporting the end of input. If the visitor collects invalid lines, they are
+ * replaced by empty ones instead. */
 #include "common/base/ini.h"
 
 #include <ctype.h>
@@ -16,6 +17,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/buf.h"
+
+#define EXPECTED_SYNTAX "expected KEY = VALUE, [SECTION] or a comment that starts with #"
 
 struct ini_reader {
     const char *file;
@@ -38,7 +41,11 @@ struct ini_reader {
 
 static void reject_line(struct ini_reader *r, const char *problem)
 {
-    if (r->error == ERR_NONE) {
+    if (r->visitor->invalid_line != NULL) {
+        struct err_text text;
+        err_set(&text, "%s:%d: %s", r->file, r->line, problem);
+        r->visitor->invalid_line(r->visitor->ctx, &text);
+    } else if (r->error == ERR_NONE) {
         r->error = ERR_INVALID;
         r->error_line = r->line;
         err_set(r->text, "%s:%d: %s", r->file, r->line, problem);
@@ -91,6 +98,10 @@ static bool validate_line(struct ini_reader *r, const char *line, size_t size)
             reject_line(r, "a section header must be [NAME] on its own line, without indentation");
             return false;
         }
+    } else if (isalpha((unsigned char)line[0]) && memchr(line, '=', size) == NULL &&
+               memchr(line, ':', size) == NULL) {
+        reject_line(r, EXPECTED_SYNTAX); /* inih would report only the first such line. */
+        return false;
     }
     return true;
 }
@@ -111,7 +122,8 @@ static char *next_line(char *to, int capacity, void *ctx)
         stop--;
     }
     if (!validate_line(r, line, (size_t)(stop - line))) {
-        return NULL;
+        to[0] = '\0';
+        return r->error == ERR_NONE ? to : NULL;
     }
     int size =
         r->content_end - r->content < capacity ? (int)(r->content_end - r->content) : capacity;
@@ -225,7 +237,7 @@ static int on_pair(void *ctx, const char *section, const char *key, const char *
     }
     if (key[0] == '\0') {
         reject_line(r, "missing key before the '=': write KEY = VALUE");
-        return 0;
+        return r->error == ERR_NONE;
     }
     set_string(&r->section, section);
     set_string(&r->key, key);
@@ -255,7 +267,7 @@ enum err ini_read(const char *file, const char *data, size_t size,
     if (error_line > 0 && (r.error == ERR_NONE || error_line < r.error_line)) {
         r.error = ERR_NONE;
         r.line = error_line;
-        reject_line(&r, "expected KEY = VALUE, [SECTION] or a comment that starts with #");
+        reject_line(&r, EXPECTED_SYNTAX);
     }
     emit_pending_entry(&r);
     bytes_free(&r.section);

@@ -32,6 +32,8 @@ struct ini_visitor {
     /* Receives each entry. An error stops parsing; its message must include the file and line. */
     enum err (*entry)(void *ctx, const struct ini_entry *entry, struct err_text *text);
     void *ctx;
+    /* Optional. Receives the message for each malformed line, after which parsing continues. */
+    void (*invalid_line)(void *ctx, const struct err_text *text);
 };
 
 /* Passes the entries in `data` to the visitor in order. `file` is used only in messages. Returns

@@ -32,18 +32,25 @@ static void sanitize(char *line)
     *out = '\0';
 }
 
-void logger_line(const struct logger *t, enum logger_level level, const char *fmt, ...)
+void logger_write(const struct logger *t, enum logger_level level, struct logger_context context,
+                  const char *fmt, ...)
 {
     if (t == NULL || level > t->level) {
         return;
     }
-    char line[1024];
+    char line[LOGGER_MESSAGE_BYTES];
     va_list args;
     va_start(args, fmt);
     vsnprintf(line, sizeof line, fmt, args);
     va_end(args);
     sanitize(line);
-    t->sink(t->ctx, level, line);
+    char topic[256];
+    if (context.topic != NULL) {
+        snprintf(topic, sizeof topic, "%s", context.topic);
+        sanitize(topic);
+        context.topic = topic;
+    }
+    t->sink(t->ctx, &(struct logger_record){level, context, line});
 }
 
 const char *logger_level_name(enum logger_level level)

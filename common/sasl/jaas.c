@@ -168,3 +168,90 @@ enum err jaas_read(const char *config, struct jaas *out, struct err_text *text)
     jaas_free(out);
     return ERR_INVALID;
 }
+
+/* Moves past the next semicolon outside quotes and comments. Returns false if there is none. */
+static bool skip_entry(struct parser *p)
+{
+    while (peek(p) != ';') {
+        if (*p->at == '=' || *p->at == '/') {
+            p->at++;
+        } else if (*p->at == '}' || read_token(p) == NULL) {
+            return false;
+        }
+    }
+    p->at++;
+    return true;
+}
+
+/* Parses the entry in [start, end), and stores it in `out` if it is for `module`. */
+static enum err select_entry(const char *start, const char *end, enum jaas_module module,
+                             struct jaas *out, struct err_text *text)
+{
+    size_t size = (size_t)(end - start);
+    char *config = memcpy(mem_zalloc(size + 1), start, size);
+    struct jaas entry;
+    enum err error = jaas_read(config, &entry, text);
+    explicit_bzero(config, size);
+    mem_free(config);
+    if (error == ERR_NONE && entry.module == module) {
+        if (out->strings == NULL) {
+            *out = entry;
+            return ERR_NONE;
+        }
+        err_set(text, "the section has two entries for this login module: merge them");
+        error = ERR_INVALID;
+    }
+    jaas_free(&entry);
+    return error;
+}
+
+/* Parses `{ ENTRY; ... };`. The entries are only skipped if `out` is NULL. */
+static enum err read_section_body(struct parser *p, enum jaas_module module, struct jaas *out,
+                                  struct err_text *text)
+{
+    bool is_valid = peek(p) == '{';
+    for (p->at += is_valid; is_valid && peek(p) != '}';) {
+        const char *start = p->at;
+        is_valid = skip_entry(p);
+        if (is_valid && out != NULL && select_entry(start, p->at, module, out, text) != ERR_NONE) {
+            return ERR_INVALID;
+        }
+    }
+    if (!is_valid) {
+        err_set(text, "expected SECTION { MODULE required NAME=\"VALUE\" ...; };");
+        return ERR_INVALID;
+    }
+    p->at++;
+    if (peek(p) == ';') {
+        p->at++;
+    }
+    return ERR_NONE;
+}
+
+enum err jaas_read_section(const char *file, const char *section, enum jaas_module module,
+                           struct jaas *out, struct err_text *text)
+{
+    struct jaas skipped = {.strings = buf_new(2 * strlen(file) + 1)};
+    struct parser p = {file, (char *)skipped.strings->data};
+    enum err error = ERR_NONE;
+    bool found = false;
+    *out = (struct jaas){0};
+    while (error == ERR_NONE && peek(&p) != '\0') {
+        p.at += *p.at == '"';
+        size_t size = strcspn(p.at, SPACES "{\"/");
+        bool is_wanted = size == strlen(section) && strncmp(p.at, section, size) == 0;
+        p.at += size + (p.at[size] == '"');
+        found = found || is_wanted;
+        error = read_section_body(&p, module, is_wanted ? out : NULL, text);
+    }
+    jaas_free(&skipped);
+    if (error != ERR_NONE) {
+        int line = 1;
+        for (const char *c = file; c < p.at && *c != '\0'; c++) {
+            line += *c == '\n';
+        }
+        err_wrap(text, "line %d", line);
+        jaas_free(out);
+    }
+    return error == ERR_NONE && !found ? ERR_NOT_FOUND : error;
+}

@@ -24,6 +24,11 @@ struct jaas {
  * for bad syntax, Kerberos, delegation tokens or a custom login module. `text` never quotes the
  * config. */
 enum err jaas_read(const char *config, struct jaas *out, struct err_text *text);
+/* Parses the entry for `module` in one section of a JAAS file, `NAME { ENTRY; ... }; ...`. `out` is
+ * empty if the section has no such entry. Returns ERR_NOT_FOUND if the section is absent, and
+ * otherwise fails like jaas_read(). Other sections may use any login module. */
+enum err jaas_read_section(const char *file, const char *section, enum jaas_module module,
+                           struct jaas *out, struct err_text *text);
 /* Returns the last value of an option, or NULL. */
 const char *jaas_option(const struct jaas *jaas, const char *name);
 /* Erases the passwords from memory and frees them. */

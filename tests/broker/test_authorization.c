@@ -293,10 +293,9 @@ static void test_cached_decisions(void **state)
     one_broker_free(b);
 }
 
-static void keep_line(void *ctx, enum logger_level level, const char *line)
+static void keep_line(void *ctx, const struct logger_record *record)
 {
-    (void)level;
-    *(const char **)ctx = arena_strdup(&arena, line);
+    *(const char **)ctx = arena_strdup(&arena, record->message);
 }
 
 static const char *log_denial(struct one_broker *b, const char *principal, int topic,

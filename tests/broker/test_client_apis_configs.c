@@ -259,9 +259,10 @@ void test_configs_canonical(void **state)
     one_broker_free(b);
 }
 
-static void count_removal_hints(void *ctx, enum logger_level level, const char *line)
+static void count_removal_hints(void *ctx, const struct logger_record *record)
 {
-    *(int *)ctx += level == LOGGER_WARN && strstr(line, "--delete-config") != NULL;
+    *(int *)ctx +=
+        record->level == LOGGER_WARN && strstr(record->message, "--delete-config") != NULL;
 }
 
 /* If a Kafka controller has stored configs that this broker does not support, the broker logs a

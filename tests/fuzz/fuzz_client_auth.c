@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/client/sasl_client.h"
 #include "common/sasl/jaas.h"
-#include "console/cluster/config/properties.h"
+#include "common/base/properties.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,7 +5,7 @@
 
 #include "common/base/mem.h"
 #include "console/cluster/config/read_file.h"
-#include "console/cluster/config/properties.h"
+#include "common/base/properties.h"
 
 #define ROW(name_, type_, default_, choices_, flags_, doc_)                                        \
     {                                                                                              \

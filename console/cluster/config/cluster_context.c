@@ -57,7 +57,7 @@ static enum err on_entry(void *ctx, const struct ini_entry *e, struct err_text *
 static enum err parse_ini(struct reader *r, const char *path, const char *data, size_t size,
                           struct err_text *text)
 {
-    struct ini_visitor visitor = {is_list, on_entry, r};
+    struct ini_visitor visitor = {.is_list = is_list, .entry = on_entry, .ctx = r};
     return ini_read(path, data, size, &visitor, text);
 }
 
@@ -273,7 +273,7 @@ int context_names(char names[][CONTEXT_NAME_BYTES], int capacity)
         return 0;
     }
     l.reader.others = client_config_new();
-    struct ini_visitor visitor = {is_list, on_name, &l};
+    struct ini_visitor visitor = {.is_list = is_list, .entry = on_name, .ctx = &l};
     /* Ignore parse errors here. They are reported when the user connects to one of the clusters. */
     ini_read(path, data, size, &visitor, &text);
     client_config_free(l.reader.others);

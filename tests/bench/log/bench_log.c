@@ -92,12 +92,12 @@ static void on_log(void *ctx, struct log *log, const struct log_open_result *ope
     part->bench->waiting--;
 }
 
-static void on_log_line(void *ctx, enum logger_level level, const char *line)
+static void on_log_line(void *ctx, const struct logger_record *record)
 {
     struct bench *b = ctx;
-    b->compacted = b->compacted || strncmp(line, "compacted ", 10) == 0;
-    if (level <= LOGGER_WARN || b->compacted) {
-        fprintf(stderr, "%s\n", line);
+    b->compacted = b->compacted || strncmp(record->message, "compacted ", 10) == 0;
+    if (record->level <= LOGGER_WARN || b->compacted) {
+        fprintf(stderr, "%s\n", record->message);
     }
 }
 

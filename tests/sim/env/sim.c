@@ -384,11 +384,11 @@ static const struct env_ops ops = {
     .close = sim_close,
 };
 
-static void logger_sink(void *ctx, enum logger_level level, const char *line)
+static void logger_sink(void *ctx, const struct logger_record *record)
 {
     struct sim_node *node = ctx;
     if (node->sim->sink != NULL) {
-        emit(node->sim, node->name, logger_level_name(level), line);
+        emit(node->sim, node->name, logger_level_name(record->level), record->message);
     }
 }
 

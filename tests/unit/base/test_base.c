@@ -237,9 +237,9 @@ static void rng_is_reproducible_and_uniform(void **state)
     assert_int_equal(rng_below(&a, 1), 0);
 }
 
-static void capture_line(void *ctx, enum logger_level level, const char *line)
+static void capture_line(void *ctx, const struct logger_record *record)
 {
-    snprintf(ctx, 1100, "%s %s", logger_level_name(level), line);
+    snprintf(ctx, 1100, "%s %s", logger_level_name(record->level), record->message);
 }
 
 static void logger_filters_and_sanitizes(void **state)

@@ -148,33 +148,6 @@ static void invalid_values_are_explained(void **state)
     assert_int_equal(settings_int(f->s, "size.bytes"), 10); /* rejected values have no effect */
 }
 
-static enum err load(struct fixture *f, const char *data, struct err_text *text)
-{
-    return settings_load(f->s, "conf/b.ini", data, strlen(data), text);
-}
-
-static void files(void **state)
-{
-    struct fixture *f = *state;
-    struct err_text text = {""};
-    assert_int_equal(load(f, "[x]\nsize.bytes=7\nwords=a\n  b\n", &text), ERR_NONE);
-    assert_int_equal(settings_int(f->s, "size.bytes"), 7);
-    assert_int_equal(settings_list(f->s, "words").count, 2);
-    assert_string_equal(settings_origin(f->s, "size.bytes"), "conf/b.ini:2");
-    /* A later file may override a key, but one file may not repeat it. */
-    assert_int_equal(load(f, "size.bytes=8\n", &text), ERR_NONE);
-    assert_int_equal(settings_int(f->s, "size.bytes"), 8);
-    assert_int_equal(load(f, "size.bytes=8\non=true\nsize.bytes=9\n", &text), ERR_DUPLICATE);
-    assert_string_equal(text.text, "conf/b.ini:3: size.bytes is given twice (first at "
-                                   "conf/b.ini:1): keep one");
-    assert_int_equal(load(f, "\n\nsize.bytes=x\n", &text), ERR_INVALID);
-    assert_string_equal(text.text, "conf/b.ini:3: size.bytes: 'x' is not a number (expected "
-                                   "1..100 bytes)");
-    assert_int_equal(load(f, "sizebytes=1\n", &text), ERR_NOT_FOUND);
-    assert_string_equal(text.text, "conf/b.ini:1: unknown setting 'sizebytes': did you mean "
-                                   "'size.bytes'?");
-}
-
 static void dynamic_overrides_take_precedence(void **state)
 {
     struct fixture *f = *state;
@@ -216,7 +189,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(defaults, setup, teardown),
         cmocka_unit_test_setup_teardown(valid_values_are_parsed, setup, teardown),
         cmocka_unit_test_setup_teardown(invalid_values_are_explained, setup, teardown),
-        cmocka_unit_test_setup_teardown(files, setup, teardown),
         cmocka_unit_test_setup_teardown(dynamic_overrides_take_precedence, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

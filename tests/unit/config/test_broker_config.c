@@ -8,6 +8,8 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/config/load_fixture.h"
+
 /* Applies a NULL-terminated list of assignments, then validates the configuration. */
 static enum err build(struct broker_settings *bs, const char *const *assignments,
                       struct err_text *text)
@@ -87,8 +89,7 @@ static void loads_three_node_config(void **state)
                                "num.io.threads = 8\n";
     struct broker_settings *bs = broker_settings_new();
     struct err_text text = {""};
-    assert_int_equal(settings_load(bs->values, "conf/b.ini", file, sizeof file - 1, &text),
-                     ERR_NONE);
+    assert_int_equal(load_file(bs, "conf/b.ini", file), 0);
     assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
     assert_int_equal(bs->voters.count, 3);
     assert_string_equal(bs->advertised.items[0].host, "b.example");
@@ -106,7 +107,7 @@ static void ignored_settings_are_listed(void **state)
     struct err_text text = {""};
     static const char file[] = "num.partitions=3\n\nnum.io.threads=8\n"
                                "listener.name.in.num.network.threads=2\n";
-    assert_int_equal(settings_load(bs->values, "b.ini", file, sizeof file - 1, &text), ERR_NONE);
+    assert_int_equal(load_file(bs, "b.ini", file), 0);
     struct bytes names = {0};
     assert_int_equal(broker_settings_list_ignored(bs, &names), 2);
     assert_string_equal((const char *)names.data,
@@ -128,10 +129,6 @@ static const struct {
     {{"log.segmnt.bytes=1"},
      "--set: unknown setting 'log.segmnt.bytes': did you mean "
      "'log.segment.bytes'?"},
-    {{"metadata.log.dir=/elsewhere"},
-     "--set: metadata.log.dir: a separate metadata directory is not supported: set "
-     "metadata.log.dir to the entry of log.dirs that holds __cluster_metadata-0 (without a "
-     "trailing slash)"},
     {{"nonsense"}, "--set nonsense: expected KEY=VALUE"},
     {{"process.roles="},
      "--set: process.roles: no role is given (expected broker, controller or "
@@ -143,7 +140,7 @@ static const struct {
     {{"cluster.id=a b"},
      "--set: cluster.id: 'a b' is not a valid id (expected up to 63 characters "
      "without blanks, '=', '#' and '!')"},
-    {{"listeners=PLAINTEXT://:9092"},
+    {{"listeners=PLAINTEXT://0.0.0.0:9092"},
      "--set: listeners: PLAINTEXT listens on every interface, so it needs an advertised address: "
      "set advertised.listeners=PLAINTEXT://HOST:9092"},
     {{"listeners=PLAINTEXT://a:1", "advertised.listeners=PLAINTEXT://0.0.0.0:1"},
@@ -268,7 +265,8 @@ static void help_lists_the_table(void **state)
     size_t entries = 0;
     broker_settings_help(bs, count_entry, &entries);
     assert_int_equal(entries, settings_table_count(bs->broker_table) +
-                                  settings_table_count(bs->topic_table));
+                                  settings_table_count(bs->topic_table) +
+                                  settings_table_count(bs->group_table));
     broker_settings_free(bs);
 }
 

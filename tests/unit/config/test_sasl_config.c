@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/config/load_fixture.h"
+
 #define PLAIN "x.PlainLoginModule required "
 
 static void assert_message(const struct err_text *text, const char *expected)
@@ -83,8 +85,7 @@ static void incomplete_settings_stop_the_start(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct broker_settings *bs = broker_settings_new();
         struct err_text text;
-        assert_int_equal(
-            settings_load(bs->values, "b.ini", cases[i][0], strlen(cases[i][0]), &text), ERR_NONE);
+        load_file(bs, "b.ini", cases[i][0]);
         assert_int_equal(
             broker_settings_set(bs, "listeners=PLAINTEXT://a:1,SASL_PLAINTEXT://a:2", &text),
             ERR_NONE);
@@ -103,8 +104,7 @@ static void only_passwords_may_exceed_a_protocol_string(void **state)
         struct bytes file = {0};
         bytes_printf(&file, "%s=%032768d",
                      is_password ? JAAS PLAIN "user_a" : "sasl.kerberos.kinit.cmd", 0);
-        assert_int_equal(settings_load(bs->values, "b.ini", (char *)file.data, file.size, NULL),
-                         ERR_NONE);
+        assert_int_equal(load_file(bs, "b.ini", (char *)file.data), !is_password);
         assert_int_equal(broker_settings_check(bs, NULL), is_password ? ERR_NONE : ERR_INVALID);
         bytes_free(&file);
         broker_settings_free(bs);

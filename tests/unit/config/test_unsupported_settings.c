@@ -10,11 +10,14 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/config/load_fixture.h"
+
 static enum err check_file(const char *file, struct err_text *text)
 {
     struct broker_settings *bs = broker_settings_new();
-    assert_int_equal(settings_load(bs->values, "b.ini", file, strlen(file), text), ERR_NONE);
+    size_t problems = load_file(bs, "b.ini", file);
     enum err error = broker_settings_check(bs, text);
+    assert_int_equal(problems == 0, error == ERR_NONE);
     broker_settings_free(bs);
     return error;
 }

@@ -11,7 +11,7 @@
 #include <uv.h>
 
 #include "console/cluster/config/cluster_context.h"
-#include "console/cluster/config/properties.h"
+#include "common/base/properties.h"
 #include "console/cluster/config/client_config.h"
 #include "console/cluster/config/connection_options.h"
 

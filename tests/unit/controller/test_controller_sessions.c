@@ -155,10 +155,9 @@ static void a_broker_known_to_have_died_is_fenced_now(void **state)
     fixture_stop(&fixture);
 }
 
-static void collect_line(void *ctx, enum logger_level level, const char *line)
+static void collect_line(void *ctx, const struct logger_record *record)
 {
-    (void)level;
-    bytes_printf(ctx, "%s\n", line);
+    bytes_printf(ctx, "%s\n", record->message);
 }
 
 static void failures_are_logged_as_warnings(void **state)

@@ -116,10 +116,10 @@ static void test_partial_directory_is_removed(void **state)
     fixture_free(fx);
 }
 
-static void on_line(void *ctx, enum logger_level level, const char *line)
+static void on_line(void *ctx, const struct logger_record *record)
 {
-    (void)level;
-    *(int *)ctx += strstr(line, "is full") != NULL || strstr(line, "accepts writes again") != NULL;
+    *(int *)ctx += strstr(record->message, "is full") != NULL ||
+                   strstr(record->message, "accepts writes again") != NULL;
 }
 
 /* Inode exhaustion does not show in the free byte count, so the write is retried every second. The

@@ -66,12 +66,11 @@ void *fixture_accepted(void *ctx, struct net_conn *conn, const struct net_peer *
     return &f->server;
 }
 
-static void on_line(void *ctx, enum logger_level level, const char *line)
+static void on_line(void *ctx, const struct logger_record *record)
 {
     struct fixture *f = ctx;
-    (void)level;
     f->lines++;
-    snprintf(f->line, sizeof f->line, "%s", line);
+    snprintf(f->line, sizeof f->line, "%s", record->message);
 }
 
 static void on_guard(uv_timer_t *timer)

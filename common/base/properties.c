@@ -1,6 +1,6 @@
 /* A trailing backslash continues a line, and the next line's leading whitespace is dropped. A key
  * ends at the first unescaped '=', ':' or whitespace. */
-#include "console/cluster/config/properties.h"
+#include "common/base/properties.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,6 +12,7 @@ struct reader {
     const char *at;
     const char *end;
     int line;
+    bool is_utf8;
 };
 
 static bool is_blank(char c)
@@ -77,7 +78,7 @@ static bool put_unicode(struct reader *r, struct bytes *to)
     }
     r->at += 4;
     if (c >= 0xd800 && c < 0xdc00 && r->end - r->at >= 6 && memcmp(r->at, "\\u", 2) == 0) {
-        struct reader ahead = {r->at + 2, r->end, 0};
+        struct reader ahead = {.at = r->at + 2, .end = r->end};
         int32_t low = hex4(&ahead);
         if (low >= 0xdc00 && low < 0xe000) {
             r->at += 6;
@@ -88,6 +89,15 @@ static bool put_unicode(struct reader *r, struct bytes *to)
     return true;
 }
 
+static void put_literal(const struct reader *r, char c, struct bytes *to)
+{
+    if (r->is_utf8) {
+        bytes_append(to, &c, 1);
+    } else {
+        put_utf8(to, (uint8_t)c);
+    }
+}
+
 /* Decodes the escape sequence after a backslash. Returns false if it is malformed. */
 static bool put_escaped(struct reader *r, struct bytes *to)
 {
@@ -96,17 +106,12 @@ static bool put_escaped(struct reader *r, struct bytes *to)
     if (r->at == r->end) {
         return true;
     }
-    if (is_line_end(*r->at)) {
-        skip_line_end(r);
-        skip_blanks(r);
-        return true;
-    }
     char c = *r->at++;
     const char *known = strchr(from, c);
     if (c == 'u') {
         return put_unicode(r, to);
     }
-    put_utf8(to, (uint8_t)(known != NULL && c != '\0' ? into[known - from] : c));
+    put_literal(r, (char)(known != NULL && c != '\0' ? into[known - from] : c), to);
     return true;
 }
 
@@ -114,13 +119,13 @@ static bool put_escaped(struct reader *r, struct bytes *to)
 static bool read_token(struct reader *r, bool is_key, struct bytes *to)
 {
     to->size = 0;
-    while (r->at < r->end && !is_line_end(*r->at)) {
+    while (r->at < r->end) {
         if (is_key && (*r->at == '=' || *r->at == ':' || is_blank(*r->at))) {
             break;
         }
         char c = *r->at++;
         if (c != '\\') {
-            put_utf8(to, (uint8_t)c);
+            put_literal(r, c, to);
         } else if (!put_escaped(r, to)) {
             return false;
         }
@@ -150,32 +155,68 @@ static void wipe(struct bytes *b)
     bytes_free(b);
 }
 
-enum err properties_read(const char *file, const char *data, size_t size,
-                         enum err (*entry)(void *ctx, int line, const char *key, const char *value,
-                                           struct err_text *text),
-                         void *ctx, struct err_text *text)
+/* Joins a line and its continuation lines. The result is empty for a comment or a blank line. */
+static void read_logical_line(struct reader *r, struct bytes *to)
 {
-    struct reader r = {data, data + size, 1};
+    to->size = 0;
+    for (bool continues = true; continues && r->at < r->end; skip_line_end(r)) {
+        skip_blanks(r);
+        const char *start = r->at;
+        for (continues = false; r->at < r->end && !is_line_end(*r->at); r->at++) {
+            continues = *r->at == '\\' && !continues;
+        }
+        if (r->at == start || (to->size == 0 && (*start == '#' || *start == '!'))) {
+            continues = false;
+        } else {
+            bytes_append(to, start, (size_t)(r->at - start) - continues);
+        }
+    }
+}
+
+static bool contains_nul(const struct bytes *token)
+{
+    return strlen((const char *)token->data) + 1 < token->size;
+}
+
+static enum err read_entries(const char *file, struct reader r, properties_entry entry, void *ctx,
+                             struct err_text *text)
+{
+    struct bytes joined = {0};
     struct bytes key = {0};
     struct bytes value = {0};
     enum err e = ERR_NONE;
     while (e == ERR_NONE && r.at < r.end) {
-        skip_blanks(&r);
         int line = r.line;
-        if (r.at == r.end || is_line_end(*r.at)) {
-            skip_line_end(&r);
-        } else if (*r.at == '#' || *r.at == '!') {
-            while (r.at < r.end && !is_line_end(*r.at)) {
-                r.at++;
-            }
-        } else if (!read_pair(&r, &key, &value)) {
+        read_logical_line(&r, &joined);
+        if (joined.size == 0) {
+            continue;
+        }
+        const char *start = (const char *)joined.data;
+        struct reader pair = {start, start + joined.size, line, r.is_utf8};
+        if (!read_pair(&pair, &key, &value)) {
             err_set(text, "%s:%d: four hexadecimal digits are expected after \\u", file, line);
+            e = ERR_INVALID;
+        } else if (contains_nul(&key) || contains_nul(&value)) {
+            err_set(text, "%s:%d: the character U+0000 is not allowed", file, line);
             e = ERR_INVALID;
         } else {
             e = entry(ctx, line, (const char *)key.data, (const char *)value.data, text);
         }
     }
+    wipe(&joined);
     wipe(&key);
     wipe(&value);
     return e;
+}
+
+enum err properties_read(const char *file, const char *data, size_t size, properties_entry entry,
+                         void *ctx, struct err_text *text)
+{
+    return read_entries(file, (struct reader){data, data + size, 1, false}, entry, ctx, text);
+}
+
+enum err properties_read_utf8(const char *file, const char *data, size_t size,
+                              properties_entry entry, void *ctx, struct err_text *text)
+{
+    return read_entries(file, (struct reader){data, data + size, 1, true}, entry, ctx, text);
 }

@@ -1,0 +1,312 @@
+#include "broker/config/config_loader.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/config/config_internal.h"
+#include "broker/config/loader_internal.h"
+#include "common/base/ini.h"
+#include "common/base/mem.h"
+#include "common/base/properties.h"
+
+#define KAFKA_DEFAULT_LOG_DIR "/tmp/kafka-logs"
+
+void config_report_add(struct config_report *report, enum config_severity severity, const char *fmt,
+                       ...)
+{
+    struct config_problem *problem = MEM_PUSH(report->items, report->count, report->capacity);
+    problem->severity = severity;
+    report->totals[severity]++;
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(problem->message.text, sizeof problem->message.text, fmt, args);
+    va_end(args);
+}
+
+bool config_report_check(struct config_report *report, enum err error, const struct err_text *text)
+{
+    bool is_new = error != ERR_NONE;
+    for (size_t i = 0; is_new && i < report->count; i++) {
+        is_new = strcmp(report->items[i].message.text, text->text) != 0;
+    }
+    if (is_new) {
+        config_report_add(report, CONFIG_ERROR, "%s", text->text);
+    }
+    return error == ERR_NONE;
+}
+
+void config_report_free(struct config_report *report)
+{
+    mem_free(report->items);
+    *report = (struct config_report){0};
+}
+
+struct config_entry *loader_find(const struct config_loader *loader, const char *name)
+{
+    for (size_t i = 0; i < loader->count; i++) {
+        if (strcmp(loader->entries[i].name, name) == 0) {
+            return &loader->entries[i];
+        }
+    }
+    return NULL;
+}
+
+void loader_put(struct config_loader *loader, struct config_entry entry)
+{
+    struct config_entry *slot = loader_find(loader, entry.name);
+    if (slot == NULL) {
+        slot = MEM_PUSH(loader->entries, loader->count, loader->capacity);
+    }
+    *slot = (struct config_entry){arena_strdup(&loader->arena, entry.name),
+                                  arena_strdup(&loader->arena, entry.value),
+                                  arena_strdup(&loader->arena, entry.origin), entry.source};
+}
+
+char *loader_read_text(struct config_loader *loader, const char *path, struct err_text *text)
+{
+    struct bytes file = {0};
+    char *contents = NULL;
+    if (loader->sources->read_file(loader->sources->ctx, path, &file, text) == ERR_NONE) {
+        bytes_append(&file, "", 1);
+        if (strlen((const char *)file.data) + 1 == file.size) {
+            contents = arena_dup(&loader->arena, file.data, file.size);
+        } else {
+            err_set(text, "%s contains a NUL byte, but it must be plain text", path);
+        }
+    }
+    bytes_free(&file);
+    return contents;
+}
+
+char *loader_read_secret(struct config_loader *loader, const char *path, struct err_text *text)
+{
+    char *secret = loader_read_text(loader, path, text);
+    size_t size = secret != NULL ? strlen(secret) : 0;
+    while (size > 0 && (secret[size - 1] == '\n' || secret[size - 1] == '\r')) {
+        secret[--size] = '\0';
+    }
+    return secret;
+}
+
+static void report_error(void *ctx, const struct err_text *text)
+{
+    struct config_loader *loader = ctx;
+    config_report_add(loader->report, CONFIG_ERROR, "%s", text->text);
+}
+
+static enum err add_file_entry(void *ctx, int line, const char *key, const char *value,
+                               struct err_text *text)
+{
+    (void)text;
+    struct config_loader *loader = ctx;
+    const char *origin = arena_printf(&loader->arena, "%.200s:%d", loader->sources->file, line);
+    bool is_known = settings_table_resolve(loader->settings->broker_table, key) != NULL;
+    const struct config_entry *earlier = is_known ? loader_find(loader, key) : NULL;
+    if (earlier != NULL && !loader->is_properties) {
+        config_report_add(loader->report, CONFIG_ERROR,
+                          "%s: %s is given twice (first at %s): keep one", origin, key,
+                          earlier->origin);
+    } else if (earlier != NULL && strcmp(earlier->value, value) != 0) {
+        config_report_add(loader->report, CONFIG_WARNING, "%s: %s replaces the value at %s", origin,
+                          key, earlier->origin);
+    }
+    loader_put(loader, (struct config_entry){key, value, origin, SETTING_FROM_FILE});
+    return ERR_NONE;
+}
+
+static enum err add_ini_entry(void *ctx, const struct ini_entry *entry, struct err_text *text)
+{
+    return add_file_entry(ctx, entry->line, entry->key, entry->value, text);
+}
+
+/* An unknown key counts as a list, so that its continuation lines cause no further errors. */
+static bool is_list(void *ctx, const char *key)
+{
+    const struct config_loader *loader = ctx;
+    const struct setting_def *def = settings_table_resolve(loader->settings->broker_table, key);
+    return def == NULL || def->type == SETTING_LIST;
+}
+
+bool config_file_is_properties(const char *path)
+{
+    return ends_with(path, ".properties");
+}
+
+/* Returns false if the file could not be read to its end. */
+static bool add_file(struct config_loader *loader)
+{
+    const char *path = loader->sources->file;
+    const struct ini_visitor visitor = {
+        .is_list = is_list, .entry = add_ini_entry, .ctx = loader, .invalid_line = report_error};
+    struct err_text text = {""};
+    const char *data = loader_read_text(loader, path, &text);
+    loader->is_properties = config_file_is_properties(path);
+    enum err error = ERR_IO;
+    if (data != NULL && loader->is_properties) {
+        error = properties_read(path, data, strlen(data), add_file_entry, loader, &text);
+    } else if (data != NULL) {
+        error = ini_read(path, data, strlen(data), &visitor, &text);
+    }
+    if (error != ERR_NONE) {
+        report_error(loader, &text);
+    }
+    return error == ERR_NONE;
+}
+
+static void add_argument(struct config_loader *loader, const char *name, const char *value,
+                         const char *option)
+{
+    if (value != NULL) {
+        loader_put(loader, (struct config_entry){name, value, option, SETTING_FROM_ARGUMENT});
+    }
+}
+
+static void add_arguments(struct config_loader *loader)
+{
+    const struct config_sources *sources = loader->sources;
+    add_argument(loader, "log.dirs", sources->data_dir, "--data-dir");
+    add_argument(loader, "cluster.id", sources->cluster_id, "--cluster-id");
+    for (size_t i = 0; i < sources->assignment_count; i++) {
+        struct err_text text = {""};
+        char *name = arena_strdup(&loader->arena, sources->assignments[i]);
+        const char *value = split_assignment(name, &text);
+        if (value == NULL) {
+            report_error(loader, &text);
+        }
+        add_argument(loader, name, value, "--set");
+    }
+}
+
+/* Returns true if the checks of the roles, listeners and voters read the setting. Without its value
+ * they would report mistakes that the user did not make. */
+static bool affects_topology(const char *name)
+{
+    return strstr(name, "listener") != NULL || strstr(name, "sasl.") != NULL ||
+           ends_with(name, ".id") || ends_with(name, ".protocol") ||
+           starts_with(name, "controller.quorum.") || strcmp(name, "process.roles") == 0;
+}
+
+/* Returns false if a value that affects the topology was rejected. */
+static bool apply_entries(struct config_loader *loader)
+{
+    bool has_topology = true;
+    for (size_t i = 0; i < loader->count; i++) {
+        const struct config_entry *entry = &loader->entries[i];
+        bool may_be_unknown = entry->source == SETTING_FROM_ENVIRONMENT ||
+                              (entry->source == SETTING_FROM_FILE && loader->is_properties);
+        if (loader_is_provider_option(entry->name)) {
+            continue;
+        }
+        if (may_be_unknown &&
+            settings_table_resolve(loader->settings->broker_table, entry->name) == NULL) {
+            loader_report_unknown(loader, entry);
+            continue;
+        }
+        struct err_text text = {""};
+        const char *value = loader_resolve_variables(loader, entry, &text);
+        if (value == NULL || settings_set(loader->settings->values, entry->name, value,
+                                          entry->source, entry->origin, &text) != ERR_NONE) {
+            report_error(loader, &text);
+            has_topology = has_topology && !affects_topology(entry->name);
+        }
+    }
+    return has_topology;
+}
+
+static void set_implied(struct config_loader *loader, const char *name, const char *value,
+                        const char *origin)
+{
+    struct err_text text = {""};
+    if (settings_set(loader->settings->values, name, value, SETTING_FROM_ENVIRONMENT, origin,
+                     &text) != ERR_NONE) {
+        report_error(loader, &text);
+    }
+}
+
+static bool has_only_role(const struct config_loader *loader, const char *role)
+{
+    struct setting_list roles = settings_list(loader->settings->values, "process.roles");
+    return roles.count == 1 && strcmp(roles.items[0], role) == 0;
+}
+
+/* Kafka's default directory is not adopted, because systemd gives the service a private /tmp and
+ * deletes it when the service stops. */
+static void choose_default_dir(struct config_loader *loader)
+{
+    const struct settings *values = loader->settings->values;
+    const char *metadata_dir = settings_string(values, "metadata.log.dir");
+    if (metadata_dir != NULL && has_only_role(loader, "controller")) {
+        set_implied(loader, "log.dir", metadata_dir, "metadata.log.dir");
+        return;
+    }
+    const char *state = loader_getenv(loader, "STATE_DIRECTORY");
+    if (state != NULL && state[0] != '\0') {
+        const char *first = arena_printf(&loader->arena, "%.*s", (int)strcspn(state, ":"), state);
+        set_implied(loader, "log.dir", first, "$STATE_DIRECTORY");
+    }
+    if (loader->is_properties) {
+        struct err_text unused;
+        bool has_data =
+            loader_read_text(loader, KAFKA_DEFAULT_LOG_DIR "/meta.properties", &unused) != NULL;
+        config_report_add(loader->report, has_data ? CONFIG_ERROR : CONFIG_WARNING,
+                          "%s: log.dirs is not set. The default is %s, but Apache Kafka's "
+                          "is " KAFKA_DEFAULT_LOG_DIR "%s: set log.dirs",
+                          loader->sources->file, settings_list(values, "log.dir").items[0],
+                          has_data ? ", which holds data" : "");
+    }
+}
+
+static void choose_defaults(struct config_loader *loader)
+{
+    if (loader_find(loader, "log.dirs") == NULL && loader_find(loader, "log.dir") == NULL) {
+        choose_default_dir(loader);
+    }
+    if (!loader->is_properties || loader_find(loader, "listeners") != NULL) {
+        return;
+    }
+    /* Kafka's default has no controller listener, so only a broker's file can rely on it. */
+    if (has_only_role(loader, "broker")) {
+        set_implied(loader, "listeners", "PLAINTEXT://:9092", "Apache Kafka's default");
+    } else {
+        config_report_add(loader->report, CONFIG_WARNING,
+                          "%s: listeners is not set, so this node listens only on 127.0.0.1",
+                          loader->sources->file);
+    }
+}
+
+static bool read_jaas_file(struct config_loader *loader)
+{
+    struct broker_settings *bs = loader->settings;
+    const char *path = settings_string(bs->values, JAAS_FILE_SETTING);
+    if (path == NULL || path[0] == '\0') {
+        return true;
+    }
+    struct err_text text = {""};
+    const char *contents = loader_read_text(loader, path, &text);
+    if (contents == NULL) {
+        err_wrap(&text, "%s: " JAAS_FILE_SETTING, settings_origin(bs->values, JAAS_FILE_SETTING));
+        report_error(loader, &text);
+        return false;
+    }
+    bs->jaas_file = mem_strdup(contents);
+    return true;
+}
+
+bool broker_settings_load(struct broker_settings *bs, const struct config_sources *sources,
+                          struct config_report *report)
+{
+    struct config_loader loader = {.settings = bs, .sources = sources, .report = report};
+    bool is_complete = sources->file == NULL || add_file(&loader);
+    loader_add_environment(&loader);
+    add_arguments(&loader);
+    bool has_topology = apply_entries(&loader);
+    if (is_complete) {
+        choose_defaults(&loader);
+        has_topology = read_jaas_file(&loader) && has_topology;
+        (void)broker_settings_check_all(bs, has_topology, report);
+    }
+    mem_free(loader.entries);
+    arena_free(&loader.arena);
+    return report->totals[CONFIG_ERROR] == 0;
+}

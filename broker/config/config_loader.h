@@ -1,0 +1,62 @@
+/* Loads the static configuration from all of its sources.
+ *
+ * Happy path: collect the entries of the file, the environment and the command line, where a later
+ * entry replaces an earlier one -> resolve ${...} variables -> parse the values -> read the JAAS
+ * file -> check the constraints between settings.
+ * Failure modes: loading continues after a mistake, so that one run reports all of them. */
+#ifndef BROKER_CONFIG_CONFIG_LOADER_H
+#define BROKER_CONFIG_CONFIG_LOADER_H
+
+#include "broker/config/broker_config.h"
+
+struct config_sources {
+    const char *file; /* Java properties if the name ends in ".properties", else INI; or NULL */
+    const char *const *environment; /* "NAME=VALUE" strings that end with NULL; or NULL */
+    const char *data_dir;           /* --data-dir, or NULL */
+    const char *cluster_id;         /* --cluster-id, or NULL */
+    const char *const *assignments; /* the "KEY=VALUE" arguments of --set */
+    size_t assignment_count;
+    /* Appends a file's contents to `out`. The error message names the path. */
+    enum err (*read_file)(void *ctx, const char *path, struct bytes *out, struct err_text *text);
+    void *ctx;
+};
+
+enum config_severity {
+    CONFIG_ERROR, /* The settings cannot be used. */
+    /* A security setting is probably misspelt. As in Kafka, the node can start without it. */
+    CONFIG_INSECURE,
+    CONFIG_WARNING,
+    CONFIG_SEVERITIES,
+};
+
+struct config_problem {
+    enum config_severity severity;
+    struct err_text message; /* never contains a password */
+};
+
+/* The problems in the order in which they were found. A zeroed struct is empty. */
+struct config_report {
+    struct config_problem *items;
+    size_t count;
+    size_t capacity;
+    size_t totals[CONFIG_SEVERITIES];
+    bool has_topology; /* The roles, listeners and voters are valid, despite any other errors. */
+};
+
+void config_report_add(struct config_report *report, enum config_severity severity, const char *fmt,
+                       ...) __attribute__((format(printf, 3, 4)));
+void config_report_free(struct config_report *report);
+
+bool config_file_is_properties(const char *path);
+
+/* Loads `sources` into the new settings `bs` and checks them, adding every problem to the empty
+ * `report`. Returns false if there is a CONFIG_ERROR; the parsed fields of `bs` are then invalid.
+ */
+bool broker_settings_load(struct broker_settings *bs, const struct config_sources *sources,
+                          struct config_report *report);
+
+/* Appends a "NAME=VALUE  # SOURCE" line for each static setting of the checked `bs`, with passwords
+ * hidden. The settings that have their default value come last. */
+void broker_settings_print(const struct broker_settings *bs, struct bytes *out);
+
+#endif

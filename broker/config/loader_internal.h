@@ -1,0 +1,48 @@
+/* The state that the stages of broker_settings_load() share. */
+#ifndef BROKER_CONFIG_LOADER_INTERNAL_H
+#define BROKER_CONFIG_LOADER_INTERNAL_H
+
+#include "broker/config/config_loader.h"
+
+/* A setting that has not been parsed yet. */
+struct config_entry {
+    const char *name;
+    const char *value;
+    const char *origin; /* "FILE:LINE", "$KAFKA_NAME" or an option */
+    enum setting_source source;
+};
+
+struct config_loader {
+    struct broker_settings *settings;
+    const struct config_sources *sources;
+    struct config_report *report;
+    struct arena arena; /* holds all strings */
+    struct config_entry *entries;
+    size_t count;
+    size_t capacity;
+    bool is_properties;
+};
+
+/* Copies `entry` into the loader, replacing an entry of the same name. */
+void loader_put(struct config_loader *loader, struct config_entry entry);
+/* Returns the entry `name`, which is valid until the next loader_put(), or NULL. */
+struct config_entry *loader_find(const struct config_loader *loader, const char *name);
+/* Returns the contents of a text file, or NULL with a message in `text`. */
+char *loader_read_text(struct config_loader *loader, const char *path, struct err_text *text);
+/* Like loader_read_text, but removes the line ends at the end of the file. */
+char *loader_read_secret(struct config_loader *loader, const char *path, struct err_text *text);
+
+/* Returns the value of an environment variable, or NULL. */
+const char *loader_getenv(const struct config_loader *loader, const char *name);
+void loader_add_environment(struct config_loader *loader);
+
+/* Returns true for the config.providers.ALIAS.* names that define a provider. */
+bool loader_is_provider_option(const char *name);
+/* Returns the entry's value with its variables replaced, or NULL with a message in `text`. */
+const char *loader_resolve_variables(struct config_loader *loader, const struct config_entry *entry,
+                                     struct err_text *text);
+
+/* Reports that an entry from a properties file or the environment is not a setting. */
+void loader_report_unknown(struct config_loader *loader, const struct config_entry *entry);
+
+#endif

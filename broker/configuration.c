@@ -1,0 +1,143 @@
+#include "broker/configuration.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "broker/config/config_loader.h"
+#include "broker/os/log_output.h"
+
+static enum err read_file(void *ctx, const char *path, struct bytes *out, struct err_text *text)
+{
+    enum { CONFIG_MAX_BYTES = 1 << 20 };
+    return env_fs_read_file(ctx, path, CONFIG_MAX_BYTES, out, text);
+}
+
+static struct broker_settings *read_sources(struct os *os, const struct options *options,
+                                            struct config_report *report)
+{
+    const struct config_sources sources = {
+        .file = options->config,
+        .environment = (const char *const *)environ,
+        .data_dir = options->data_dir,
+        .cluster_id = options->cluster_id,
+        .assignments = options->sets,
+        .assignment_count = (size_t)options->set_count,
+        .read_file = read_file,
+        .ctx = os_fs(os),
+    };
+    struct broker_settings *settings = broker_settings_new();
+    settings->host_name = os_host_name;
+    (void)broker_settings_load(settings, &sources, report);
+    return settings;
+}
+
+/* Logs and frees the report. Returns `settings` if they are usable, and otherwise frees them. */
+static struct broker_settings *finish_load(struct broker_settings *settings,
+                                           struct config_report *report, bool is_strict,
+                                           const struct logger *logger)
+{
+    /* The most severe problems come last, where `systemctl status` shows them. */
+    for (int severity = CONFIG_SEVERITIES; severity-- > 0;) {
+        for (size_t i = 0; i < report->count; i++) {
+            if ((int)report->items[i].severity == severity) {
+                logger_line(logger, severity == CONFIG_WARNING ? LOGGER_WARN : LOGGER_ERROR, "%s",
+                            report->items[i].message.text);
+            }
+        }
+    }
+    if (report->totals[CONFIG_ERROR] > 0 || (is_strict && report->totals[CONFIG_INSECURE] > 0)) {
+        broker_settings_free(settings);
+        settings = NULL;
+    }
+    config_report_free(report);
+    return settings;
+}
+
+struct broker_settings *configuration_load(struct os *os, const struct options *options,
+                                           const struct logger *logger)
+{
+    struct config_report report = {0};
+    return finish_load(read_sources(os, options, &report), &report, false, logger);
+}
+
+void configuration_apply_logging(const struct broker_settings *settings,
+                                 const struct options *options, struct logger *logger)
+{
+    const char *name =
+        options->verbose ? "debug" : settings_string(settings->values, "logger.level");
+    for (enum logger_level level = LOGGER_ERROR; level <= LOGGER_DEBUG; level++) {
+        if (strcasecmp(name, logger_level_name(level)) == 0) {
+            logger->level = level;
+        }
+    }
+    const char *format = settings_string(settings->values, "logger.format");
+    log_output_configure((struct log_output_config){
+        .format = strcmp(format, "json") == 0   ? LOG_OUTPUT_JSON
+                  : strcmp(format, "text") == 0 ? LOG_OUTPUT_TEXT
+                                                : LOG_OUTPUT_AUTO,
+        .node_id = settings->node_id,
+        .limit_repeats = logger->level != LOGGER_DEBUG,
+    });
+}
+
+/* Logs what a reader of the configuration file would not expect. */
+static void log_notes(const struct broker_settings *settings, const struct options *options,
+                      const struct logger *logger)
+{
+    struct bytes names = {0};
+    size_t count = broker_settings_list_ignored(settings, &names);
+    if (count > 0) {
+        logger_info(logger,
+                    "settings: %zu ignored because they have no effect in Barnabas (see "
+                    "--help=settings): %s",
+                    count, (const char *)names.data);
+    }
+    names.size = 0;
+    for (size_t i = 0; i < settings_count(settings->values); i++) {
+        struct setting_info info = settings_info(settings->values, i);
+        if (info.source == SETTING_FROM_ENVIRONMENT && info.origin[0] == '$') {
+            bytes_printf(&names, "%s%s", names.size > 0 ? ", " : "", info.name);
+        }
+    }
+    if (names.size > 0) {
+        logger_info(logger, "settings: taken from the environment: %s", (const char *)names.data);
+    }
+    bytes_free(&names);
+    if (options->config != NULL && config_file_is_properties(options->config) &&
+        (settings->roles & BROKER_ROLE_BROKER) &&
+        !settings_is_set(settings->values, "log.flush.interval.messages")) {
+        logger_info(logger,
+                    "settings: unlike Apache Kafka, Barnabas syncs each write to disk before "
+                    "acknowledging it; for Kafka's behaviour, set "
+                    "log.flush.interval.messages=9223372036854775807");
+    }
+}
+
+static void print_message(void *ctx, const struct logger_record *record)
+{
+    (void)ctx;
+    fprintf(stderr, "%s %s\n", logger_level_name(record->level), record->message);
+}
+
+struct broker_settings *configuration_load_initial(struct os *os, const struct options *options,
+                                                   struct logger *logger)
+{
+    struct config_report report = {0};
+    struct broker_settings *settings = read_sources(os, options, &report);
+    struct err_text text = {""};
+    if (options->check_config || options->print_config) {
+        logger->sink = print_message;
+    } else {
+        configuration_apply_logging(settings, options, logger);
+    }
+    if (options->check_config && report.has_topology &&
+        broker_check_certificates(os_env(os), settings, &text) != ERR_NONE) {
+        config_report_add(&report, CONFIG_ERROR, "%s", text.text);
+    }
+    if (report.totals[CONFIG_ERROR] == 0) {
+        log_notes(settings, options, logger);
+    }
+    return finish_load(settings, &report, options->check_config, logger);
+}

@@ -1,0 +1,22 @@
+/* Connects the configuration loader to this process: its arguments, environment, files and log. */
+#ifndef BROKER_CONFIGURATION_H
+#define BROKER_CONFIGURATION_H
+
+#include "broker/config/broker_config.h"
+#include "broker/options.h"
+#include "broker/os/os.h"
+
+/* Loads and checks the file, the environment and the command line, and logs every problem. Returns
+ * settings that the caller frees, or NULL after an error. Blocks while it reads files. */
+struct broker_settings *configuration_load(struct os *os, const struct options *options,
+                                           const struct logger *logger);
+/* Like configuration_load, but first applies the logging settings, and also logs the settings that
+ * have no effect. With --check-config it checks the certificates, and fails if a security setting
+ * is misspelt. */
+struct broker_settings *configuration_load_initial(struct os *os, const struct options *options,
+                                                   struct logger *logger);
+/* Applies logger.level and logger.format. --verbose overrides the level. */
+void configuration_apply_logging(const struct broker_settings *settings,
+                                 const struct options *options, struct logger *logger);
+
+#endif

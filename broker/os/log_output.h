@@ -1,0 +1,28 @@
+/* The destination of os_logger(): standard error or the systemd journal. The state is process-wide,
+ * and all functions are thread-safe. */
+#ifndef BROKER_OS_LOG_OUTPUT_H
+#define BROKER_OS_LOG_OUTPUT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum log_output_format {
+    LOG_OUTPUT_AUTO, /* journal entries if standard error is the journal, and otherwise text */
+    LOG_OUTPUT_TEXT,
+    LOG_OUTPUT_JSON,
+};
+
+struct log_output_config {
+    enum log_output_format format;
+    int32_t node_id;
+    bool limit_repeats; /* see log_repeats.h */
+};
+
+/* Applies `config` to later messages. From the first call on, a slow reader no longer delays the
+ * threads that log, and the process must call log_output_close() before it exits. */
+void log_output_configure(struct log_output_config config);
+/* Writes the queued messages and the pending counts of repeats. Gives up if the reader accepts
+ * nothing for two seconds. Nothing may be logged afterwards. */
+void log_output_close(void);
+
+#endif

@@ -1,0 +1,23 @@
+/* A parser for properties files, compatible with java.util.Properties. */
+#ifndef COMMON_BASE_PROPERTIES_H
+#define COMMON_BASE_PROPERTIES_H
+
+#include <stddef.h>
+
+#include "common/base/err.h"
+
+/* Receives an entry in UTF-8, and the line on which it starts. The strings are valid only during
+ * the call. An error stops the parser. */
+typedef enum err (*properties_entry)(void *ctx, int line, const char *key, const char *value,
+                                     struct err_text *text);
+
+/* Parses ISO 8859-1 `data`, which is how Kafka reads broker and client configurations. Returns the
+ * callback's error, or ERR_INVALID with `text` set to "FILE:LINE: ...". Unlike Java, it rejects
+ * U+0000, which would shorten a C string. */
+enum err properties_read(const char *file, const char *data, size_t size, properties_entry entry,
+                         void *ctx, struct err_text *text);
+/* Like properties_read, for UTF-8 `data`. */
+enum err properties_read_utf8(const char *file, const char *data, size_t size,
+                              properties_entry entry, void *ctx, struct err_text *text);
+
+#endif

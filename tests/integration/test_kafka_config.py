@@ -1,0 +1,83 @@
+"""Runs barnabasd on a configuration that was written for Apache Kafka."""
+import glob
+import os
+import subprocess
+import unittest
+
+import cluster_fixture
+from cluster_fixture import BARNABASD, Broker, free_ports
+
+LOGIN = ['-Xsecurity.protocol=SASL_PLAINTEXT', '-Xsasl.mechanism=PLAIN', '-Xsasl.username=app', '-Xsasl.password=hush']
+
+
+class PropertiesBroker(Broker):
+    def arguments(self):
+        with open(self.root + '/server.properties', 'w') as file:
+            file.write('\n'.join([f'log.dirs={self.data}', f'metadata.log.dir={self.root}/metadata',
+                                  f'listeners=PLAINTEXT\\://\\\n    {self.address}', *self.settings]))
+        return [BARNABASD, '--config', file.name]
+
+    def run(self, *args, **environment):
+        return subprocess.run(self.arguments() + list(args), capture_output=True, text=True, timeout=60,
+                              env=dict(os.environ, **environment))
+
+
+class KafkaConfig(unittest.TestCase):
+    def setUp(self):
+        self.broker = PropertiesBroker()
+        self.metadata = self.broker.root + '/metadata'
+        self.addCleanup(self.broker.close)
+
+    def test_separate_metadata_directory(self):
+        broker = self.broker
+        broker.settings.append('num.partitions=4')
+        broker.start()
+        for partition in '0123':
+            broker.kcat('-P', '-t', 't', '-p', partition, data=b'x\n')
+        broker.kill9()
+        self.assertEqual(broker.start().kcat('-C', '-t', 't', '-e', '-q'), b'x\n' * 4)
+        self.assertEqual(broker.stop(), 0)
+        self.assertEqual(glob.glob('*-[0-9]', root_dir=self.metadata), ['__cluster_metadata-0'])
+        for settings, message in ((['metadata.log.dir=' + broker.root + '/unmounted'], 'is not formatted'),
+                                  (['metadata.log.dir=', f'log.dirs={broker.data},{self.metadata}'], 'holds __cluster_metadata-0')):
+            broker.settings = settings
+            done = broker.run()
+            self.assertEqual(done.returncode, 3)
+            self.assertIn(message, done.stderr)
+        self.assertEqual(sorted(glob.glob('*-[0-9]', root_dir=broker.data)), ['t-0', 't-1', 't-2', 't-3'])
+
+    def test_controller_recovers_despite_a_stale_marker(self):
+        """An Apache Kafka 4.4.0 controller leaves the marker in place while it runs."""
+        broker = self.broker
+        broker.settings = ['process.roles=controller', 'listeners=CONTROLLER://' + broker.address]
+        broker.start().wait_log('registered controller')
+        self.assertEqual(broker.stop(), 0)
+        self.assertTrue(os.path.exists(self.metadata + '/.kafka_cleanshutdown'))
+        with open(self.metadata + '/__cluster_metadata-0/' + '0' * 20 + '.log', 'ab') as segment:
+            segment.write(bytes(7))
+        broker.start().wait_log('truncated 7 bytes')
+
+    def test_jaas_file(self):
+        broker = self.broker
+        with open(broker.root + '/jaas.conf', 'w') as file:
+            file.write('KafkaServer {\n org.apache.kafka.common.security.plain.PlainLoginModule required\n user_app="hush";\n};\n')
+        broker.settings = [f'listeners=SASL_PLAINTEXT://{broker.address},PLAINTEXT://127.0.0.1:{free_ports(1)[0]}',
+                           'sasl.enabled.mechanisms=PLAIN', 'java.security.auth.login.config=' + file.name]
+        self.assertIn(b'1 brokers', broker.start().kcat('-L', '-m', '60', *LOGIN))
+
+    def test_misspelt_security_setting_fails_only_the_check(self):
+        self.broker.settings = ['zookeeper.connect=a']
+        self.assertEqual(self.broker.run('--check-config').returncode, 0)
+        self.broker.settings = ['ssl.client.aut=required']
+        self.assertEqual(self.broker.run('--check-config').returncode, 2)
+        self.assertRegex(self.broker.start().log(), 'ERROR .*SECURITY SETTING NOT APPLIED')
+
+    def test_print_config(self):
+        lines = self.broker.run('--print-config', KAFKA_SSL_KEY_PASSWORD='hush', KAFKA_ADVERTISED_LISTENERS='PLAINTEXT://:1').stdout
+        self.assertIn('ssl.key.password=(hidden)  # $KAFKA_SSL_KEY_PASSWORD\n', lines)
+        self.assertRegex(lines, r'advertised.listeners=PLAINTEXT://[^:]+:1 ')
+
+
+if __name__ == '__main__':
+    cluster_fixture.need('kcat')
+    unittest.main()

@@ -1,0 +1,244 @@
+/* Tests loading from files, the environment and arguments. The conventions are those of Apache
+ * Kafka 4.3.1: KafkaDockerWrapper, ConfigTransformer and JaasContext. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "broker/config/sasl_config.h"
+#include "tests/unit/config/load_fixture.h"
+
+#define LIST(...) ((const char *[]){__VA_ARGS__, NULL})
+#define BASE      "log.dirs=/d\nlisteners=PLAINTEXT://:1\n"
+#define PROVIDER  "org.apache.kafka.common.config.provider."
+#define PLAIN     "org.apache.kafka.common.security.plain.PlainLoginModule required "
+
+static struct broker_settings *bs;
+static struct config_report report;
+
+static int reset(void **state)
+{
+    (void)state;
+    broker_settings_free(bs);
+    bs = NULL;
+    config_report_free(&report);
+    return 0;
+}
+
+static const char *host_name(void)
+{
+    return "node.example";
+}
+
+/* The first of `files` is the configuration file. */
+static bool load(const char **files, const char **environment, const char *assignment)
+{
+    reset(NULL);
+    bs = broker_settings_new();
+    bs->host_name = host_name;
+    const struct config_sources sources = {.file = files[0],
+                                           .environment = environment,
+                                           .assignments = &assignment,
+                                           .assignment_count = assignment != NULL,
+                                           .read_file = read_fake_file,
+                                           .ctx = files};
+    return broker_settings_load(bs, &sources, &report);
+}
+
+/* Every secret in these tests contains "hush". */
+static void assert_problems(const char **expected)
+{
+    for (size_t i = 0; i < report.count; i++, expected++) {
+        const char *message = report.items[i].message.text;
+        if (*expected == NULL || strstr(message, *expected) == NULL ||
+            strstr(message, "hush") != NULL) {
+            fail_msg("unexpected problem %zu: %s", i, message);
+        }
+    }
+    assert_null(*expected);
+}
+
+static void assert_printed(const char **lines)
+{
+    struct bytes out = {0};
+    broker_settings_print(bs, &out);
+    bytes_append(&out, "", 1);
+    assert_null(strstr((char *)out.data, "hush"));
+    for (; *lines != NULL; lines++) {
+        if (strstr((char *)out.data, *lines) == NULL) {
+            fail_msg("missing %s in %.900s", *lines, (char *)out.data);
+        }
+    }
+    bytes_free(&out);
+}
+
+static void properties_tolerate_unknown_and_repeated_keys(void **state)
+{
+    (void)state;
+    assert_true(
+        load(LIST("s.properties", BASE "! comment\nnum.partitions 2\nnum.partitions \\\n : 3 \n"
+                                       "broker.rack=a\\:\\u00\\\n  "
+                                       "e9\nzookeeper.ssl.keystore.password=hush\nsecurity."
+                                       "protocol=SSL\nlog.segmnt.bytes=1\nhush\n"),
+             NULL, NULL));
+    assert_problems(LIST(":5: num.partitions replaces", "'zookeeper.ssl", "'security.protocol'",
+                         "mean 'log.segment.bytes'", ":12: ignoring a line"));
+    assert_int_equal(report.totals[CONFIG_WARNING], 5);
+    assert_printed(LIST("num.partitions=3  # s.properties:5\n", "broker.rack=a:\xc3\xa9 ",
+                        "advertised.listeners=PLAINTEXT://node.example:1  # derived\n"));
+}
+
+static void misspelt_security_settings_stand_out(void **state)
+{
+    (void)state;
+    assert_true(
+        load(LIST("s.properties",
+                  BASE "authoriser.class.name=a\nauthorizer.class=a\nssl.client.authentication=a\n"
+                       "listener.name.a.ssl.cleint.auth=a\nlisteners.name.a.ssl.client.auth=a\n"),
+             LIST("KAFKA_SUPER_USER=a"), NULL));
+    assert_int_equal(report.totals[CONFIG_INSECURE], 6);
+}
+
+static void all_errors_are_reported(void **state)
+{
+    (void)state;
+    assert_false(load(
+        LIST("b.ini",
+             "one\ntwo\nnode.id=1\nnode.id=2\nnum.partitions=x\nnum.partitons=1\nssl.provider=a\n"
+             "listeners=PLAINTEXT://a\ncontroller.quorum.voters=a\nlog.dirs=/a,/a/"
+             "\nbroker.session.timeout.ms=5\n"),
+        NULL, "oops"));
+    assert_problems(LIST(
+        ":1: expected KEY", ":2: expected KEY", ":4: node.id is given twice (first at b.ini:3)",
+        "--set oops", ":5: num.partitions", ":6: unknown setting", ":7: ssl.provider",
+        ":8: listeners", ":9: controller.quorum", ":10: log.dirs", "more than half"));
+    /* The default of a rejected value causes no further errors. */
+    assert_false(load(LIST("b.ini", "node.id=two\ncontroller.quorum.voters=2@a:1\n"), NULL, NULL));
+    assert_problems(LIST(":1: node.id"));
+}
+
+static void environment_overrides_the_file_but_not_arguments(void **state)
+{
+    (void)state;
+    assert_true(
+        load(LIST("b.ini", "node.id=1\nnum.partitions=x\nbroker.rack=r\n", "/etc/kafka/secrets/key",
+                  "hush\n"),
+             LIST("KAFKA_NODE_ID=2", "KAFKA_CFG_NUM_PARTITIONS=2",
+                  "KAFKA_LISTENER_NAME_A__B___C_MAX_CONNECTIONS=5",
+                  "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://:7", "KAFKA_SSL_KEY_CREDENTIALS=key",
+                  "CLUSTER_ID=c", "KAFKA_HEAP_OPTS=-Xmx1g", "KAFKA_PORT=tcp://10.0.0.1:9092",
+                  "KAFKA_PORT_9092_TCP_ADDR=10.0.0.1", "KAFKA_UI_SERVICE_HOST=10.0.0.1",
+                  "KAFKA_SERVICE_PORT_TLS=1", "KAFKA_ZOOKEEPER_CONNECT=a"),
+             "node.id=3"));
+    assert_problems(LIST("$KAFKA_ZOOKEEPER_CONNECT: ignoring"));
+    assert_printed(LIST("node.id=3  # --set", "num.partitions=2  # $KAFKA_CFG_NUM_PARTITIONS",
+                        "broker.rack=r  # b.ini:3", "cluster.id=c ",
+                        "listener.name.a_b-c.max.connections=5 ", "\nlisteners=PLAINTEXT://:7 ",
+                        "PLAINTEXT://node.example:7 ", "ssl.key.password=(hidden)",
+                        "logger.level=info  # default"));
+    assert_string_equal(settings_string(bs->values, "ssl.key.password"), "hush");
+    assert_true(load(LIST(NULL), LIST("CLUSTER_ID=c"), NULL));
+    assert_string_equal(bs->cluster_id, "");
+}
+
+static bool load_with_providers(const char *assignment)
+{
+    return load(LIST("s.properties",
+                     BASE "config.providers=f, d,e,vault\n"
+                          "config.providers.f.class=" PROVIDER "FileConfigProvider\n"
+                          "config.providers.f.param.allowed.paths=/s\n"
+                          "config.providers.d.class=" PROVIDER "DirectoryConfigProvider\n"
+                          "config.providers.e.class=" PROVIDER "EnvVarConfigProvider\n"
+                          "config.providers.e.param.allowlist.pattern=A.*\n"
+                          "config.providers.vault.class=com.example.Vault\n",
+                     "/s/p", "k=\xc3\xa9\nother=hush", "/s/n", "v\n"),
+                LIST("A=${e:A}", "BA=b", "CREDENTIALS_DIRECTORY=/s"), assignment);
+}
+
+static void variables_are_resolved(void **state)
+{
+    (void)state;
+    assert_true(load_with_providers("broker.rack=${f:/s/p:k} ${d:/s:n} ${e:A} ${env:BA} "
+                                    "${credential:n} ${CREDENTIALS_DIRECTORY} ${x} ${y:z} ${"));
+    assert_problems(LIST("literal text"));
+    assert_string_equal(settings_string(bs->values, "broker.rack"),
+                        "\xc3\xa9 v\n ${e:A} b v /s ${x} ${y:z} ${");
+    assert_int_equal(broker_settings_override_check(bs, "ssl.key.password", SETTING_LAYER_BROKER,
+                                                    "${e:A}", NULL),
+                     ERR_INVALID);
+    static const char *const WRONG[][2] = {
+        {"broker.rack=${f:/s/p:x}", "no property 'x'"},   {"broker.rack=${f:/s2/p:k}", "outside"},
+        {"broker.rack=${d:/s:x}", "/s/x does not exist"}, {"broker.rack=${e:BA}", "does not match"},
+        {"broker.rack=${e:AB}", "AB is not set"},         {"broker.rack=${vault:a}", "plug-ins"},
+    };
+    for (size_t i = 0; i < sizeof WRONG / sizeof WRONG[0]; i++) {
+        assert_false(load_with_providers(WRONG[i][0]));
+        assert_problems(LIST(WRONG[i][1]));
+    }
+}
+
+static bool load_with_jaas(const char *jaas)
+{
+    return load(
+        LIST("b.ini",
+             "listeners=PLAINTEXT://:1,A://:2,B://:3,C://:4\nsasl.enabled.mechanisms=PLAIN\n"
+             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,A:SASL_SSL,B:SASL_SSL,C:SASL_SSL\n"
+             "listener.name.c.plain.sasl.jaas.config=" PLAIN "user_u=c;",
+             "/j", jaas),
+        LIST("KAFKA_OPTS=-Da=b -Djava.security.auth.login.config=/j -Dc"), NULL);
+}
+
+static void jaas_file_applies_to_listeners_without_a_setting(void **state)
+{
+    (void)state;
+    assert_true(load_with_jaas("// comment\nClient { a.DigestLoginModule required p=\"};\"; };\n"
+                               "KafkaServer{ a.ScramLoginModule required; /* ; */ " PLAIN
+                               "user_u=\"a;\"; };\n"
+                               "b.KafkaServer { " PLAIN "user_u=b;};"));
+    static const char *const PASSWORDS[][2] = {{"A", "a;"}, {"B", "b"}, {"C", "c"}};
+    for (size_t i = 0; i < 3; i++) {
+        struct jaas jaas = sasl_listener_jaas(bs, PASSWORDS[i][0], SASL_PLAIN);
+        assert_string_equal(jaas_option(&jaas, "user_u"), PASSWORDS[i][1]);
+        jaas_free(&jaas);
+    }
+    assert_false(load_with_jaas("KafkaServer {\n a.Krb5LoginModule required; };"));
+    assert_problems(LIST("/j: line 2: Kerberos"));
+    assert_false(load_with_jaas("KafkaServer { " PLAIN "user_u=\"hush"));
+    assert_problems(LIST("/j: line 1: expected SECTION"));
+}
+
+static void different_defaults_are_explained(void **state)
+{
+    (void)state;
+    static const char broker[] = "process.roles=broker\ncontroller.quorum.voters=2@a:1\n";
+    assert_true(load(LIST("s.properties", broker), LIST("STATE_DIRECTORY=/v:/w"), NULL));
+    assert_problems(LIST("log.dirs is not set. The default is /v,"));
+    assert_printed(LIST("\nlisteners=PLAINTEXT://:9092 ", "\nlog.dirs=/v "));
+    assert_false(
+        load(LIST("s.properties", broker, "/tmp/kafka-logs/meta.properties", "a=b"), NULL, NULL));
+    assert_problems(LIST("which holds data"));
+    assert_true(load(LIST("s.properties", "log.dir=/a,/b/\nmetadata.log.dir=//b/."),
+                     LIST("STATE_DIRECTORY=/v"), NULL));
+    assert_problems(LIST("only on 127.0.0.1"));
+    assert_int_equal(bs->metadata_dir_index, 1);
+    assert_true(load(
+        LIST("s.properties",
+             "process.roles=controller\nlisteners=CONTROLLER://0.0.0.0:1\nmetadata.log.dir=/m"),
+        NULL, NULL));
+    assert_printed(LIST("\nlog.dirs=/m ", "CONTROLLER://node.example:1 "));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(properties_tolerate_unknown_and_repeated_keys),
+        cmocka_unit_test(misspelt_security_settings_stand_out),
+        cmocka_unit_test(all_errors_are_reported),
+        cmocka_unit_test(environment_overrides_the_file_but_not_arguments),
+        cmocka_unit_test(variables_are_resolved),
+        cmocka_unit_test(jaas_file_applies_to_listeners_without_a_setting),
+        cmocka_unit_test(different_defaults_are_explained),
+    };
+    return cmocka_run_group_tests(tests, NULL, reset);
+}
