@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/server/broker.h"
+#include "broker/monitoring.h"
 #include "broker/options.h"
 #include "broker/os/os.h"
 #include "broker/os/log_output.h"
@@ -83,11 +84,17 @@ static int run(struct os *os, const struct logger *logger, struct broker_setting
                                            .scram = options->scram,
                                            .scram_count = options->scram_count};
     struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
+    struct metrics_endpoint *endpoint = NULL;
+    struct err_text text = {""};
+    if (!options->format && !monitoring_start(os, settings, &program.broker, &endpoint, &text)) {
+        return report_error(BROKER_EXIT_REFUSED, text.text);
+    }
     program.broker = options->format ? broker_format(os_env(os), settings, &format, &callbacks)
                                      : broker_start(os_env(os), settings, &callbacks);
     os_on_signal(os, on_signal, &program);
     int code = os_run(os);
     broker_free(program.broker);
+    metrics_endpoint_close(endpoint);
     return code;
 }
 

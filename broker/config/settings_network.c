@@ -75,6 +75,10 @@ const struct setting_def table_server[] = {
            "DescribeTopicPartitions response."),
     TEXT("metric.reporters", LIST, "org.apache.kafka.common.metrics.JmxReporter", IGNORED, CLUSTER,
          "The Java classes that publish the broker's metrics to monitoring systems."),
+    TEXT("metrics.listener", STRING, "", IMPLEMENTED, OURS | UNLISTED,
+         "The HOST:PORT at which the node serves /metrics, /healthz and /readyz over HTTP, without "
+         "authentication. An empty host means all interfaces, and an empty value disables the "
+         "endpoint."),
     NUMBER("metrics.num.samples", INT, "2", 1, INT32_MAX, "", IGNORED, 0,
            "The number of sample windows that the broker keeps to compute each metric."),
     TEXT("metrics.recording.level", STRING, "INFO", IGNORED, 0,

@@ -68,6 +68,13 @@ static bool is_address_limit_list(const struct setting_value *value)
     return address_limit_find(value->string, "", &unused) != ERR_INVALID;
 }
 
+static bool is_address_or_empty(const struct setting_value *value)
+{
+    char host[ENDPOINT_HOST_BYTES];
+    uint16_t port;
+    return value->string[0] == '\0' || (host_port_parse(value->string, host, &port) && port != 0);
+}
+
 /* Additional validation rules for settings whose type, range and allowed values are not a
  * sufficient check. */
 static const struct {
@@ -87,6 +94,7 @@ static const struct {
     {"log.retention.ms", is_nonzero, "1 or more, or -1 for no limit"},
     {"max.connections.per.ip.overrides", is_address_limit_list,
      "ADDRESS:COUNT,... with IP addresses, not host names"},
+    {"metrics.listener", is_address_or_empty, "HOST:PORT, such as 127.0.0.1:9404"},
 };
 
 /* Returns true if `value` is the setting's default or is empty. Unsupported settings may be empty,

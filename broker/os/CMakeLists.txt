@@ -2,7 +2,8 @@ pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET GLOBAL libuv)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET GLOBAL libsystemd)
 # From 7.84, libcurl can initialise itself on a worker thread.
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.84)
+pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 find_package(Threads REQUIRED)
 
 module(os USES metrics env net_layers net base
-  LINKS PkgConfig::CURL PkgConfig::LIBUV PkgConfig::SYSTEMD Threads::Threads)
+  LINKS PkgConfig::CURL PkgConfig::LIBUV PkgConfig::MICROHTTPD PkgConfig::SYSTEMD Threads::Threads)

@@ -163,6 +163,12 @@ void os_tls_free(struct os *os); /* No job may be outstanding. */
  * unknown. */
 int os_raise_open_files(const struct logger *logger);
 
+struct samples;
+/* Adds the expiry of each listener's certificates. Event loop only. */
+void os_tls_add_samples(const struct os *os, struct samples *out);
+/* Adds the process's resource use. This reads /proc, so it must not run on the event loop. */
+void os_process_add_samples(struct samples *out);
+
 enum err os_download(const struct env_download *download, struct bytes *out, struct err_text *text);
 
 #endif

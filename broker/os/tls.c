@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "broker/metrics/samples.h"
 #include "broker/os/os_internal.h"
 #include "common/base/arena.h"
 #include "common/base/assert.h"
@@ -92,6 +93,20 @@ static void check_expiry(struct env_timer *timer)
                     validity.text.text);
     }
     env_timer_after(context->env, timer, DAY_MS);
+}
+
+void os_tls_add_samples(const struct os *os, struct samples *out)
+{
+    for (const struct os_tls_context *at = os->tls_contexts; at != NULL; at = at->next) {
+        struct net_tls_expiry expiry;
+        struct bytes subject = {0};
+        if (net_tls_describe_own(at->tls, &expiry, &subject)) {
+            samples_add(out, METRIC_CERTIFICATE_EXPIRY,
+                        samples_label(out, NULL, "listener", at->listener),
+                        expiry.expires_ms / 1000);
+        }
+        bytes_free(&subject);
+    }
 }
 
 static struct os_tls_context *find_context(const struct os *os, const char *listener)

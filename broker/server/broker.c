@@ -1,6 +1,7 @@
 /* Creates, stops and frees a node, and turns a fatal error into an exit code. */
 #include <stdarg.h>
 
+#include "broker/metrics/counters.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/log/batch_cache.h"
 #include "broker/server/server_internal.h"
@@ -94,6 +95,9 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     broker->registration.incarnation_id = env_random_uuid(env);
     broker->registration.broker_epoch = -1;
     broker->image = image_new();
+    if (settings_string(settings->values, "metrics.listener")[0] != '\0') {
+        env->counters = counters_new(broker->image);
+    }
     node_schedule_step(broker, node_start_dirs);
     return broker;
 }
@@ -151,6 +155,8 @@ void broker_free(struct broker *broker)
     api_free_orphans(&broker->api);
     authorizer_free(broker->api.authorizer);
     env_post_cancel(broker->env, &broker->step);
+    counters_free(broker->env->counters);
+    broker->env->counters = NULL;
     image_free(broker->image);
     image_free(broker->loading);
     image_free(broker->bootstrap);

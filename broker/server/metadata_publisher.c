@@ -3,6 +3,7 @@
  * During the replay at startup, changes are not published. When the replay reaches this broker's
  * registration, the whole image is published, and after that each committed batch. */
 
+#include "broker/metrics/counters.h"
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
@@ -30,6 +31,7 @@ static void publish(struct broker *broker, const struct image_delta *delta)
     transactions_set_image(
         broker->transactions, broker->image,
         settings_bool(broker->settings->values, "transaction.partition.verification.enable"));
+    counters_remove_deleted(broker->env->counters, delta);
     publish_to_groups(broker, delta);
     replicas_apply(broker->replicas, broker->image, delta);
 }

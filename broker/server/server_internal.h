@@ -254,6 +254,7 @@ struct broker {
     struct warning_limit dropped_warning;
     struct warning_limit fenced_warning;
     struct warning_limit auto_create_warning;
+    struct warning_limit group_lag_warning;
 
     struct node_preflight *preflight; /* Set while the metadata on disk is being checked. */
     struct controller_feature features[NODE_FEATURES_MAX];

@@ -6,6 +6,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/server/quorum_client.h"
 #include "broker/server/replica_client.h"
+#include "broker/server/scrape/scrape.h"
 #include "common/base/assert.h"
 
 static void finish_shutdown(struct broker *broker);
@@ -121,6 +122,7 @@ static void on_replicas_closed(void *ctx)
 
 void node_cancel_tasks(struct broker *broker)
 {
+    scrape_finish(broker);
     cluster_id_cancel(broker);
     liveness_probe_cancel_all(broker);
     endpoint_verifier_stop(broker);

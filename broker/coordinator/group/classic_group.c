@@ -13,6 +13,7 @@ static struct group_summary summarize(const struct group *base)
     return (struct group_summary){
         .state = names[group->state],
         .protocol_type = group->protocol_type != NULL ? group->protocol_type : "",
+        .member_count = group->member_count,
         .empty = empty,
         .retention_start_ms = idle && group->protocol_type != NULL   ? group->state_timestamp_ms
                               : idle || group->state == GROUP_STABLE ? 0

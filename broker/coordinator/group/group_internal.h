@@ -45,6 +45,7 @@ struct group_shard {
     struct group *last_found; /* Saves hashing the ID for each record of a commit. May be NULL. */
     struct pending_offsets pending_offsets;
     struct coordinator_timer expiry;
+    struct shard_scan scan;
 };
 
 struct group {
@@ -71,6 +72,7 @@ void string_set_free(struct string_set *set);
 struct group_summary {
     const char *state; /* A static string, as in ListGroups. */
     const char *protocol_type;
+    int32_t member_count;
     bool empty; /* The group may be deleted. */
     /* The Unix time from which offset retention counts at the earliest. 0 means that only the
      * commit time matters, and INT64_MAX suspends the expiry of the group and its offsets. */

@@ -130,6 +130,7 @@ void group_free(struct group *group, int16_t error)
         group->type->free(group, error);
     }
     offsets_free(&group->offsets);
+    shard_scan_skip(&group->shard->scan, group, &group->hh);
     HASH_DEL(group->shard->groups, group);
     group->shard->last_found = NULL;
     mem_free(group->id);

@@ -97,6 +97,27 @@ struct committed_offset *offsets_find(const struct group_offsets *offsets, struc
     return found != NULL ? find_partition(found, partition, &index) : NULL;
 }
 
+const struct committed_offset *offsets_after(const struct group_offsets *offsets,
+                                             struct wire_str *topic, int32_t partition)
+{
+    int32_t topic_index;
+    int32_t index = 0;
+    const struct topic_offsets *found = find_topic(offsets, *topic, &topic_index);
+    if (found != NULL && find_partition(found, partition, &index) != NULL) {
+        index++;
+    }
+    if (found != NULL && index == found->count) {
+        topic_index++;
+        index = 0;
+    }
+    if (topic_index == offsets->count) {
+        return NULL;
+    }
+    found = offsets->topics[topic_index];
+    *topic = (struct wire_str){found->name, found->name_size};
+    return found->partitions[index];
+}
+
 static struct topic_offsets *get_or_create_topic(struct group_offsets *offsets,
                                                  struct wire_str name)
 {

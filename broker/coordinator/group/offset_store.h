@@ -55,6 +55,10 @@ struct pending_offsets {
 /* Returns NULL if the partition has neither a committed offset nor a pending commit. */
 struct committed_offset *offsets_find(const struct group_offsets *offsets, struct wire_str topic,
                                       int32_t partition);
+/* Returns the first entry that sorts after a partition, which need not exist, and points *topic at
+ * that entry's topic name. Returns NULL if there is none. */
+const struct committed_offset *offsets_after(const struct group_offsets *offsets,
+                                             struct wire_str *topic, int32_t partition);
 /* Stores a copy of a non-transactional commit whose record is known to be committed. */
 void offsets_set(struct group_offsets *offsets, const struct offset_commit_key *key,
                  const struct offset_commit_value *value);

@@ -48,6 +48,7 @@ struct txn_shard {
     struct transaction *txns; /* Keyed by transactional ID. */
     struct coordinator_timer timeout_check;
     struct coordinator_timer expiry_check;
+    struct shard_scan scan;
 };
 
 struct txn_partition {

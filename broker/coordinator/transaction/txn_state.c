@@ -111,6 +111,7 @@ struct transaction *txn_find(struct txn_shard *shard, struct wire_str id)
 void txn_free(struct transaction *txn)
 {
     ASSERT(txn->completion == NULL);
+    shard_scan_skip(&txn->shard->scan, txn, &txn->hh);
     HASH_DEL(txn->shard->txns, txn);
     mem_free(txn->partitions.items);
     mem_free(txn);

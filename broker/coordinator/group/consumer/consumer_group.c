@@ -74,8 +74,10 @@ static struct group_summary summarize(const struct group *base)
                         : group->epoch > group->assignment_epoch ? "Assigning"
                         : consumer_group_is_stable(group)        ? "Stable"
                                                                  : "Reconciling";
-    return (struct group_summary){
-        .state = state, .protocol_type = "consumer", .empty = group->members == NULL};
+    return (struct group_summary){.state = state,
+                                  .protocol_type = "consumer",
+                                  .member_count = (int32_t)HASH_COUNT(group->members),
+                                  .empty = group->members == NULL};
 }
 
 static int16_t wrong_epoch_error(const struct consumer_member *member)

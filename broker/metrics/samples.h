@@ -1,0 +1,55 @@
+/* The result of one scrape, and its rendering in the Prometheus text format 0.0.4.
+ *
+ * The event loop adds samples in any order, at 24 bytes each. They do not point into the broker's
+ * state, so the HTTP thread can then take them over, format them and free them. */
+#ifndef BROKER_METRICS_SAMPLES_H
+#define BROKER_METRICS_SAMPLES_H
+
+#include <stdbool.h>
+
+#include "broker/metrics/histogram.h"
+#include "broker/metrics/metric_table.h"
+#include "common/base/arena.h"
+#include "common/base/buf.h"
+
+struct labels; /* An immutable list of labels. NULL is the empty list. */
+
+/* A zeroed struct is empty. Freeing the arena frees everything. */
+struct samples {
+    struct arena arena;
+    struct sample_block *first[METRICS];
+    struct sample_block *last[METRICS];
+    int64_t work; /* An estimate of the effort so far, in units of adding one sample. */
+};
+
+/* Returns `parent` with one more label. `name` must be static. `value` is copied and escaped, and
+ * any bytes that are not UTF-8 are replaced. */
+const struct labels *samples_label(struct samples *samples, const struct labels *parent,
+                                   const char *name, const char *value);
+
+void samples_add(struct samples *samples, enum metric metric, const struct labels *labels,
+                 int64_t value);
+void samples_add_real(struct samples *samples, enum metric metric, const struct labels *labels,
+                      double value);
+/* Adds a sample that has the label `partition` in addition to `labels`. */
+void samples_add_partition(struct samples *samples, enum metric metric, const struct labels *labels,
+                           int32_t partition, int64_t value);
+/* Adds the buckets, the sum and the count, in seconds. */
+void samples_add_histogram(struct samples *samples, enum metric metric, const struct labels *labels,
+                           const struct histogram *histogram);
+/* Adds the six quantiles that Kafka reports, in milliseconds. */
+void samples_add_quantiles(struct samples *samples, enum metric metric, const struct labels *labels,
+                           const struct histogram *histogram);
+
+/* A position in the rendered text. A zeroed struct is the beginning. */
+struct samples_cursor {
+    int metric;
+    const struct sample_block *block;
+    int index;
+};
+
+/* Appends whole lines until `out` holds at least `size` bytes or the text ends. */
+void samples_render(const struct samples *samples, struct samples_cursor *cursor, struct bytes *out,
+                    size_t size);
+
+#endif

@@ -1,0 +1,31 @@
+/* Serves /metrics, /healthz and /readyz over HTTP.
+ *
+ * The HTTP server has its own thread, so it responds even if the event loop is stuck. A timer on
+ * the event loop publishes the node's status, and starts a scrape if a client is waiting for one.
+ * Clients therefore cannot wake the event loop. */
+#ifndef BROKER_OS_METRICS_ENDPOINT_H
+#define BROKER_OS_METRICS_ENDPOINT_H
+
+#include "broker/metrics/samples.h"
+#include "broker/os/os.h"
+
+/* The callbacks run on the event loop. */
+struct metrics_endpoint_config {
+    const char *host; /* "" means all interfaces. */
+    uint16_t port;
+    int64_t stall_limit_ms; /* The node is unhealthy once its event loop has stalled this long. */
+    /* Returns NULL if the node is ready, or else the reason as a static string. */
+    const char *(*unready_reason)(void *ctx);
+    /* Adds the node's samples and then posts `done`. Calls do not overlap. */
+    void (*scrape)(void *ctx, struct samples *samples, struct env_post *done);
+    void *ctx;
+};
+
+/* Binds the address and starts serving. On failure, returns NULL and sets `text`. */
+struct metrics_endpoint *metrics_endpoint_open(struct os *os,
+                                               const struct metrics_endpoint_config *config,
+                                               struct err_text *text);
+/* Accepts NULL. Any scrape must have posted its `done` callback. */
+void metrics_endpoint_close(struct metrics_endpoint *endpoint);
+
+#endif

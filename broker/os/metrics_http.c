@@ -1,0 +1,409 @@
+/* The HTTP server of the metrics endpoint. One thread runs libmicrohttpd, and each connection
+ * carries one request.
+ *
+ * Happy path: a request for /metrics is suspended until the event loop completes a scrape. All
+ * waiting clients share that snapshot, which is formatted piece by piece as each client reads.
+ *
+ * Failure modes: the limits below bound the descriptors, memory and CPU time that clients can use.
+ * Neither silent nor slowly reading clients can keep a health check from being accepted. */
+#include "broker/os/metrics_http.h"
+
+#include <errno.h>
+#include <microhttpd.h>
+#include <netdb.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "broker/os/os_internal.h"
+
+enum {
+    CLIENTS_MAX = 24,  /* A further connection closes the oldest one that is not a scraper. */
+    SCRAPERS_MAX = 8,  /* Further requests for /metrics get status 503. */
+    SNAPSHOTS_MAX = 3, /* While this many are being sent, new clients share the latest. */
+    REQUEST_TIMEOUT_MS = 5000,
+    RESPONSE_TIMEOUT_MS = 30000,
+    /* Scrapes are spaced by this multiple of the CPU time that the thread has used in between. */
+    PAUSE_FACTOR = 5,
+    PAUSE_MAX_MS = 4000,
+    POLL_MS = 50,
+    CHUNK_BYTES = 32 << 10,
+};
+
+struct snapshot {
+    struct samples samples;
+    struct list node;
+    int refs;
+};
+
+struct client {
+    struct list node;
+    struct MHD_Connection *connection;
+    int64_t deadline_ms;
+    bool is_scraper;
+    bool is_suspended;
+    struct snapshot *snapshot;
+    struct samples_cursor cursor;
+    struct bytes unsent;
+};
+
+/* The event loop owns `collecting` in the state SCRAPE_RUNNING, and the HTTP thread otherwise. */
+enum scrape_state { SCRAPE_IDLE, SCRAPE_WANTED, SCRAPE_RUNNING, SCRAPE_DONE };
+
+struct metrics_http {
+    const struct env *env;
+    int64_t stall_limit_ms;
+    pthread_t thread;
+    int wake_fd;
+    _Atomic bool stopping;
+    _Atomic int64_t last_tick_ms;
+    const char *_Atomic unready_reason;
+    _Atomic enum scrape_state scrape_state;
+    struct snapshot *collecting;
+    /* Only the HTTP thread uses the remaining fields. The lists are ordered oldest first. */
+    struct MHD_Daemon *daemon;
+    struct list clients;
+    struct list snapshots;
+    int scraper_count;
+    int snapshot_count;
+    int64_t last_scrape_ms;
+    int64_t last_scrape_cpu_us;
+};
+
+static int64_t now_ms(const struct metrics_http *http)
+{
+    return env_stopwatch_us(http->env) / 1000;
+}
+
+static bool loop_is_stuck(const struct metrics_http *http)
+{
+    return now_ms(http) - http->last_tick_ms > http->stall_limit_ms;
+}
+
+static void release_snapshot(struct metrics_http *http, struct snapshot *snapshot)
+{
+    if (snapshot != NULL && --snapshot->refs == 0) {
+        http->snapshot_count--;
+        list_remove(&snapshot->node);
+        arena_free(&snapshot->samples.arena);
+        mem_free(snapshot);
+    }
+}
+
+static enum MHD_Result respond(struct MHD_Connection *connection, unsigned status, const char *type,
+                               struct MHD_Response *response)
+{
+    if (response == NULL) {
+        return MHD_NO;
+    }
+    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
+    MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
+    MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+    enum MHD_Result result = MHD_queue_response(connection, status, response);
+    MHD_destroy_response(response);
+    return result;
+}
+
+static enum MHD_Result respond_text(struct MHD_Connection *connection, unsigned status,
+                                    const char *text)
+{
+    char line[256];
+    snprintf(line, sizeof line, "%s\n", text);
+    return respond(connection, status, "text/plain",
+                   MHD_create_response_from_buffer(strlen(line), line, MHD_RESPMEM_MUST_COPY));
+}
+
+static ssize_t read_exposition(void *ctx, uint64_t position, char *to, size_t capacity)
+{
+    struct client *client = ctx;
+    struct bytes *unsent = &client->unsent;
+    (void)position;
+    samples_render(&client->snapshot->samples, &client->cursor, unsent, capacity);
+    if (unsent->size == 0) {
+        return MHD_CONTENT_READER_END_OF_STREAM;
+    }
+    size_t size = unsent->size < capacity ? unsent->size : capacity;
+    memcpy(to, unsent->data, size);
+    unsent->size -= size;
+    memmove(unsent->data, unsent->data + size, unsent->size);
+    return (ssize_t)size;
+}
+
+/* Runs when the request arrives, and again when it is resumed. */
+static enum MHD_Result handle_metrics(struct metrics_http *http, struct MHD_Connection *connection)
+{
+    struct client *client =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    if (client->snapshot != NULL) {
+        return respond(connection, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8",
+                       MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, CHUNK_BYTES,
+                                                         read_exposition, client, NULL));
+    }
+    if (client->is_scraper || http->scraper_count == SCRAPERS_MAX) {
+        return respond_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE,
+                            client->is_scraper ? "the scrape timed out; try again"
+                                               : "too many concurrent scrapes; try again");
+    }
+    http->scraper_count++;
+    client->is_scraper = true;
+    client->is_suspended = true;
+    client->deadline_ms = now_ms(http) + RESPONSE_TIMEOUT_MS;
+    MHD_suspend_connection(connection);
+    return MHD_YES;
+}
+
+static enum MHD_Result on_request(void *ctx, struct MHD_Connection *connection, const char *path,
+                                  const char *method, const char *version, const char *body,
+                                  size_t *body_size, void **state)
+{
+    struct metrics_http *http = ctx;
+    (void)version;
+    (void)body;
+    if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {
+        return respond_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "use GET");
+    }
+    if (*state == NULL || *body_size > 0) {
+        *state = http; /* Discard any body, and respond when the request is complete. */
+        *body_size = 0;
+        return MHD_YES;
+    }
+    const char *problem = loop_is_stuck(http) ? "the event loop is not responding" : NULL;
+    if (strcmp(path, "/metrics") == 0) {
+        if (problem == NULL) {
+            return handle_metrics(http, connection);
+        }
+    } else if (strcmp(path, "/readyz") == 0) {
+        problem = problem != NULL ? problem : http->unready_reason;
+    } else if (strcmp(path, "/healthz") != 0) {
+        return respond_text(connection, MHD_HTTP_NOT_FOUND,
+                            "the paths are /metrics, /healthz and /readyz");
+    }
+    return problem != NULL ? respond_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE, problem)
+                           : respond_text(connection, MHD_HTTP_OK, "ok");
+}
+
+static void on_connection(void *ctx, struct MHD_Connection *connection, void **state,
+                          enum MHD_ConnectionNotificationCode event)
+{
+    struct metrics_http *http = ctx;
+    struct client *client = *state;
+    if (event == MHD_CONNECTION_NOTIFY_STARTED) {
+        *state = client = mem_zalloc(sizeof *client);
+        client->connection = connection;
+        client->deadline_ms = now_ms(http) + REQUEST_TIMEOUT_MS;
+        list_push(&http->clients, &client->node);
+        return;
+    }
+    http->scraper_count -= client->is_scraper;
+    release_snapshot(http, client->snapshot);
+    list_remove(&client->node);
+    bytes_free(&client->unsent);
+    mem_free(client);
+}
+
+/* Resumes the waiting clients with `snapshot`, or with an error if it is NULL. */
+static void resume_clients(struct metrics_http *http, struct snapshot *snapshot)
+{
+    LIST_FOREACH(node, &http->clients) {
+        struct client *client = CONTAINER_OF(node, struct client, node);
+        if (client->is_suspended) {
+            client->is_suspended = false;
+            client->snapshot = snapshot;
+            if (snapshot != NULL) {
+                snapshot->refs++;
+            }
+            MHD_resume_connection(client->connection);
+        }
+    }
+}
+
+static bool has_waiting_client(const struct metrics_http *http)
+{
+    LIST_FOREACH(node, &http->clients) {
+        if (CONTAINER_OF(node, struct client, node)->is_suspended) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void request_scrape(struct metrics_http *http)
+{
+    int64_t cpu_us = env_thread_cpu_us(http->env);
+    int64_t pause_ms = PAUSE_FACTOR * (cpu_us - http->last_scrape_cpu_us) / 1000;
+    if (now_ms(http) - http->last_scrape_ms < (pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS)) {
+        return;
+    }
+    http->last_scrape_ms = now_ms(http);
+    http->last_scrape_cpu_us = cpu_us;
+    if (http->snapshot_count == SNAPSHOTS_MAX) {
+        resume_clients(http, CONTAINER_OF(http->snapshots.prev, struct snapshot, node));
+        return;
+    }
+    http->collecting = mem_zalloc(sizeof *http->collecting);
+    http->collecting->refs = 1;
+    list_push(&http->snapshots, &http->collecting->node);
+    http->snapshot_count++;
+    os_process_add_samples(&http->collecting->samples);
+    http->scrape_state = SCRAPE_WANTED;
+}
+
+static void advance_scrape(struct metrics_http *http)
+{
+    if (http->scrape_state == SCRAPE_DONE) {
+        resume_clients(http, http->collecting);
+        release_snapshot(http, http->collecting);
+        http->collecting = NULL;
+        http->scrape_state = SCRAPE_IDLE;
+    } else if (loop_is_stuck(http)) {
+        resume_clients(http, NULL);
+    } else if (http->scrape_state == SCRAPE_IDLE && has_waiting_client(http)) {
+        request_scrape(http);
+    }
+}
+
+/* The deadlines are absolute, whereas the library's own timeout restarts with every byte. */
+static void disconnect_overdue_clients(struct metrics_http *http)
+{
+    int others = 0;
+    int64_t at_ms = now_ms(http);
+    for (struct list *node = http->clients.prev; node != &http->clients; node = node->prev) {
+        const struct client *client = CONTAINER_OF(node, struct client, node);
+        bool is_surplus = !client->is_scraper && ++others > CLIENTS_MAX - http->scraper_count;
+        if (is_surplus || at_ms > client->deadline_ms) {
+            shutdown(MHD_get_connection_info(client->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
+                         ->connect_fd,
+                     SHUT_RDWR);
+        }
+    }
+}
+
+static void *serve(void *ctx)
+{
+    struct metrics_http *http = ctx;
+    struct pollfd fds[] = {
+        {.fd = http->wake_fd, .events = POLLIN},
+        {.fd = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
+         .events = POLLIN}};
+    pthread_setname_np(pthread_self(), "metrics");
+    while (!http->stopping) {
+        bool had_clients = !list_empty(&http->clients);
+        MHD_run(http->daemon);
+        advance_scrape(http);
+        disconnect_overdue_clients(http);
+        /* The library resumes accepting only in the run after the one that freed a connection. */
+        int wait_ms = had_clients || !list_empty(&http->clients) ? POLL_MS : REQUEST_TIMEOUT_MS;
+        MHD_UNSIGNED_LONG_LONG due_ms;
+        bool has_work = MHD_get_timeout(http->daemon, &due_ms) == MHD_YES && due_ms == 0;
+        eventfd_t count;
+        if (poll(fds, 2, has_work ? 0 : wait_ms) > 0 && fds[0].revents != 0) {
+            eventfd_read(http->wake_fd, &count);
+        }
+    }
+    resume_clients(http, NULL);
+    return NULL;
+}
+
+/* Returns a listening socket, or -1 with the cause in `text`. */
+static int listen_on(const char *host, uint16_t port, struct err_text *text)
+{
+    char service[8];
+    snprintf(service, sizeof service, "%u", port);
+    struct addrinfo *found = NULL;
+    int rc = getaddrinfo(host, service, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found);
+    if (rc != 0) {
+        err_set(text, "%s", gai_strerror(rc));
+        return -1;
+    }
+    int fd = -1;
+    for (const struct addrinfo *at = found; at != NULL && fd < 0; at = at->ai_next) {
+        fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        if (fd < 0) {
+            err_set(text, "%s", strerror(errno));
+        } else if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) != 0 ||
+                   (at->ai_family == AF_INET6 &&
+                    setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){0}, sizeof(int)) != 0) ||
+                   bind(fd, at->ai_addr, at->ai_addrlen) != 0 || listen(fd, SOMAXCONN) != 0) {
+            err_set(text, "%s", strerror(errno));
+            close(fd);
+            fd = -1;
+        }
+    }
+    freeaddrinfo(found);
+    return fd;
+}
+
+static void free_http(struct metrics_http *http)
+{
+    if (http->daemon != NULL) {
+        MHD_stop_daemon(http->daemon);
+    }
+    if (http->wake_fd >= 0) {
+        close(http->wake_fd);
+    }
+    release_snapshot(http, http->collecting);
+    mem_free(http);
+}
+
+struct metrics_http *metrics_http_start(struct env *env,
+                                        const struct metrics_endpoint_config *config,
+                                        struct err_text *text)
+{
+    bool is_wildcard = config->host[0] == '\0';
+    int fd = listen_on(is_wildcard ? "::" : config->host, config->port, text);
+    if (fd < 0 && is_wildcard) {
+        fd = listen_on("0.0.0.0", config->port, text);
+    }
+    if (fd < 0) {
+        return NULL;
+    }
+    struct metrics_http *http = mem_zalloc(sizeof *http);
+    http->env = env;
+    http->stall_limit_ms = config->stall_limit_ms;
+    list_init(&http->clients);
+    list_init(&http->snapshots);
+    metrics_http_set_status(http, "the node is starting");
+    http->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    http->daemon = MHD_start_daemon(
+        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, on_request, http,
+        MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT, CLIENTS_MAX + 8U,
+        MHD_OPTION_NOTIFY_CONNECTION, on_connection, http, MHD_OPTION_END);
+    if (http->wake_fd < 0 || http->daemon == NULL ||
+        pthread_create(&http->thread, NULL, serve, http) != 0) {
+        err_set(text, "the HTTP server has too few file descriptors, threads or memory");
+        free_http(http);
+        return NULL;
+    }
+    return http;
+}
+
+void metrics_http_stop(struct metrics_http *http)
+{
+    http->stopping = true;
+    eventfd_write(http->wake_fd, 1);
+    pthread_join(http->thread, NULL);
+    free_http(http);
+}
+
+void metrics_http_set_status(struct metrics_http *http, const char *unready_reason)
+{
+    http->unready_reason = unready_reason;
+    http->last_tick_ms = now_ms(http);
+}
+
+struct samples *metrics_http_begin_scrape(struct metrics_http *http)
+{
+    if (http->scrape_state != SCRAPE_WANTED) {
+        return NULL;
+    }
+    http->scrape_state = SCRAPE_RUNNING;
+    return &http->collecting->samples;
+}
+
+void metrics_http_end_scrape(struct metrics_http *http)
+{
+    http->scrape_state = SCRAPE_DONE;
+    eventfd_write(http->wake_fd, 1);
+}

@@ -1,0 +1,19 @@
+/* The HTTP thread of the metrics endpoint. These functions are for the event loop. */
+#ifndef BROKER_OS_METRICS_HTTP_H
+#define BROKER_OS_METRICS_HTTP_H
+
+#include "broker/os/metrics_endpoint.h"
+
+/* On failure, returns NULL and sets `text`. */
+struct metrics_http *metrics_http_start(struct env *env,
+                                        const struct metrics_endpoint_config *config,
+                                        struct err_text *text);
+void metrics_http_stop(struct metrics_http *http);
+/* Records that the event loop is running. `unready_reason` is static, or NULL for a ready node. */
+void metrics_http_set_status(struct metrics_http *http, const char *unready_reason);
+/* Returns NULL unless a client is waiting for a scrape. The caller then fills in the result, and
+ * returns it with metrics_http_end_scrape(). */
+struct samples *metrics_http_begin_scrape(struct metrics_http *http);
+void metrics_http_end_scrape(struct metrics_http *http);
+
+#endif

@@ -1,0 +1,111 @@
+/* The metrics of groups and transactions. All committed offsets are read before any high watermark,
+ * so that a consumer's progress during the scrape cannot hide lag. */
+#include "broker/server/scrape/scrape_internal.h"
+
+struct consumed_partition {
+    struct consumed_partition *next;
+    const struct watermark *end;
+    int64_t offset;
+};
+
+/* One group's offsets for one topic. */
+struct consumed_topic {
+    struct consumed_topic *next;
+    const struct labels *group;
+    const struct labels *labels;
+    struct consumed_partition *partitions;
+    int64_t lag;
+    bool has_unknown_lag;
+};
+
+bool scrape_transactions(struct scrape *scrape)
+{
+    struct txn_scan *scan = &scrape->transactions;
+    if (txn_scan_next(scrape->broker->transactions, scan)) {
+        return true;
+    }
+    samples_add(scrape->samples, METRIC_TRANSACTIONAL_IDS, NULL, scan->id_count);
+    samples_add(scrape->samples, METRIC_OPEN_TRANSACTIONS, NULL, scan->open_count);
+    samples_add_real(scrape->samples, METRIC_OLDEST_TRANSACTION, NULL,
+                     (double)scan->oldest_age_ms / 1000);
+    return false;
+}
+
+static void add_group(struct scrape *scrape, const struct group_scan *group)
+{
+    scrape->groups.labels = samples_label(scrape->samples, NULL, "consumergroup", group->group_id);
+    samples_add(scrape->samples, METRIC_GROUP_MEMBERS, scrape->groups.labels, group->member_count);
+    if (strcmp(group->type, "classic") != 0) {
+        scrape->totals[METRIC_CONSUMER_GROUPS]++;
+        scrape->samples->work += group->member_count; /* Its state is derived from all members. */
+        return;
+    }
+    scrape->totals[METRIC_CLASSIC_GROUPS]++;
+    scrape->totals[METRIC_GROUPS_EMPTY] += strcmp(group->state, "Empty") == 0;
+    scrape->totals[METRIC_GROUPS_PREPARING] += strcmp(group->state, "PreparingRebalance") == 0;
+    scrape->totals[METRIC_GROUPS_COMPLETING] += strcmp(group->state, "CompletingRebalance") == 0;
+    scrape->totals[METRIC_GROUPS_STABLE] += strcmp(group->state, "Stable") == 0;
+}
+
+static void add_offset(struct scrape *scrape, const struct group_scan *scan)
+{
+    struct samples *out = scrape->samples;
+    struct group_position *at = &scrape->groups;
+    const struct watermark *end = watermarks_request(scrape, scan->topic, scan->partition);
+    if (end == NULL) {
+        return;
+    }
+    struct consumed_topic *topic = at->consumed;
+    if (topic == NULL || topic->group != at->labels ||
+        topic->partitions->end->topic != end->topic) {
+        topic = arena_alloc(&out->arena, sizeof *topic);
+        topic->next = at->consumed;
+        topic->group = at->labels;
+        topic->labels = samples_label(out, at->labels, "topic", scan->topic->name);
+        at->consumed = topic;
+    }
+    struct consumed_partition partition = {topic->partitions, end, scan->offset};
+    topic->partitions = arena_dup(&out->arena, &partition, sizeof partition);
+    samples_add_partition(out, METRIC_GROUP_OFFSET, topic->labels, scan->partition, scan->offset);
+    scrape->totals[METRIC_OFFSETS]++;
+}
+
+bool scrape_groups(struct scrape *scrape)
+{
+    struct group_scan *scan = &scrape->groups.scan;
+    enum group_scan_step step = group_scan_next(scrape->broker->groups, scan);
+    if (step == GROUP_SCAN_GROUP) {
+        add_group(scrape, scan);
+    } else if (step == GROUP_SCAN_OFFSET) {
+        add_offset(scrape, scan);
+    }
+    return step != GROUP_SCAN_END;
+}
+
+bool scrape_group_lag(struct scrape *scrape)
+{
+    struct consumed_topic *topic = scrape->groups.consumed;
+    if (topic == NULL) {
+        scrape_add_totals(scrape, METRIC_UNKNOWN_LAGS, METRIC_OFFSETS);
+        return false;
+    }
+    const struct consumed_partition *partition = topic->partitions;
+    const struct watermark *end = partition->end;
+    if (end->offset >= 0) {
+        int64_t lag = end->offset > partition->offset ? end->offset - partition->offset : 0;
+        samples_add_partition(scrape->samples, METRIC_GROUP_LAG, topic->labels, end->partition,
+                              lag);
+        topic->lag += lag;
+    } else {
+        scrape->totals[METRIC_UNKNOWN_LAGS]++;
+        topic->has_unknown_lag = true;
+    }
+    topic->partitions = partition->next;
+    if (topic->partitions == NULL) {
+        if (!topic->has_unknown_lag) {
+            samples_add(scrape->samples, METRIC_GROUP_LAG_SUM, topic->labels, topic->lag);
+        }
+        scrape->groups.consumed = topic->next;
+    }
+    return true;
+}

@@ -1,0 +1,215 @@
+/* The metrics whose number does not grow with topics or groups, and the node's readiness. */
+#include "broker/server/scrape/scrape_internal.h"
+
+_Static_assert((int)QUOTA_KINDS <= (int)COUNTED_QUOTAS, "every quota needs a counter");
+
+const char *broker_unready_reason(const struct broker *broker)
+{
+    if (broker->phase > BROKER_RUNNING) {
+        return "the node is shutting down";
+    }
+    if (broker->quorum == NULL) {
+        return "the node is opening its log directories or waiting for the cluster id";
+    }
+    bool is_broker = broker->settings->roles & BROKER_ROLE_BROKER;
+    /* A running broker stays ready without a quorum, because it still serves its partitions. */
+    if (quorum_leader(broker->quorum) < 0 && (!is_broker || broker->phase == BROKER_STARTING)) {
+        return "the metadata quorum has no leader";
+    }
+    if (broker->phase == BROKER_STARTING) {
+        return broker->publishing ? "the broker is recovering its logs"
+                                  : "the node is loading the metadata and registering";
+    }
+    const struct image_broker *self = image_broker(broker->image, broker->node_id);
+    if (is_broker && (self == NULL || self->fenced || broker->registration.metadata_stalled ||
+                      broker->registration.phase == REGISTRATION_LOST)) {
+        return "the controller has fenced or unregistered this broker";
+    }
+    return NULL;
+}
+
+/* Returns the value of Kafka's BrokerState. */
+static int broker_state(const struct broker *broker)
+{
+    enum {
+        STARTING = 1,
+        RECOVERY = 2,
+        RUNNING = 3,
+        PENDING_CONTROLLED_SHUTDOWN = 6,
+        SHUTTING_DOWN = 7
+    };
+    switch (broker->phase) {
+    case BROKER_STARTING:
+        return broker->publishing ? RECOVERY : STARTING;
+    case BROKER_RUNNING:
+        return RUNNING;
+    case BROKER_CONTROLLED_SHUTDOWN:
+        return PENDING_CONTROLLED_SHUTDOWN;
+    default:
+        return SHUTTING_DOWN;
+    }
+}
+
+void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, const int64_t *values)
+{
+    static const enum metric metrics[TOPIC_COUNTERS] = {
+        [COUNTER_MESSAGES_IN] = METRIC_MESSAGES_IN,
+        [COUNTER_BYTES_IN] = METRIC_BYTES_IN,
+        [COUNTER_BYTES_OUT] = METRIC_BYTES_OUT,
+        [COUNTER_PRODUCE_REQUESTS] = METRIC_PRODUCE_REQUESTS,
+        [COUNTER_FAILED_PRODUCE_REQUESTS] = METRIC_FAILED_PRODUCE_REQUESTS,
+        [COUNTER_FETCH_REQUESTS] = METRIC_FETCH_REQUESTS,
+        [COUNTER_FAILED_FETCH_REQUESTS] = METRIC_FAILED_FETCH_REQUESTS,
+    };
+    for (int i = 0; i < TOPIC_COUNTERS; i++) {
+        samples_add(scrape->samples, metrics[i], labels, values[i]);
+    }
+}
+
+static void add_broker(struct scrape *scrape)
+{
+    const struct broker *broker = scrape->broker;
+    struct samples *out = scrape->samples;
+    const int64_t *totals = broker->env->counters->totals;
+    samples_add(out, METRIC_BROKER_STATE, NULL, broker_state(broker));
+    scrape_add_traffic(scrape, NULL, totals);
+    samples_add(out, METRIC_REPLICATION_BYTES_IN, NULL, totals[COUNTER_REPLICATION_BYTES_IN]);
+    samples_add(out, METRIC_REPLICATION_BYTES_OUT, NULL, totals[COUNTER_REPLICATION_BYTES_OUT]);
+    samples_add(out, METRIC_ISR_SHRINKS, NULL, totals[COUNTER_ISR_SHRINKS]);
+    samples_add(out, METRIC_ISR_EXPANDS, NULL, totals[COUNTER_ISR_EXPANDS]);
+    if (node_serves(broker->phase)) {
+        samples_add(out, METRIC_FETCH_SESSIONS, NULL,
+                    fetch_sessions_count(broker->api.fetch_sessions));
+    }
+}
+
+static void add_clients(const struct broker *broker, struct samples *out)
+{
+    for (int i = 0; i < broker->listener_count; i++) {
+        const struct node_listener *listener = &broker->listeners[i];
+        const struct labels *labels = samples_label(out, NULL, "listener", listener->name);
+        labels = samples_label(out, labels, "networkProcessor", "0");
+        samples_add(out, METRIC_CONNECTIONS, labels, listener->conn_count);
+        samples_add(out, METRIC_FAILED_AUTHENTICATIONS, labels, listener->failed_authentications);
+    }
+    for (int kind = 0; kind < QUOTA_KINDS; kind++) {
+        if (kind != QUOTA_CONNECTIONS) {
+            samples_add_real(out, METRIC_THROTTLED,
+                             samples_label(out, NULL, "quota", quota_keys[kind]),
+                             (double)broker->env->counters->throttled_ms[kind] / 1000);
+        }
+    }
+}
+
+static void add_log_dirs(const struct broker *broker, struct samples *out)
+{
+    int offline = 0;
+    for (int i = 0; i < NODE_DIRS_MAX && broker->dirs[i] != NULL; i++) {
+        int64_t free_bytes;
+        int64_t total_bytes;
+        log_dir_space(broker->dirs[i], &free_bytes, &total_bytes);
+        if (log_dir_failed(broker->dirs[i])) {
+            offline++;
+        } else if (total_bytes >= 0) {
+            const struct labels *labels =
+                samples_label(out, NULL, "path", log_dir_path(broker->dirs[i]));
+            samples_add(out, METRIC_DIR_FREE, labels, free_bytes);
+            samples_add(out, METRIC_DIR_SIZE, labels, total_bytes);
+        }
+    }
+    samples_add(out, METRIC_OFFLINE_DIRS, NULL, offline);
+}
+
+static void add_quorum(const struct broker *broker, struct samples *out)
+{
+    static const char *const states[] = {
+        [QUORUM_UNATTACHED] = "unattached",   [QUORUM_VOTED] = "unattached",
+        [QUORUM_PROSPECTIVE] = "prospective", [QUORUM_CANDIDATE] = "candidate",
+        [QUORUM_LEADER] = "leader",           [QUORUM_FOLLOWER] = "follower",
+        [QUORUM_RESIGNED] = "resigned"};
+    const struct quorum *quorum = broker->quorum;
+    enum quorum_role role = quorum_role(quorum);
+    if (role == QUORUM_OPENING || quorum_log(quorum) == NULL) {
+        return;
+    }
+    const struct quorum_voter_set *voters = quorum_voters(quorum);
+    bool is_observer = role == QUORUM_FOLLOWER;
+    for (int32_t i = 0; i < voters->count; i++) {
+        is_observer = is_observer && voters->voters[i].id != broker->node_id;
+    }
+    samples_add(out, METRIC_QUORUM_STATE,
+                samples_label(out, NULL, "state", is_observer ? "observer" : states[role]), 1);
+    samples_add(out, METRIC_QUORUM_LEADER, NULL, quorum_leader(quorum));
+    samples_add(out, METRIC_QUORUM_EPOCH, NULL, quorum_epoch(quorum));
+    samples_add(out, METRIC_QUORUM_VOTERS, NULL, voters->count);
+    samples_add(out, METRIC_QUORUM_HIGH_WATERMARK, NULL, quorum_high_watermark(quorum));
+    samples_add(out, METRIC_QUORUM_LOG_END, NULL, log_end(quorum_log(quorum)));
+    samples_add(out, METRIC_METADATA_OFFSET, NULL, image_offset(broker->image));
+}
+
+bool scrape_node(struct scrape *scrape)
+{
+    const struct broker *broker = scrape->broker;
+    struct samples *out = scrape->samples;
+    const struct labels *labels = samples_label(out, NULL, "version", BARNABAS_VERSION);
+    labels =
+        samples_label(out, labels, "node_id", arena_printf(&out->arena, "%d", broker->node_id));
+    samples_add(out, METRIC_BUILD_INFO,
+                samples_label(out, labels, "cluster_id", broker->cluster_id), 1);
+    samples_add(out, METRIC_READY, NULL, broker_unready_reason(broker) == NULL);
+    add_clients(broker, out);
+    bool is_open = broker->quorum != NULL && broker->phase < BROKER_STOPPING;
+    if (is_open) {
+        add_log_dirs(broker, out);
+        add_quorum(broker, out);
+    }
+    if (broker->settings->roles & BROKER_ROLE_BROKER) {
+        add_broker(scrape);
+    }
+    if (broker->settings->roles & BROKER_ROLE_CONTROLLER) {
+        samples_add(out, METRIC_ACTIVE_CONTROLLER, NULL,
+                    is_open && controller_active(broker->controller));
+        samples_add(out, METRIC_UNCLEAN_ELECTIONS, NULL,
+                    broker->env->counters->totals[COUNTER_UNCLEAN_ELECTIONS]);
+    }
+    return false;
+}
+
+static void add_request_type(struct scrape *scrape, const char *name,
+                             struct request_counters *counters)
+{
+    struct samples *out = scrape->samples;
+    const struct labels *labels = samples_label(out, NULL, "request", name);
+    for (int i = 0; i < COUNTED_VERSIONS; i++) {
+        if (counters->by_version[i] > 0) {
+            const char *version = arena_printf(&out->arena, "%d", i);
+            samples_add(out, METRIC_REQUESTS, samples_label(out, labels, "version", version),
+                        counters->by_version[i]);
+        }
+    }
+    for (int i = 0; i < COUNTED_ERRORS; i++) {
+        if (counters->by_error[i] > 0) {
+            const char *error = kafka_error_name((int16_t)(i - 1));
+            samples_add(out, METRIC_ERRORS, samples_label(out, labels, "error", error),
+                        counters->by_error[i]);
+        }
+    }
+    struct histogram recent =
+        histogram_recent(&counters->window, &counters->duration, env_now_ms(scrape->broker->env));
+    samples_add_quantiles(out, METRIC_REQUEST_QUANTILES, labels, &recent);
+    samples_add(out, METRIC_REQUEST_COUNT, labels, counters->duration.count);
+    samples_add_histogram(out, METRIC_REQUEST_DURATION, labels, &counters->duration);
+}
+
+bool scrape_requests(struct scrape *scrape)
+{
+    int type = scrape->next_request_type++;
+    struct request_counters *counters = scrape->broker->env->counters->requests[type];
+    if (counters != NULL) {
+        const char *name = type == REQUEST_TYPE_FETCH_CONSUMER   ? "FetchConsumer"
+                           : type == REQUEST_TYPE_FETCH_FOLLOWER ? "FetchFollower"
+                                                                 : wire_api_of((int16_t)type)->name;
+        add_request_type(scrape, name, counters);
+    }
+    return scrape->next_request_type < REQUEST_TYPES;
+}

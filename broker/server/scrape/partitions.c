@@ -1,0 +1,150 @@
+/* The metrics of topics and partitions. Topics are visited in name order, so that a topic which is
+ * recreated during a scrape is not reported twice. */
+#include "broker/replica/statistics.h"
+#include "broker/server/scrape/scrape_internal.h"
+
+static void add_sample(struct scrape *scrape, enum metric metric, int64_t value)
+{
+    samples_add_partition(scrape->samples, metric, scrape->partitions.labels,
+                          scrape->partitions.next_partition, value);
+}
+
+static void add_flag(struct scrape *scrape, enum metric metric, enum metric total, bool is_set)
+{
+    add_sample(scrape, metric, is_set);
+    scrape->totals[total] += is_set;
+}
+
+static void add_leader(struct scrape *scrape, const struct image_partition *partition,
+                       const struct replica *replica, const struct replica_statistics *statistics)
+{
+    /* As in Kafka, replicas that a reassignment adds do not make a partition under-replicated. */
+    int32_t factor = partition->replicas.count - partition->adding.count;
+    int32_t isr = replica_isr_count(replica);
+    int64_t high_watermark = replica_high_watermark(replica);
+    scrape->totals[METRIC_LEADERS]++;
+    scrape->totals[METRIC_REASSIGNING] += partition->adding.count + partition->removing.count > 0;
+    add_sample(scrape, METRIC_PARTITION_REPLICAS, factor);
+    add_sample(scrape, METRIC_PARTITION_ISR, isr);
+    add_flag(scrape, METRIC_PARTITION_UNDER_REPLICATED, METRIC_UNDER_REPLICATED, isr < factor);
+    add_flag(scrape, METRIC_PARTITION_AT_MIN_ISR, METRIC_AT_MIN_ISR, isr == statistics->min_isr);
+    add_flag(scrape, METRIC_PARTITION_UNDER_MIN_ISR, METRIC_UNDER_MIN_ISR,
+             isr < statistics->min_isr);
+    add_sample(scrape, METRIC_HIGH_WATERMARK, high_watermark);
+    if (log_last_stable_known(replica_log(replica))) {
+        add_sample(scrape, METRIC_STABLE_OFFSET_LAG,
+                   high_watermark - log_last_stable_offset(replica_log(replica), high_watermark));
+    }
+    if (partition->replicas.count > 1) {
+        add_sample(scrape, METRIC_FOLLOWER_LAG, statistics->follower_lag);
+    }
+}
+
+static void add_follower(struct scrape *scrape, const struct image_partition *partition,
+                         int64_t lag)
+{
+    char client_id[48];
+    snprintf(client_id, sizeof client_id, "ReplicaFetcherThread-0-%d", partition->leader);
+    const struct labels *labels =
+        samples_label(scrape->samples, scrape->partitions.labels, "clientId", client_id);
+    samples_add_partition(scrape->samples, METRIC_FETCHER_LAG, labels, partition->partition, lag);
+    if (lag > scrape->totals[METRIC_MAX_FETCHER_LAG]) {
+        scrape->totals[METRIC_MAX_FETCHER_LAG] = lag;
+    }
+}
+
+static void add_partition(struct scrape *scrape, const struct image_partition *partition)
+{
+    scrape->totals[METRIC_PARTITIONS]++;
+    scrape->totals[METRIC_OFFLINE_PARTITIONS] += partition->leader < 0;
+    scrape->totals[METRIC_IMBALANCED_PARTITIONS] +=
+        partition->replicas.count > 0 && partition->leader != partition->replicas.ids[0];
+    const struct replica *replica =
+        replicas_find(scrape->broker->replicas, &scrape->partitions.topic_id, partition->partition);
+    if (replica == NULL) {
+        return;
+    }
+    struct replica_statistics statistics = replica_statistics(replica);
+    scrape->totals[METRIC_REPLICAS]++;
+    scrape->totals[METRIC_OFFLINE_REPLICAS] += statistics.is_offline;
+    const struct log *log = replica_log(replica);
+    if (log == NULL) {
+        return;
+    }
+    add_sample(scrape, METRIC_LOG_SIZE, log_bytes(log));
+    add_sample(scrape, METRIC_LOG_START, log_start(log));
+    add_sample(scrape, METRIC_LOG_END, log_end(log));
+    if (statistics.is_leader) {
+        add_leader(scrape, partition, replica, &statistics);
+    } else if (partition->leader >= 0) {
+        add_follower(scrape, partition, replica_lag(replica));
+    }
+}
+
+static bool take_first(void *ctx, const struct image_topic *topic)
+{
+    *(const struct image_topic **)ctx = topic;
+    return false;
+}
+
+/* Returns false if there is no further topic. */
+static bool begin_next_topic(struct scrape *scrape)
+{
+    struct partition_position *at = &scrape->partitions;
+    const struct image_topic *topic = NULL;
+    bytes_printf(&at->topic_name, "\x01"); /* This gives the smallest string after the name. */
+    image_each_topic_from(scrape->broker->image, (const char *)at->topic_name.data, take_first,
+                          &topic);
+    if (topic == NULL) {
+        return false;
+    }
+    at->topic_name.size = 0;
+    bytes_append(&at->topic_name, topic->name, strlen(topic->name));
+    at->topic_id = topic->id;
+    at->labels = samples_label(scrape->samples, NULL, "topic", topic->name);
+    at->next_partition = 0;
+    scrape->totals[METRIC_TOPICS]++;
+    const int64_t *traffic = counters_of_topic(scrape->broker->env->counters, &topic->id);
+    if (traffic != NULL) {
+        scrape_add_traffic(scrape, at->labels, traffic);
+    }
+    return true;
+}
+
+static bool count_broker(void *ctx, const struct image_broker *broker)
+{
+    struct scrape *scrape = ctx;
+    scrape->totals[broker->fenced ? METRIC_FENCED_BROKERS : METRIC_ACTIVE_BROKERS]++;
+    return true;
+}
+
+bool scrape_partitions(struct scrape *scrape)
+{
+    const struct broker *broker = scrape->broker;
+    struct partition_position *at = &scrape->partitions;
+    if (broker->phase >= BROKER_STOPPING ||
+        (broker->phase == BROKER_STARTING && !broker->publishing)) {
+        return false; /* The metadata image may be outdated. */
+    }
+    const struct image_partition *partition =
+        image_partition_of(broker->image, &at->topic_id, at->next_partition);
+    if (partition != NULL) {
+        add_partition(scrape, partition);
+        at->next_partition++;
+        return true;
+    }
+    if (begin_next_topic(scrape)) {
+        return true;
+    }
+    if (broker->settings->roles & BROKER_ROLE_BROKER) {
+        scrape_add_totals(scrape, METRIC_REPLICAS, METRIC_REASSIGNING);
+        samples_add(scrape->samples, METRIC_MAX_FETCHER_LAG,
+                    samples_label(scrape->samples, NULL, "clientId", "Replica"),
+                    scrape->totals[METRIC_MAX_FETCHER_LAG]);
+    }
+    if (broker->settings->roles & BROKER_ROLE_CONTROLLER) {
+        image_each_broker(broker->image, count_broker, scrape);
+        scrape_add_totals(scrape, METRIC_ACTIVE_BROKERS, METRIC_IMBALANCED_PARTITIONS);
+    }
+    return false;
+}

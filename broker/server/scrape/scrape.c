@@ -1,0 +1,78 @@
+/* Runs the stages of a scrape in slices. A slice is limited by counted work and not by time, so
+ * that the broker stays deterministic. */
+#include "broker/server/scrape/scrape_internal.h"
+#include "common/base/assert.h"
+
+/* In the units of samples.work. A slice covers about 250 partitions. */
+enum { SLICE_WORK = 4000, STEP_WORK = 4 };
+
+static const struct {
+    bool (*step)(struct scrape *scrape);
+    bool needs_coordinators;
+} stages[] = {
+    {scrape_node, false},        {scrape_requests, false}, {scrape_partitions, false},
+    {scrape_transactions, true}, {scrape_groups, true},    {scrape_watermarks, true},
+    {scrape_group_lag, true},
+};
+
+enum { STAGES = sizeof stages / sizeof stages[0] };
+
+static void run_slice(struct env_post *post)
+{
+    struct scrape *scrape = CONTAINER_OF(post, struct scrape, resume);
+    struct broker *broker = scrape->broker;
+    bool has_coordinators = broker->publishing && node_serves(broker->phase);
+    int64_t start_us = env_stopwatch_us(broker->env);
+    int64_t limit = scrape->samples->work + SLICE_WORK;
+    while (scrape->stage < STAGES && scrape->samples->work < limit &&
+           scrape->watermarks.pending_queries == 0) {
+        if ((stages[scrape->stage].needs_coordinators && !has_coordinators) ||
+            !stages[scrape->stage].step(scrape)) {
+            scrape->stage++;
+        }
+        scrape->samples->work += STEP_WORK;
+    }
+    int64_t slice_us = env_stopwatch_us(broker->env) - start_us;
+    scrape->longest_slice_us =
+        slice_us > scrape->longest_slice_us ? slice_us : scrape->longest_slice_us;
+    if (scrape->stage == STAGES) {
+        scrape_finish(broker);
+    } else if (scrape->watermarks.pending_queries == 0) {
+        env_post(broker->env, &scrape->resume);
+    }
+}
+
+void scrape_start(struct broker *broker, struct samples *samples, struct env_post *done)
+{
+    ASSERT(broker->scrape == NULL && broker->env->counters != NULL);
+    struct scrape *scrape = arena_alloc(&samples->arena, sizeof *scrape);
+    scrape->broker = broker;
+    scrape->samples = samples;
+    scrape->done = done;
+    broker->scrape = scrape;
+    env_post_init(&scrape->resume, run_slice);
+    env_post(broker->env, &scrape->resume);
+}
+
+void scrape_finish(struct broker *broker)
+{
+    struct scrape *scrape = broker->scrape;
+    if (scrape == NULL) {
+        return;
+    }
+    samples_add_real(scrape->samples, METRIC_SCRAPE_SLICE, NULL,
+                     (double)scrape->longest_slice_us / 1e6);
+    watermarks_free(scrape);
+    bytes_free(&scrape->partitions.topic_name);
+    bytes_free(&scrape->groups.scan.topic_name);
+    env_post_cancel(broker->env, &scrape->resume);
+    env_post(broker->env, scrape->done);
+    broker->scrape = NULL;
+}
+
+void scrape_add_totals(struct scrape *scrape, enum metric first, enum metric last)
+{
+    for (enum metric metric = first; metric <= last; metric++) {
+        samples_add(scrape->samples, metric, NULL, scrape->totals[metric]);
+    }
+}

@@ -1,0 +1,18 @@
+/* Collects a node's metrics. Event loop only. */
+#ifndef BROKER_SERVER_SCRAPE_SCRAPE_H
+#define BROKER_SERVER_SCRAPE_SCRAPE_H
+
+#include "broker/metrics/samples.h"
+#include "broker/server/broker.h"
+
+/* Adds the node's metrics to `samples` over several event-loop iterations, and then posts `done`.
+ * The caller keeps both alive until then. Requires metrics.listener, and that no other scrape is in
+ * progress. */
+void scrape_start(struct broker *broker, struct samples *samples, struct env_post *done);
+/* Ends the scrape in progress, if there is one, with the samples that it has so far. */
+void scrape_finish(struct broker *broker);
+
+/* Returns NULL if the node is ready to serve, or else the reason as a static string. */
+const char *broker_unready_reason(const struct broker *broker);
+
+#endif

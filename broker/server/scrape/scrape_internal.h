@@ -1,0 +1,78 @@
+/* A scrape is a sequence of stages, each of which advances in short steps. Other callbacks run
+ * between steps, so a stage remembers its position by name and keeps no pointer into a module.
+ * Temporary data is allocated from the samples' arena, which is not freed on the event loop. */
+#ifndef BROKER_SERVER_SCRAPE_SCRAPE_INTERNAL_H
+#define BROKER_SERVER_SCRAPE_SCRAPE_INTERNAL_H
+
+#include "broker/coordinator/group/group_scan.h"
+#include "broker/coordinator/transaction/txn_scan.h"
+#include "broker/metrics/counters.h"
+#include "broker/server/scrape/scrape.h"
+#include "broker/server/server_internal.h"
+
+/* The high watermark of a partition for which a group has committed an offset. */
+struct watermark {
+    struct watermark_topic *topic;
+    int32_t partition;
+    int64_t offset; /* -1 if it is unknown. */
+    struct watermark *next;
+};
+
+struct watermarks {
+    struct watermark_topic *topics; /* A hash table keyed by topic name. */
+    struct watermark *unresolved;
+    struct leader_query *queries;
+    int pending_queries;
+    int64_t deadline_ms;
+};
+
+struct partition_position {
+    struct bytes topic_name;
+    struct uuid topic_id;
+    const struct labels *labels;
+    int32_t next_partition;
+};
+
+struct group_position {
+    struct group_scan scan;
+    const struct labels *labels;
+    struct consumed_topic *consumed; /* The offsets whose lag is yet to be added, newest first. */
+};
+
+struct scrape {
+    struct broker *broker;
+    struct samples *samples;
+    struct env_post *done;
+    struct env_post resume;
+    size_t stage;
+    int64_t longest_slice_us;
+    int64_t totals[METRICS]; /* The running values of gauges that sum up many steps. */
+    int next_request_type;
+    struct partition_position partitions;
+    struct group_position groups;
+    struct txn_scan transactions;
+    struct watermarks watermarks;
+};
+
+/* Each of these performs one step of a stage, and returns false once the stage is complete. */
+bool scrape_node(struct scrape *scrape);
+bool scrape_requests(struct scrape *scrape);
+bool scrape_partitions(struct scrape *scrape);
+bool scrape_transactions(struct scrape *scrape);
+bool scrape_groups(struct scrape *scrape);
+bool scrape_watermarks(struct scrape *scrape);
+bool scrape_group_lag(struct scrape *scrape);
+
+/* Adds the running totals of the metrics from `first` to `last`. */
+void scrape_add_totals(struct scrape *scrape, enum metric first, enum metric last);
+/* Adds the TOPIC_COUNTERS values of a topic or of the whole broker. */
+void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, const int64_t *values);
+
+/* Returns the entry that scrape_watermarks() will fill in, or NULL if the partition was created
+ * during the scrape. */
+const struct watermark *watermarks_request(struct scrape *scrape, const struct image_topic *topic,
+                                           int32_t partition);
+/* Cancels the requests to other brokers. */
+void watermarks_free(struct scrape *scrape);
+
+#endif

@@ -1,0 +1,207 @@
+/* Finds the high watermarks from which group lag is computed.
+ *
+ * Happy path: partitions that this broker leads are read directly. The other leaders are queried in
+ * parallel with ListOffsets, in requests that are small enough not to delay either event loop.
+ *
+ * Failure modes: a high watermark stays unknown if the partition has no leader, or if its leader
+ * returns an error or misses the deadline. A follower's copy is never used, as it may be stale. */
+#include "broker/server/replica_client.h"
+#include "broker/server/scrape/scrape_internal.h"
+
+enum {
+    PARTITIONS_PER_REQUEST = 500,
+    DEADLINE_MS = 3000,
+    LATEST_TIMESTAMP = -1,
+    CONSUMER_REPLICA_ID = -1
+};
+
+struct watermark_topic {
+    const char *name;
+    struct uuid id;
+    int32_t partition_count;
+    UT_hash_handle hh;
+    struct watermark *partitions[]; /* An entry is NULL unless it was requested. */
+};
+
+struct leader_query {
+    struct leader_query *next;
+    struct scrape *scrape;
+    struct watermark *unsent;
+    struct replica_call call;
+    bool in_flight;
+    struct list_offsets_request request;
+    struct list_offsets_request_topic topics[PARTITIONS_PER_REQUEST];
+    struct list_offsets_request_partition partitions[PARTITIONS_PER_REQUEST];
+};
+
+static struct watermark_topic *find_topic(const struct watermarks *all, struct wire_str name)
+{
+    struct watermark_topic *topic = NULL;
+    HASH_FIND(hh, all->topics, name.data, (unsigned)name.size, topic);
+    return topic;
+}
+
+const struct watermark *watermarks_request(struct scrape *scrape, const struct image_topic *topic,
+                                           int32_t partition)
+{
+    struct watermarks *all = &scrape->watermarks;
+    struct arena *arena = &scrape->samples->arena;
+    struct watermark_topic *entry = find_topic(all, wire_str(topic->name));
+    if (entry == NULL) {
+        entry = arena_alloc(arena, sizeof *entry +
+                                       (size_t)topic->partition_count * sizeof(struct watermark *));
+        entry->name = arena_strdup(arena, topic->name);
+        entry->id = topic->id;
+        entry->partition_count = topic->partition_count;
+        HASH_ADD_KEYPTR(hh, all->topics, entry->name, (unsigned)strlen(entry->name), entry);
+    }
+    if (partition >= entry->partition_count || !uuid_equal(&entry->id, &topic->id)) {
+        return NULL;
+    }
+    if (entry->partitions[partition] == NULL) {
+        struct watermark added = {entry, partition, -1, all->unresolved};
+        all->unresolved = entry->partitions[partition] = arena_dup(arena, &added, sizeof added);
+    }
+    return entry->partitions[partition];
+}
+
+static void send_request(struct leader_query *query)
+{
+    struct broker *broker = query->scrape->broker;
+    struct list_offsets_request_topic *topic = NULL;
+    query->request = (struct list_offsets_request){.replica_id = CONSUMER_REPLICA_ID,
+                                                   .topics = {query->topics, 0}};
+    for (int i = 0; i < PARTITIONS_PER_REQUEST && query->unsent != NULL; i++) {
+        const struct watermark *wanted = query->unsent;
+        query->unsent = wanted->next;
+        if (topic == NULL || topic->name.data != wanted->topic->name) {
+            topic = &query->topics[query->request.topics.count++];
+            *topic = (struct list_offsets_request_topic){.name = wire_str(wanted->topic->name),
+                                                         .partitions = {&query->partitions[i], 0}};
+        }
+        topic->partitions.count++;
+        query->partitions[i] =
+            (struct list_offsets_request_partition){.partition_index = wanted->partition,
+                                                    .current_leader_epoch = -1,
+                                                    .timestamp = LATEST_TIMESTAMP};
+    }
+    query->call.timeout_ms = query->scrape->watermarks.deadline_ms - env_now_ms(broker->env);
+    query->in_flight = true;
+    const struct replica_transport *transport = replica_client_vtable(broker->replica_client);
+    transport->send(transport->ctx, &query->call);
+}
+
+/* Returns the error code of a partition that failed, or 0. */
+static int16_t store_offsets(struct watermarks *all, const struct list_offsets_response *response)
+{
+    int16_t error = KAFKA_NONE;
+    for (int32_t i = 0; i < response->topics.count; i++) {
+        const struct list_offsets_response_topic *in = &response->topics.items[i];
+        struct watermark_topic *topic = find_topic(all, in->name);
+        for (int32_t k = 0; topic != NULL && k < in->partitions.count; k++) {
+            const struct list_offsets_response_partition *result = &in->partitions.items[k];
+            int32_t index = result->partition_index;
+            if (result->error_code != KAFKA_NONE) {
+                error = result->error_code;
+            } else if (index >= 0 && index < topic->partition_count &&
+                       topic->partitions[index] != NULL) {
+                topic->partitions[index]->offset = result->offset;
+            }
+        }
+    }
+    return error;
+}
+
+static void on_response(struct replica_call *call, const struct replica_call_result *result)
+{
+    struct leader_query *query = CONTAINER_OF(call, struct leader_query, call);
+    struct broker *broker = query->scrape->broker;
+    struct watermarks *all = &query->scrape->watermarks;
+    query->in_flight = false;
+    bool responded = result->error == ERR_NONE;
+    int16_t error = responded ? store_offsets(all, result->response) : KAFKA_NETWORK_EXCEPTION;
+    if (error != KAFKA_NONE) {
+        logger_line(env_logger(broker->env),
+                    node_warning_level(broker, &broker->group_lag_warning, KAFKA_NONE),
+                    "metrics: group lag is incomplete, because ListOffsets to broker %d failed: %s",
+                    call->broker_id, responded ? kafka_error_name(error) : result->reason);
+    }
+    if (responded && query->unsent != NULL && env_now_ms(broker->env) < all->deadline_ms) {
+        send_request(query);
+    } else if (--all->pending_queries == 0) {
+        env_post(broker->env, &query->scrape->resume);
+    }
+}
+
+static struct leader_query *query_for(struct scrape *scrape, int32_t leader)
+{
+    struct leader_query **link = &scrape->watermarks.queries;
+    while (*link != NULL && (*link)->call.broker_id != leader) {
+        link = &(*link)->next;
+    }
+    if (*link == NULL) {
+        struct leader_query *query = arena_alloc(&scrape->samples->arena, sizeof *query);
+        query->scrape = scrape;
+        query->call = (struct replica_call){.broker_id = leader,
+                                            .channel = REPLICA_CHANNEL_METRICS,
+                                            .api_key = WIRE_LIST_OFFSETS,
+                                            .min_version = 5,
+                                            .max_version = 7,
+                                            .request = &query->request,
+                                            .done = on_response};
+        *link = query;
+    }
+    return *link;
+}
+
+static void resolve(struct scrape *scrape, struct watermark *wanted)
+{
+    struct broker *broker = scrape->broker;
+    const struct image_partition *partition =
+        image_partition_of(broker->image, &wanted->topic->id, wanted->partition);
+    if (partition == NULL || partition->leader < 0) {
+        return;
+    }
+    if (partition->leader != broker->node_id) {
+        struct leader_query *query = query_for(scrape, partition->leader);
+        wanted->next = query->unsent;
+        query->unsent = wanted;
+        return;
+    }
+    const struct replica *replica =
+        replicas_find(broker->replicas, &wanted->topic->id, wanted->partition);
+    if (replica != NULL && replica_check(replica, -1, true) == KAFKA_NONE &&
+        replica_high_watermark_known(replica)) {
+        wanted->offset = replica_high_watermark(replica);
+    }
+}
+
+bool scrape_watermarks(struct scrape *scrape)
+{
+    struct watermarks *all = &scrape->watermarks;
+    struct watermark *wanted = all->unresolved;
+    if (wanted != NULL) {
+        all->unresolved = wanted->next;
+        resolve(scrape, wanted);
+        return true;
+    }
+    all->deadline_ms = env_now_ms(scrape->broker->env) + DEADLINE_MS;
+    for (struct leader_query *query = all->queries; query != NULL; query = query->next) {
+        all->pending_queries++;
+        send_request(query);
+    }
+    return false;
+}
+
+void watermarks_free(struct scrape *scrape)
+{
+    for (struct leader_query *query = scrape->watermarks.queries; query != NULL;
+         query = query->next) {
+        if (query->in_flight) {
+            const struct replica_transport *transport =
+                replica_client_vtable(scrape->broker->replica_client);
+            transport->cancel(transport->ctx, &query->call);
+        }
+    }
+    HASH_CLEAR(hh, scrape->watermarks.topics);
+}
