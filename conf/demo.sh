@@ -31,6 +31,7 @@ die() {
 is_secure() { [ "$PROTOCOL" = SASL_SSL ]; }
 client_port() { printf '%s' $((PORT + $1 - 1)); }
 controller_port() { printf '%s' $((PORT + $1 + 2)); }
+metrics_port() { printf '%s' $((PORT - 9092 + 9403 + $1)); }
 
 # Prints the bootstrap servers. The list has every broker, because the user may kill any of them.
 addresses() {
@@ -61,6 +62,7 @@ set_broker_options() {
     for n in $BROKERS; do voters="$voters,$n@127.0.0.1:$(controller_port "$n")"; done
     BROKER_OPTIONS=(--config "$WORK/broker.ini" --data-dir "$WORK/data-$1" --set "node.id=$1"
         --set "listeners=$PROTOCOL://127.0.0.1:$(client_port "$1"),CONTROLLER://127.0.0.1:$(controller_port "$1")"
+        --set "metrics.listener=127.0.0.1:$(metrics_port "$1")"
         --set "controller.quorum.voters=${voters#,}")
 }
 
@@ -189,13 +191,13 @@ port_owner() {
     esac
 }
 
-# Sets PORT to the first of six free ports: three client listeners and three controller listeners.
+# Sets PORT so that the client, controller and metrics ports of all three brokers are free.
 choose_ports() {
     local holder port
     PORT=9092
     while [ "$PORT" -lt 10092 ]; do
         holder=
-        for port in $(seq "$PORT" $((PORT + 5))); do
+        for port in $(seq "$PORT" $((PORT + 5))) $(seq "$(metrics_port 1)" "$(metrics_port 3)"); do
             holder=$(port_owner "$port")
             [ -z "$holder" ] || break
         done
@@ -217,6 +219,7 @@ start_brokers() {
     print_line "data     $WORK"
     grep '^cluster' "$WORK/broker-1.out"
     print_line "brokers  $(addresses)"
+    print_line "metrics  http://127.0.0.1:$(metrics_port 1)/metrics, and ports $(metrics_port 2) and $(metrics_port 3)"
     print_line "To see a failover, run in a second terminal: conf/demo.sh kill 2, then conf/demo.sh start 2"
     print_line "To open another console: build/release/console/barnabas -b 127.0.0.1:$PORT" "${CONSOLE_OPTIONS[@]}"
 }

@@ -154,6 +154,11 @@ const struct metric_def metric_table[METRICS] = {
                                 "quantile",
                                 "Sync time in milliseconds, over the last one to two minutes.",
                                 NULL},
+    [METRIC_CACHE_HITS] = {"barnabas_batch_cache_hits_total", "counter", "",
+                           "Reads that the cache of recent batches served.", NULL},
+    [METRIC_CACHE_MISSES] =
+        {"barnabas_batch_cache_misses_total", "counter", "",
+         "Small reads of recent batches that missed the cache (see log.batch.cache.bytes).", NULL},
     [METRIC_DISK_READ] =
         {"kafka_server_kafkaserver_linux_disk_read_bytes", "gauge", "",
          "Bytes that the process has read from storage, if the kernel counts them.", NULL},

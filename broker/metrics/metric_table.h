@@ -5,6 +5,7 @@
 #ifndef BROKER_METRICS_METRIC_TABLE_H
 #define BROKER_METRICS_METRIC_TABLE_H
 
+/* The order matters: scrape_add_totals() takes ranges of adjacent metrics. */
 enum metric {
     METRIC_BUILD_INFO,
     METRIC_READY,
@@ -68,6 +69,8 @@ enum metric {
     METRIC_DIR_SIZE,
     METRIC_FSYNC_DURATION,
     METRIC_FSYNC_QUANTILES,
+    METRIC_CACHE_HITS,
+    METRIC_CACHE_MISSES,
     METRIC_DISK_READ,
     METRIC_DISK_WRITTEN,
 

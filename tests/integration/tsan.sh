@@ -10,6 +10,7 @@ export SEQUENCE_PRODUCER=$PWD/build/tsan/tests/integration/sequence_producer KIL
 status=0
 python3 -B tests/integration/test_durability.py || status=1
 python3 -B tests/integration/test_failover.py Failover.test_each_broker_in_turn || status=1
+python3 -B tests/integration/test_metrics_endpoint.py MetricsEndpoint.test_traffic || status=1
 for program in $(ls tests/unit/os/test_os_*.c | sed 's/\.c$//') tests/real_and_simulated_io/test_env_real; do
     name=${program##*/}
     { cmake --build --preset tsan --target "$name" && "build/tsan/$program"; } >"build/tsan/$name.out" 2>&1 ||

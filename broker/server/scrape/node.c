@@ -1,4 +1,5 @@
 /* The metrics whose number does not grow with topics or groups, and the node's readiness. */
+#include "broker/log/batch_cache.h"
 #include "broker/server/scrape/scrape_internal.h"
 
 _Static_assert((int)QUOTA_KINDS <= (int)COUNTED_QUOTAS, "every quota needs a counter");
@@ -77,6 +78,9 @@ static void add_broker(struct scrape *scrape)
     samples_add(out, METRIC_REPLICATION_BYTES_OUT, NULL, totals[COUNTER_REPLICATION_BYTES_OUT]);
     samples_add(out, METRIC_ISR_SHRINKS, NULL, totals[COUNTER_ISR_SHRINKS]);
     samples_add(out, METRIC_ISR_EXPANDS, NULL, totals[COUNTER_ISR_EXPANDS]);
+    struct batch_cache_stats cache = batch_cache_stats(broker->batch_cache);
+    samples_add(out, METRIC_CACHE_HITS, NULL, (int64_t)cache.hits);
+    samples_add(out, METRIC_CACHE_MISSES, NULL, (int64_t)cache.misses);
     if (node_serves(broker->phase)) {
         samples_add(out, METRIC_FETCH_SESSIONS, NULL,
                     fetch_sessions_count(broker->api.fetch_sessions));
@@ -104,7 +108,7 @@ static void add_clients(const struct broker *broker, struct samples *out)
 static void add_log_dirs(const struct broker *broker, struct samples *out)
 {
     int offline = 0;
-    for (int i = 0; i < NODE_DIRS_MAX && broker->dirs[i] != NULL; i++) {
+    for (int i = 0; i < broker->all_dir_count; i++) {
         int64_t free_bytes;
         int64_t total_bytes;
         log_dir_space(broker->dirs[i], &free_bytes, &total_bytes);

@@ -24,6 +24,8 @@ public class SettingsTable {
     static {
         // Kafka does not declare these settings: its format tool takes the first, and its authorizer reads the others.
         intend("extra", "cluster.id", "super.users", "allow.everyone.if.no.acl.found");
+        // Kafka publishes its metrics through JMX.
+        intend("extra", "metrics.listener");
         // These defaults differ so that Barnabas can start without a configuration file, listening on loopback.
         intend("default", "node.id", "process.roles", "listeners", "log.dir");
         // These defaults differ because Barnabas syncs each write to disk before acknowledging it.

@@ -1,0 +1,162 @@
+# Prometheus alert rules for Barnabas. Give each cluster its own job, with a name that begins with "barnabas".
+groups:
+  - name: barnabas
+    rules:
+      - alert: BarnabasNodeDown
+        expr: up{job=~"barnabas.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not respond to scrapes."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnodedown
+
+      - alert: BarnabasNodeNotReady
+        expr: barnabas_ready == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running but not ready."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnodenotready
+
+      - alert: BarnabasNoActiveController
+        expr: |
+          sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) == 0
+          or max by (job) (kafka_server_raft_metrics_current_leader) < 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has no active controller."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnoactivecontroller
+
+      - alert: BarnabasBrokerFenced
+        expr: max by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} fenced broker(s)."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbrokerfenced
+
+      - alert: BarnabasMetadataLagging
+        expr: |
+          kafka_server_broker_metadata_metrics_last_applied_record_offset + 1
+          < on (job) group_left max by (job) (kafka_server_raft_metrics_high_watermark offset 2m)
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is more than two minutes behind the metadata log."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmetadatalagging
+
+      - alert: BarnabasOfflinePartitions
+        expr: max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} partition(s) without a leader."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasofflinepartitions
+
+      - alert: BarnabasUnderMinIsr
+        expr: kafka_server_replicamanager_underminisrpartitioncount > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects acks=all writes to {{ $value }} partition(s)."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunderminisr
+
+      - alert: BarnabasUnderReplicated
+        expr: kafka_server_replicamanager_underreplicatedpartitions > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} leads {{ $value }} under-replicated partition(s)."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunderreplicated
+
+      - alert: BarnabasUncleanElection
+        expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} elected a leader that may lack acknowledged records."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasuncleanelection
+
+      - alert: BarnabasStorageOffline
+        expr: |
+          kafka_log_logmanager_offlinelogdirectorycount > 0
+          or kafka_server_replicamanager_offlinereplicacount > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has an offline log directory or replica."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasstorageoffline
+
+      - alert: BarnabasDiskSpaceLow
+        expr: barnabas_log_dir_free_bytes / barnabas_log_dir_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free space."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskspacelow
+
+      - alert: BarnabasSlowFsync
+        expr: histogram_quantile(0.99, rate(barnabas_fsync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "1% of the syncs on {{ $labels.instance }} take over {{ $value | humanizeDuration }}."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasslowfsync
+
+      - alert: BarnabasEventLoopDelayed
+        expr: histogram_quantile(0.99, rate(barnabas_event_loop_delay_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The event loop of {{ $labels.instance }} is delayed by {{ $value | humanizeDuration }}."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaseventloopdelayed
+
+      - alert: BarnabasFileDescriptorsLow
+        expr: process_open_fds / process_max_fds > 0.6 and barnabas_ready
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasfiledescriptorslow
+
+      - alert: BarnabasGroupStalled
+        expr: |
+          count by (job, consumergroup, topic) (
+            kafka_consumergroup_lag > 0
+            and kafka_consumergroup_lag offset 10m > 0
+            and changes(kafka_consumergroup_current_offset[10m]) == 0
+            and delta(kafka_consumergroup_lag[10m]) > 0
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has stopped consuming {{ $labels.topic }}."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasgroupstalled
+
+      - alert: BarnabasHangingTransaction
+        expr: |
+          kafka_topic_partition_current_offset - kafka_cluster_partition_laststableoffsetlag
+          < kafka_topic_partition_current_offset offset 20m
+          and kafka_cluster_partition_laststableoffsetlag > 0
+          and kafka_cluster_partition_laststableoffsetlag offset 20m > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction has blocked {{ $labels.topic }}-{{ $labels.partition }} for 20 minutes."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabashangingtransaction
+
+      - alert: BarnabasAuthenticationFailures
+        expr: rate(kafka_server_socket_server_metrics_failed_authentication_total[5m]) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients keep failing to authenticate on listener {{ $labels.listener }} of {{ $labels.instance }}."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasauthenticationfailures
+
+      - alert: BarnabasCertificateExpiring
+        expr: barnabas_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires within 14 days."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascertificateexpiring

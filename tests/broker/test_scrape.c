@@ -1,0 +1,161 @@
+/* Pauses a scrape after each of its slices, and changes the broker's state before it continues. */
+#include "tests/broker/single_broker_fixture.h"
+
+#include "broker/coordinator/group/group_internal.h"
+#include "broker/server/scrape/scrape_internal.h"
+
+enum { PARTITIONS = 400, GROUPS = 4 };
+
+static const char *const group_ids[GROUPS] = {"a", "b", "c", "d"};
+
+struct fixture {
+    struct one_broker *node;
+    struct raw_conn *conn;
+    struct arena arena;
+};
+
+static void create_topic(struct fixture *f)
+{
+    struct create_topics_request *request = request_new(WIRE_CREATE_TOPICS, &f->arena);
+    ALLOC_ITEMS(&f->arena, request->topics, 1);
+    request->topics.items[0].name = wire_str("wide");
+    request->topics.items[0].num_partitions = PARTITIONS;
+    request->topics.items[0].replication_factor = 1;
+    raw_conn_call(f->conn, WIRE_CREATE_TOPICS, 4, request, &f->arena);
+    one_broker_run(f->node, 2000);
+}
+
+static void commit_offsets(struct fixture *f)
+{
+    struct offset_commit_request *request = request_new(WIRE_OFFSET_COMMIT, &f->arena);
+    ALLOC_ITEMS(&f->arena, request->topics, 1);
+    request->topics.items[0].name = wire_str("wide");
+    ALLOC_ITEMS(&f->arena, request->topics.items[0].partitions, PARTITIONS);
+    for (int i = 0; i < PARTITIONS; i++) {
+        request->topics.items[0].partitions.items[i].partition_index = i;
+    }
+    for (int i = 0; i < GROUPS; i++) {
+        request->group_id = wire_str(group_ids[i]);
+        const struct offset_commit_response *response =
+            raw_conn_call(f->conn, WIRE_OFFSET_COMMIT, 7, request, &f->arena);
+        assert_int_equal(response->topics.items[0].partitions.items[0].error_code, KAFKA_NONE);
+    }
+}
+
+/* One group survives, so that the scan has to continue past the deleted ones. */
+static void recreate_groups(struct fixture *f)
+{
+    struct wire_str ids[] = {wire_str("d"), wire_str("a"), wire_str("b")};
+    struct delete_groups_request request = {{ids, 3}};
+    const struct delete_groups_response *response =
+        raw_conn_call(f->conn, WIRE_DELETE_GROUPS, 1, &request, &f->arena);
+    assert_int_equal(response->results.items[0].error_code, KAFKA_NONE);
+    commit_offsets(f);
+}
+
+static void recreate_topic(struct fixture *f)
+{
+    struct wire_str name = wire_str("wide");
+    struct delete_topics_request request = {.topic_names = {&name, 1}, .timeout_ms = 10000};
+    const struct delete_topics_response *response =
+        raw_conn_call(f->conn, WIRE_DELETE_TOPICS, 3, &request, &f->arena);
+    assert_int_equal(response->responses.items[0].error_code, KAFKA_NONE);
+    create_topic(f);
+    commit_offsets(f);
+}
+
+static void unload_groups(struct fixture *f)
+{
+    coordinator_resign(groups_coordinator(f->node->broker->groups), 0);
+}
+
+static void stop_broker(struct fixture *f)
+{
+    broker_stop(f->node->broker);
+    one_broker_run(f->node, 1);
+}
+
+/* Checks that no series is repeated, and returns the number that begin with `prefix`. */
+static int count_series(const struct samples *samples, const char *prefix)
+{
+    struct bytes text = {0};
+    struct string_set seen = {0};
+    samples_render(samples, &(struct samples_cursor){0}, &text, SIZE_MAX);
+    int count = 0;
+    for (char *line = (char *)text.data, *end = line + text.size; line < end;) {
+        char *newline = memchr(line, '\n', (size_t)(end - line));
+        *newline = '\0';
+        assert_true(
+            string_set_add(&seen, (struct wire_str){line, (int32_t)(strrchr(line, ' ') - line)}));
+        count += strncmp(line, prefix, strlen(prefix)) == 0;
+        line = newline + 1;
+    }
+    string_set_free(&seen);
+    bytes_free(&text);
+    return count;
+}
+
+static void on_done(struct env_post *post)
+{
+    post->run = NULL;
+}
+
+/* Returns false if the scrape finished within `slices`, so that nothing was changed. */
+static bool interrupt_scrape(int slices, void (*change)(struct fixture *f))
+{
+    static const char *const settings[] = {"metrics.listener=:9404",
+                                           "offsets.topic.num.partitions=1", NULL};
+    struct fixture f = {.node = one_broker_new(1, settings)};
+    struct broker *broker = f.node->broker;
+    f.conn = raw_conn_new(f.node);
+    raw_conn_call(f.conn, WIRE_FIND_COORDINATOR, 1,
+                  &(struct find_coordinator_request){.key = wire_str("a")}, &f.arena);
+    create_topic(&f);
+    commit_offsets(&f);
+
+    struct samples samples = {0};
+    struct env_post done;
+    env_post_init(&done, on_done);
+    scrape_start(broker, &samples, &done);
+    struct env_post *resume = &broker->scrape->resume;
+    for (int i = 0; i < slices && broker->scrape != NULL; i++) {
+        resume->run(resume);
+        env_post_cancel(broker->env, resume);
+    }
+    bool interrupted = broker->scrape != NULL;
+    if (interrupted) {
+        change(&f);
+    }
+    if (done.run != NULL && broker->scrape != NULL) {
+        env_post(broker->env, resume);
+    }
+    one_broker_run(f.node, 1000);
+    assert_null(done.run);
+    int lags = count_series(&samples, "kafka_consumergroup_lag{consumergroup=\"c\"");
+    assert_in_range(lags, !interrupted || change == recreate_groups ? PARTITIONS : 0, PARTITIONS);
+    arena_free(&samples.arena);
+    arena_free(&f.arena);
+    raw_conn_free(f.conn);
+    one_broker_free(f.node);
+    return interrupted;
+}
+
+static void test_changes_between_slices(void **state)
+{
+    (void)state;
+    void (*const changes[])(struct fixture *) = {recreate_groups, recreate_topic, unload_groups,
+                                                 stop_broker};
+    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
+        int slices = 1;
+        while (interrupt_scrape(slices, changes[i])) {
+            slices++;
+        }
+        assert_true(slices > 5);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_changes_between_slices)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

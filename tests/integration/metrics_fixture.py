@@ -1,0 +1,55 @@
+"""Reads a node's metrics endpoint, and commits offsets so that it has group lag to report."""
+import http.client
+import re
+import struct
+
+from cluster_fixture import free_ports
+from kafka_client import Conn, text
+
+
+class Endpoint:
+    """A free address for metrics.listener. Start a node with `setting`."""
+
+    def __init__(self):
+        self.port = free_ports(1)[0]
+        self.address = '127.0.0.1:%d' % self.port
+        self.setting = 'metrics.listener=' + self.address
+
+    def get(self, path, method='GET'):
+        """Returns (status, body), or (None, '') if nothing listens."""
+        conn = http.client.HTTPConnection(self.address, timeout=60)
+        try:
+            conn.request(method, path)
+            response = conn.getresponse()
+            return response.status, response.read().decode()
+        except ConnectionRefusedError:
+            return None, ''
+        finally:
+            conn.close()
+
+    def scrape(self):
+        """Returns {series as written: value}."""
+        status, body = self.get('/metrics')
+        assert status == 200, (status, body)
+        samples = re.findall(r'(?m)^(\w.*) (\S+)$', body)
+        assert len(dict(samples)) == len(samples), 'a series is repeated'
+        return {series: float(value) for series, value in samples}
+
+
+def find_coordinator(conn, key, key_type=0):
+    """Returns (node id, address), or None if the coordinator is not available yet."""
+    response = conn.request(10, 1, text(key) + bytes([key_type]))
+    (_, error), _ = response.take('ih'), response.text()
+    return None if error else (response.take('i'), '%s:%d' % (response.text(), response.take('i')))
+
+
+def commit(conn, group, topic, offsets):
+    """Commits {partition: offset}. Returns the coordinator's node id, or None if the commit should be retried."""
+    found = find_coordinator(conn, group)
+    if not found:
+        return None
+    body = text(group) + struct.pack('>ihqi', -1, 0, -1, 1) + text(topic) + struct.pack('>i', len(offsets))
+    with Conn(found[1]) as coordinator:
+        response = coordinator.request(8, 2, body + b''.join(struct.pack('>iqh', *pair, 0) for pair in offsets.items()))
+    response.take('i'), response.text()
+    return None if any(response.array(lambda: response.take('ih')[1])) else found[0]

@@ -1,0 +1,189 @@
+"""Runs the files in conf/monitoring on Debian's Prometheus against three brokers."""
+import glob
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import time
+import unittest
+import urllib.parse
+import urllib.request
+
+from certificates import Authority
+from cluster_fixture import BARNABAS, Cluster, free_ports, need, read, wait_for
+from kafka_client import Conn
+from metrics_fixture import Endpoint, commit
+from record_batch_builder import batch
+
+ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
+ALERTS, ALIASES, DASHBOARD = (ROOT + '/conf/monitoring/' + name for name in ('alerts.yml', 'aliases.yml', 'dashboard.json'))
+ALERT_NAMES = re.findall(r'alert: Barnabas(\w+)', read(ALERTS))
+DOCUMENTED = {name: set(re.findall(r'\w+', labels))
+              for name, labels in re.findall(r'(?m)^\| `(\w+)` \| \w+ \|(.*?)\|', read(ROOT + '/broker/docs/metrics.md'))}
+AFTER_A_CRASH = {'NodeDown', 'BrokerFenced', 'UnderReplicated', 'UnderMinIsr', 'OfflinePartitions'}
+DEPENDING_ON_THE_HOST = {'DiskSpaceLow', 'SlowFsync', 'EventLoopDelayed'}
+# For each alert that a crash does not cause: {series: (healthy values, faulty values)}, as START+STEP per minute.
+FAULTS = {
+    'NodeNotReady': {'barnabas_ready': ('1+0', '0+0')},
+    'NoActiveController': {'kafka_controller_kafkacontroller_activecontrollercount': ('1+0', '0+0')},
+    'MetadataLagging': {'kafka_server_raft_metrics_high_watermark': ('9+120', '9+120'),
+                        'kafka_server_broker_metadata_metrics_last_applied_record_offset': ('0+120', '0+0')},
+    'UncleanElection': {'kafka_controller_controllerstats_uncleanleaderelections_total': ('1+0', '0+1')},
+    'StorageOffline': {'kafka_log_logmanager_offlinelogdirectorycount': ('0+0', '1+0')},
+    'DiskSpaceLow': {'barnabas_log_dir_free_bytes': ('20+0', '5+0'), 'barnabas_log_dir_size_bytes': ('100+0', '100+0')},
+    **{alert: {'barnabas_%s_seconds_bucket{le="%s"}' % (metric, le): ('0+100', '0+90' if le == '0.1' else '0+100')
+               for le in ('0.1', '1', '+Inf')} for alert, metric in (('SlowFsync', 'fsync_duration'), ('EventLoopDelayed', 'event_loop_delay'))},
+    'FileDescriptorsLow': {'process_open_fds': ('30+0', '70+0'), 'process_max_fds': ('100+0', '100+0'), 'barnabas_ready': ('1+0', '1+0')},
+    'GroupStalled': {'kafka_consumergroup_lag': ('1+0', '1+5'), 'kafka_consumergroup_current_offset': ('7+0', '7+0')},
+    'HangingTransaction': {'kafka_topic_partition_current_offset': ('9+5', '9+5'), 'kafka_cluster_partition_laststableoffsetlag': ('3+0', '3+5')},
+    'AuthenticationFailures': {'kafka_server_socket_server_metrics_failed_authentication_total': ('0+1', '0+60')},
+    'CertificateExpiring': {'barnabas_certificate_expiry_timestamp_seconds': ('9000000+0', '90000+0')},
+}
+
+
+def provide_prometheus():
+    """Unpacks Debian's packages into a cache if necessary. Installing them would start a service."""
+    cache = os.path.join(os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache'), 'barnabas-prometheus')
+    os.environ['PATH'] += os.pathsep + cache + '/usr/bin'
+    if not (shutil.which('prometheus') and shutil.which('promtool')):
+        need('apt-get')
+        with tempfile.TemporaryDirectory() as folder:
+            if subprocess.run(['apt-get', '-qq', 'download', 'prometheus', 'promtool'], cwd=folder).returncode != 0:
+                raise SystemExit('cannot download Prometheus: run apt-get update, or put prometheus and promtool on PATH')
+            os.makedirs(cache, exist_ok=True)
+            for package in sorted(glob.glob(folder + '/*.deb')):
+                subprocess.run(['dpkg-deb', '-x', package, cache], check=True)
+
+
+class Prometheus(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+
+    def write(self, name, content):
+        with open(os.path.join(self.folder, name), 'w') as file:
+            file.write(content)
+        return file.name
+
+    def query(self, expression):
+        url = 'http://%s/api/v1/query?query=%s' % (self.address, urllib.parse.quote(expression))
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=60) as response:
+            return json.load(response)['data']['result']
+
+    def expect_alerts(self, expected):
+        deadline = time.monotonic() + 90
+        while True:
+            firing = {row['metric']['alertname'].removeprefix('Barnabas') for row in self.query('ALERTS{alertstate="firing"}')}
+            if firing - DEPENDING_ON_THE_HOST == expected or time.monotonic() > deadline:
+                return self.assertEqual(firing - DEPENDING_ON_THE_HOST, expected)
+            time.sleep(0.2)
+
+    def start_prometheus(self, endpoints):
+        server = Endpoint()
+        self.address = server.address
+        config = {'global': {'scrape_interval': '1s', 'evaluation_interval': '500ms'},
+                  'rule_files': [self.write('alerts.yml', re.sub(r'for: \w+', 'for: 0s', read(ALERTS))), ALIASES],
+                  'scrape_configs': [{'job_name': 'barnabas', 'static_configs': [{'targets': [e.address for e in endpoints]}]}]}
+        process = self.enterContext(subprocess.Popen([
+            'prometheus', '--config.file', self.write('prometheus.yml', json.dumps(config)), '--log.level=error',
+            '--storage.tsdb.path', self.folder + '/data', '--web.listen-address', self.address]))
+        self.addCleanup(process.kill)
+        wait_for('Prometheus', lambda: server.get('/-/ready')[0] == 200)
+
+    def start_cluster(self, endpoints):
+        authority = Authority()
+        cluster = Cluster(3, 'offsets.topic.num.partitions=1', *authority.settings(authority.issue()))
+        self.addCleanup(cluster.close)
+        for broker, endpoint, port in zip(cluster.brokers, endpoints, free_ports(3)):
+            broker.tls_address = '127.0.0.1:%d' % port
+            broker.settings = [s + ',SSL://' + broker.tls_address if s.startswith('listeners=') else s for s in broker.settings]
+            broker.settings += [endpoint.setting, 'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL']
+        return cluster.start()
+
+    def check_dashboard(self, produce):
+        dashboard = json.loads(read(DASHBOARD))
+        queries = [target['expr'] for panel in dashboard['panels'] for target in panel.get('targets', [])]
+        queries += [re.fullmatch(r'label_values\((.*), \w+\)', v['query'])[1] for v in dashboard['templating']['list'] if v['type'] == 'query']
+        self.assertGreater(len(queries), 25)
+        for query in queries + re.findall(r'record: (\w+)', read(ALIASES)):
+            query = query.replace('$job', 'barnabas').replace('$instance', '.*').replace('$__rate_interval', '1m')
+            wait_for('data for ' + query, lambda: produce() and any(row['value'][1] != 'NaN' for row in self.query(query)))
+
+    def check_names(self):
+        observed = read(ROOT + '/tests/integration/kafka_metric_names.txt').split('\n')
+        served = {}
+        for row in self.query('{__name__=~"(kafka|process|barnabas)_.*"}'):
+            name, labels = row['metric']['__name__'], set(row['metric']) - {'__name__', 'job', 'instance', 'le'}
+            if name.startswith('barnabas_'):
+                name = re.sub('_(bucket|sum|count)$', '', name)
+            else:
+                self.assertIn('%s{%s}' % (name, ','.join(sorted(labels))), observed)
+            served.setdefault(name, set()).update(labels)
+        self.assertEqual({name: served.get(name) for name in DOCUMENTED}, DOCUMENTED)
+
+    def check_exposition(self, endpoint):
+        """Kafka's names break some of the naming conventions. Anything else that promtool reports is a failure."""
+        done = subprocess.run(['promtool', 'check', 'metrics'], input=endpoint.get('/metrics')[1], capture_output=True, text=True)
+        self.assertIn(done.returncode, (0, 3), done.stderr)
+        for line in done.stderr.splitlines():
+            self.assertRegex(line, r'^kafka_\w+ .*(camelCase|"_count" suffix|"_sum" suffix|"quantile" label)')
+
+    def test_three_brokers(self):
+        endpoints = [Endpoint() for _ in range(3)]
+        self.start_prometheus(endpoints)
+        cluster = self.start_cluster(endpoints)
+        conn = self.enterContext(Conn(cluster.broker(1).address))
+        for topic, replicas, min_isr in ('t', 3, '2'), ('strict', 3, '3'), ('single', 1, '1'):
+            self.assertEqual(conn.create_topic(topic, 3, replicas, [('min.insync.replicas', min_isr)]), 0)
+        wait_for('the commit', lambda: commit(conn, 'a "quoted"\\\ngroup', 't', {0: 0, 1: 0, 2: 0}))
+        with Conn(cluster.broker(1).tls_address) as plaintext, self.assertRaises(OSError):
+            plaintext.leaders()
+
+        def produce():
+            return conn.produce('t', dict.fromkeys(range(3), batch(1, 10)))
+        self.check_dashboard(produce)
+        for query in ('sum(barnabas_ready) == 3', 'sum(kafka_server_socket_server_metrics_failed_authentication_total) == 1',
+                      'round((barnabas_certificate_expiry_timestamp_seconds - time()) / 86400) == 365',
+                      'kafka_server_brokertopicmetrics_replicationbytesin_total > 0',
+                      'kafka_server_brokertopicmetrics_replicationbytesout_total > 0',
+                      'sum(kafka_consumergroup_lag) == sum(kafka_topic_partition_current_offset{topic="t"})'):
+            wait_for(query, lambda: self.query(query))
+        self.check_names()
+        for endpoint in endpoints:
+            self.check_exposition(endpoint)
+        self.expect_alerts(set())
+
+        cluster.broker(2).kill9()
+        self.expect_alerts(AFTER_A_CRASH)
+        wait_for('follower lag', lambda: produce() and self.query('barnabas_partition_follower_lag > 2'))
+        cluster.broker(2).start()
+        self.expect_alerts(set())
+        wait_for('ISR expansions', lambda: self.query('kafka_server_replicamanager_isrexpands_total > 0'))
+
+    def test_rules(self):
+        subprocess.run(['promtool', 'check', 'rules', ALERTS, ALIASES], check=True)
+        self.assertEqual(set(FAULTS) | AFTER_A_CRASH, set(ALERT_NAMES))
+        for name in re.findall(r'\b(?:kafka|process|barnabas)_\w+', read(ALERTS)):
+            self.assertIn(name.removesuffix('_bucket'), DOCUMENTED)
+        tests = [{'name': alert, 'interval': '1m',
+                  'input_series': [{'series': name, 'values': values[faulty] + 'x30'} for name, values in series.items()],
+                  'promql_expr_test': [{'expr': 'count by (alertname) (ALERTS{alertstate="firing"})', 'eval_time': '30m',
+                                        'exp_samples': [{'labels': '{alertname="Barnabas%s"}' % alert, 'value': 1}] * faulty}]}
+                 for alert, series in FAULTS.items() for faulty in (0, 1)]
+        subprocess.run(['promtool', 'test', 'rules', self.write('tests.yml', json.dumps({'rule_files': [ALERTS], 'tests': tests}))], check=True)
+
+    def test_runbook(self):
+        runbook = read(ROOT + '/broker/docs/monitoring.md')
+        self.assertEqual(re.findall(r'### Barnabas(\w+)', runbook), ALERT_NAMES)
+        self.assertEqual(re.findall(r'monitoring.md#barnabas(\w+)', read(ALERTS)), [name.lower() for name in ALERT_NAMES])
+        usage = subprocess.run([BARNABAS, '--help'], capture_output=True, text=True, check=True).stdout
+        for command in re.findall(r'`barnabas ([a-z-]+(?: [a-z]+)?)', runbook):
+            self.assertRegex(usage, r'(  |, )%s\b' % command.removesuffix(' off'))
+
+
+if __name__ == '__main__':
+    provide_prometheus()
+    unittest.main()
