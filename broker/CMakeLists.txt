@@ -2,5 +2,5 @@
 foreach(dir env regex config metadata metrics security log quorum controller replica coordinator api server os)
   add_subdirectory(${dir})
 endforeach()
-program(barnabasd SOURCES main.c configuration.c monitoring.c options.c USES os server config)
-install(TARGETS barnabasd RUNTIME DESTINATION bin)
+program(barnabasd SOURCES main.c configuration.c monitoring.c options.c reload.c service.c USES os server config)
+install(TARGETS barnabasd RUNTIME DESTINATION bin COMPONENT barnabasd)

@@ -7,6 +7,8 @@
 #include "broker/server/broker.h"
 #include "broker/monitoring.h"
 #include "broker/options.h"
+#include "broker/reload.h"
+#include "broker/service.h"
 #include "broker/os/os.h"
 #include "broker/os/log_output.h"
 #include "broker/config/config_loader.h"
@@ -16,9 +18,10 @@
 struct program {
     struct os *os;
     struct broker *broker;
-    const struct logger *logger;
-    bool stopping;
-    bool format;
+    const struct options *options;
+    struct broker_settings *settings;
+    struct logger *logger;
+    struct service *service;
 };
 
 static int report_error(enum broker_exit code, const char *why)
@@ -31,16 +34,15 @@ static void on_signal(void *ctx, int signum)
 {
     struct program *program = ctx;
     if (signum == SIGHUP) {
-        logger_info(program->logger, "SIGHUP: reloading any TLS certificates; the configuration "
-                                     "file is read only at startup");
+        service_notify_reloading(program->service);
+        const char *problem =
+            reload_configuration(program->os, program->options, program->settings, program->logger);
         broker_reload_certificates(program->broker);
+        service_notify_reloaded(program->service, problem);
         return;
     }
-    if (!program->stopping) {
-        program->stopping = true;
-        os_notify(program->os, "STOPPING=1");
-    }
     broker_stop(program->broker); /* A second signal skips the controlled shutdown. */
+    service_notify_stopping(program->service);
 }
 
 static void on_ready(void *ctx, struct broker *broker)
@@ -59,7 +61,7 @@ static void on_ready(void *ctx, struct broker *broker)
                broker_port(broker));
     }
     fflush(stdout);
-    os_notify(program->os, "READY=1\nSTATUS=serving");
+    service_notify_ready(program->service);
     malloc_trim(0); /* Return the memory used for log recovery to the operating system. */
 }
 
@@ -68,17 +70,18 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
     struct program *program = ctx;
     if (code != BROKER_EXIT_OK) {
         report_error(code, why);
-    } else if (program->format) {
+    } else if (program->options->format) {
         printf("formatted for cluster %s: %s\n", broker_cluster_id(broker),
                broker_data_dir(broker));
     }
+    service_notify_stopped(program->service, why);
     os_stop(program->os, (int)code);
 }
 
-static int run(struct os *os, const struct logger *logger, struct broker_settings *settings,
+static int run(struct os *os, struct logger *logger, struct broker_settings *settings,
                const struct options *options)
 {
-    struct program program = {.os = os, .logger = logger, .format = options->format};
+    struct program program = {.os = os, .logger = logger, .options = options, .settings = settings};
     struct broker_format_options format = {.voters = options->format_voters,
                                            .initial_controllers = options->initial_controllers,
                                            .scram = options->scram,
@@ -91,8 +94,10 @@ static int run(struct os *os, const struct logger *logger, struct broker_setting
     }
     program.broker = options->format ? broker_format(os_env(os), settings, &format, &callbacks)
                                      : broker_start(os_env(os), settings, &callbacks);
+    program.service = service_new(os, program.broker);
     os_on_signal(os, on_signal, &program);
     int code = os_run(os);
+    service_free(program.service);
     broker_free(program.broker);
     metrics_endpoint_close(endpoint);
     return code;
@@ -153,11 +158,31 @@ static int with_settings(struct os *os, struct logger *logger, const struct opti
     return code;
 }
 
+/* Replaces each @FILE argument of --add-scram with the file's contents. */
+static enum err read_scram_files(struct options *options, struct err_text *text)
+{
+    enum { CREDENTIAL_MAX_BYTES = 4096 };
+    static char lines[OPTIONS_SCRAM_MAX][CREDENTIAL_MAX_BYTES];
+    for (int i = 0; i < options->scram_count; i++) {
+        if (options->scram[i][0] != '@') {
+            continue;
+        }
+        enum err error = os_read_line(options->scram[i] + 1, lines[i], sizeof lines[i], text);
+        if (error != ERR_NONE) {
+            err_wrap(text, "--add-scram");
+            return error;
+        }
+        options->scram[i] = lines[i];
+    }
+    return ERR_NONE;
+}
+
 int main(int argc, char **argv)
 {
     struct options options;
     struct err_text text = {""};
-    if (options_parse(argc, argv, &options, &text) != ERR_NONE) {
+    if (options_parse(argc, argv, &options, &text) != ERR_NONE ||
+        read_scram_files(&options, &text) != ERR_NONE) {
         return report_error(BROKER_EXIT_USAGE, text.text);
     }
     if (options.version) {

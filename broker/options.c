@@ -43,7 +43,8 @@ static const struct option_row {
      "later"},
     {"--add-scram", "CREDENTIAL", OPT_ADD_SCRAM,
      "when formatting, create a user, as 'SCRAM-SHA-256=[name=NAME,password=PASSWORD]'; may be "
-     "repeated; use the same users on every controller"},
+     "repeated; use the same users on every controller. @FILE reads the credential from a file or "
+     "pipe, which hides the password from the process list"},
     {"--config", "FILE", OPT_CONFIG,
      "read settings from an INI file, or from an Apache Kafka file whose name ends in .properties"},
     {"--data-dir", "DIR", OPT_DATA_DIR,
@@ -249,7 +250,8 @@ void options_man(struct bytes *to)
                  "quorum (KRaft). Records are synced to disk before they are acknowledged, unless "
                  "log.flush.interval.messages is raised. Under systemd, barnabasd reports when it "
                  "is ready. SIGTERM starts a controlled shutdown, which moves partition leadership "
-                 "to other brokers. A second SIGTERM stops the broker without waiting.");
+                 "to other brokers. A second SIGTERM stops the broker without waiting. SIGHUP "
+                 "reloads the TLS certificates and the logger settings.");
     man_heading(to, "OPTIONS");
     for (int i = 0; i < ROWS; i++) {
         option_text(&rows[i], left);

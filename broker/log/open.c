@@ -68,6 +68,10 @@ static void load_finished(struct task *task)
         load->opened.error = log->dir->error;
         load->opened.text = log->dir->text;
     }
+    if (load->counted) {
+        log->dir->loads.finished++;
+        log->dir->loads.failed += load->opened.error != ERR_NONE;
+    }
     if (load->opened.error != ERR_NONE) {
         err_wrap(&load->opened.text, "cannot open log %s", log->name);
         /* A log that failed to open must be recovered again at the next start. */
@@ -141,6 +145,7 @@ static void copy_entry(struct load *load, const struct log *log)
     load->fresh = !entry->on_disk && log->writer.worker != ENV_WORKER_META;
     load->clean = entry->clean;
     load->is_metadata_log = strcmp(log->name, "__cluster_metadata-0") == 0;
+    load->counted = entry->on_disk && !load->is_metadata_log;
     load->old_time_indexes = log->dir->old_time_indexes;
     load->had_write_failure = log->dir->had_write_failure;
     load->manifest = entry->manifest;
@@ -229,6 +234,7 @@ void log_open_step(struct log *log)
                 dir->path);
     }
     copy_entry(load, log);
+    log->dir->loads.started += load->counted;
     task_submit(&load->task, log->jobs.bulk_queue);
 }
 

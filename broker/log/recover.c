@@ -195,6 +195,7 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
         e = ERR_CORRUPT;
     }
     load->opened.recovered_bytes += summary->size;
+    load->task.dir->loads.recovered_bytes += load->counted ? summary->size : 0;
     *intact = e == ERR_NONE;
     if (e == ERR_CORRUPT) {
         if (summary->end_offset < checkpointed_end(load)) {

@@ -50,10 +50,22 @@ struct os *os_of_file(const struct env_file *file)
     return ((const struct os_file *)file)->os;
 }
 
+/* Returns advice for the errors that a systemd unit's sandbox or user can cause, or else "". */
+static const char *unit_remedy(int errnum)
+{
+    if ((errnum != EROFS && errnum != EACCES) || getenv("NOTIFY_SOCKET") == NULL) {
+        return "";
+    }
+    return errnum == EROFS ? " (unless the disk itself is read-only, add the data directory to "
+                             "ReadWritePaths= with `systemctl edit`)"
+                           : " (give the service's user access, or set User= and Group= to the "
+                             "owner with `systemctl edit`)";
+}
+
 static enum err errno_error(struct err_text *text, const char *verb, const char *path)
 {
     int errnum = errno;
-    err_set(text, "%s %s: %s", verb, path, strerror(errnum));
+    err_set(text, "%s %s: %s%s", verb, path, strerror(errnum), unit_remedy(errnum));
     return err_from_errno(errnum);
 }
 

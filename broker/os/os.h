@@ -44,8 +44,16 @@ int os_run(struct os *os);
  */
 void os_stop(struct os *os, int code);
 
+/* Reads a file or pipe that consists of one line into `line`, without the line ending. Blocks.
+ * Returns ERR_INVALID if it has more lines or does not fit. `text` never quotes the contents. */
+enum err os_read_line(const char *path, char *line, size_t capacity, struct err_text *text);
+
 /* Sends a state such as "READY=1" with sd_notify(). Does nothing outside systemd. */
 void os_notify(struct os *os, const char *state);
+/* Sends RELOADING=1, with the timestamp that Type=notify-reload requires. */
+void os_notify_reloading(struct os *os);
+/* Returns the unit's WatchdogSec=, or 0 if systemd expects no "WATCHDOG=1" from this process. */
+int64_t os_watchdog_timeout_ms(void);
 
 /* Joins the worker threads and frees `os`. If os_run() was never called, pending jobs complete
  * first. All files, listeners and job queues must already be closed. */

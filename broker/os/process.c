@@ -78,10 +78,45 @@ void os_on_signal(struct os *os, void (*signalled)(void *ctx, int signum), void 
     }
 }
 
+enum err os_read_line(const char *path, char *line, size_t capacity, struct err_text *text)
+{
+    FILE *file = fopen(path, "re");
+    size_t size = file != NULL ? fread(line, 1, capacity - 1, file) : 0;
+    line[size] = '\0';
+    size_t length = strcspn(line, "\r\n");
+    enum err error = ERR_NONE;
+    if (file == NULL || ferror(file)) {
+        error = err_from_errno(errno);
+        err_set(text, "cannot read %s: %s", path, strerror(errno));
+    } else if (!feof(file) || length + strspn(line + length, "\r\n") < size) {
+        error = ERR_INVALID;
+        err_set(text, "%s must contain one line of less than %zu bytes", path, capacity - 1);
+    }
+    line[length] = '\0';
+    if (file != NULL) {
+        fclose(file);
+    }
+    return error;
+}
+
 void os_notify(struct os *os, const char *state)
 {
     int rc = sd_notify(0, state);
     if (rc < 0) {
         logger_warn(os->env.logger, "cannot send \"%s\" to systemd: %s", state, strerror(-rc));
     }
+}
+
+void os_notify_reloading(struct os *os)
+{
+    char state[64];
+    snprintf(state, sizeof state, "RELOADING=1\nMONOTONIC_USEC=%llu",
+             (unsigned long long)(uv_hrtime() / 1000));
+    os_notify(os, state);
+}
+
+int64_t os_watchdog_timeout_ms(void)
+{
+    uint64_t timeout_us = 0;
+    return sd_watchdog_enabled(0, &timeout_us) > 0 ? (int64_t)(timeout_us / 1000) : 0;
 }

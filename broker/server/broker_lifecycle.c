@@ -19,6 +19,7 @@
  * response, or after SHUTDOWN_MAX_MS in total. */
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
+#include "broker/server/status.h"
 #include "common/base/assert.h"
 
 enum {
@@ -457,6 +458,7 @@ void node_on_replicas_opened(struct broker *broker)
 {
     if (!broker->registration.replicas_opened) {
         broker->registration.replicas_opened = true;
+        node_log_load_summary(broker);
         send_heartbeat(broker);
     }
 }

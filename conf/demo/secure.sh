@@ -32,8 +32,8 @@ secure_brokers() {
     for n in $BROKERS; do
         set_broker_options "$n"
         quietly "$PROGRAM" format "${BROKER_OPTIONS[@]}" --cluster-id barnabas-secure-demo-A \
-            --add-scram "SCRAM-SHA-512=[name=node,password=$node_password]" \
-            --add-scram "SCRAM-SHA-512=[name=admin,password=$admin_password]"
+            --add-scram @<(echo "SCRAM-SHA-512=[name=node,password=$node_password]") \
+            --add-scram @<(echo "SCRAM-SHA-512=[name=admin,password=$admin_password]")
     done
     write_client_config admin "$admin_password"
     CONSOLE_OPTIONS=(--command-config "$WORK/admin.properties")

@@ -1,4 +1,6 @@
 """Tests `barnabasd format`, which initializes a data directory before the first start."""
+import hashlib
+import hmac
 import os
 import re
 import shutil
@@ -11,8 +13,8 @@ from cluster_fixture import BARNABASD, Broker, read
 ID = 'mFZsW4_ASlaEuyGE7pJNvA'
 
 
-def run(*args):
-    done = subprocess.run([BARNABASD] + list(args), capture_output=True, text=True, timeout=60)
+def run(*args, data=''):
+    done = subprocess.run([BARNABASD] + list(args), input=data, capture_output=True, text=True, timeout=60)
     return done.returncode, done.stdout, done.stderr
 
 
@@ -55,6 +57,20 @@ class Format(unittest.TestCase):
         self.assertEqual(code, 2)
         self.assertIn('add --cluster-id ID', err)
         self.assertFalse(os.path.exists(os.path.join(self.data, 'meta.properties')))
+
+    def test_scram_credential_from_a_pipe(self):
+        credential = 'SCRAM-SHA-256=[name=alice,password=hunter2,salt=c2FsdA==]\n'
+        command = ('format', '--data-dir', self.data, '--add-scram')
+        for source, data, problem in (('@' + self.root + '/missing', '', 'No such file'), ('@/dev/stdin', credential * 2, 'one line'),
+                                      ('@/dev/stdin', 'hunter2' * 1000, 'one line'), ('@/dev/stdin', '', 'expected SCRAM')):
+            code, _, err = run(*command, source, data=data)
+            self.assertEqual((code, problem in err, 'hunter2' in err), (2, True, False), err)
+        code, _, err = run(*command, '@/dev/stdin', data=credential)
+        self.assertEqual(code, 0, err)
+        # RFC 5802, section 3, defines the ServerKey.
+        server_key = hmac.digest(hashlib.pbkdf2_hmac('sha256', b'hunter2', b'salt', 4096), b'Server Key', 'sha256')
+        with open(os.path.join(self.data, 'bootstrap.checkpoint'), 'rb') as file:
+            self.assertIn(server_key, file.read())
 
     def test_invalid_arguments(self):
         code, _, err = run('format', '--cluster-id', 'two words', '--data-dir', self.data)

@@ -142,6 +142,14 @@ struct dir_close {
     struct env_post post;
 };
 
+/* The counters behind struct log_load_progress. */
+struct dir_loads {
+    size_t started;
+    size_t finished;
+    size_t failed;
+    _Atomic int64_t recovered_bytes; /* Recovery adds to this on worker threads. */
+};
+
 struct log_dir {
     struct env *env;
     char *path; /* constant, so worker threads may read it */
@@ -173,6 +181,7 @@ struct log_dir {
     struct dir_checkpoints checkpoints;
     struct dir_cleaner cleaner;
     struct dir_close close;
+    struct dir_loads loads;
 };
 
 /* Rewrites the checkpoints without deleted partitions. New partitions wait for this, so that they

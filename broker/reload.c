@@ -1,0 +1,68 @@
+#include "broker/reload.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+
+/* Returns NULL if the setting has its default value implicitly. That differs from setting the
+ * default explicitly, which takes precedence over synonyms and over unprefixed settings. */
+static const char *configured_text(const struct settings *values, const char *name)
+{
+    struct setting_info info;
+    return settings_info_of(values, name, &info) && info.source != SETTING_FROM_DEFAULT ? info.text
+                                                                                        : NULL;
+}
+
+/* Appends ", NAME" for each setting that `values` configures and `other` does not, or, with
+ * `compare_values`, configures differently. Values are omitted, because they may be secret. */
+static void list_differences(const struct settings *values, const struct settings *other,
+                             bool compare_values, struct bytes *names)
+{
+    for (size_t i = 0; i < settings_count(values); i++) {
+        struct setting_info info = settings_info(values, i);
+        const char *text = configured_text(values, info.name);
+        const char *other_text = configured_text(other, info.name);
+        if (text != NULL && info.def->effect == EFFECT_IMPLEMENTED &&
+            (other_text == NULL || (compare_values && strcmp(text, other_text) != 0))) {
+            bytes_printf(names, ", %s", info.name);
+        }
+    }
+}
+
+static void copy_setting(struct settings *to, const struct settings *from, const char *name)
+{
+    struct setting_info info;
+    bool is_known = settings_info_of(from, name, &info);
+    ASSERT(is_known);
+    enum err error = settings_set(to, name, info.text, info.source, info.origin, NULL);
+    ASSERT(error == ERR_NONE);
+}
+
+const char *reload_configuration(struct os *os, const struct options *options,
+                                 struct broker_settings *running, struct logger *logger)
+{
+    struct broker_settings *loaded = configuration_load(os, options, logger);
+    if (loaded == NULL) {
+        logger_error(logger,
+                     "cannot reload the configuration; the previous settings stay in effect. "
+                     "Correct the errors above, or the next start will fail");
+        return "the last reload failed";
+    }
+    copy_setting(running->values, loaded->values, "logger.level");
+    copy_setting(running->values, loaded->values, "logger.format");
+    configuration_apply_logging(running, options, logger);
+    logger_info(logger, "reloaded the configuration; the log level is %s",
+                logger_level_name(logger->level));
+
+    struct bytes names = {0};
+    list_differences(loaded->values, running->values, true, &names);
+    list_differences(running->values, loaded->values, false, &names);
+    bool needs_restart = names.size > 0;
+    if (needs_restart) {
+        logger_warn(logger, "restart the node to apply these changed settings: %s",
+                    (const char *)names.data + strlen(", "));
+    }
+    bytes_free(&names);
+    broker_settings_free(loaded);
+    return needs_restart ? "changed settings need a restart" : NULL;
+}

@@ -1,0 +1,13 @@
+/* Reads the configuration again while the node runs (SIGHUP). */
+#ifndef BROKER_RELOAD_H
+#define BROKER_RELOAD_H
+
+#include "broker/configuration.h"
+
+/* Applies the logger.* settings to `running` and to the logger, and logs the name of every other
+ * setting that differs from `running`. An invalid configuration changes nothing. Blocks while it
+ * reads files. Returns NULL if the node now matches its configuration, or else a static message. */
+const char *reload_configuration(struct os *os, const struct options *options,
+                                 struct broker_settings *running, struct logger *logger);
+
+#endif

@@ -1,0 +1,123 @@
+#include "broker/server/status.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+
+#include "broker/log/load_progress.h"
+#include "broker/server/server_internal.h"
+
+enum { MIB = 1 << 20 };
+
+__attribute__((format(printf, 1, 2))) static struct broker_status in_progress(const char *fmt, ...)
+{
+    struct broker_status status = {.in_progress = true};
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(status.text, sizeof status.text, fmt, args);
+    va_end(args);
+    return status;
+}
+
+static struct log_load_progress sum_load_progress(const struct broker *broker)
+{
+    struct log_load_progress sum = {0};
+    for (int i = 0; i < broker->all_dir_count; i++) {
+        log_dir_add_load_progress(broker->dirs[i], &sum);
+    }
+    return sum;
+}
+
+static struct broker_status describe_startup(const struct broker *broker)
+{
+    if (broker->all_dir_count == 0) {
+        return in_progress("starting: checking the metadata on disk");
+    }
+    if (broker->cluster_id_resolver != NULL) {
+        return in_progress("starting: waiting for the voters to report the cluster id");
+    }
+    if (broker->quorum == NULL) {
+        return in_progress("starting: opening the log directories");
+    }
+    if (quorum_leader(broker->quorum) < 0) {
+        return in_progress("starting: waiting for a leader of the metadata quorum");
+    }
+    if (broker->registration.phase < REGISTRATION_ACCEPTED) {
+        return in_progress("starting: registering with the controller");
+    }
+    if (broker->registration.phase == REGISTRATION_ACCEPTED) {
+        /* The broker epoch is the offset of the registration record. */
+        return in_progress("starting: replaying the metadata log, offset %" PRId64 " of %" PRId64,
+                           image_offset(broker->image), broker->registration.broker_epoch);
+    }
+    return in_progress("starting: waiting for the controller to unfence this broker");
+}
+
+static struct broker_status describe_shutdown(const struct broker *broker)
+{
+    if (broker->phase == BROKER_CONTROLLED_SHUTDOWN) {
+        return in_progress("stopping: moving partition leadership to other brokers");
+    }
+    size_t open_logs = 0;
+    for (int i = 0; i < broker->all_dir_count; i++) {
+        open_logs += log_dir_count_open_logs(broker->dirs[i]);
+    }
+    return open_logs > 0 ? in_progress("stopping: closing logs, %zu left", open_logs)
+                         : in_progress("stopping: syncing the log directories");
+}
+
+static const char *describe_running(const struct broker *broker)
+{
+    const struct image_broker *registered = image_broker(broker->image, broker->node_id);
+    if (broker->registration.phase == REGISTRATION_LOST) {
+        return "no longer registered with the controller; see the log";
+    }
+    if ((broker->settings->roles & BROKER_ROLE_BROKER) && registered != NULL &&
+        registered->fenced) {
+        return "fenced by the controller";
+    }
+    if (quorum_leader(broker->quorum) < 0) {
+        return "serving; the metadata quorum has no leader";
+    }
+    for (int i = 0; i < broker->all_dir_count; i++) {
+        if (log_dir_failed(broker->dirs[i])) {
+            return "serving; a log directory is offline";
+        }
+        if (log_dir_full(broker->dirs[i])) {
+            return "serving; a log directory is full";
+        }
+    }
+    return "serving";
+}
+
+struct broker_status broker_status(const struct broker *broker)
+{
+    if (broker->phase > BROKER_RUNNING) {
+        return describe_shutdown(broker);
+    }
+    /* During a long recovery, the broker already serves the partitions that have loaded. */
+    struct log_load_progress loads = sum_load_progress(broker);
+    if (loads.finished < loads.started) {
+        return in_progress("%s loading partition logs, %zu of %zu done, %" PRId64 " MiB recovered",
+                           broker->phase == BROKER_STARTING ? "starting:" : "serving;",
+                           loads.finished, loads.started, loads.recovered_bytes / MIB);
+    }
+    if (broker->phase == BROKER_STARTING) {
+        return describe_startup(broker);
+    }
+    struct broker_status status = {0};
+    snprintf(status.text, sizeof status.text, "%s", describe_running(broker));
+    return status;
+}
+
+void node_log_load_summary(const struct broker *broker)
+{
+    struct log_load_progress loads = sum_load_progress(broker);
+    if (loads.started > 0 && broker->phase < BROKER_STOPPING) {
+        logger_line(env_logger(broker->env), loads.failed > 0 ? LOGGER_WARN : LOGGER_INFO,
+                    "loaded %zu of %zu partition logs in %" PRId64 " ms; recovery checked %" PRId64
+                    " bytes",
+                    loads.finished - loads.failed, loads.started,
+                    env_now_ms(broker->env) - broker->registration.opening_since_ms,
+                    loads.recovered_bytes);
+    }
+}

@@ -1,0 +1,20 @@
+/* Describes what a node is doing, for `systemctl status` and the log. Event-loop thread only. */
+#ifndef BROKER_SERVER_STATUS_H
+#define BROKER_SERVER_STATUS_H
+
+#include <stdbool.h>
+
+struct broker;
+
+struct broker_status {
+    bool in_progress; /* The node is starting, loading logs or shutting down. */
+    /* One line. It contains no clock time, so it changes only when the node's state does. */
+    char text[200];
+};
+
+/* May be called at any time between broker_start() and broker_free(). */
+struct broker_status broker_status(const struct broker *broker);
+/* Logs the result of loading the partition logs at startup. */
+void node_log_load_summary(const struct broker *broker);
+
+#endif

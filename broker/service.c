@@ -1,0 +1,135 @@
+#include "broker/service.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/os/os.h"
+#include "broker/server/status.h"
+#include "common/base/mem.h"
+
+enum { STATUS_INTERVAL_MS = 1000, PROGRESS_LOG_INTERVAL_MS = 5000, STALL_LOG_INTERVAL_MS = 60000 };
+
+/* After each step of progress, the next one may take two minutes. */
+#define EXTEND_TIMEOUT "EXTEND_TIMEOUT_USEC=120000000\n"
+
+struct service {
+    struct os *os;
+    const struct broker *broker;
+    bool is_ready; /* READY=1 has been sent, and STOPPING=1 has not. */
+    const char *reload_problem;
+    struct env_timer status_timer;
+    struct broker_status sent;
+    struct broker_status logged;
+    int64_t logged_ms;
+    struct env_timer watchdog_timer;
+    int64_t watchdog_timeout_ms;
+};
+
+/* Sends the current status after `assignments`, each of which ends with a newline. */
+static void send_status(struct service *service, const char *assignments)
+{
+    char message[512];
+    const char *problem = service->reload_problem;
+    service->sent = broker_status(service->broker);
+    snprintf(message, sizeof message, "%sSTATUS=%s%s%s", assignments, service->sent.text,
+             problem != NULL ? "; " : "", problem != NULL ? problem : "");
+    os_notify(service->os, message);
+}
+
+static void log_progress(struct service *service, const struct broker_status *status)
+{
+    struct env *env = os_env(service->os);
+    if (status->in_progress) {
+        bool is_stalled = strcmp(status->text, service->logged.text) == 0;
+        if (env_now_ms(env) - service->logged_ms <
+            (is_stalled ? STALL_LOG_INTERVAL_MS : PROGRESS_LOG_INTERVAL_MS)) {
+            return;
+        }
+        logger_info(env_logger(env), "%s", status->text);
+    }
+    service->logged = *status;
+    service->logged_ms = env_now_ms(env);
+}
+
+static void on_status_due(struct env_timer *timer)
+{
+    struct service *service = CONTAINER_OF(timer, struct service, status_timer);
+    struct broker_status status = broker_status(service->broker);
+    if (strcmp(status.text, service->sent.text) != 0) {
+        /* While the unit is active, an extension would postpone the watchdog. */
+        send_status(service, service->is_ready ? "" : EXTEND_TIMEOUT);
+    }
+    log_progress(service, &status);
+    env_timer_after(os_env(service->os), timer, STATUS_INTERVAL_MS);
+}
+
+static void on_watchdog_due(struct env_timer *timer)
+{
+    struct service *service = CONTAINER_OF(timer, struct service, watchdog_timer);
+    os_notify(service->os, "WATCHDOG=1");
+    env_timer_after(os_env(service->os), timer, service->watchdog_timeout_ms / 4 + 1);
+}
+
+struct service *service_new(struct os *os, const struct broker *broker)
+{
+    struct service *service = mem_alloc(sizeof *service);
+    *service = (struct service){.os = os,
+                                .broker = broker,
+                                .status_timer.fire = on_status_due,
+                                .logged_ms = env_now_ms(os_env(os)),
+                                .watchdog_timer.fire = on_watchdog_due,
+                                .watchdog_timeout_ms = os_watchdog_timeout_ms()};
+    on_status_due(&service->status_timer);
+    if (service->watchdog_timeout_ms > 0) {
+        on_watchdog_due(&service->watchdog_timer);
+    }
+    return service;
+}
+
+static void cancel_timers(struct service *service)
+{
+    env_timer_cancel(os_env(service->os), &service->status_timer);
+    env_timer_cancel(os_env(service->os), &service->watchdog_timer);
+}
+
+void service_free(struct service *service)
+{
+    cancel_timers(service);
+    mem_free(service);
+}
+
+void service_notify_ready(struct service *service)
+{
+    service->is_ready = true;
+    send_status(service, "READY=1\n");
+}
+
+void service_notify_reloading(struct service *service)
+{
+    if (service->is_ready) {
+        os_notify_reloading(service->os);
+    }
+}
+
+void service_notify_reloaded(struct service *service, const char *problem)
+{
+    service->reload_problem = problem;
+    send_status(service, service->is_ready ? "READY=1\n" : "");
+}
+
+void service_notify_stopping(struct service *service)
+{
+    service->is_ready = false;
+    service->reload_problem = NULL;
+    send_status(service, "STOPPING=1\n");
+}
+
+void service_notify_stopped(struct service *service, const char *why)
+{
+    char message[1100];
+    cancel_timers(service);
+    /* Text after a newline would be read as another assignment. */
+    snprintf(message, sizeof message, "STATUS=stopped%s%.*s", why[0] != '\0' ? ": " : "",
+             (int)strcspn(why, "\n"), why);
+    os_notify(service->os, message);
+}
