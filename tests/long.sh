@@ -10,6 +10,7 @@
 #   namespaces   network and process faults, with brokers in network namespaces
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
+#   upgrade      a rolling upgrade from an older commit, under traffic
 #   full         full disks
 #   soak         mixed load with random faults, checking for resource leaks
 #
@@ -18,6 +19,7 @@
 #   SIM_SEEDS      number of simulator seeds (20000)
 #   SIM_FIRST      first seed (the current Unix time)
 #   SOAK_SECONDS   run time of the soak test (7200)
+#   UPGRADE_FROM   the commit or barnabasd program to upgrade from (e036bfd)
 #   ROUNDS         rounds of the namespaces suite, about six minutes each (5)
 #
 # Exit status: 0 if all passed, 1 if a test failed, 2 for an unknown suite or missing packages.
@@ -135,6 +137,12 @@ run_damage() {
     record_result $? "checkpoint and metadata corruption"
 }
 
+run_upgrade() {
+    build release
+    python3 -B tests/integration/rolling_upgrade.py "${UPGRADE_FROM:-e036bfd}"
+    record_result $? "rolling upgrade"
+}
+
 run_full() {
     build release
     echo "Filling a broker's disk for a minute, twice"
@@ -146,7 +154,7 @@ run_full() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
-[ $# -gt 0 ] || set -- fuzz sim power damage namespaces kills restarts full soak
+[ $# -gt 0 ] || set -- fuzz sim power damage namespaces kills restarts upgrade full soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
@@ -156,10 +164,11 @@ for suite in "$@"; do
     damage) run_damage ;;
     kills) run_kills ;;
     restarts) run_restarts ;;
+    upgrade) run_upgrade ;;
     full) run_full ;;
     namespaces) run_namespaces ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, power, damage, namespaces, kills, restarts, full, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, power, damage, namespaces, kills, restarts, upgrade, full, soak" >&2
         exit 2
         ;;
     esac
