@@ -1,31 +1,44 @@
-# Installs the systemd unit, its system user, an example configuration and the manual pages.
-include(GNUInstallDirs)
-if(BARNABAS_BROKER)
-  # The unit contains the path of barnabasd, which depends on the --prefix given at install time.
+# Installs everything other than the programs. Each install component is named after its program, and becomes one
+# Debian package.
+add_custom_target(installed_files ALL)
+
+# Declares a file that consists of a program's output.
+function(generate_file file program)
+  add_custom_command(OUTPUT ${file} COMMAND ${program} ${ARGN} > ${file} DEPENDS ${program} VERBATIM)
+  target_sources(installed_files PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${file})
+endfunction()
+
+# Installs a program's manual page, its documents, and the shell completions in `completions_dir`.
+function(install_help program man_section docs_dir completions_dir)
+  generate_file(${program}.${man_section} ${program} --help=man)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${program}.${man_section} DESTINATION share/man/man${man_section})
+  install(DIRECTORY ${docs_dir}/ DESTINATION share/doc/${program}
+    FILES_MATCHING PATTERN *.md PATTERN *.svg PATTERN __pycache__ EXCLUDE)
+  install(FILES ${completions_dir}/${program}.bash DESTINATION share/bash-completion/completions RENAME ${program})
+  install(FILES ${completions_dir}/${program}.zsh DESTINATION share/zsh/site-functions RENAME _${program})
+endfunction()
+
+# A unit is generated at install time, because it contains the path of barnabasd, which depends on --prefix.
+function(install_unit unit instance)
   install(CODE "
-    set(BINDIR \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}\")
-    configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/systemd/barnabasd@.service\"
-                   \"${CMAKE_CURRENT_BINARY_DIR}/barnabasd@.service\" @ONLY)")
-  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/barnabasd@.service DESTINATION lib/systemd/system)
+    set(INSTANCE ${instance})
+    configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/systemd/barnabasd.service.in\" \"${CMAKE_CURRENT_BINARY_DIR}/${unit}\" @ONLY)")
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${unit} DESTINATION lib/systemd/system)
+endfunction()
+
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME barnabas)
+generate_file(barnabas.bash barnabas completion bash)
+generate_file(barnabas.zsh barnabas completion zsh)
+install_help(barnabas 1 ../console/docs ${CMAKE_CURRENT_BINARY_DIR})
+
+if(BARNABAS_BROKER)
+  set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME barnabasd)
+  install_help(barnabasd 8 ../broker/docs completions)
+  install_unit(barnabasd.service broker)
+  install_unit(barnabasd@.service %i)
   install(FILES systemd/barnabas.sysusers DESTINATION lib/sysusers.d RENAME barnabas.conf)
-  install(FILES broker.ini DESTINATION ${CMAKE_INSTALL_DOCDIR})
+  install(FILES broker.ini DESTINATION share/barnabas)
+  install(DIRECTORY monitoring DESTINATION share/barnabas)
 endif()
 
-# Each program generates its manual page from the same tables as its --help.
-foreach(page barnabas.1 barnabasd.8)
-  string(REGEX REPLACE "\\.[18]$" "" program ${page})
-  string(REGEX MATCH "[18]$" section ${page})
-  if(TARGET ${program})
-    add_custom_command(OUTPUT ${page} COMMAND ${program} --help=man > ${page} DEPENDS ${program} VERBATIM)
-    add_custom_target(page_of_${program} ALL DEPENDS ${page})
-    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
-  endif()
-endforeach()
-
-if(TARGET barnabas)
-  add_custom_command(OUTPUT barnabas.bash _barnabas DEPENDS barnabas VERBATIM
-    COMMAND barnabas completion bash > barnabas.bash COMMAND barnabas completion zsh > _barnabas)
-  add_custom_target(shell_completions ALL DEPENDS barnabas.bash _barnabas)
-  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/barnabas.bash DESTINATION share/bash-completion/completions RENAME barnabas)
-  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/_barnabas DESTINATION share/zsh/site-functions)
-endif()
+include(debian/packages.cmake)

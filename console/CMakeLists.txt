@@ -23,4 +23,4 @@ module(console_app FOLDERS app USES console_ui console_requests console_recordin
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 
 program(barnabas SOURCES main.c USES console_app LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
-install(TARGETS barnabas RUNTIME DESTINATION bin)
+install(TARGETS barnabas RUNTIME DESTINATION bin COMPONENT barnabas)

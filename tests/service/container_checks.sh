@@ -1,18 +1,29 @@
 #!/bin/bash
-# Runs inside the container that systemd_container.sh boots. Three service instances must start, form a cluster, restart
-# after a crash and stop cleanly. Prints "inside: passed" on success.
+# Runs inside the container that systemd_container.sh boots. It installs the packages, and checks what installing.md
+# says about them. Prints "inside: passed" on success.
 set -u
+export HOME=/root
 
 log() { printf '%3d s  %s\n' "$SECONDS" "$*"; }
 
 fail() {
     log "FAILED: $*"
-    systemctl --no-pager --full status 'barnabasd@*'
-    journalctl --no-pager -u 'barnabasd@*' | tail -n 60
+    systemctl --no-pager --full status 'barnabasd*'
+    journalctl --no-pager -u 'barnabasd*' | tail -n 60
     exit 1
 }
 
-property() { systemctl show -P "$2" "barnabasd@$1"; }
+# property INSTANCE NAME: an empty INSTANCE means barnabasd.service.
+property() { systemctl show -P "$2" "barnabasd${1:+@$1}"; }
+status_contains() { [[ $(property '' StatusText) == *"$1"* ]]; }
+logged() { journalctl -q -u "$1" | grep -E "$2" >/dev/null; }
+run() { "$@" >/run/command.log 2>&1 || fail "$*: $(cat /run/command.log)"; }
+
+# Replaces the drop-in file of the unit $1 with standard input, like "systemctl edit".
+override() { install -D -m 644 /dev/stdin "/etc/systemd/system/$1.service.d/override.conf" && systemctl daemon-reload; }
+
+# Prints the code block of the installed guide that contains $1.
+guide_block() { awk -v RS='```[a-z]*\n' -v text="$1" 'NR % 2 == 0 && index($0, text)' /usr/share/doc/barnabasd/installing.md; }
 
 all_active() {
     local node
@@ -32,7 +43,7 @@ until_true() {
     local tries=0
     until "$@"; do
         tries=$((tries + 1))
-        [ "$tries" -lt 100 ] || fail "timed out after 20 s: $*"
+        [ "$tries" -lt 300 ] || fail "timed out after 60 s: $*"
         sleep 0.2
     done
 }
@@ -45,34 +56,129 @@ start_all() {
     log 'the brokers formed a cluster'
 }
 
-# The unit's system call filter must allow mincore(), which the broker uses to avoid blocking on disk reads
-# (broker/os/page_cache_prefetch.c).
-mincore_allowed() {
-    local number=27
-    [ "$(uname -m)" = x86_64 ] || number=232
-    cat >/run/mincore.pl <<'END'
-my $bytes = "x" x 8192;
-my $at = unpack("Q", pack("p", $bytes));
-my $pages = "\0" x 8;
-exit(syscall($ARGV[0], $at - $at % 4096, 4096, $pages) == 0 ? 0 : 1);
+# Runs a probe in the unit's sandbox. The broker silently becomes slower without these system calls and files.
+check_sandbox() {
+    local unit numbers='27 451 204 157' # mincore, cachestat, sched_getaffinity and prctl
+    [ "$(uname -m)" = x86_64 ] || numbers='232 451 123 167'
+    # The container has a system call filter of its own, so the unit's result is compared with an unconfined one.
+    cat >/run/probe.pl <<'END'
+print syscall($_ + 0, 0, 0, 0, 0) < 0 ? "$_: $!\n" : "$_: ok\n" for @ARGV;
+open(my $groups, '<', '/proc/self/cgroup') && (() = glob('/sys/fs/cgroup/*')) or die 'cannot read the cgroup files';
 END
-    systemd-run --quiet --wait -p "SystemCallFilter=$(property 1 SystemCallFilter)" -p SystemCallErrorNumber=EPERM \
-        perl /run/mincore.pl "$number"
+    printf '[Service]\nType=oneshot\nRestart=no\nExecStart=\nExecStart=perl /run/probe.pl %s\nStandardOutput=file:/run/probe.out\n' "$numbers" |
+        override barnabasd@probe
+    run systemctl start barnabasd@probe
+    run diff /run/probe.out <(perl /run/probe.pl $numbers)
+    log "system call probes: $(paste -s /run/probe.out)"
+    for unit in barnabasd barnabasd@1; do
+        run systemd-analyze security --threshold=20 "$unit"
+        log "$(grep -o 'Overall exposure.*[0-9]' /run/command.log)"
+    done
 }
 
-secure_logged() { journalctl -q -u barnabasd@secure | grep -E "$1" >/dev/null; }
+record_is_readable() { barnabas topic consume kept 2>&1 | grep -q first-record; }
+
+check_installation() {
+    run dpkg -i /packages/*.deb
+    [ "$(property '' ActiveState)/$(property '' UnitFileState)" = inactive/disabled ] || fail 'the package started the service'
+    [ "$(stat -c '%U:%G %a' /etc/barnabas/broker.ini)" = 'root:barnabas 640' ] || fail 'broker.ini has the wrong owner or mode'
+    run ls /usr/share/{man/man1/barnabas.1.gz,man/man8/barnabasd.8.gz,doc/barnabas/guide.md,barnabas/monitoring/alerts.yml} \
+        /usr/share/{bash-completion/completions/,zsh/vendor-completions/_}barnabas{,d}
+    run perl -e 'do "/etc/needrestart/conf.d/barnabasd.conf"; ($unit) = keys %{$nrconf{override_rc}}; exit !($unit && q(barnabasd@1) =~ $unit)'
+    run systemctl enable --now barnabasd
+    run barnabas topic create kept 1
+    run barnabas topic produce kept <<<first-record
+    until_true record_is_readable
+    log 'the packages are installed, and barnabasd.service serves clients'
+}
+
+check_reload_and_upgrade() {
+    local pid
+    pid=$(property '' MainPID)
+    echo 'log.retention.hours = many' >>/etc/barnabas/broker.ini
+    systemctl reload barnabasd 2>/dev/null && fail 'systemctl reload did not report the invalid file'
+    until_true status_contains 'reload failed'
+    sed -i 's/= many/= 24/' /etc/barnabas/broker.ini
+    run systemctl reload barnabasd
+    until_true status_contains 'need a restart'
+    # Installing the same version runs the maintainer scripts with the arguments of an upgrade.
+    run dpkg -i /packages/*.deb
+    run grep '= 24' /etc/barnabas/broker.ini
+    [ "$(property '' ActiveState)/$(property '' MainPID)" = "active/$pid" ] || fail 'a reload or an upgrade restarted the broker'
+    log 'reloads and a package upgrade left the broker running'
+}
+
+watchdog_was_fed_since() { [ "$(property '' WatchdogTimestampMonotonic)" -gt "$1" ]; }
+
+check_watchdog() {
+    [ "$(property '' WatchdogUSec)" = 1min ] || fail 'the unit has no watchdog'
+    printf '[Service]\nWatchdogSec=4\nLimitCORE=0\n' | override barnabasd
+    run systemctl restart barnabasd
+    until_true watchdog_was_fed_since "$(property '' WatchdogTimestampMonotonic)"
+    [ "$(property '' NRestarts)" = 0 ] || fail 'the watchdog restarted a healthy broker'
+    kill -STOP "$(property '' MainPID)"
+    until_true logged barnabasd "result 'watchdog'"
+    until_true record_is_readable
+    log 'the watchdog restarted a stopped process'
+}
+
+check_removal() {
+    printf '[broker]\nlisteners = PLAINTEXT://127.0.0.1:9099\n' >/etc/barnabas/other.ini
+    run systemctl enable --now barnabasd@other
+    run dpkg --remove barnabasd
+    run ls /etc/barnabas/broker.ini /var/lib/barnabas/{broker,other}/.kafka_cleanshutdown
+    run dpkg --purge barnabasd
+    [ -z "$(find /etc -name broker.ini -o -type l -name 'barnabasd*')" ] || fail 'the purge left broker.ini or an enabled unit'
+    override barnabasd <<<''
+    run dpkg -i /packages/barnabasd_*.deb
+    run systemctl start barnabasd
+    until_true record_is_readable
+    run systemctl stop barnabasd
+    log 'removal stopped the brokers, and the purge kept the data'
+}
+
+# start_fails_with TEXT: the service must fail without restarting, and its status must name the remedy.
+start_fails_with() {
+    systemctl start barnabasd 2>/dev/null && fail "the service started, although it should have asked for $1"
+    [ "$(property '' ExecMainStatus)" = 3 ] && status_contains "$1" || fail "the error does not mention $1"
+    systemctl reset-failed barnabasd
+}
+
+check_kafka_files() {
+    run useradd --system kafka
+    mkdir /data /etc/kafka && mv /var/lib/barnabas/broker /data/kafka && chown -R kafka: /data/kafka
+    printf '%s\n' node.id=1 process.roles=broker,controller 'listeners=PLAINTEXT://127.0.0.1:9092,\' CONTROLLER://127.0.0.1:9093 \
+        controller.listener.names=CONTROLLER controller.quorum.voters=1@127.0.0.1:9093 log.dir=/data/kafka >/etc/kafka/server.properties
+    guide_block User=kafka | grep -v '=kafka$' | override barnabasd
+    start_fails_with User=
+    guide_block User=kafka | grep -v ReadWritePaths | override barnabasd
+    start_fails_with ReadWritePaths=
+    guide_block User=kafka | override barnabasd
+    run systemctl start barnabasd
+    until_true record_is_readable
+    run systemctl stop barnabasd
+    [ -z "$(find /data/kafka ! -user kafka)" ] || fail 'a data file does not belong to the user kafka'
+    # The sample configuration of Kafka 4.4.0 uses this directory. A private /tmp would silently lose its contents.
+    echo log.dirs=/tmp/kraft-combined-logs >>/etc/kafka/server.properties
+    start_fails_with ReadWritePaths=
+    log "the unit runs with Kafka's user, configuration and directories"
+}
 
 issue_certificate() {
     openssl req -x509 -key /run/key.pem -subj /CN=localhost -addext subjectAltName=DNS:login.test,IP:127.0.0.1 -days 90 \
         -out /etc/barnabas/ca.pem &&
-        cat /run/key.pem /etc/barnabas/ca.pem | install -m 640 -g barnabas /dev/stdin /etc/barnabas/node.pem
+        openssl pkcs12 -export -inkey /run/key.pem -in /etc/barnabas/ca.pem -passout file:/etc/barnabas/keystore-password |
+        install -m 640 -g barnabas /dev/stdin /etc/barnabas/node.p12
 }
 
+serves_metrics() { { printf 'GET /metrics HTTP/1.0\r\n\r\n' >&0 && grep -q ^process_resident_memory; } <>/dev/tcp/127.0.0.1/9404; }
 serves_certificate() { openssl s_client -connect 127.0.0.1:9094 -CAfile /etc/barnabas/ca.pem -verify_return_error </dev/null >/dev/null 2>&1; }
 
-# The sandbox must let the broker read a keystore, resolve and download a JWKS URL, and reload its certificate.
+# The sandbox must let the broker read a keystore and a credential, resolve and download a JWKS URL, and reload its certificate.
 check_security_features() {
     local modulus provider
+    openssl rand -hex 16 | install -m 600 /dev/stdin /etc/barnabas/keystore-password
+    guide_block LoadCredential= | override barnabasd@secure
     openssl genrsa -out /run/key.pem 2048 && issue_certificate || fail 'cannot generate a certificate'
     modulus=$(openssl rsa -in /run/key.pem -noout -modulus | cut -d = -f 2 | basenc -d --base16 | basenc -w 0 --base64url)
     printf '{"keys": [{"kid": "1", "kty": "RSA", "e": "AQAB", "n": "%s"}]}' "${modulus//=/}" >/run/keys.json
@@ -82,7 +188,7 @@ check_security_features() {
 [broker]
 listeners = SSL://127.0.0.1:9094,SASL_SSL://127.0.0.1:9095
 inter.broker.listener.name = SSL
-ssl.keystore.location = /etc/barnabas/node.pem
+metrics.listener = 127.0.0.1:9404
 sasl.enabled.mechanisms = OAUTHBEARER
 sasl.oauthbearer.jwks.endpoint.url = https://login.test:8443/keys.json
 sasl.oauthbearer.expected.issuer = https://login.test
@@ -91,15 +197,17 @@ listener.name.sasl_ssl.oauthbearer.sasl.jaas.config = org.apache.kafka.common.se
     ssl.truststore.location="/etc/barnabas/ca.pem";
 ssl.truststore.location = /etc/barnabas/ca.pem
 END
+    guide_block ssl.keystore.password >>/etc/barnabas/secure.ini
     echo '127.0.0.1 login.test' >>/etc/hosts
     systemctl start barnabasd@secure || fail 'the service with TLS did not start'
     until_true serves_certificate
-    until_true secure_logged 'loaded 1 '
+    until_true serves_metrics
+    until_true logged barnabasd@secure 'loaded 1 '
     issue_certificate && systemctl reload barnabasd@secure || fail 'systemctl reload'
     until_true serves_certificate
     systemctl stop barnabasd@secure
     kill "$provider"
-    log 'the sandbox permits keystores, a JWKS URL and reloading'
+    log 'the sandbox permits keystores, credentials, a JWKS URL, metrics and reloading'
 }
 
 restarted() { [ "$(property 2 NRestarts)" = 1 ] && all_active; }
@@ -118,13 +226,17 @@ stop_in_order() {
     done
 }
 
-id barnabas >/dev/null || fail 'systemd-sysusers did not create the user'
 log 'booted'
+check_installation
+check_sandbox
+check_reload_and_upgrade
+check_watchdog
+check_removal
+check_kafka_files
+
 start_all
 [ "$(stat -c '%U %a' /var/lib/barnabas/1)" = 'barnabas 700' ] || fail 'the data directory has the wrong owner or mode'
 [ "$(stat -c %U "/proc/$(property 1 MainPID)")" = barnabas ] || fail 'the broker does not run as its user'
-
-mincore_allowed || fail 'the system call filter of the service blocks mincore'
 
 systemctl kill -s KILL barnabasd@2
 until_true restarted

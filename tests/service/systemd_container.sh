@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Runs three brokers as systemd services in a Debian container. This script installs the release build into a
-# debootstrap tree, boots it with systemd-nspawn, runs container_checks.sh there and checks the shutdown at power-off.
+# Tests the Debian packages under systemd. This script packages the release build, checks the packages with lintian,
+# boots a debootstrap tree with systemd-nspawn, runs container_checks.sh there and checks the shutdown at power-off.
 #
 # The tree is cached in ${BARNABAS_SERVICE_CACHE:-~/.cache/barnabas-service}. The test needs root, namespaces,
-# systemd-container and debootstrap, and is skipped (exit code 77) without them.
+# lintian, systemd-container and debootstrap, and is skipped (exit code 77) without them.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . conf/debian_packages.sh
 
 CACHE=${BARNABAS_SERVICE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/barnabas-service}
 WORK=
-BOOT_SECONDS=150
+BOOT_SECONDS=400
 
 cleanup() {
     trap - EXIT INT TERM
@@ -46,9 +46,9 @@ remove_groups() {
 check_prerequisites() {
     local program
     [ "$(id -u)" -eq 0 ] || skip 'systemd-nspawn and debootstrap need root'
-    for program in debootstrap systemd-nspawn journalctl; do
+    for program in debootstrap systemd-nspawn journalctl lintian; do
         command -v "$program" >/dev/null ||
-            skip "$program is not installed: apt-get install debootstrap systemd-container systemd"
+            skip "$program is not installed: apt-get install debootstrap systemd-container systemd lintian"
     done
     unshare --mount --pid --net --ipc --uts --fork true 2>/dev/null || skip 'cannot create namespaces on this machine'
 }
@@ -74,11 +74,11 @@ make_tree() {
     rm -rf "$WORK/base"
 }
 
+# The packages are made from build/release, so nothing is compiled if an earlier stage has built it.
 build() {
-    cmake --preset release >"$WORK/build.log" 2>&1 &&
-        cmake --build --preset release --target barnabasd barnabas >>"$WORK/build.log" 2>&1 && return
-    tail -n 20 "$WORK/build.log"
-    exit 1
+    conf/build_packages.sh >"$WORK/build.log" 2>&1 || fail "$(tail -n 20 "$WORK/build.log")"
+    lintian --allow-root --fail-on error,warning build/packages/*.deb || fail 'lintian rejected the packages'
+    echo 'lintian: no errors or warnings'
 }
 
 write_settings() {
@@ -96,7 +96,7 @@ prepare_container() {
     local node unit=$WORK/tree/etc/systemd/system
     mkdir -p "$WORK/tree" "$WORK/result"
     tar -C "$WORK/tree" -xf "$TREE" || exit 1
-    DESTDIR=$WORK/tree cmake --install build/release --prefix /usr >"$WORK/install.log" 2>&1 || fail "$(cat "$WORK/install.log")"
+    cp -r build/packages "$WORK/tree/packages" || exit 1
     mkdir -p "$WORK/tree/etc/barnabas" "$WORK/tree/var/log/journal"
     for node in 1 2 3; do write_settings "$node"; done
     printf '[broker]\nnode.id = one\n' >"$WORK/tree/etc/barnabas/wrong.ini"
@@ -118,7 +118,7 @@ UNIT
 
 boot() {
     timeout --kill-after=10 "$BOOT_SECONDS" systemd-nspawn --boot --register=no --keep-unit --private-network \
-        --machine="barnabas-$$" --bind="$WORK/result:/result" --directory="$WORK/tree" </dev/null >"$WORK/console" 2>&1
+        --system-call-filter=cachestat --machine="barnabas-$$" --bind="$WORK/result:/result" --directory="$WORK/tree" </dev/null >"$WORK/console" 2>&1
     local status=$?
     remove_groups
     if [ ! -s "$WORK/result/log" ]; then
