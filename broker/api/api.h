@@ -102,6 +102,9 @@ struct api_context {
     /* Pauses (if `held` is true) or resumes the reading of further requests from this request's
      * connection. */
     void (*hold_connection)(void *ctx, struct request *request, bool held);
+    /* Sets whether a network thread may validate the connection's later batches before they are
+     * authorized. */
+    void (*validate_ahead)(void *ctx, struct request *request, bool enabled);
     /* Stops reading from the request's connection until request->throttled_until_ms, because its
      * client has exceeded the named quota. */
     void (*throttle_connection)(void *ctx, struct request *request, const char *quota);
@@ -156,7 +159,7 @@ struct request {
     const char *quota_client_id;  /* The client id as a C string, once a quota has needed it. */
     void *conn;                   /* The connection; private to the server. */
     struct list node;             /* Entry in the connection's request queue. */
-    struct env_send_part *pieces; /* The encoded response. */
+    struct env_send_part *pieces; /* The encoded response. The array is in the arena. */
     int piece_count;
     /* The API version in which the response is encoded. It equals the request's version, except
      * that an ApiVersions request of an unknown version gets a version 0 response. */

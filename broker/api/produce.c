@@ -3,7 +3,8 @@
  * Happy path: each partition's batch is validated and appended, in request order. The response is
  * sent when every append is complete (acks=1: written locally; acks=all: below the high watermark).
  *
- * Batches are validated on the event loop up to a small budget per request, and on a worker after
+ * A batch that a network thread has summarized needs only a comparison with the topic's config.
+ * Others are validated on the event loop up to a small budget per request, and on a worker after
  * that. The connection delivers no further request until all batches are appended, which keeps each
  * producer's records in order. Transactional batches first wait for partition verification.
  *
@@ -16,13 +17,14 @@
 #include "broker/api/batch_validation_job.h"
 #include "broker/coordinator/transaction/verification.h"
 #include "broker/api/request_metrics.h"
+#include "broker/log/frame_summary.h"
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 
 enum {
     RECHECK_MIN_MS = 10,
-    /* A Produce request validates about 4 MiB of uncompressed batches on the event loop, and leaves
-     * the rest to a worker thread. The budget is in the validator's CPU cost units
+    /* A Produce request validates about 4 MiB of uncompressed, lz4 or snappy records on the event
+     * loop, and leaves the rest to a worker thread. The budget is in the validator's CPU cost units
      * (validation_result.cost), not in bytes. */
     EVENT_LOOP_BUDGET = 256 << 10,
     /* Limits per Produce request on the number of record errors reported, and on the bytes that
@@ -406,6 +408,24 @@ static void start_validation_job(struct produce *produce)
     request->api->hold_connection(request->api->ctx, request, true);
 }
 
+/* Like validate_batch(), but uses the work of a network thread if possible. */
+static bool validate_part(const struct produce_part *part, const struct log_config *config,
+                          size_t budget, struct validation_result *result)
+{
+    struct request *request = part->produce->request;
+    int64_t now_ms = env_wall_ms(request->api->env);
+    size_t offset = frame_offset(part);
+    size_t size = (size_t)part->in->records.size;
+    uint8_t *data = request->frame->data + offset;
+    const struct verified_range *range = frame_summary_find(request->frame, offset);
+    if (range != NULL && range->has_summary && range->size == size &&
+        batch_summary_is_acceptable(data, size, &range->summary, config, now_ms)) {
+        *result = (struct validation_result){0};
+        return true;
+    }
+    return validate_batch(data, size, config, now_ms, budget, result);
+}
+
 /* Validates and appends the batches of the remaining partitions. Once the validation cost would
  * exceed `budget`, validation moves from the event loop to a worker thread. */
 static void process_parts(struct produce *produce, size_t budget)
@@ -424,10 +444,7 @@ static void process_parts(struct produce *produce, size_t budget)
         struct validation_result result;
         if (replica == NULL) {
             complete_next_part(produce, NULL);
-        } else if (validate_batch(request->frame->data + frame_offset(part),
-                                  (size_t)part->in->records.size,
-                                  log_configuration(replica_log(replica)), env_wall_ms(env), budget,
-                                  &result)) {
+        } else if (validate_part(part, log_configuration(replica_log(replica)), budget, &result)) {
             budget -= result.cost;
             complete_next_part(produce, &result);
             validation_result_free(&result);
@@ -498,6 +515,7 @@ static void create_parts(struct produce *produce)
         arena_array(&request->arena, (size_t)produce->part_count, sizeof *produce->parts);
     API_ARRAY(request, produce->response->responses, body->topic_data.count);
     struct produce_part *part = produce->parts;
+    bool is_authorized = body->topic_data.count > 0;
     for (int32_t i = 0; i < body->topic_data.count; i++) {
         const struct produce_request_topic *in = &body->topic_data.items[i];
         struct produce_response_response *out = &produce->response->responses.items[i];
@@ -505,6 +523,7 @@ static void create_parts(struct produce *produce)
             by_id ? image_topic_by_id(request->api->image, &in->topic_id)
                   : api_topic(request->api->image, in->name, NULL);
         int16_t denied = authorize_topic(request, topic, in->name, by_id);
+        is_authorized &= denied == KAFKA_NONE;
         uint64_t topic_key = sequence_guard_hash_topic(in->name, &in->topic_id);
         out->name = in->name;
         out->topic_id = in->topic_id;
@@ -525,6 +544,7 @@ static void create_parts(struct produce *produce)
             part->append.error = denied != KAFKA_NONE ? denied : check_part(part, topic);
         }
     }
+    request->api->validate_ahead(request->api->ctx, request, is_authorized);
 }
 
 /* Lists the partitions with transactional batches in produce->verification. Returns an error for

@@ -8,6 +8,7 @@
 /* A larger response would exceed NODE_CLIENT_MAX_FRAME_BYTES. The forwarding broker would then drop
  * the connection and repeat all of its requests. */
 enum { EMBEDDED_RESPONSE_MAX_BYTES = 99 << 20 };
+enum { RESPONSE_FIRST_BYTES = 128 };
 
 void request_free(struct request *request)
 {
@@ -15,7 +16,6 @@ void request_free(struct request *request)
         slice_unref(request->pieces[i].bytes);
         env_file_unref(request->pieces[i].file);
     }
-    mem_free(request->pieces);
     principal_unref(request->context.principal);
     buf_unref(request->frame);
     arena_free(&request->arena);
@@ -25,19 +25,21 @@ void request_free(struct request *request)
 /* Builds the list of pieces to write to the socket. Fetched records are not copied into the encoded
  * response, so the list alternates between slices of that response and references to the
  * records. */
-static void make_pieces(struct request *request, const struct wire_out *out)
+static void make_pieces(struct request *request, struct wire_out *out)
 {
-    struct buf *bytes = buf_copy(out->bytes.data, out->bytes.size);
-    request->pieces = mem_array(2 * out->splice_count + 1, sizeof *request->pieces);
+    struct buf *bytes = buf_from_bytes(&out->bytes);
+    request->pieces =
+        arena_array(&request->arena, 2 * out->splice_count + 1, sizeof *request->pieces);
     int n = 0;
     size_t at = 0;
     for (size_t i = 0; i < out->splice_count; i++) {
         const struct wire_splice *splice = &out->splices[i];
         const struct api_range *range = splice->splice;
-        ASSERT(splice->at >= at && range->size == (uint32_t)splice->size);
-        if (splice->at > at) {
-            request->pieces[n++].bytes = slice_of(bytes, at, splice->at - at);
-            at = splice->at;
+        size_t splice_at = splice->at - BUF_HEADER_BYTES;
+        ASSERT(splice_at >= at && range->size == (uint32_t)splice->size);
+        if (splice_at > at) {
+            request->pieces[n++].bytes = slice_of(bytes, at, splice_at - at);
+            at = splice_at;
         }
         if (range->file == NULL) {
             request->pieces[n++].bytes = slice_of(range->bytes, 0, range->size);
@@ -98,7 +100,7 @@ static void complete_request(struct request *request)
 
 void request_respond(struct request *request, const void *response)
 {
-    struct wire_out out = {0};
+    struct wire_out out = {.bytes = bytes_for_buf(RESPONSE_FIRST_BYTES)};
     response = request_authorize_response(request, response);
     request_metrics_errors(request, response);
     response = throttling_finish(request, response);
@@ -108,7 +110,7 @@ void request_respond(struct request *request, const void *response)
     } else {
         encode_response(&request->header, request->encode_version, response, &out);
     }
-    int64_t size = (int64_t)out.bytes.size + out.spliced_bytes - 4;
+    int64_t size = (int64_t)out.bytes.size - BUF_HEADER_BYTES + out.spliced_bytes - 4;
     /* A response that returns a lot of stored data can overflow the int32 size prefix of the
      * frame. */
     if (size > INT32_MAX) {
@@ -117,7 +119,7 @@ void request_respond(struct request *request, const void *response)
         request_close_connection(request, "the response exceeds the maximum frame size");
         return;
     }
-    wire_patch_i32(&out, 0, (int32_t)size);
+    wire_patch_i32(&out, BUF_HEADER_BYTES, (int32_t)size);
     make_pieces(request, &out);
     wire_out_free(&out);
     complete_request(request);

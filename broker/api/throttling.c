@@ -2,6 +2,7 @@
 
 #include "broker/api/fetch.h"
 #include "broker/metrics/counters.h"
+#include "broker/log/frame_summary.h"
 
 /* A token of request_percentage is one percent of a second. As in Kafka, this quota delays a client
  * by at most a second at a time, so that a single slow request cannot end a consumer's session. */
@@ -87,6 +88,7 @@ void throttling_execute(struct request *request, void (*execute)(struct request 
     struct env *env = request->api->env;
     if (request->header.api_key == WIRE_PRODUCE) {
         charge(request, QUOTA_PRODUCE, (double)request->frame->size);
+        throttling_charge_cpu(request, frame_summary_cpu_us(request->frame));
     }
     /* A request's cost is known only after it has responded, so it delays the next request. */
     struct token_bucket *cpu = charge(request, QUOTA_REQUEST_TIME, 0);

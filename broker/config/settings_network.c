@@ -87,9 +87,10 @@ const struct setting_def table_server[] = {
            "The length of each sample window over which the broker computes a metric."),
     NUMBER("num.io.threads", INT, "8", 1, INT32_MAX, "", IGNORED, CLUSTER,
            "The number of request handler threads, which process requests and perform disk I/O."),
-    NUMBER("num.network.threads", INT, "3", 1, INT32_MAX, "", IGNORED, CLUSTER | LISTENER,
-           "The number of network threads, which read requests from sockets and write responses to "
-           "them."),
+    NUMBER("num.network.threads", INT, "3", 0, INT32_MAX, "", IMPLEMENTED, CLUSTER | LISTENER,
+           "The number of threads for socket I/O, TLS and record validation. With 0, or if this is "
+           "not set and only one or two cores are usable, the event loop does that work. A change "
+           "applies to new connections."),
     NUMBER("producer.purgatory.purge.interval.requests", INT, "1000", 0, 0, "", IGNORED, 0,
            "The number of requests after which the broker purges completed entries from the "
            "purgatory of delayed Produce requests."),

@@ -230,6 +230,15 @@ void env_send(struct env *env, env_conn conn, const struct env_send_part *pieces
     env->ops->send(env, conn, pieces, count);
 }
 
+struct env_partial_frame env_partial_frame_of(const struct buf *received, uint32_t size)
+{
+    struct env_partial_frame progress = {.size = size, .received = (uint32_t)received->size};
+    for (size_t i = 0; i < sizeof progress.head && i < received->size; i++) {
+        progress.head[i] = received->data[i];
+    }
+    return progress;
+}
+
 size_t env_conn_queued(const struct env *env, env_conn conn)
 {
     return env->ops->conn_queued(env, conn);

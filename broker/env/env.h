@@ -234,6 +234,15 @@ struct env_peer {
     uint16_t port;
 };
 
+/* The progress of a frame that has not been delivered yet. */
+struct env_partial_frame {
+    uint32_t size;
+    uint32_t received;
+    uint8_t head[2]; /* The first bytes, as far as they have been received. */
+};
+
+struct env_partial_frame env_partial_frame_of(const struct buf *received, uint32_t size);
+
 /* Connection callbacks. Input uses Kafka's framing: the int32 size prefix is checked against
  * max_frame_bytes and stripped. The `frame` callback takes ownership of its buffer. */
 struct env_conn_events {
@@ -241,11 +250,11 @@ struct env_conn_events {
      * failed attempt calls `closed` instead. */
     void (*connected)(void *ctx, env_conn conn);
     void (*frame)(void *ctx, env_conn conn, struct buf *frame);
-    /* Optional. Reports each read that leaves a frame of `size` bytes incomplete. `received` is
-     * valid during the call. Return true to allocate the whole frame now; otherwise its buffer
-     * starts at 32 KiB and grows with the data, which pausing the connection prevents. The callback
-     * must not close the connection. */
-    bool (*partial_frame)(void *ctx, env_conn conn, const struct buf *received, uint32_t size);
+    /* Optional. Announces a frame of more than 32 KiB before `frame`, and reports the progress
+     * of any incomplete frame within 200 ms. Return true to allocate the whole frame now; otherwise
+     * its buffer starts at 32 KiB and grows with the data, which pausing the connection prevents.
+     * The callback must not close the connection. */
+    bool (*partial_frame)(void *ctx, env_conn conn, const struct env_partial_frame *progress);
     /* The output queue became empty after it had exceeded ENV_QUEUE_HIGH bytes. */
     void (*drained)(void *ctx, env_conn conn);
     /* The connection ended because of the peer, an I/O error or an invalid frame. This is the last
@@ -303,7 +312,7 @@ size_t env_conn_queued(const struct env *env, env_conn conn);
 void env_conn_pause(struct env *env, env_conn conn, bool paused);
 /* Changes the size limit for frames whose size prefix has not been parsed yet. In the `accepted`
  * and `frame` callbacks, and while the connection stays paused after them, that is every later
- * frame. */
+ * frame. The limit must not exceed the one with which the connection was opened. */
 void env_conn_set_max_frame(struct env *env, env_conn conn, uint32_t max_frame_bytes);
 /* Closes the connection without further callbacks. Queued output is discarded unless flush_first is
  * set. */
@@ -326,7 +335,8 @@ struct env_ops {
     void (*conn_pause)(struct env *env, env_conn conn, bool paused);
     void (*conn_set_max_frame)(struct env *env, env_conn conn, uint32_t max_frame_bytes);
     void (*close)(struct env *env, env_conn conn, bool flush_first);
-    const struct env_tls_ops *tls; /* See tls.h. NULL if TLS is not available. */
+    const struct env_tls_ops *tls;         /* See tls.h. NULL if TLS is not available. */
+    const struct env_offload_ops *offload; /* See offload.h. NULL without network threads. */
 };
 
 /* The state that the production and simulated environments have in common. Each embeds this struct

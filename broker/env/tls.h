@@ -53,7 +53,7 @@ void env_tls_check(struct env *env, const struct env_tls_config *config, env_tls
  * in the server's certificate, or NULL for an accepted connection. */
 void env_tls_start(struct env *env, env_conn conn, const char *listener, const char *host);
 /* Appends the distinguished name in the peer's verified certificate to `out`, in RFC 2253 form and
- * NUL-terminated. Returns false if the peer sent no certificate. Valid after `connected`. */
+ * NUL-terminated. Returns false if the peer sent no certificate. Call this from `connected`. */
 bool env_tls_peer_subject(struct env *env, env_conn conn, struct bytes *out);
 
 struct env_tls_ops {

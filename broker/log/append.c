@@ -1,6 +1,7 @@
 /* Appends batches to a log. A leader checks producer sequences and assigns offsets; a follower
  * keeps the leader's offsets. */
 
+#include "broker/log/frame_summary.h"
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
@@ -181,14 +182,14 @@ void log_append_as_coordinator(struct log *log, struct buf *buf, size_t offset, 
  * cleanup.policy, because the topic may once have been compacted. */
 static enum err check_follower_batch(const struct log *log, const uint8_t *data,
                                      const struct batch *batch, int64_t expected,
-                                     struct err_text *text)
+                                     bool crc_is_verified, struct err_text *text)
 {
     if (batch->base_offset < expected) {
         err_set(text, "%s: received a batch at offset %lld, below the log end offset %lld",
                 log->name, (long long)batch->base_offset, (long long)expected);
         return ERR_OUT_OF_ORDER;
     }
-    if (!batch_crc_ok(data, batch)) {
+    if (!crc_is_verified && !batch_crc_ok(data, batch)) {
         err_set(text, "%s: the batch received for offset %lld does not match its CRC", log->name,
                 (long long)batch->base_offset);
         return ERR_CORRUPT;
@@ -210,6 +211,8 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
         return ERR_NO_SPACE;
     }
     size_t end = offset + size;
+    const struct verified_range *verified = frame_summary_find(buf, offset);
+    size_t verified_end = offset + (verified != NULL ? verified->size : 0);
     enum err e = ERR_NONE;
     for (size_t at = offset; e == ERR_NONE && end - at >= BATCH_HEADER_BYTES;) {
         struct batch batch;
@@ -219,7 +222,8 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
             break;
         }
         if (e == ERR_NONE) {
-            e = check_follower_batch(log, buf->data + at, &batch, log->assigned, text);
+            e = check_follower_batch(log, buf->data + at, &batch, log->assigned, at < verified_end,
+                                     text);
         }
         if (e == ERR_NONE) {
             if (!batch_derive_max_timestamp(buf->data + at, &batch, INLINE_DECOMPRESS_MAX_BYTES) &&

@@ -13,18 +13,12 @@
 #include "common/wire/kafka_error.h"
 
 /* Constants for estimating the CPU cost of validating a batch. One unit of cost is the work of
- * decompressing one byte. */
+ * decompressing one byte of gzip. */
 enum { UNCOMPRESSED_BYTES_PER_COST = 16, DECOMPRESSOR_SETUP_COST = 2048 };
 
 /* The limit on a batch's decompressed size, which is also the largest possible uncompressed batch.
  * It bounds how long one batch can occupy a worker thread. */
 enum { DECOMPRESSED_BYTES_MAX = INT32_MAX };
-
-struct record_summary {
-    int64_t max_timestamp;
-    size_t decompressed_bytes;
-    bool needs_rewrite;
-};
 
 static void reject(struct validation_result *result, int16_t error, const char *message)
 {
@@ -88,7 +82,7 @@ static void check_header(const uint8_t *data, const struct batch *batch,
  * error only if the records cannot be decoded within the size limits. */
 static enum err check_records(const uint8_t *data, const struct batch *batch,
                               const struct log_config *config, int64_t now_ms, size_t budget,
-                              struct record_summary *summary, struct validation_result *result)
+                              struct batch_summary *summary, struct validation_result *result)
 {
     /* Ignore a LogAppendTime flag set by the producer, so that the iterator returns each record's
      * own timestamp. The flag is also cleared in the stored batch. */
@@ -111,6 +105,10 @@ static enum err check_records(const uint8_t *data, const struct batch *batch,
                           "a key in a compacted topic must not exceed 64 MiB");
         } else if (problem != NULL) {
             reject_record(result, index, KAFKA_INVALID_TIMESTAMP, problem);
+        }
+        summary->has_uncompactable_key |= (uint32_t)record.key.size > RECORD_KEY_BYTES_MAX;
+        if (record.timestamp < summary->min_timestamp && record.timestamp != -1) {
+            summary->min_timestamp = record.timestamp;
         }
         if (record.timestamp > summary->max_timestamp) {
             summary->max_timestamp = record.timestamp;
@@ -154,7 +152,7 @@ static enum batch_codec target_codec(const struct batch *batch, const struct log
 }
 
 static void rewrite(const uint8_t *data, const struct batch *batch, const struct log_config *config,
-                    const struct record_summary *summary, struct validation_result *result)
+                    const struct batch_summary *summary, struct validation_result *result)
 {
     struct batch_rewrite how = {.codec = target_codec(batch, config),
                                 .level = config->compression_level,
@@ -174,6 +172,28 @@ static void rewrite(const uint8_t *data, const struct batch *batch, const struct
     bytes_free(&out);
 }
 
+/* Returns how many decompressed bytes cost as little as uncompressed ones. lz4 and snappy are that
+ * fast, but the discount is limited so that tiny requests cannot cause a lot of work. */
+static size_t cheap_bytes(const struct batch *batch)
+{
+    bool is_fast = batch_codec(batch) == BATCH_LZ4 || batch_codec(batch) == BATCH_SNAPPY;
+    return is_fast ? (size_t)batch->size * UNCOMPRESSED_BYTES_PER_COST : 0;
+}
+
+static size_t decompression_cost(const struct batch *batch, size_t bytes)
+{
+    size_t cheap = bytes < cheap_bytes(batch) ? bytes : cheap_bytes(batch);
+    return cheap / UNCOMPRESSED_BYTES_PER_COST + (bytes - cheap);
+}
+
+/* The inverse of decompression_cost(). */
+static size_t affordable_bytes(const struct batch *batch, size_t budget)
+{
+    size_t cheap_cost = decompression_cost(batch, cheap_bytes(batch));
+    return budget <= cheap_cost ? budget * UNCOMPRESSED_BYTES_PER_COST
+                                : cheap_bytes(batch) + (budget - cheap_cost);
+}
+
 bool validate_batch(uint8_t *data, size_t size, const struct log_config *config, int64_t now_ms,
                     size_t budget, struct validation_result *result)
 {
@@ -183,11 +203,12 @@ bool validate_batch(uint8_t *data, size_t size, const struct log_config *config,
     bool compressed = batch_codec(&batch) != BATCH_NONE;
     bool recompress = target_codec(&batch, config) != batch_codec(&batch);
     bool may_rewrite = budget == VALIDATION_UNLIMITED;
-    /* Estimate the CPU cost of validation, assuming that compressed data expands eightfold. If the
-     * estimate exceeds `budget`, give up before decompressing anything, so that the caller can
+    /* Estimate the CPU cost of validation, assuming that gzip and zstd data expands eightfold. If
+     * the estimate exceeds `budget`, give up before decompressing anything, so that the caller can
      * retry on a worker thread. */
     size_t cost =
-        compressed ? DECOMPRESSOR_SETUP_COST + 8 * size : size / UNCOMPRESSED_BYTES_PER_COST;
+        (compressed ? DECOMPRESSOR_SETUP_COST : 0) +
+        (compressed && cheap_bytes(&batch) == 0 ? 8 * size : size / UNCOMPRESSED_BYTES_PER_COST);
     *result = (struct validation_result){0};
     if (cost >= budget || (recompress && !may_rewrite)) {
         return false;
@@ -197,14 +218,17 @@ bool validate_batch(uint8_t *data, size_t size, const struct log_config *config,
     if (result->error != KAFKA_NONE) {
         return true;
     }
-    struct record_summary summary = {.max_timestamp = -1};
+    struct batch_summary summary = {.min_timestamp = INT64_MAX, .max_timestamp = -1};
     error = check_records(data, &batch, config, now_ms,
-                          may_rewrite ? DECOMPRESSED_BYTES_MAX : budget - cost, &summary, result);
+                          may_rewrite ? DECOMPRESSED_BYTES_MAX
+                                      : affordable_bytes(&batch, budget - cost),
+                          &summary, result);
     if (!may_rewrite && (error == ERR_BUSY || summary.needs_rewrite)) {
         validation_result_free(result);
         return false;
     }
-    result->cost += compressed ? summary.decompressed_bytes : 0;
+    result->cost += compressed ? decompression_cost(&batch, summary.decompressed_bytes) : 0;
+    result->summary = summary;
     const char *problem = encoding_problem(data, &batch, error);
     if (problem != NULL) {
         result->record_error_count = 0;
@@ -230,4 +254,39 @@ void validation_result_free(struct validation_result *result)
     buf_unref(result->rewritten);
     mem_free(result->record_errors);
     *result = (struct validation_result){0};
+}
+
+bool summarize_batch(uint8_t *data, size_t size, size_t *budget, struct batch_summary *summary)
+{
+    /* With LogAppendTime, any timestamp is valid. A batch with that flag is rejected unchanged. */
+    static const struct log_config permissive = {.max_message_bytes = INT32_MAX,
+                                                 .log_append_time = true};
+    struct batch batch;
+    struct validation_result result;
+    ASSERT(*budget != VALIDATION_UNLIMITED);
+    if (batch_parse(data, size, &batch, NULL) != ERR_NONE || batch.size != size ||
+        !validate_batch(data, size, &permissive, 0, *budget, &result)) {
+        return false;
+    }
+    bool is_valid = result.error == KAFKA_NONE;
+    *budget -= result.cost < *budget ? result.cost : *budget;
+    *summary = result.summary;
+    validation_result_free(&result);
+    return is_valid;
+}
+
+bool batch_summary_is_acceptable(const uint8_t *data, size_t size,
+                                 const struct batch_summary *summary,
+                                 const struct log_config *config, int64_t now_ms)
+{
+    struct batch batch;
+    enum err error = batch_parse(data, size, &batch, NULL);
+    ASSERT(error == ERR_NONE);
+    int64_t oldest = summary->min_timestamp != INT64_MAX ? summary->min_timestamp : -1;
+    return batch.size <= (uint32_t)config->max_message_bytes &&
+           summary->decompressed_bytes <= (size_t)config->max_decompressed_message_bytes &&
+           target_codec(&batch, config) == batch_codec(&batch) &&
+           !(config->compacted && summary->has_uncompactable_key) &&
+           timestamp_problem(&batch, oldest, config, now_ms) == NULL &&
+           timestamp_problem(&batch, summary->max_timestamp, config, now_ms) == NULL;
 }

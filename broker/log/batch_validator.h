@@ -15,6 +15,15 @@ struct record_error {
     const char *message; /* a static string */
 };
 
+/* The properties of a batch's records that a topic's config can restrict. */
+struct batch_summary {
+    int64_t min_timestamp; /* ignores records without a timestamp; INT64_MAX if none has one */
+    int64_t max_timestamp;
+    size_t decompressed_bytes;
+    bool has_uncompactable_key; /* a key is null or too large for a compacted topic */
+    bool needs_rewrite;
+};
+
 struct validation_result {
     int16_t error;         /* Kafka error code */
     const char *message;   /* static error message for the producer; NULL on success */
@@ -22,7 +31,8 @@ struct validation_result {
     struct record_error *record_errors;
     size_t record_error_count;
     size_t record_error_capacity;
-    size_t cost; /* estimated CPU cost of the validation; decompressing one byte costs 1 */
+    size_t cost; /* estimated CPU cost of the validation; decompressing one byte of gzip costs 1 */
+    struct batch_summary summary;
 };
 
 #define VALIDATION_UNLIMITED SIZE_MAX
@@ -43,5 +53,14 @@ struct validation_result {
 bool validate_batch(uint8_t *data, size_t size, const struct log_config *config, int64_t now_ms,
                     size_t budget, struct validation_result *result);
 void validation_result_free(struct validation_result *result);
+
+/* Does the part of validate_batch that is the same for all topics, and subtracts its cost from
+ * *budget. Accepts any bytes. Returns true if they are one valid batch that needs no rewriting. */
+bool summarize_batch(uint8_t *data, size_t size, size_t *budget, struct batch_summary *summary);
+/* Returns true only if validate_batch would accept the summarized batch as it is. Otherwise the
+ * caller must call validate_batch. Reads only the batch's header. */
+bool batch_summary_is_acceptable(const uint8_t *data, size_t size,
+                                 const struct batch_summary *summary,
+                                 const struct log_config *config, int64_t now_ms);
 
 #endif

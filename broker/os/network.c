@@ -19,7 +19,7 @@ struct os_listener {
     struct net_listener *net;
 };
 
-static struct os_conn *slot_alloc(struct os *os)
+static struct os_conn *slot_alloc(struct os *os, uint32_t max_frame_bytes)
 {
     if (os->free_slot == 0) {
         ASSERT(os->slot_count < UINT32_MAX - 1);
@@ -34,12 +34,17 @@ static struct os_conn *slot_alloc(struct os *os)
     os->env.conn_count++;
     slot->conn = mem_zalloc(sizeof *slot->conn);
     slot->conn->os = os;
+    slot->conn->initial_max_frame_bytes = slot->conn->max_frame_bytes = max_frame_bytes;
     slot->conn->handle = (env_conn){.index = index, .generation = slot->generation};
     return slot->conn;
 }
 
-static void slot_release(struct os *os, struct os_conn *conn)
+/* Invalidates the handle, and closes the part of the connection that a network thread owns. */
+static void slot_release(struct os *os, struct os_conn *conn, bool flush_first)
 {
+    if (conn->offloaded != NULL) {
+        offloaded_close(conn->offloaded, flush_first);
+    }
     struct os_slot *slot = &os->slots[conn->handle.index];
     ASSERT(slot->conn == conn && slot->generation == conn->handle.generation);
     ASSERT(os->env.conn_count > 0);
@@ -64,7 +69,7 @@ void os_conns_invalidate(struct os *os)
 {
     for (size_t i = 0; i < os->slot_count; i++) {
         if (os->slots[i].conn != NULL) {
-            slot_release(os, os->slots[i].conn);
+            slot_release(os, os->slots[i].conn, true);
         }
     }
 }
@@ -102,24 +107,29 @@ static bool on_partial_frame(void *ctx, struct net_conn *net, const struct buf *
         return false;
     }
     os_update_clock(conn->os);
-    return conn->events->partial_frame(conn->ctx, conn->handle, received, size);
+    struct env_partial_frame progress = env_partial_frame_of(received, size);
+    return conn->events->partial_frame(conn->ctx, conn->handle, &progress);
 }
 
-static void on_drained(void *ctx, struct net_conn *net)
+void os_conn_notify_drained(const struct os_conn *conn)
 {
-    struct os_conn *conn = ctx;
-    ASSERT(conn->net == net);
     os_update_clock(conn->os);
     if (conn->events->drained != NULL && !conn->os->stopping) {
         conn->events->drained(conn->ctx, conn->handle);
     }
 }
 
+static void on_drained(void *ctx, struct net_conn *net)
+{
+    (void)net;
+    os_conn_notify_drained(ctx);
+}
+
 static void on_closed(void *ctx, struct net_conn *net, enum err reason, const char *why)
 {
     struct os_conn closed = *(struct os_conn *)ctx;
     ASSERT(closed.net == net);
-    slot_release(closed.os, ctx);
+    slot_release(closed.os, ctx, false);
     if (!closed.os->stopping) {
         os_update_clock(closed.os);
         closed.events->closed(closed.ctx, closed.handle, reason, why);
@@ -148,7 +158,7 @@ static void *on_accepted(void *ctx, struct net_conn *net, const struct net_peer 
         net_close(net, false);
         return NULL;
     }
-    struct os_conn *conn = slot_alloc(l->os);
+    struct os_conn *conn = slot_alloc(l->os, listener->max_frame_bytes);
     env_conn handle = conn->handle;
     conn->net = net;
     conn->events = listener->events;
@@ -213,7 +223,7 @@ env_conn os_connect(struct env *env, const char *host, uint16_t port, uint32_t m
     if (os->stopping) {
         return (env_conn){0, 0};
     }
-    struct os_conn *conn = slot_alloc(os);
+    struct os_conn *conn = slot_alloc(os, max_frame_bytes);
     conn->events = events;
     conn->ctx = ctx;
     conn->net = net_connect(os->net, host, port, max_frame_bytes, &net_events, conn);
@@ -230,7 +240,7 @@ static bool file_prefetch(void *owner, int64_t at, size_t size, struct net_wait 
     return os_file_prefetch(os_of_file(owner), owner, at, size, wait);
 }
 
-static struct net_piece translate(const struct env_send_part *p)
+struct net_piece os_net_piece(const struct env_send_part *p)
 {
     if (p->file == NULL) {
         return (struct net_piece){.bytes = p->bytes, .fd = -1};
@@ -257,12 +267,16 @@ void os_send(struct env *env, env_conn handle, const struct env_send_part *piece
         }
         return;
     }
+    if (conn->net == NULL) {
+        offloaded_send(conn->offloaded, pieces, count);
+        return;
+    }
     int i = 0;
     while (i < count) {
         struct net_piece batch[SEND_BATCH];
         int n = 0;
         for (; i < count && n < SEND_BATCH; i++) {
-            batch[n++] = translate(&pieces[i]);
+            batch[n++] = os_net_piece(&pieces[i]);
         }
         net_send(conn->net, batch, n);
     }
@@ -271,21 +285,35 @@ void os_send(struct env *env, env_conn handle, const struct env_send_part *piece
 size_t os_conn_queued(const struct env *env, env_conn handle)
 {
     const struct os_conn *conn = os_conn_find((const struct os *)env, handle);
-    return conn != NULL ? net_conn_queued(conn->net) : 0;
+    if (conn == NULL) {
+        return 0;
+    }
+    return conn->net != NULL ? net_conn_queued(conn->net) : offloaded_queued(conn->offloaded);
 }
 
 void os_conn_pause(struct env *env, env_conn handle, bool paused)
 {
-    const struct os_conn *conn = os_conn_find((const struct os *)env, handle);
-    if (conn != NULL) {
+    struct os_conn *conn = os_conn_find((const struct os *)env, handle);
+    if (conn == NULL) {
+        return;
+    }
+    conn->paused = paused;
+    if (conn->offloaded != NULL) {
+        offloaded_pause(conn->offloaded, paused);
+    }
+    if (conn->net != NULL) {
         net_conn_pause(conn->net, paused);
     }
 }
 
 void os_conn_set_max_frame(struct env *env, env_conn handle, uint32_t max_frame_bytes)
 {
-    const struct os_conn *conn = os_conn_find((const struct os *)env, handle);
-    if (conn != NULL) {
+    struct os_conn *conn = os_conn_find((const struct os *)env, handle);
+    if (conn == NULL) {
+        return;
+    }
+    conn->max_frame_bytes = max_frame_bytes;
+    if (conn->net != NULL) {
         net_conn_set_max_frame(conn->net, max_frame_bytes);
     }
 }
@@ -298,6 +326,8 @@ void os_close(struct env *env, env_conn handle, bool flush_first)
         return;
     }
     struct net_conn *net = conn->net;
-    slot_release(os, conn);
-    net_close(net, flush_first);
+    slot_release(os, conn, flush_first);
+    if (net != NULL) {
+        net_close(net, flush_first);
+    }
 }

@@ -10,9 +10,16 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/os/buf_pool.h"
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+
+#ifdef __SANITIZE_ADDRESS__
+enum { BUF_POOL_BYTES = 0 }; /* Reusing buffers would hide invalid accesses. */
+#else
+enum { BUF_POOL_BYTES = 32 << 20 };
+#endif
 
 static int64_t thread_cpu_us(void)
 {
@@ -76,6 +83,7 @@ static const struct env_ops os_ops = {
     .conn_set_max_frame = os_conn_set_max_frame,
     .close = os_close,
     .tls = &os_tls_ops,
+    .offload = &os_offload_ops,
 };
 
 static void on_wake(uv_timer_t *timer)
@@ -113,12 +121,7 @@ static void set_wake(struct os *os, int64_t wait_ms)
 static void drain_loop(struct os *os)
 {
     uv_idle_stop(&os->idle);
-    if (!os->closing_net) {
-        os->closing_net = true;
-        os_conns_invalidate(os);
-        net_drain(os->net, OS_DRAIN_MS);
-    }
-    if (os->outstanding == 0 && net_drained(os->net)) {
+    if (os_network_drain(os) && os->outstanding == 0) {
         os->drained = true;
         uv_stop(&os->loop);
     }
@@ -134,6 +137,7 @@ static void on_prepare(uv_prepare_t *prepare)
     os_update_clock(os);
     os_workers_defer_wakeups(os);
     env_run_due(&os->env);
+    os_network_flush(os);
     os_workers_wake(os);
     os_update_clock(os);
     set_wake(os, os->stopping ? 0 : env_wait_ms(&os->env));
@@ -174,7 +178,9 @@ static void on_trim_due(struct env_timer *timer)
     struct os *os = CONTAINER_OF(timer, struct os, trim_timer);
     int64_t used_ms = clock_ms(CLOCK_PROCESS_CPUTIME_ID);
     if (used_ms - os->trim_cpu_ms < OS_TRIM_EVERY_MS / 10) {
+        buf_pool_set_limit(0);
         malloc_trim(0);
+        buf_pool_set_limit(BUF_POOL_BYTES);
     }
     os->trim_cpu_ms = used_ms;
     env_timer_after(&os->env, timer, OS_TRIM_EVERY_MS);
@@ -188,6 +194,7 @@ static void tune_malloc(void)
     mallopt(M_ARENA_MAX, 2);
     mallopt(M_TRIM_THRESHOLD, OS_KEPT_BYTES);
     mallopt(M_MMAP_THRESHOLD, OS_KEPT_BYTES / 2);
+    buf_pool_set_limit(BUF_POOL_BYTES);
 }
 
 static void init_handles(struct os *os)
@@ -224,10 +231,10 @@ struct os *os_open(struct logger *logger, struct err_text *text)
     os->loop_thread = pthread_self();
     os->env.open_files_max = os_raise_open_files(logger);
     init_handles(os);
-    os->net = net_new(&os->loop, logger);
-    /* Start this handle after net_new(), because libuv runs prepare handles in reverse start order.
-     * Our callbacks then run before the network layer flushes, so their output is sent in the same
-     * loop iteration. */
+    os_network_init(os);
+    /* Start this handle after that of os->net, because libuv runs prepare handles in reverse start
+     * order. Our callbacks then run before the network layer flushes, so their output is sent in
+     * the same loop iteration. */
     uv_prepare_start(&os->prepare, on_prepare);
     os_workers_init(os);
     os_update_clock(os);
@@ -286,7 +293,7 @@ void os_free(struct os *os)
     os_tls_free(os);
     os_workers_end(os);
     os_syncs_fini(os);
-    net_free(os->net);
+    os_network_free(os);
     ASSERT(atomic_load(&os->open_files) == 0);
     uv_walk(&os->loop, close_each, NULL);
     uv_run(&os->loop, UV_RUN_DEFAULT);

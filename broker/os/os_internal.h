@@ -43,11 +43,15 @@ struct os_thread_pool {
 
 struct os_conn {
     struct os *os;
-    struct net_conn *net;
-    struct net_layer *tls; /* Owned by `net`. NULL on a plaintext connection. */
+    struct net_conn *net;             /* NULL once the connection has moved to a network thread. */
+    struct offloaded_conn *offloaded; /* Set from the time when that move is requested. */
+    struct net_layer *tls;            /* Owned by `net`. NULL on a plaintext connection. */
     const struct env_conn_events *events;
     void *ctx;
     env_conn handle;
+    uint32_t initial_max_frame_bytes;
+    uint32_t max_frame_bytes;
+    bool paused;
 };
 
 /* An entry in the connection table. */
@@ -99,6 +103,8 @@ struct os {
     _Atomic size_t open_files;
 
     struct net *net;
+    struct network_threads *network_threads;
+    int usable_cores;
     struct os_tls_context *tls_contexts; /* A linked list, with one entry per listener name. */
     struct os_slot *slots;
     size_t slot_count;
@@ -155,6 +161,30 @@ void os_close(struct env *env, env_conn conn, bool flush_first);
 void os_conns_invalidate(struct os *os); /* Invalidates all connection handles. */
 /* Returns NULL if the handle is stale or invalid. */
 struct os_conn *os_conn_find(const struct os *os, env_conn handle);
+
+void os_conn_notify_drained(const struct os_conn *conn);
+struct net_piece os_net_piece(const struct env_send_part *p);
+
+extern const struct env_offload_ops os_offload_ops;
+void os_network_init(struct os *os);
+/* Passes the collected commands to the network threads. Call this before the event loop blocks. */
+void os_network_flush(struct os *os);
+/* Closes all connections at shutdown. Call this on each iteration until it returns true. */
+bool os_network_drain(struct os *os);
+void os_network_free(struct os *os);
+/* Calls net_prefetch_done() on the thread of the waiting connection. */
+void os_prefetch_done(struct os *os, struct net_wait *wait);
+void offloaded_send(struct offloaded_conn *conn, const struct env_send_part *pieces, int count);
+size_t offloaded_queued(const struct offloaded_conn *conn);
+void offloaded_pause(struct offloaded_conn *conn, bool paused);
+void offloaded_close(struct offloaded_conn *conn, bool flush_first);
+
+/* Starts a thread that receives no signals. Returns 0 or an errno value. */
+int os_start_thread(pthread_t *thread, const char *name, void *(*run)(void *arg), void *arg);
+int os_usable_cores(void);
+/* Lowers `cores` to the CPU quota, rounded up, of the cgroups that a file in the format of
+ * /proc/self/cgroup lists. `root` is the mount point of the cgroup file systems. */
+int os_limit_cores_by_cgroup(int cores, const char *membership_path, const char *root);
 
 extern const struct env_tls_ops os_tls_ops;
 void os_tls_free(struct os *os); /* No job may be outstanding. */

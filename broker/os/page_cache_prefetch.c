@@ -119,7 +119,7 @@ static void prefetch_run(struct env_job *job, struct env_fs *fs)
 static void prefetch_done(struct env_job *job)
 {
     struct prefetch_job *prefetch = CONTAINER_OF(job, struct prefetch_job, job);
-    net_prefetch_done(prefetch->wait);
+    os_prefetch_done(os_of_file(prefetch->file), prefetch->wait);
     env_file_unref(prefetch->file);
     mem_free(prefetch);
 }

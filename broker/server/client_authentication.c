@@ -120,7 +120,7 @@ static void respond_raw(struct request *request, const struct sasl_authenticate_
         if (size > 0) {
             memcpy(frame->data + 4, response->auth_bytes.data, size);
         }
-        request->pieces = mem_zalloc(sizeof *request->pieces);
+        request->pieces = arena_alloc(&request->arena, sizeof *request->pieces);
         request->pieces->bytes = (struct slice){frame, frame->data, frame->size};
         request->piece_count = 1;
     }

@@ -9,7 +9,9 @@
  * CONN_OUTPUT_MAX bytes of unsent responses. */
 #include <string.h>
 
+#include "broker/api/frame_inspectors.h"
 #include "broker/server/client_authentication.h"
+#include "broker/server/network_offload.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -176,6 +178,13 @@ void node_hold_connection(void *ctx, struct request *request, bool held)
     }
 }
 
+void node_validate_ahead(void *ctx, struct request *request, bool enabled)
+{
+    const struct broker *broker = ctx;
+    const struct conn *conn = request->conn;
+    env_conn_set_inspector(broker->env, conn->id, enabled ? inspect_produce_request : NULL, 0);
+}
+
 static void on_throttle_end(struct env_timer *timer)
 {
     update_pause(CONTAINER_OF(timer, struct conn, throttle));
@@ -278,6 +287,10 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
     struct request *request = request_new(conn, frame);
     struct err_text why;
     request_memory_on_frame(conn, frame);
+    if (!conn->thread_is_chosen && !authentication_is_incomplete(conn)) {
+        conn->thread_is_chosen = true;
+        network_offload_accepted(conn->listener, id);
+    }
     conn->depth++;
     mark_used(conn);
     if (!decode_request(conn, request, &why)) {
@@ -311,10 +324,10 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
     update_pause(conn);
 }
 
-static bool on_partial_frame(void *ctx, env_conn id, const struct buf *received, uint32_t size)
+static bool on_partial_frame(void *ctx, env_conn id, const struct env_partial_frame *progress)
 {
     (void)id;
-    request_memory_on_partial_frame(ctx, received, size);
+    request_memory_on_partial_frame(ctx, progress);
     update_pause(ctx);
     return request_memory_is_reserved(ctx);
 }

@@ -214,8 +214,18 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
     fail_connection(client, reason, why);
 }
 
-static const struct env_conn_events conn_events = {
-    .connected = on_connected, .frame = on_frame, .closed = on_closed};
+/* Allocates a response at its full size, so that fetched records are not copied as it grows. */
+static bool on_partial_frame(void *ctx, env_conn conn, const struct env_partial_frame *progress)
+{
+    (void)conn;
+    (void)progress;
+    return node_client_is_ready(ctx);
+}
+
+static const struct env_conn_events conn_events = {.connected = on_connected,
+                                                   .frame = on_frame,
+                                                   .partial_frame = on_partial_frame,
+                                                   .closed = on_closed};
 
 static void open_connection(struct node_client *client)
 {
@@ -349,6 +359,11 @@ void node_client_cancel(struct node_client *client, const void *ctx)
 bool node_client_is_ready(const struct node_client *client)
 {
     return client->protocol != NULL && client_conn_ready(client->protocol);
+}
+
+env_conn node_client_conn(const struct node_client *client)
+{
+    return client->conn;
 }
 
 uint32_t node_client_outstanding(const struct node_client *client)

@@ -30,6 +30,8 @@ void node_client_send(struct node_client *client, const struct client_request *r
 void node_client_cancel(struct node_client *client, const void *ctx);
 bool node_client_is_ready(
     const struct node_client *client); /* True once the handshake has completed. */
+/* Returns the current connection, or a zeroed handle. */
+env_conn node_client_conn(const struct node_client *client);
 /* Returns the number of in-flight requests, including cancelled ones. The peer responds in order,
  * so a new request waits behind all of them. */
 uint32_t node_client_outstanding(const struct node_client *client);

@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
+#include "broker/server/network_offload.h"
 #include "broker/server/node_client.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
@@ -22,6 +23,7 @@
 struct peer_conn {
     struct list node; /* Entry in the list of active or of retired connections. */
     struct node_client *peer;
+    env_conn offloaded; /* The last connection of `peer` that was offered to a network thread. */
     int32_t broker_id;
     enum replica_channel channel;
     char host[NODE_HOST_MAX];
@@ -191,6 +193,13 @@ static struct peer_conn *conn_for_call(struct replica_client *client,
 
 static void on_response(void *ctx, const struct client_result *received)
 {
+    const struct pending_call *pending = ctx;
+    struct peer_conn *conn = pending->conn;
+    if (received->error == ERR_NONE && pending->call->api_key == WIRE_FETCH &&
+        !env_conn_equal(conn->offloaded, node_client_conn(conn->peer))) {
+        conn->offloaded = node_client_conn(conn->peer);
+        network_offload_fetcher(pending->client->broker, conn->offloaded, received->version);
+    }
     struct replica_call_result reply = {.error = received->error,
                                         .reason = received->error_message,
                                         .version = received->version,

@@ -7,6 +7,7 @@
 enum {
     SMALL_REQUEST_BYTES = 32 << 10,
     LARGE_REQUEST_BYTES = 8 << 20,
+    READ_AHEAD_WITHOUT_BUDGET_BYTES = 32 << 20,
     REQUEST_OVERHEAD_BYTES = 1024, /* An estimate of the state that accompanies a small frame. */
     /* While others wait for its memory, a request must advance this much between two checks. */
     CHECK_INTERVAL_MS = 2000,
@@ -230,20 +231,22 @@ static enum pool_id select_pool(struct conn *conn, int api_key, uint32_t size)
     return conn_is_from_node(conn) ? POOL_CLUSTER : POOL_OTHER;
 }
 
-void request_memory_on_partial_frame(struct conn *conn, const struct buf *received, uint32_t size)
+void request_memory_on_partial_frame(struct conn *conn, const struct env_partial_frame *progress)
 {
+    uint32_t size = progress->size;
     struct request_memory *memory = conn->broker->request_memory;
     struct conn_memory *state = &conn->memory;
     state->size = size;
-    state->received = received->size;
+    state->received = progress->received;
     if (!env_timer_armed(&state->check_timer)) {
         start_deadline(conn);
     }
-    if (state->pool != NULL || size <= SMALL_REQUEST_BYTES || received->size < sizeof(int16_t)) {
+    if (state->pool != NULL || size <= SMALL_REQUEST_BYTES ||
+        progress->received < sizeof(int16_t)) {
         return;
     }
     struct memory_pool *pool =
-        &memory->pools[select_pool(conn, received->data[0] << 8 | received->data[1], size)];
+        &memory->pools[select_pool(conn, progress->head[0] << 8 | progress->head[1], size)];
     state->pool = pool;
     if (list_empty(&pool->waiters) && fits(pool, size)) {
         pool->used_bytes += size;
@@ -387,6 +390,16 @@ struct request_memory *request_memory_new(struct broker *broker)
 int64_t request_memory_budget(const struct request_memory *memory)
 {
     return memory->budget_bytes;
+}
+
+int64_t request_memory_reserve_read_ahead(struct request_memory *memory)
+{
+    if (memory->budget_bytes <= 0) {
+        return READ_AHEAD_WITHOUT_BUDGET_BYTES;
+    }
+    int64_t sixteenth = memory->budget_bytes / 16;
+    memory->pools[POOL_PRODUCE].limit_bytes = sixteenth * (POOL_SPECS[POOL_PRODUCE].sixteenths - 1);
+    return sixteenth;
 }
 
 void request_memory_free(struct request_memory *memory)

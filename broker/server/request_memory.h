@@ -23,6 +23,9 @@ struct request_memory *request_memory_new(struct broker *broker);
 void request_memory_free(struct request_memory *memory);
 /* Returns queued.max.request.bytes, which is not positive if there is no limit. */
 int64_t request_memory_budget(const struct request_memory *memory);
+/* Takes a part of the budget for the requests that network threads read ahead, and returns its
+ * size in bytes. Repeated calls return the same part. */
+int64_t request_memory_reserve_read_ahead(struct request_memory *memory);
 
 /* The part of a connection that this module owns. */
 struct conn_memory {
@@ -46,9 +49,8 @@ void request_memory_attach(struct conn *conn);
 /* Call this after the connection's requests have been freed. */
 void request_memory_detach(struct conn *conn);
 
-/* Notes the progress of an incomplete request of `size` bytes, and reserves its memory or queues.
- */
-void request_memory_on_partial_frame(struct conn *conn, const struct buf *received, uint32_t size);
+/* Notes the progress of an incomplete request, and reserves its memory or queues. */
+void request_memory_on_partial_frame(struct conn *conn, const struct env_partial_frame *progress);
 /* Charges a complete request until the last other reference to `frame` has been released. */
 void request_memory_on_frame(struct conn *conn, struct buf *frame);
 /* Call this if the latest request is still pending after its handler has returned. */

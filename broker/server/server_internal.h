@@ -83,6 +83,7 @@ struct conn {
     int64_t throttled_until_ms;
     bool held; /* A handler has paused reading until it finishes its request. */
     bool in_tls_handshake;
+    bool thread_is_chosen; /* num.network.threads has been applied to the connection. */
     bool paused;
     bool closed;
 };
@@ -351,6 +352,7 @@ void node_conn_update_pause(struct conn *conn);
 /* Logs `why`, closes the connection without flushing its output, and frees it. */
 void node_conn_close(struct conn *conn, enum logger_level level, const char *why);
 /* These three functions implement the connection callbacks of struct api_context. */
+void node_validate_ahead(void *ctx, struct request *request, bool enabled);
 void node_hold_connection(void *ctx, struct request *request, bool held);
 void node_throttle_connection(void *ctx, struct request *request, const char *quota);
 /* Counts a new connection. Returns the milliseconds that it must wait before it is read, or -1 if

@@ -432,6 +432,7 @@ static void init_api(struct broker *broker)
         .auto_create = node_auto_create,
         .send_response = node_send_response,
         .hold_connection = node_hold_connection,
+        .validate_ahead = node_validate_ahead,
         .drop_connection = node_drop_connection,
         .authenticate = authentication_handle,
         .ctx = broker,

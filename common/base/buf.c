@@ -7,10 +7,27 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
+static struct buf *allocate_from_heap(size_t capacity)
+{
+    struct buf *b = mem_alloc(sizeof *b + capacity);
+    b->size_class = 0;
+    return b;
+}
+
+static struct buf *(*allocate_buffer)(size_t capacity) = allocate_from_heap;
+static void (*release_buffer)(struct buf *b);
+
+void buf_set_allocator(struct buf *(*allocate)(size_t capacity), void (*release)(struct buf *b))
+{
+    allocate_buffer = allocate;
+    release_buffer = release;
+}
+
 struct buf *buf_new(size_t capacity)
 {
     ASSERT(capacity <= SIZE_MAX - sizeof(struct buf));
-    struct buf *b = mem_alloc(sizeof *b + capacity);
+    struct buf *b = allocate_buffer(capacity);
+    b->annotation = NULL;
     atomic_init(&b->refs, 1);
     b->capacity = capacity;
     b->size = 0;
@@ -42,7 +59,12 @@ void buf_unref(struct buf *b)
     uint32_t before = atomic_fetch_sub_explicit(&b->refs, 1, memory_order_acq_rel);
     ASSERT(before > 0);
     if (before == 1) {
-        mem_free(b);
+        mem_free(b->annotation);
+        if (b->size_class != 0) {
+            release_buffer(b);
+        } else {
+            mem_free(b);
+        }
     }
 }
 
@@ -97,4 +119,24 @@ void bytes_free(struct bytes *b)
 {
     mem_free(b->data);
     *b = (struct bytes){0};
+}
+
+_Static_assert(offsetof(struct buf, data) == BUF_HEADER_BYTES, "the data must follow the header");
+
+struct bytes bytes_for_buf(size_t capacity)
+{
+    capacity += BUF_HEADER_BYTES;
+    return (struct bytes){mem_alloc(capacity), BUF_HEADER_BYTES, capacity};
+}
+
+struct buf *buf_from_bytes(struct bytes *b)
+{
+    enum { UNUSED_BYTES_MAX = 256 };
+    ASSERT(b->size >= BUF_HEADER_BYTES);
+    size_t size = b->size - BUF_HEADER_BYTES;
+    struct buf *buf =
+        b->capacity - b->size > UNUSED_BYTES_MAX ? mem_realloc(b->data, b->size) : b->data;
+    *buf = (struct buf){.refs = 1, .capacity = size, .size = size};
+    *b = (struct bytes){0};
+    return buf;
 }

@@ -12,8 +12,10 @@
 
 struct buf {
     _Atomic uint32_t refs;
-    size_t capacity; /* number of bytes allocated for data[] */
-    size_t size;     /* bytes in use, <= capacity */
+    uint32_t size_class; /* 0, or the value that buf_set_allocator describes */
+    void *annotation;    /* NULL, or a description of the contents that is freed with the buffer */
+    size_t capacity;     /* number of bytes allocated for data[] */
+    size_t size;         /* bytes in use, <= capacity */
     uint8_t data[];
 };
 
@@ -24,6 +26,9 @@ struct buf *buf_copy(const void *data, size_t size);
 struct buf *buf_ref(struct buf *b);
 /* Releases one reference. `b` may be NULL. */
 void buf_unref(struct buf *b);
+/* Replaces the process's allocator of buffers. `allocate` initialises only `size_class`. If that is
+ * not 0, the buffer is later passed to `release` instead of mem_free. Both must be thread-safe. */
+void buf_set_allocator(struct buf *(*allocate)(size_t capacity), void (*release)(struct buf *b));
 
 /* A byte range within a buffer. A slice from slice_of holds a reference to `owner`. If `owner` is
  * NULL, the bytes are borrowed and must outlive the slice. */
@@ -50,5 +55,12 @@ void bytes_append(struct bytes *b, const void *data, size_t size);
 /* Appends formatted text. A NUL terminator follows the data but is not counted in `size`. */
 void bytes_printf(struct bytes *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void bytes_free(struct bytes *b);
+
+/* Returns an array that can later become a buffer without being copied. It starts with
+ * BUF_HEADER_BYTES reserved bytes, and has space for `capacity` more. */
+enum { BUF_HEADER_BYTES = sizeof(struct buf) };
+struct bytes bytes_for_buf(size_t capacity);
+/* Converts such an array into a buffer of the bytes that were appended, and empties `b`. */
+struct buf *buf_from_bytes(struct bytes *b);
 
 #endif

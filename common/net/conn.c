@@ -1,6 +1,6 @@
 /* The lifecycle and the input path of a connection.
  *
- * One readv fills the rest of the current frame's buffer and then the shared scratch buffer. Many
+ * One read fills the rest of the current frame's buffer and then the shared scratch buffer. Many
  * small frames therefore need one system call, and large frames are not copied again. Bytes that
  * cannot be delivered yet, because the connection is paused or has reached its frame budget, wait
  * in `leftover` and are processed first.
@@ -21,6 +21,41 @@
 
 static void on_deadline(struct net_deadline *deadline);
 
+/* Makes the socket readable only once `bytes` have arrived, so that a large frame does not wake the
+ * loop for each packet. The deadline lets the owner see the progress of a slow sender. */
+static void set_low_water(struct net_conn *c, int bytes)
+{
+    if (bytes == c->low_water_bytes) {
+        return;
+    }
+    c->low_water_bytes = bytes;
+    setsockopt(c->socket->fd, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes);
+    if (bytes > 1) {
+        net_deadline_set(c->net, &c->low_water_deadline, NET_LOW_WATER_MS);
+    } else {
+        net_deadline_clear(c->net, &c->low_water_deadline);
+    }
+}
+
+static void on_low_water_deadline(struct net_deadline *deadline)
+{
+    set_low_water(CONTAINER_OF(deadline, struct net_conn, low_water_deadline), 1);
+}
+
+/* Returns the input that is worth waiting for after the socket has been emptied. */
+static int awaited_bytes(const struct net_conn *c)
+{
+    const struct buf *frame = c->framer.frame;
+    /* OpenSSL may already hold an unknown part of the rest. */
+    if (frame == NULL || frame->capacity < c->framer.frame_size || c->stream != NULL) {
+        return 1;
+    }
+    size_t missing = c->framer.frame_size - frame->size;
+    return missing < NET_LOW_WATER_MIN_BYTES ? 1
+           : missing < NET_ROUND_IN_BYTES    ? (int)missing
+                                             : NET_ROUND_IN_BYTES;
+}
+
 struct net_conn *net_conn_new(struct net *net, uint32_t max_frame_bytes,
                               const struct net_conn_events *events, void *ctx)
 {
@@ -31,6 +66,8 @@ struct net_conn *net_conn_new(struct net *net, uint32_t max_frame_bytes,
     c->ctx = ctx;
     c->state = NET_CONNECT_QUEUED;
     c->deadline.fire = on_deadline;
+    c->low_water_bytes = 1;
+    c->low_water_deadline.fire = on_low_water_deadline;
     framer_init(&c->framer, max_frame_bytes);
     list_init(&c->ready);
     list_push(&net->conns, &c->node);
@@ -58,6 +95,7 @@ void net_conn_destroy(struct net_conn *c)
     list_remove(&c->node);
     list_push(&c->net->dead, &c->node);
     net_deadline_clear(c->net, &c->deadline);
+    net_deadline_clear(c->net, &c->low_water_deadline);
     net_connector_free(c);
     net_output_drop(c);
     framer_free(&c->framer);
@@ -73,10 +111,26 @@ void net_conn_fail(struct net_conn *c, enum err reason, const char *why)
 {
     ASSERT(reason != ERR_NONE);
     bool notify = !c->closed_by_owner;
+    if (notify && c->events->dequeued != NULL) {
+        c->events->dequeued(c->ctx, c->queued);
+    }
+    c->net->notified = true;
     net_conn_destroy(c);
     if (notify) {
         c->events->closed(c->ctx, c, reason, why);
     }
+}
+
+static void end_input(struct net_conn *c, enum err reason, const char *why)
+{
+    if (c->events->input_ended == NULL) {
+        net_conn_fail(c, reason, why);
+        return;
+    }
+    c->input_ended = true;
+    c->net->notified = true;
+    framer_free(&c->framer);
+    c->events->input_ended(c->ctx, c, reason, why);
 }
 
 static void fail_errno(struct net_conn *c, int errnum)
@@ -121,6 +175,18 @@ void net_close(struct net_conn *c, bool flush_first)
     }
 }
 
+void net_write_and_close(struct net_conn *c)
+{
+    ASSERT(c->state != NET_DEAD && !c->closed_by_owner);
+    c->closed_by_owner = true;
+    if (c->state == NET_OPEN) {
+        net_output_flush(c);
+    }
+    if (c->state != NET_DEAD) {
+        net_conn_destroy(c);
+    }
+}
+
 static bool is_reading(const struct net_conn *c)
 {
     return c->state == NET_OPEN && !c->paused && !c->closed_by_owner && !c->input_ended;
@@ -138,11 +204,11 @@ static size_t parse_frames(struct net_conn *c, const uint8_t *data, size_t size,
     size_t at = 0;
     while (at != size && *frames > 0 && is_reading(c)) {
         struct buf *frame = NULL;
-        struct err_text text = {""};
+        struct err_text text;
         size_t used = 0;
         enum err e = framer_push(&c->framer, data + at, size - at, &used, &frame, &text);
         if (e != ERR_NONE) {
-            net_conn_fail(c, e, text.text);
+            end_input(c, e, text.text);
             return size;
         }
         ASSERT(used > 0 && used <= size - at);
@@ -184,10 +250,10 @@ static bool parse_leftover(struct net_conn *c, int *frames)
 static void process_read(struct net_conn *c, size_t body, size_t more, int *frames)
 {
     struct buf *frame = NULL;
-    struct err_text text = {""};
+    struct err_text text;
     enum err e = framer_advance(&c->framer, body, &frame, &text);
     if (e != ERR_NONE) {
-        net_conn_fail(c, e, text.text);
+        end_input(c, e, text.text);
         return;
     }
     if (frame != NULL) {
@@ -225,22 +291,30 @@ static void discard_input(struct net_conn *c)
     net_conn_watch(c);
 }
 
+/* A large frame is usually followed by another. Only its start is then read into the scratch
+ * buffer, so that the rest needs no copying. */
+static size_t scratch_bytes(const struct net_conn *c)
+{
+    return c->framer.frame_size > NET_SCRATCH_BYTES ? NET_PEEK_BYTES : NET_SCRATCH_BYTES;
+}
+
 static void read_input(struct net_conn *c)
 {
     int frames = NET_ROUND_FRAMES;
     size_t budget = NET_ROUND_IN_BYTES;
+    c->net->notified = true;
     bool may_read = parse_leftover(c, &frames);
     while (may_read && frames > 0 && budget > 0 && is_reading(c)) {
         uint8_t *at = NULL;
         size_t space = 0;
         framer_space(&c->framer, &at, &space);
         ASSERT(space > 0);
-        size_t body = space < budget ? space : budget;
-        struct iovec iov[2] = {{at, body}, {c->net->scratch, NET_SCRATCH_BYTES}};
-        bool more = body == space;
+        size_t body = space < NET_ROUND_IN_BYTES ? space : NET_ROUND_IN_BYTES;
+        size_t more = body == space ? scratch_bytes(c) : 0;
+        struct iovec iov[2] = {{at, body}, {c->net->scratch, more}};
         struct err_text why;
         why.text[0] = '\0';
-        ssize_t n = net_receive(c, iov, more ? 2 : 1, &why);
+        ssize_t n = net_receive(c, iov, more > 0 ? 2 : 1, &why);
         if (n < 0 && errno == EINTR) {
             continue;
         }
@@ -256,19 +330,21 @@ static void read_input(struct net_conn *c)
             return;
         }
         if (n == 0) {
-            net_conn_fail(c, ERR_CLOSED, "peer closed the connection");
-            return;
+            end_input(c, ERR_CLOSED, "peer closed the connection");
+            break;
         }
         size_t got = (size_t)n;
         process_read(c, got < body ? got : body, got > body ? got - body : 0, &frames);
         budget -= got < budget ? got : budget;
-        /* On plain TCP, a short read means that the socket has no more data. With TLS it does not,
-         * so reading continues until EAGAIN. */
-        may_read = c->stream != NULL || got == body + (more ? NET_SCRATCH_BYTES : 0);
+        /* On plain TCP, a short read means that the socket has no more data. TLS returns one record
+         * at a time, so reading continues to the end of the frame. */
+        may_read = c->stream != NULL ? c->framer.frame != NULL || net_has_buffered_input(c)
+                                     : got == body + more;
     }
     if (c->state == NET_DEAD) {
         return;
     }
+    set_low_water(c, may_read ? 1 : awaited_bytes(c));
     if (net_has_buffered_input(c) && is_reading(c)) {
         net_schedule(c);
     }
@@ -378,6 +454,45 @@ static void linger(struct net_conn *c)
     net_conn_watch(c);
 }
 
+void net_conn_detach(struct net_conn *c, void (*detached)(void *ctx, struct net_conn *conn))
+{
+    c->detached = detached;
+    net_schedule(c);
+}
+
+static void detach(struct net_conn *c)
+{
+    set_low_water(c, 1);
+    list_remove(&c->ready);
+    list_remove(&c->node);
+    c->detached_fd = c->socket->fd;
+    c->socket->fd = -1;
+    net_socket_close(c->socket);
+    c->socket = NULL;
+    c->net->notified = true;
+    c->detached(c->ctx, c);
+}
+
+void net_conn_attach(struct net *net, struct net_conn *c, const struct net_conn_events *events,
+                     void *ctx)
+{
+    ASSERT(c->state == NET_OPEN && c->socket == NULL && !net->draining);
+    c->net = net;
+    c->events = events;
+    c->ctx = ctx;
+    c->detached = NULL;
+    c->paused = false;
+    list_push(&net->conns, &c->node);
+    int fd = c->detached_fd;
+    c->socket = net_socket_adopt(net, fd, c);
+    if (c->socket == NULL) {
+        fail_errno(c, errno);
+        close(fd); /* The TLS session uses the descriptor until it has been freed. */
+        return;
+    }
+    net_schedule(c);
+}
+
 void net_conn_run(struct net_conn *c)
 {
     if (c->state == NET_CONNECT_QUEUED) {
@@ -392,6 +507,10 @@ void net_conn_run(struct net_conn *c)
     }
     if (c->state == NET_OPEN && c->closed_by_owner && c->out_count == 0) {
         linger(c);
+        return;
+    }
+    if (c->state == NET_OPEN && c->detached != NULL && c->out_count == 0) {
+        detach(c);
         return;
     }
     if (c->state == NET_OPEN && is_reading(c) &&

@@ -40,6 +40,7 @@ static void on_prepare(uv_prepare_t *prepare)
 {
     struct net *net = prepare->data;
     free_dead(net);
+    net->notified = false;
     struct list now;
     list_init(&now);
     list_splice(&now, &net->ready);
@@ -47,7 +48,8 @@ static void on_prepare(uv_prepare_t *prepare)
     while ((node = list_pop(&now)) != NULL) {
         net_conn_run(CONTAINER_OF(node, struct net_conn, ready));
     }
-    if (list_empty(&net->ready)) {
+    /* An owner may have deferred work in response to an event, so the loop must not block yet. */
+    if (list_empty(&net->ready) && !net->notified) {
         uv_idle_stop(&net->idle);
     }
 }
@@ -107,13 +109,12 @@ void net_release(struct net *net)
     }
 }
 
-struct net_socket *net_socket_new(struct net *net, int fd, void *owner)
+struct net_socket *net_socket_adopt(struct net *net, int fd, void *owner)
 {
     ASSERT(fd >= 0 && !net->closing);
     struct net_socket *s = mem_zalloc(sizeof *s);
     int rc = uv_poll_init(net->loop, &s->poll, fd);
     if (rc != 0) {
-        close(fd);
         mem_free(s);
         errno = -rc;
         return NULL;
@@ -123,6 +124,15 @@ struct net_socket *net_socket_new(struct net *net, int fd, void *owner)
     s->fd = fd;
     s->owner = owner;
     net->refs++;
+    return s;
+}
+
+struct net_socket *net_socket_new(struct net *net, int fd, void *owner)
+{
+    struct net_socket *s = net_socket_adopt(net, fd, owner);
+    if (s == NULL) {
+        close(fd);
+    }
     return s;
 }
 
@@ -153,7 +163,7 @@ void net_socket_close(struct net_socket *s)
 {
     s->owner = NULL;
     uv_close((uv_handle_t *)&s->poll, on_socket_closed);
-    if (s->fd >= 0) { /* A handshake step may have taken over the descriptor. */
+    if (s->fd >= 0) { /* A handshake step or another loop may have taken over the descriptor. */
         close(s->fd);
     }
     s->fd = -1;

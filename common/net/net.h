@@ -1,8 +1,8 @@
 /* TCP client and server connections that carry Kafka frames on a libuv event loop.
  *
- * All functions must be called on the event-loop thread. The module manages its own sockets through
- * uv_poll_t, so that it can read frames directly into their buffers, gather output in one sendmsg,
- * and send file ranges with sendfile.
+ * All functions must be called on the thread that runs the loop. The module manages its own sockets
+ * through uv_poll_t, so that it can read frames directly into their buffers, gather output in one
+ * sendmsg, and send file ranges with sendfile.
  *
  * Callbacks run only from the event loop, never from within a call to this module. Output is
  * written just before the loop blocks, which batches the responses of one iteration. Input is
@@ -40,6 +40,12 @@ struct net_conn_events {
     /* Called when the send queue becomes empty after having exceeded NET_QUEUE_HIGH bytes, so that
      * the owner can stop applying backpressure. May be NULL. */
     void (*drained)(void *ctx, struct net_conn *conn);
+    /* Optional. Reports output that was written, or discarded because the connection failed. It
+     * must not call this module. */
+    void (*dequeued)(void *ctx, size_t bytes);
+    /* Optional. If set, it replaces `closed` for the end of the input and for an invalid frame. The
+     * connection then stays open for the responses to earlier frames. */
+    void (*input_ended)(void *ctx, struct net_conn *conn, enum err reason, const char *why);
     /* Called when the connection ends because of the peer, an error or an invalid frame. `why` is
      * the error message. This is the last event, and `conn` must not be used again, even in this
      * callback.
@@ -54,6 +60,8 @@ enum { NET_QUEUE_HIGH = 1 << 20 };
 /* Identifies a connection that is waiting for file data to be loaded into the page cache before
  * sendfile. net_prefetch_done resumes the connection and frees this handle. */
 struct net_wait;
+/* Returns the loop on which net_prefetch_done must be called. Any thread may call this. */
+struct uv_loop_s *net_wait_loop(const struct net_wait *wait);
 
 /* A unit of output: either bytes in memory, or `size` bytes of file `fd` from offset `at`. */
 struct net_piece {
@@ -68,6 +76,9 @@ struct net_piece {
      * prefetch, and must then call net_prefetch_done later. */
     bool (*prefetch)(void *owner, int64_t at, size_t size, struct net_wait *wait);
 };
+
+size_t net_piece_size(const struct net_piece *p);
+void net_piece_free(struct net_piece *p);
 
 /* Creates the network layer. Ignores SIGPIPE for the whole process, because sendfile has no flag to
  * suppress it. Accept failures are logged at most once a minute. */
@@ -133,5 +144,15 @@ void net_conn_set_max_frame(struct net_conn *conn, uint32_t max_frame_bytes);
  * `flush_first`, queued output is sent before a graceful shutdown, provided that the peer accepts
  * some data every five seconds. */
 void net_close(struct net_conn *conn, bool flush_first);
+/* Writes as much queued output as the socket accepts at once, and closes the connection. */
+void net_write_and_close(struct net_conn *conn);
+
+/* Removes the connection from its loop as soon as it is established and has no queued output.
+ * `detached` is then its last event on this loop, and must arrange for net_conn_attach. */
+void net_conn_detach(struct net_conn *conn, void (*detached)(void *ctx, struct net_conn *conn));
+/* Continues a detached connection, unpaused, on the loop of `net`, which may be on another thread.
+ * On failure, `closed` is called before this function returns. */
+void net_conn_attach(struct net *net, struct net_conn *conn, const struct net_conn_events *events,
+                     void *ctx);
 
 #endif

@@ -15,13 +15,17 @@
 enum {
     /* Limits on the work done for one socket per event-loop iteration, so that a busy socket cannot
      * starve the others. */
-    NET_ROUND_IN_BYTES = 256 * 1024,
+    NET_ROUND_IN_BYTES = 1024 * 1024,
     NET_ROUND_FRAMES = 64,
     NET_ROUND_OUT_BYTES = 1024 * 1024,
     NET_PREFETCH_BYTES = 1024 * 1024, /* bytes loaded into the page cache ahead of sendfile */
     NET_ROUND_ACCEPTS = 64,
     NET_BACKLOG = 4096,
-    NET_SCRATCH_BYTES = 16 * 1024,
+    /* A larger frame never arrives whole in the scratch buffer, so `partial_frame` can delay it. */
+    NET_SCRATCH_BYTES = FRAME_FIRST_BYTES,
+    NET_PEEK_BYTES = 512, /* the part of the scratch buffer that is used after a large frame */
+    NET_LOW_WATER_MIN_BYTES = 128 * 1024,
+    NET_LOW_WATER_MS = 100,
     NET_STAGING_BYTES = 128 * 1024,
     /* The TCP connect timeout. It covers the kernel's SYN attempts at 0, 1 and 3 s; after that,
      * starting a new connection is faster than waiting for the next retransmission. */
@@ -54,6 +58,7 @@ struct net {
     size_t refs;      /* active libuv handles and requests; the struct is freed at zero */
     int64_t warned_ms;
     bool warned;
+    bool notified; /* an owner has received an event since on_prepare began */
     bool draining;
     bool closing;
     uint8_t scratch[NET_SCRATCH_BYTES];
@@ -118,9 +123,14 @@ struct net_conn {
     struct net_wait *wait;    /* set while sending waits for file data to reach the page cache */
     int64_t prefetched_until; /* the file being sent is in the page cache up to this position */
     struct net_deadline deadline;
+    int low_water_bytes; /* the socket's SO_RCVLOWAT */
+    struct net_deadline low_water_deadline;
+    void (*detached)(void *ctx, struct net_conn *conn); /* set while waiting to detach */
+    int detached_fd;
 };
 
 struct net_wait {
+    uv_loop_t *loop;
     struct net_conn *conn; /* NULL once the connection has been closed */
 };
 
@@ -132,6 +142,8 @@ void net_release(struct net *net); /* drops one reference; the last one frees `n
 /* Takes ownership of `fd` and registers it with libuv. On failure, closes `fd` and returns NULL
  * with errno set. */
 struct net_socket *net_socket_new(struct net *net, int fd, void *owner);
+/* Like net_socket_new, but leaves `fd` open on failure. */
+struct net_socket *net_socket_adopt(struct net *net, int fd, void *owner);
 /* Polls for `events`, a mask of UV_READABLE and UV_WRITABLE. A mask of 0 stops polling. */
 void net_socket_poll(struct net_socket *s, int events, uv_poll_cb ready);
 void net_socket_close(struct net_socket *s);
@@ -165,7 +177,7 @@ void net_layers_free(struct net_conn *c);
  * report that input. */
 bool net_has_buffered_input(const struct net_conn *c);
 /* Reads from the connection like readv. On a TLS connection, only iov[0] is filled. */
-ssize_t net_receive(struct net_conn *c, const struct iovec *iov, int count, struct err_text *why);
+ssize_t net_receive(struct net_conn *c, struct iovec *iov, int count, struct err_text *why);
 
 /* System call wrappers, from syscalls_linux.c or, in a console-only build, syscalls_posix.c. New
  * sockets are non-blocking and close-on-exec. */

@@ -17,19 +17,19 @@
 #include "common/base/mem.h"
 #include "common/net/net_internal.h"
 
-enum { IOVS = 64, MAX_IDLE_RING_CAPACITY = 64, TLS_RECORD_BYTES = 16 * 1024 };
+enum { IOVS = 256, MAX_IDLE_RING_CAPACITY = 64, TLS_RECORD_BYTES = 16 * 1024 };
 
 static bool is_file(const struct net_piece *p)
 {
     return p->release != NULL;
 }
 
-static size_t piece_left(const struct net_piece *p)
+size_t net_piece_size(const struct net_piece *p)
 {
     return is_file(p) ? p->size : p->bytes.size;
 }
 
-static void piece_free(struct net_piece *p)
+void net_piece_free(struct net_piece *p)
 {
     if (is_file(p)) {
         p->release(p->owner);
@@ -46,7 +46,7 @@ static struct net_piece *piece_at(const struct net_conn *c, uint32_t i)
 
 static void drop_first(struct net_conn *c)
 {
-    piece_free(piece_at(c, 0));
+    net_piece_free(piece_at(c, 0));
     c->prefetched_until = -1;
     c->out_first = (c->out_first + 1) & (c->out_capacity - 1);
     c->out_count--;
@@ -68,7 +68,7 @@ static void append(struct net_conn *c, const struct net_piece *p)
     }
     c->out_count++;
     *piece_at(c, c->out_count - 1) = *p;
-    c->queued += piece_left(p);
+    c->queued += net_piece_size(p);
 }
 
 void net_send(struct net_conn *c, const struct net_piece *pieces, int count)
@@ -77,8 +77,8 @@ void net_send(struct net_conn *c, const struct net_piece *pieces, int count)
     for (int i = 0; i < count; i++) {
         struct net_piece p = pieces[i];
         ASSERT(!is_file(&p) || (p.fd >= 0 && p.at >= 0));
-        if (piece_left(&p) == 0) {
-            piece_free(&p);
+        if (net_piece_size(&p) == 0) {
+            net_piece_free(&p);
         } else {
             append(c, &p);
         }
@@ -137,7 +137,7 @@ static bool start_prefetch(struct net_conn *c)
     }
     size_t window = p->size < NET_PREFETCH_BYTES ? p->size : NET_PREFETCH_BYTES;
     struct net_wait *wait = mem_alloc(sizeof *wait);
-    wait->conn = c;
+    *wait = (struct net_wait){c->net->loop, c};
     c->prefetched_until = p->at + (int64_t)window;
     if (!p->prefetch(p->owner, p->at, window, wait)) {
         mem_free(wait);
@@ -145,6 +145,11 @@ static bool start_prefetch(struct net_conn *c)
     }
     c->wait = wait;
     return true;
+}
+
+uv_loop_t *net_wait_loop(const struct net_wait *wait)
+{
+    return wait->loop;
 }
 
 void net_prefetch_done(struct net_wait *wait)
@@ -219,9 +224,12 @@ static void consume_output(struct net_conn *c, size_t size)
 {
     ASSERT(size <= c->queued);
     c->queued -= size;
+    if (!c->closed_by_owner && c->events->dequeued != NULL) {
+        c->events->dequeued(c->ctx, size);
+    }
     while (size > 0) {
         struct net_piece *p = piece_at(c, 0);
-        size_t left = piece_left(p);
+        size_t left = net_piece_size(p);
         if (size >= left) {
             size -= left;
             drop_first(c);
@@ -269,6 +277,7 @@ static void after_flush(struct net_conn *c)
     if (c->was_high) {
         c->was_high = false;
         if (!c->closed_by_owner && c->events->drained != NULL) {
+            c->net->notified = true;
             c->events->drained(c->ctx, c);
         }
     }

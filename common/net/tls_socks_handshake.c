@@ -128,10 +128,12 @@ bool net_has_buffered_input(const struct net_conn *c)
     return c->leftover.size > 0 || (c->stream != NULL && c->stream->ops->pending(c->stream));
 }
 
-ssize_t net_receive(struct net_conn *c, const struct iovec *iov, int count, struct err_text *why)
+ssize_t net_receive(struct net_conn *c, struct iovec *iov, int count, struct err_text *why)
 {
     if (c->stream == NULL) {
-        return readv(c->socket->fd, iov, count);
+        /* recvmsg is cheaper than readv, which passes through the kernel's file layer. */
+        struct msghdr msg = {.msg_iov = iov, .msg_iovlen = (unsigned)count};
+        return recvmsg(c->socket->fd, &msg, 0);
     }
     return c->stream->ops->read(c->stream, iov[0].iov_base, iov[0].iov_len, why);
 }

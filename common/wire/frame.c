@@ -5,8 +5,6 @@
 
 #include "common/base/assert.h"
 
-enum { FRAME_FIRST_BYTES = 32 << 10 };
-
 void framer_init(struct framer *f, uint32_t max_frame_bytes)
 {
     ASSERT(max_frame_bytes > 0 && max_frame_bytes <= INT32_MAX);
@@ -58,6 +56,15 @@ static bool looks_like_tls(const uint8_t *b)
     return (b[0] == 0x15 || b[0] == 0x16) && b[1] == 3 && b[2] <= 4;
 }
 
+enum err frame_check_size(uint32_t size, uint32_t max_frame_bytes, struct err_text *text)
+{
+    if (size > max_frame_bytes) {
+        err_set(text, "frame of %u bytes exceeds the limit of %u bytes", size, max_frame_bytes);
+        return ERR_TOO_LARGE;
+    }
+    return ERR_NONE;
+}
+
 static enum err length_complete(struct framer *f, struct err_text *text)
 {
     const uint8_t *b = f->length_bytes;
@@ -71,9 +78,7 @@ static enum err length_complete(struct framer *f, struct err_text *text)
         err_set(text, "received TLS data on a plaintext connection: check security.protocol");
         return ERR_UNSUPPORTED;
     }
-    if ((uint32_t)length > f->max_frame_bytes) {
-        err_set(text, "frame of %d bytes exceeds the limit of %u bytes", length,
-                f->max_frame_bytes);
+    if (frame_check_size((uint32_t)length, f->max_frame_bytes, text) != ERR_NONE) {
         return ERR_TOO_LARGE;
     }
     f->frame_size = (uint32_t)length;

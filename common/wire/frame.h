@@ -11,13 +11,19 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
+/* The most that is allocated for a frame on the strength of its length alone. */
+enum { FRAME_FIRST_BYTES = 32 << 10 };
+
 struct framer {
     uint32_t max_frame_bytes;
     uint8_t length_bytes[4];
     uint32_t length_received;
-    uint32_t frame_size;
-    struct buf *frame; /* the partial frame; its capacity may be less than frame_size */
+    uint32_t frame_size; /* the size of the partial frame, or else of the previous frame */
+    struct buf *frame;   /* the partial frame; its capacity may be less than frame_size */
 };
+
+/* Returns ERR_TOO_LARGE, with a message, if `size` exceeds the limit. */
+enum err frame_check_size(uint32_t size, uint32_t max_frame_bytes, struct err_text *text);
 
 void framer_init(struct framer *f, uint32_t max_frame_bytes);
 void framer_free(struct framer *f);

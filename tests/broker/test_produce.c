@@ -261,7 +261,7 @@ static void test_many_large_batches(void **state)
     one_broker_free(b);
 }
 
-static const struct batch_spec large_batch = {.records = 50000, .codec = BATCH_LZ4};
+static const struct batch_spec large_batch = {.records = 50000, .codec = BATCH_ZSTD};
 
 static int64_t receive_base_offset(struct raw_conn *c, int32_t id, struct arena *arena)
 {

@@ -9,6 +9,12 @@ foreach(script ${scripts})
 endforeach()
 set_tests_properties(integration_resource_limits integration_sasl integration_securing_guide PROPERTIES LABELS slow)
 set_tests_properties(integration_metrics_endpoint integration_prometheus PROPERTIES LABELS slow)
+# Both modes of the network stage are tested, whatever the number of cores.
+set_property(TEST integration_tls integration_sasl integration_resource_limits integration_client_isolation
+  integration_connection_limit integration_failover integration_replication integration_rolling_restart
+  APPEND PROPERTY ENVIRONMENT NETWORK_THREADS=2)
+set_property(TEST integration_securing_guide integration_durability integration_group_failover integration_reassign
+  APPEND PROPERTY ENVIRONMENT NETWORK_THREADS=0)
 
 pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka)
 # The producers are built without sanitizers because librdkafka is not instrumented.

@@ -13,6 +13,8 @@ import time
 
 BARNABASD = os.environ.get('BARNABASD', 'build/release/broker/barnabasd')
 BARNABAS = os.environ.get('BARNABAS', 'build/release/console/barnabas')
+# Forces num.network.threads, whose default depends on the number of cores.
+NETWORK_THREADS = os.environ.get('NETWORK_THREADS')
 LIVE = []
 
 
@@ -78,7 +80,7 @@ class Broker:
         self.data = data_dir or os.path.join(self.root, 'data')
         self.port = free_ports(1)[0]
         self.address = '127.0.0.1:%d' % self.port
-        self.settings = list(settings)
+        self.settings = (['num.network.threads=' + NETWORK_THREADS] if NETWORK_THREADS else []) + list(settings)
         self.node_id = int(dict(setting.split('=', 1) for setting in settings).get('node.id', 1))
         self.process = None
         self.starts = 0

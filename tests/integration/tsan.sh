@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the durability, failover and OS-layer tests under ThreadSanitizer. A report makes the process exit with
-# code 66, which fails the test.
+# Runs the durability, failover, TLS, network-thread and OS-layer tests under ThreadSanitizer. A report makes the process
+# exit with code 66, which fails the test.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 cmake --preset tsan >/dev/null && cmake --build --preset tsan --target barnabasd barnabas sequence_producer >/dev/null || exit 1
@@ -8,7 +8,10 @@ export TSAN_OPTIONS="halt_on_error=1 exitcode=66 second_deadlock_stack=1"
 export BARNABASD=$PWD/build/tsan/broker/barnabasd BARNABAS=$PWD/build/tsan/console/barnabas
 export SEQUENCE_PRODUCER=$PWD/build/tsan/tests/integration/sequence_producer KILLS=2
 status=0
-python3 -B tests/integration/test_durability.py || status=1
+NETWORK_THREADS=0 python3 -B tests/integration/test_durability.py || status=1
+export NETWORK_THREADS=2
+python3 -B tests/integration/test_network_threads.py || status=1
+python3 -B tests/integration/test_tls.py || status=1
 python3 -B tests/integration/test_failover.py Failover.test_each_broker_in_turn || status=1
 python3 -B tests/integration/test_metrics_endpoint.py MetricsEndpoint.test_traffic || status=1
 for program in $(ls tests/unit/os/test_os_*.c | sed 's/\.c$//') tests/real_and_simulated_io/test_env_real; do

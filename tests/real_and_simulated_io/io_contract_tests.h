@@ -5,12 +5,13 @@
 #ifndef TESTS_REAL_AND_SIMULATED_IO_IO_CONTRACT_TESTS_H
 #define TESTS_REAL_AND_SIMULATED_IO_IO_CONTRACT_TESTS_H
 
-#include "broker/env/env.h"
+#include "broker/env/offload.h"
 
 struct env_fixture {
     struct env *env;
-    const char *host; /* The local IP address that tests listen on and connect to. */
-    char dir[200];    /* An empty directory private to this fixture. */
+    struct env_offload offload; /* Applied to the network tests' connections if it has threads. */
+    const char *host;           /* The local IP address that tests listen on and connect to. */
+    char dir[200];              /* An empty directory private to this fixture. */
     /* Runs the event loop until `reached` returns true. Returns false after for_ms on the env's
      * clock. */
     bool (*run_until)(struct env_fixture *fixture, bool (*reached)(void *ctx), void *ctx,

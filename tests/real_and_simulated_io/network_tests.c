@@ -17,9 +17,13 @@ struct side {
     int frame_count;
     int frames_wanted;
     bool have_wanted;
-    bool echo;        /* Send every received frame back. */
-    bool close_first; /* Call env_close from the first frame callback. */
-    bool after_close; /* env_close was called, so any further callback fails the test. */
+    struct env_partial_frame progress;
+    bool has_progress;
+    bool pause_on_progress;
+    uint32_t next_max_frame; /* If not 0, the limit to set in the frame callback. */
+    bool echo;               /* Send every received frame back. */
+    bool close_first;        /* Call env_close from the first frame callback. */
+    bool after_close;        /* env_close was called, so any further callback fails the test. */
 };
 
 struct pair {
@@ -84,6 +88,9 @@ static void on_frame(void *ctx, env_conn conn, struct buf *frame)
     assert_true(side->frame_count < FRAMES_KEPT);
     side->frames[side->frame_count++] = frame;
     side->have_wanted = side->frame_count >= side->frames_wanted;
+    if (side->next_max_frame != 0) {
+        env_conn_set_max_frame(side->w->env, conn, side->next_max_frame);
+    }
     if (side->echo) {
         send_frame(side->w, conn, frame->data, frame->size);
     }
@@ -94,10 +101,23 @@ static void on_frame(void *ctx, env_conn conn, struct buf *frame)
     SUITE_LEAVE();
 }
 
+static bool on_partial_frame(void *ctx, env_conn conn, const struct env_partial_frame *progress)
+{
+    struct side *side = begin_event(ctx, conn);
+    side->progress = *progress;
+    side->has_progress = true;
+    if (side->pause_on_progress) {
+        env_conn_pause(side->w->env, conn, true);
+    }
+    SUITE_LEAVE();
+    return !side->pause_on_progress;
+}
+
 static void on_drained(void *ctx, env_conn conn)
 {
     struct side *side = begin_event(ctx, conn);
-    assert_int_equal(env_conn_queued(side->w->env, conn), 0);
+    /* More output may have been queued while a network thread's event was on its way. */
+    assert_true(env_conn_queued(side->w->env, conn) == 0 || side->w->offload.thread_count > 0);
     side->drained = true;
     SUITE_LEAVE();
 }
@@ -115,8 +135,18 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
     SUITE_LEAVE();
 }
 
-static const struct env_conn_events events = {
-    .connected = on_connected, .frame = on_frame, .drained = on_drained, .closed = on_closed};
+static const struct env_conn_events events = {.connected = on_connected,
+                                              .frame = on_frame,
+                                              .partial_frame = on_partial_frame,
+                                              .drained = on_drained,
+                                              .closed = on_closed};
+
+static void offload(const struct side *side)
+{
+    if (side->w->offload.thread_count > 0) {
+        env_conn_offload(side->w->env, side->conn, &side->w->offload);
+    }
+}
 
 static void *on_accepted(void *ctx, env_conn conn, const struct env_peer *peer)
 {
@@ -125,6 +155,7 @@ static void *on_accepted(void *ctx, env_conn conn, const struct env_peer *peer)
     assert_true(conn.generation != 0 || conn.index != 0);
     pair->server.conn = conn;
     pair->server.connected = true;
+    offload(&pair->server);
     pair->peer = *peer;
     pair->accepted = true;
     SUITE_LEAVE();
@@ -159,7 +190,8 @@ static struct pair *pair_listen(struct env_fixture *w, uint32_t max_frame_bytes)
 static void start_connect(struct side *side, uint16_t port)
 {
     struct env_fixture *w = side->w;
-    SUITE_CALL(side->conn = env_connect(w->env, w->host, port, MAX_FRAME, &events, side));
+    SUITE_CALL(side->conn = env_connect(w->env, w->host, port, MAX_FRAME, &events, side);
+               offload(side));
     assert_true(side->conn.generation != 0 || side->conn.index != 0);
     assert_false(side->connected || side->closed); /* The result must arrive asynchronously. */
 }
@@ -169,6 +201,7 @@ static struct pair *pair_new(struct env_fixture *w, uint32_t max_frame_bytes)
     struct pair *pair = pair_listen(w, max_frame_bytes);
     start_connect(&pair->client, pair->listener.bound_port);
     suite_wait_for(w, pair_open, pair);
+    suite_run_for(w, 1); /* The connections move to their threads in the next iteration. */
     assert_false(env_conn_equal(pair->server.conn, pair->client.conn));
     return pair;
 }
@@ -446,6 +479,53 @@ static void a_pause_within_a_burst_holds_the_rest(struct env_fixture *w)
     pair_free(pair);
 }
 
+static void a_large_frame_can_be_delayed(struct env_fixture *w)
+{
+    static const uint8_t data[100000] = {7, 9};
+    struct pair *pair = pair_new(w, MAX_FRAME);
+    pair->server.pause_on_progress = true;
+    SUITE_CALL(send_frame(w, pair->client.conn, data, sizeof data);
+               send_frame(w, pair->client.conn, "next", 4));
+    suite_wait(w, &pair->server.has_progress);
+    suite_run_for(w, 20);
+    assert_int_equal(pair->server.progress.size, sizeof data);
+    assert_int_equal(pair->server.frame_count, 0);
+    pair->server.pause_on_progress = false;
+    SUITE_CALL(env_conn_pause(w->env, pair->server.conn, false));
+    await_frames(&pair->server, 2);
+    assert_memory_equal(pair->server.frames[0]->data, data, sizeof data);
+    pair_free(pair);
+}
+
+static void slow_progress_is_reported(struct env_fixture *w)
+{
+    struct pair *pair = pair_new(w, MAX_FRAME);
+    uint8_t length[4];
+    put_length(length, 1000000);
+    SUITE_CALL(send_bytes(w, pair->client.conn, length, 4));
+    for (uint32_t sent = 3; sent <= 9; sent += 3) {
+        SUITE_CALL(send_bytes(w, pair->client.conn, "abc", 3));
+        while (pair->server.progress.received < sent) {
+            pair->server.has_progress = false;
+            suite_wait(w, &pair->server.has_progress);
+        }
+    }
+    assert_memory_equal(pair->server.progress.head, "ab", 2);
+    pair_free(pair);
+}
+
+static void a_lower_limit_applies_to_the_next_frame(struct env_fixture *w)
+{
+    struct pair *pair = pair_new(w, MAX_FRAME);
+    pair->server.next_max_frame = 4;
+    SUITE_CALL(send_frame(w, pair->client.conn, "first", 5);
+               send_frame(w, pair->client.conn, "later", 5));
+    suite_wait(w, &pair->server.closed);
+    assert_int_equal(pair->server.reason, ERR_TOO_LARGE);
+    assert_int_equal(pair->server.frame_count, 1);
+    pair_free(pair);
+}
+
 static void close_notifies_only_the_peer(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
@@ -566,6 +646,9 @@ const struct suite_test suite_net_tests[] = {
     TEST(send_to_stale_handle_releases_buffers),
     TEST(a_paused_connection_delivers_nothing),
     TEST(a_pause_within_a_burst_holds_the_rest),
+    TEST(a_large_frame_can_be_delayed),
+    TEST(slow_progress_is_reported),
+    TEST(a_lower_limit_applies_to_the_next_frame),
     TEST(close_notifies_only_the_peer),
     TEST(a_flush_sends_what_is_queued_then_closes),
     TEST(close_in_frame_callback_stops_delivery),

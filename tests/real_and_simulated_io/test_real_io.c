@@ -61,8 +61,25 @@ static struct env_fixture *real_make(void)
     return &real->fixture;
 }
 
+static struct env_fixture *threaded_make(void)
+{
+    struct env_fixture *fixture = real_make();
+    fixture->offload = (struct env_offload){.thread_count = 2, .read_ahead_bytes = 32 << 20};
+    return fixture;
+}
+
+static struct env_fixture *no_read_ahead_make(void)
+{
+    struct env_fixture *fixture = real_make();
+    fixture->offload = (struct env_offload){.thread_count = 1};
+    return fixture;
+}
+
 int main(void)
 {
     static const struct env_factory factory = {.name = "real", .make = real_make};
-    return suite_run(&factory);
+    static const struct env_factory threaded = {.name = "network threads", .make = threaded_make};
+    static const struct env_factory no_read_ahead = {.name = "network threads without read-ahead",
+                                                     .make = no_read_ahead_make};
+    return suite_run(&factory) + suite_run(&threaded) + suite_run(&no_read_ahead);
 }

@@ -195,7 +195,8 @@ def start_nodes(apis, jars, barnabasd, configure=lambda process: None):
         configure(one_node_cluster.brokers[0])
         return one_node_cluster.brokers[0]
 
-    barnabas = Node('Barnabas', apis, process_of(cluster_fixture.Cluster(1, *SETTINGS, 'cluster.id=' + CLUSTER_ID)))
+    # Barnabas keeps the arrival order across connections only without network threads.
+    barnabas = Node('Barnabas', apis, process_of(cluster_fixture.Cluster(1, *SETTINGS, 'num.network.threads=0', 'cluster.id=' + CLUSTER_ID)))
     kafka = process_of(apache_kafka_fixture.ApacheCluster(1, *SETTINGS, *KAFKA_SETTINGS))
     kafka.format_args = ['--feature=' + feature for feature in KAFKA_FEATURES]
     return Node('Kafka', apis, kafka), barnabas

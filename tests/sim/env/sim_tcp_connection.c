@@ -414,10 +414,12 @@ static void deliver_fire(struct sim_event *event)
         e = framer_push(&end->framer, end->in.data + end->in_used,
                         left < READ_BYTES ? left : READ_BYTES, &used, &frame, &text);
         end->in_used += used;
-        if (end->framer.frame != NULL && end->events->partial_frame != NULL &&
-            end->events->partial_frame(end->ctx, sim_handle(end), end->framer.frame,
-                                       end->framer.frame_size)) {
-            framer_allocate_all(&end->framer);
+        if (end->framer.frame != NULL && end->events->partial_frame != NULL) {
+            struct env_partial_frame progress =
+                env_partial_frame_of(end->framer.frame, end->framer.frame_size);
+            if (end->events->partial_frame(end->ctx, sim_handle(end), &progress)) {
+                framer_allocate_all(&end->framer);
+            }
         }
     }
     if (end->in_used == end->in.size) {

@@ -19,6 +19,7 @@ struct fixture {
     struct bytes bytes;
     struct batch header;
     struct validation_result result;
+    bool is_accepted_by_summary;
 };
 
 /* Builds a batch of `count` records. Record i has the timestamp NOW_MS + i % 3. All records have a
@@ -56,8 +57,21 @@ static int16_t validate(struct fixture *f)
     validation_result_free(&f->result);
     f->header.size = (uint32_t)f->bytes.size;
     batch_write_header(f->bytes.data, &f->header);
+    uint8_t *copy = mem_dup(f->bytes.data, f->bytes.size);
     assert_true(validate_batch(f->bytes.data, f->bytes.size, &f->config, NOW_MS,
                                VALIDATION_UNLIMITED, &f->result));
+    /* In every test, the two steps that network threads use must not accept anything else. */
+    size_t budget = 256 << 10;
+    struct batch_summary summary;
+    f->is_accepted_by_summary =
+        summarize_batch(copy, f->bytes.size, &budget, &summary) &&
+        batch_summary_is_acceptable(copy, f->bytes.size, &summary, &f->config, NOW_MS);
+    if (f->is_accepted_by_summary) {
+        assert_int_equal(f->result.error, KAFKA_NONE);
+        assert_null(f->result.rewritten);
+        assert_memory_equal(copy, f->bytes.data, f->bytes.size);
+    }
+    mem_free(copy);
     if (f->result.rewritten != NULL) {
         f->bytes.size = 0;
         bytes_append(&f->bytes, f->result.rewritten->data, f->result.rewritten->size);
@@ -251,6 +265,22 @@ static void test_size_limits(void **state)
     fixture_free(&f);
 }
 
+static void test_summary_suffices_for_ordinary_batches(void **state)
+{
+    (void)state;
+    for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
+        bool is_slow = codec == BATCH_GZIP || codec == BATCH_ZSTD;
+        struct fixture f = fixture_new(codec, is_slow ? 1000 : 20000, 30);
+        assert_int_equal(validate(&f), KAFKA_NONE);
+        assert_true(f.is_accepted_by_summary);
+        /* Only the oldest of the three timestamps is now too old. */
+        f.header.base_timestamp -= 2;
+        f.config.timestamp_before_max_ms = 1;
+        assert_int_equal(validate(&f), KAFKA_INVALID_TIMESTAMP);
+        fixture_free(&f);
+    }
+}
+
 static void test_large_record_is_streamed(void **state)
 {
     (void)state;
@@ -314,6 +344,7 @@ int main(void)
         cmocka_unit_test(test_recompression_preserves_records),
         cmocka_unit_test(test_compression_levels),
         cmocka_unit_test(test_size_limits),
+        cmocka_unit_test(test_summary_suffices_for_ordinary_batches),
         cmocka_unit_test(test_large_record_is_streamed),
         cmocka_unit_test(test_batch_above_2_gib),
         cmocka_unit_test(test_stored_maximum_never_looks_unset),

@@ -12,10 +12,12 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "broker/env/offload.h"
 #include "broker/os/os_internal.h"
 #include "broker/os/os.h"
 #include "common/base/mem.h"
@@ -92,8 +94,10 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
 
 static void *on_accepted(void *ctx, env_conn conn, const struct env_peer *peer)
 {
-    (void)conn;
     (void)peer;
+    if (ctx != NULL) {
+        env_conn_offload(os_env(os), conn, ctx);
+    }
     return ctx;
 }
 
@@ -105,6 +109,7 @@ static void write_file(void)
     for (int64_t i = 0; i < FROM + SIZE; i++) {
         bytes[i] = byte_at(i);
     }
+    memset(path + strlen(path) - 6, 'X', 6);
     int fd = mkstemp(path);
     assert_true(fd >= 0);
     assert_int_equal(write(fd, bytes, FROM + SIZE), FROM + SIZE);
@@ -116,7 +121,7 @@ static void write_file(void)
 
 static void test_event_loop_does_not_read_from_disk(void **state)
 {
-    (void)state;
+    listener.listener_ctx = *state;
     struct err_text text;
     pthread_t thread;
     write_file();
@@ -149,6 +154,9 @@ static void test_event_loop_does_not_read_from_disk(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_event_loop_does_not_read_from_disk)};
+    static struct env_offload one_thread = {.thread_count = 1};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_prestate(test_event_loop_does_not_read_from_disk, &one_thread),
+        cmocka_unit_test(test_event_loop_does_not_read_from_disk)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -39,6 +39,8 @@ public class SettingsTable {
         intend("mode", "listeners", "listener.security.protocol.map");
         // Barnabas cannot load Java classes, so it accepts only the built-in replica selectors.
         intend("stricter", "replica.selector.class");
+        // With the value 0, the event loop does the network I/O.
+        intend("laxer", "num.network.threads");
         // For these settings, Barnabas rejects unusable values that Kafka allows, such as a negative timeout.
         intend("stricter", "broker.heartbeat.interval.ms", "broker.session.timeout.ms",
             "controller.quorum.election.timeout.ms", "controller.quorum.fetch.timeout.ms",

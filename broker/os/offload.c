@@ -1,0 +1,338 @@
+/* Implements broker/env/offload.h. This is the event loop's side of network_thread.h.
+ *
+ * A network thread reads ahead without knowing what the connection's owner will decide. Its input
+ * therefore waits in an inbox, and the pause and the frame size limit are applied on delivery. */
+#include "broker/os/network_thread.h"
+#include "common/base/assert.h"
+#include "common/wire/frame.h"
+
+/* A thread's descriptors are its mailbox and libuv's epoll instance, eventfd and signal pipe. */
+enum { DESCRIPTORS_PER_THREAD = 5, START_RETRY_MS = 60 * 1000 };
+
+static struct network_command *add_command(struct network_thread *thread,
+                                           enum network_command_kind kind,
+                                           struct offloaded_conn *conn, int piece_count)
+{
+    struct network_command *command =
+        mem_alloc(sizeof *command + (size_t)piece_count * sizeof command->pieces[0]);
+    *command = (struct network_command){.kind = kind, .conn = conn, .piece_count = piece_count};
+    list_push(&thread->unsent_commands, &command->node);
+    return command;
+}
+
+static struct network_command *add_conn_command(struct offloaded_conn *conn,
+                                                enum network_command_kind kind)
+{
+    return add_command(conn->thread, kind, conn, 0);
+}
+
+static void event_free(struct network_event *event)
+{
+    if (event->kind == EVENT_FRAME) {
+        event->conn->thread->all->read_ahead_bytes -= (int64_t)event->input.read_ahead_bytes;
+        event->conn->window_used_bytes -= event->input.window_bytes;
+        buf_unref(event->input.frame);
+    } else if (event->kind == EVENT_ENDED) {
+        mem_free(event->ended.why);
+    }
+    mem_free(event);
+}
+
+static void close_and_notify(const struct os_conn *conn, enum err reason, const char *why)
+{
+    struct os_conn closed = *conn;
+    os_close(&closed.os->env, closed.handle, false);
+    closed.events->closed(closed.ctx, closed.handle, reason, why);
+}
+
+/* Returns false if the owner paused the connection instead of accepting the event. */
+static bool deliver_input(const struct os_conn *owner, struct network_event *event)
+{
+    if (event->kind == EVENT_ENDED) {
+        close_and_notify(owner, event->ended.reason, event->ended.why);
+        return true;
+    }
+    const struct env_partial_frame *progress = &event->input.progress;
+    struct buf *frame = event->input.frame;
+    struct err_text why;
+    if (frame_check_size(progress->size, owner->max_frame_bytes, &why) != ERR_NONE) {
+        close_and_notify(owner, ERR_TOO_LARGE, why.text);
+        return true;
+    }
+    bool allocate = owner->events->partial_frame != NULL &&
+                    (frame == NULL || progress->size > FRAME_FIRST_BYTES) &&
+                    owner->events->partial_frame(owner->ctx, owner->handle, progress);
+    if (event->conn->paused) {
+        return false;
+    }
+    if (event->awaits_resume) {
+        add_conn_command(event->conn, COMMAND_RESUME)->allocate_frame = allocate && frame == NULL;
+    }
+    if (frame != NULL) {
+        event->input.frame = NULL;
+        owner->events->frame(owner->ctx, owner->handle, frame);
+    }
+    return true;
+}
+
+static void deliver_inbox(struct env_post *post)
+{
+    struct offloaded_conn *conn = CONTAINER_OF(post, struct offloaded_conn, on_loop.deliver);
+    struct os *os = conn->thread->all->os;
+    struct list *inbox = &conn->on_loop.inbox;
+    struct list *node;
+    while (!conn->paused && !os->stopping && (node = list_pop(inbox)) != NULL) {
+        struct network_event *event = CONTAINER_OF(node, struct network_event, node);
+        os_update_clock(os);
+        if (deliver_input(conn->on_loop.conn, event)) {
+            event_free(event);
+        } else {
+            list_push(inbox->next, node); /* The event returns to the front. */
+        }
+    }
+}
+
+static void add_to_inbox(struct offloaded_conn *conn, struct network_event *event)
+{
+    struct list *inbox = &conn->on_loop.inbox;
+    if (!list_empty(inbox)) {
+        /* Any later event supersedes a progress report, which keeps the inbox short. */
+        struct network_event *last = CONTAINER_OF(inbox->prev, struct network_event, node);
+        if (last->kind == EVENT_PARTIAL_FRAME) {
+            ASSERT(!last->awaits_resume || event->kind == EVENT_ENDED);
+            list_remove(&last->node);
+            event_free(last);
+        }
+    }
+    list_push(inbox, &event->node);
+    deliver_inbox(&conn->on_loop.deliver);
+}
+
+static void on_event(void *ctx, struct list *node)
+{
+    struct network_threads *all = ctx;
+    struct network_event *event = CONTAINER_OF(node, struct network_event, node);
+    const struct os_conn *owner = event->conn != NULL ? event->conn->on_loop.conn : NULL;
+    switch (event->kind) {
+    case EVENT_PARTIAL_FRAME:
+    case EVENT_FRAME:
+    case EVENT_ENDED:
+        if (owner != NULL) {
+            add_to_inbox(event->conn, event);
+            return;
+        }
+        break;
+    case EVENT_QUEUE_DRAINED:
+        if (owner != NULL) {
+            os_conn_notify_drained(owner);
+        }
+        break;
+    case EVENT_RELEASED:
+        mem_free(event->conn);
+        break;
+    case EVENT_PREFETCH:
+        if (!os_file_prefetch(all->os, event->prefetch.file, event->prefetch.at,
+                              event->prefetch.size, event->prefetch.wait)) {
+            os_prefetch_done(all->os, event->prefetch.wait);
+        }
+        env_file_unref(event->prefetch.file);
+        break;
+    case EVENT_THREAD_DRAINED:
+        all->drained_count++;
+        break;
+    }
+    event_free(event);
+}
+
+void os_prefetch_done(struct os *os, struct net_wait *wait)
+{
+    uv_loop_t *loop = net_wait_loop(wait);
+    if (loop == &os->loop) {
+        net_prefetch_done(wait);
+        return;
+    }
+    struct network_thread *thread = CONTAINER_OF(loop, struct network_thread, loop);
+    add_command(thread, COMMAND_PREFETCH_DONE, NULL, 0)->wait = wait;
+}
+
+void offloaded_send(struct offloaded_conn *conn, const struct env_send_part *pieces, int count)
+{
+    struct network_command *command = add_command(conn->thread, COMMAND_SEND, conn, count);
+    size_t bytes = 0;
+    for (int i = 0; i < count; i++) {
+        command->pieces[i] = os_net_piece(&pieces[i]);
+        bytes += net_piece_size(&command->pieces[i]);
+    }
+    conn->queued_bytes += bytes;
+}
+
+size_t offloaded_queued(const struct offloaded_conn *conn)
+{
+    return conn->queued_bytes;
+}
+
+void offloaded_pause(struct offloaded_conn *conn, bool paused)
+{
+    conn->paused = paused;
+    if (!paused && !list_empty(&conn->on_loop.inbox)) {
+        env_post(&conn->thread->all->os->env, &conn->on_loop.deliver);
+    }
+}
+
+void offloaded_close(struct offloaded_conn *conn, bool flush_first)
+{
+    conn->on_loop.conn = NULL;
+    conn->thread->conn_count--;
+    env_post_cancel(&conn->thread->all->os->env, &conn->on_loop.deliver);
+    LIST_FOREACH(node, &conn->on_loop.inbox) {
+        event_free(CONTAINER_OF(node, struct network_event, node));
+    }
+    list_init(&conn->on_loop.inbox);
+    add_conn_command(conn, COMMAND_CLOSE)->flush_first = flush_first;
+}
+
+static void start_thread(struct network_threads *all)
+{
+    struct os *os = all->os;
+    struct network_thread *thread = NULL;
+    int rc = all->events == NULL ? mailbox_open(&os->loop, on_event, all, &all->events) : 0;
+    if (rc == 0) {
+        rc = network_thread_start(all, all->count, &thread);
+    }
+    if (rc != 0) {
+        all->retry_start_at_ms = os->env.now_ms + START_RETRY_MS;
+        logger_warn(os->env.logger,
+                    "cannot start network thread net-%zu: %s; lower num.network.threads, or raise "
+                    "the limits on tasks and open files",
+                    all->count, uv_strerror(rc));
+        return;
+    }
+    *MEM_PUSH(all->items, all->count, all->capacity) = thread;
+    os->env.conn_count += DESCRIPTORS_PER_THREAD;
+}
+
+static struct network_thread *least_used_thread(const struct network_threads *all, size_t limit)
+{
+    struct network_thread *best = NULL;
+    for (size_t i = 0; i < all->count && i < limit; i++) {
+        if (best == NULL || all->items[i]->conn_count < best->conn_count) {
+            best = all->items[i];
+        }
+    }
+    return best;
+}
+
+static void on_detached(void *ctx, struct net_conn *net)
+{
+    struct os_conn *owner = ctx;
+    struct offloaded_conn *conn = owner->offloaded;
+    owner->net = NULL;
+    owner->tls = NULL;
+    net_conn_set_max_frame(net, owner->initial_max_frame_bytes);
+    add_conn_command(conn, COMMAND_ATTACH)->net = net;
+}
+
+static void offload(struct env *env, env_conn handle, const struct env_offload *options)
+{
+    struct os *os = (struct os *)env;
+    struct network_threads *all = os->network_threads;
+    struct os_conn *owner = os_conn_find(os, handle);
+    if (owner == NULL || owner->offloaded != NULL) {
+        return;
+    }
+    size_t limit = (size_t)options->thread_count;
+    struct network_thread *thread = least_used_thread(all, limit);
+    if ((thread == NULL || thread->conn_count > 0) && all->count < limit &&
+        env->now_ms >= all->retry_start_at_ms) {
+        start_thread(all);
+        thread = least_used_thread(all, limit);
+    }
+    if (thread == NULL) {
+        return;
+    }
+    all->read_ahead_limit_bytes = options->read_ahead_bytes;
+    thread->conn_count++;
+    struct offloaded_conn *conn = mem_zalloc(sizeof *conn);
+    conn->thread = thread;
+    conn->paused = owner->paused;
+    conn->on_loop.conn = owner;
+    list_init(&conn->on_loop.inbox);
+    env_post_init(&conn->on_loop.deliver, deliver_inbox);
+    list_init(&conn->on_thread.progress_node);
+    owner->offloaded = conn;
+    net_conn_detach(owner->net, on_detached);
+}
+
+static void set_inspector(struct env *env, env_conn handle, env_frame_inspector inspect,
+                          int argument)
+{
+    const struct os_conn *owner = os_conn_find((struct os *)env, handle);
+    if (owner == NULL || owner->offloaded == NULL) {
+        return;
+    }
+    struct frame_inspector *current = &owner->offloaded->on_loop.inspector;
+    if (current->inspect != inspect || current->argument != argument) {
+        *current = (struct frame_inspector){inspect, argument};
+        add_conn_command(owner->offloaded, COMMAND_SET_INSPECTOR)->inspector = *current;
+    }
+}
+
+static int usable_cores(const struct env *env)
+{
+    return ((const struct os *)env)->usable_cores;
+}
+
+const struct env_offload_ops os_offload_ops = {
+    .usable_cores = usable_cores, .offload = offload, .set_inspector = set_inspector};
+
+void os_network_init(struct os *os)
+{
+    os->usable_cores = os_usable_cores();
+    os->net = net_new(&os->loop, os->env.logger);
+    os->network_threads = mem_zalloc(sizeof *os->network_threads);
+    os->network_threads->os = os;
+}
+
+void os_network_flush(struct os *os)
+{
+    for (size_t i = 0; i < os->network_threads->count; i++) {
+        struct network_thread *thread = os->network_threads->items[i];
+        mailbox_send(thread->commands, &thread->unsent_commands);
+    }
+}
+
+static void broadcast(struct os *os, enum network_command_kind kind)
+{
+    for (size_t i = 0; i < os->network_threads->count; i++) {
+        add_command(os->network_threads->items[i], kind, NULL, 0);
+    }
+    os_network_flush(os);
+}
+
+bool os_network_drain(struct os *os)
+{
+    if (!os->closing_net) {
+        os->closing_net = true;
+        os_conns_invalidate(os);
+        net_drain(os->net, OS_DRAIN_MS);
+        broadcast(os, COMMAND_DRAIN);
+    }
+    os_network_flush(os);
+    return net_drained(os->net) && os->network_threads->drained_count == os->network_threads->count;
+}
+
+void os_network_free(struct os *os)
+{
+    struct network_threads *all = os->network_threads;
+    broadcast(os, COMMAND_EXIT);
+    for (size_t i = 0; i < all->count; i++) {
+        network_thread_join(all->items[i]);
+    }
+    ASSERT(all->read_ahead_bytes == 0);
+    if (all->events != NULL) {
+        mailbox_close(all->events);
+    }
+    mem_free(all->items);
+    mem_free(all);
+    net_free(os->net);
+}

@@ -1,0 +1,116 @@
+"""num.network.threads: which threads start, and that reading ahead changes nothing that a client can observe."""
+import glob
+import os
+import socket
+import struct
+import threading
+import unittest
+
+import cluster_fixture
+import record_batch_builder
+from cluster_fixture import Broker, read
+from kafka_client import Conn, Reader, text
+
+CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, INVALID_RECORD = 2, 10, 32, 87
+
+
+def produce_frame(correlation_id, batch, acks=-1):
+    frame = struct.pack('>hhihhhii', 0, 3, correlation_id, -1, -1, acks, 30000, 1) + text('t')
+    frame += struct.pack('>iii', 1, 0, len(batch)) + batch
+    return struct.pack('>i', len(frame)) + frame
+
+
+def next_response(conn):
+    return Reader(conn.receive(struct.unpack('>i', conn.receive(4))[0]))
+
+
+class NetworkThreads(unittest.TestCase):
+    def setUp(self):
+        self.addCleanup(cluster_fixture.close_all)
+
+    def connect(self, broker):
+        """Returns a connection that has moved to its thread, which happens after the first request."""
+        conn = Conn(broker.address)
+        self.addCleanup(conn.sock.close)
+        conn.partitions()
+        return conn
+
+    def create_topic(self, conn, name, *configs):
+        self.assertEqual(conn.create_topic(name, 1, 1, configs), 0)
+        cluster_fixture.wait_for('the leader', lambda: conn.produce(name, {0: self.corrupt_batch(1)})[0][0] == CORRUPT_MESSAGE)
+
+    @staticmethod
+    def corrupt_batch(size):
+        batch = bytearray(record_batch_builder.batch(1, size))
+        batch[-2] ^= 1
+        return bytes(batch)
+
+    def threads_after_connecting(self, broker):
+        for _ in range(5):
+            self.connect(broker)
+        names = [read(path).strip() for path in glob.glob('/proc/%d/task/*/comm' % broker.process.pid)]
+        return sorted(name for name in names if name.startswith('net-'))
+
+    def test_thread_count(self):
+        broker = Broker()
+        broker.settings = []
+        arguments = ['taskset', '-c', str(min(os.sched_getaffinity(0)))] + broker.arguments()
+        broker.arguments = lambda: arguments
+        admin = self.connect(broker.start())
+        self.assertEqual(self.threads_after_connecting(broker), [])
+        for key, count in (('num.network.threads', 0), ('num.network.threads', 2), ('listener.name.plaintext.num.network.threads', 4)):
+            self.assertEqual(admin.set_broker_config('1', key, str(count)), 0)
+            broker.wait_log('%s set dynamically to %d' % (key, count))
+            self.assertEqual(self.threads_after_connecting(broker), ['net-%d' % i for i in range(count)])
+        self.assertEqual(broker.stop(), 0, broker.log())
+
+    def test_batches_are_checked_against_their_topic(self):
+        batch = record_batch_builder.batch(10, 1000)
+        conn = self.connect(Broker('num.network.threads=1').start())
+        for key, value, error in (('cleanup.policy', 'compact', INVALID_RECORD), ('max.message.bytes', '5000', MESSAGE_TOO_LARGE),
+                                  ('message.timestamp.before.max.ms', '1', INVALID_TIMESTAMP), ('compression.type', 'gzip', 0)):
+            self.create_topic(conn, key, (key, value))
+            self.assertEqual(conn.produce(key, {0: batch})[0][0], error, key)
+            self.assertEqual(conn.produce(key, {0: self.corrupt_batch(4000)})[0][0], CORRUPT_MESSAGE)
+        self.assertEqual(conn.fetch('compression.type', 0, 0, 100000)[22] & 7, 1)
+
+    def test_pipelined_requests_keep_their_order(self):
+        batches = [record_batch_builder.batch(1, size) for size in (10, 3000, 40000, 20, 300000)] * 40
+        for budget in (1 << 20, 1 << 29):
+            broker = Broker('num.network.threads=2', 'queued.max.request.bytes=%d' % budget).start()
+            conn = self.connect(broker)
+            self.create_topic(conn, 't')
+            sender = threading.Thread(target=conn.sock.sendall, args=[b''.join(produce_frame(*item) for item in enumerate(batches))])
+            sender.start()
+            for i in range(len(batches)):
+                response = next_response(conn)
+                self.assertEqual((response.take('ii'), response.text(), response.take('iihq')), ((i, 1), 't', (1, 0, 0, i)))
+            sender.join()
+            self.assertEqual(broker.stop(), 0, broker.log())
+
+    def test_requests_before_the_end_of_input_are_served(self):
+        broker = Broker('num.network.threads=1').start()
+        conn, producer = self.connect(broker), self.connect(broker)
+        self.create_topic(conn, 't')
+        producer.sock.sendall(produce_frame(1, record_batch_builder.batch(1, 3000), acks=0) * 200)
+        producer.sock.close()
+        cluster_fixture.wait_for('the last record', lambda: conn.fetch('t', 0, 199, 10000))
+        conn.sock.sendall(struct.pack('>ihhih', 10, 18, 0, 7, -1))
+        conn.sock.shutdown(socket.SHUT_WR)
+        self.assertEqual(next_response(conn).take('ih'), (7, 0))
+        self.assertEqual(conn.sock.recv(1), b'')
+
+    def test_unfinished_requests_time_out(self):
+        broker = Broker('num.network.threads=1', 'socket.request.receive.timeout.ms=1000').start()
+        conns = {size: self.connect(broker) for size in (1000, 1000000, 50000000)}
+        for size, conn in conns.items():
+            conn.sock.sendall(struct.pack('>i', size) + bytes(100))
+        for conn in conns.values():
+            self.assertEqual(conn.sock.recv(1), b'')
+        broker.wait_log('the client sent only 100 of')
+        self.assertEqual(broker.stop(), 0, broker.log())
+
+
+if __name__ == '__main__':
+    cluster_fixture.need('taskset')
+    unittest.main()
