@@ -12,7 +12,7 @@ case ${1:-asan} in
     */*) PRESET= BUILD=$1 ;;
     *) PRESET=${1:-asan} BUILD=build/${1:-asan} ;;
 esac
-CACHE=${BARNABAS_INTEROP_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/barnabas-interop}
+. tests/interop/kafka_jars.sh
 HERE=tests/interop
 PASSED=0 FAILED=0 SKIPPED=()
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-interop.XXXXXX") || exit 1
@@ -119,15 +119,6 @@ go_client() {
     try sarama "$CACHE/go/bin/sarama" "$ADDRESS"
 }
 
-java_jars() {
-    [ -f "$CACHE/java/.complete" ] && cmp -s $HERE/java/pom.xml "$CACHE/java/pom.xml" && return 0
-    # Maven only adds files, so the jars of an earlier version would stay on the class path.
-    rm -rf "$CACHE/java/jars" "$CACHE/java/.complete"
-    mkdir -p "$CACHE/java" && cp $HERE/java/pom.xml "$CACHE/java/"
-    (cd "$CACHE/java" && mvn -q -B dependency:copy-dependencies -DoutputDirectory=jars) >"$WORK/mvn.out" 2>&1 &&
-        touch "$CACHE/java/.complete" || { tail -n 20 "$WORK/mvn.out"; return 1; }
-}
-
 # The JVM command line shared by all Java tests.
 JAVA=(java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=off -cp "$WORK/classes:$CACHE/java/jars/*")
 HAVE_JAVA=
@@ -138,7 +129,7 @@ java_client() {
         for name in java-client kafka-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
         return
     fi
-    java_jars || { FAILED=$((FAILED + 1)); return; }
+    download_kafka_jars || { FAILED=$((FAILED + 1)); return; }
     mkdir -p "$WORK/classes"
     javac -cp "$CACHE/java/jars/*" -d "$WORK/classes" $HERE/java/src/*.java 2>"$WORK/javac.out" || cat "$WORK/javac.out"
     HAVE_JAVA=yes

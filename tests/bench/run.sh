@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# Installs and builds what the benchmark suite needs, and runs it. See README.md, or run with --help.
+set -eu
+cd "$(dirname "$0")/../.."
+. conf/debian_packages.sh
+. tests/interop/kafka_jars.sh
+BASELINE_COMMIT=e036bfd
+BASELINE=build/baseline-$BASELINE_COMMIT
+
+case " $* " in
+*' -h '* | *' --help '*) exec python3 -B tests/bench/suite --help ;;
+*' --no-kafka '*) ;;
+*)
+    { command -v java && command -v mvn; } >/dev/null || packages_need openjdk-17-jre-headless maven
+    download_kafka_jars
+    ;;
+esac
+packages_need $PACKAGES_BUILD $PACKAGES_TEST python3-matplotlib
+cmake --preset release -DBARNABAS_TESTS=ON >/dev/null
+cmake --build --preset release --target barnabasd bench_client bench_floor
+
+if [[ " $*" != *' --baseline'* ]] && git cat-file -e $BASELINE_COMMIT 2>/dev/null; then
+    if [ ! -x $BASELINE/build/release/broker/barnabasd ]; then
+        mkdir -p $BASELINE
+        git archive $BASELINE_COMMIT | tar -x -C $BASELINE
+        (cd $BASELINE && cmake --preset release >/dev/null && cmake --build --preset release --target barnabasd)
+    fi
+    set -- --baseline $BASELINE/build/release/broker/barnabasd "$@"
+fi
+# Debian installs matplotlib for its own interpreter only. /tmp is often in memory, where fsync costs nothing.
+TMPDIR=${TMPDIR:-/var/tmp} APACHE_KAFKA_JARS=$CACHE/java/jars exec /usr/bin/python3 -B tests/bench/suite --output build/bench "$@"

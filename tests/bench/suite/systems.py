@@ -1,0 +1,120 @@
+"""Starts the systems that the suite compares, creates topics on them, and reads their CPU time."""
+import contextlib
+import glob
+import itertools
+import os
+import subprocess
+import sys
+import tempfile
+import time
+
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', name) for name in ('console', 'integration')]
+import apache_kafka_fixture  # noqa: E402
+import cluster_fixture  # noqa: E402
+from cluster_fixture import read, wait_for  # noqa: E402
+from kafka_client import Conn  # noqa: E402
+from record_batch_builder import batch  # noqa: E402
+
+PROGRAMS = 'build/release/tests/bench/suite'
+# The values of flush.messages. With OWN_DEFAULT, Barnabas and the floor sync every write and Kafka does not.
+NEVER, ALWAYS, OWN_DEFAULT = str(2 ** 63 - 1), '1', None
+TOPIC_NUMBERS = itertools.count()
+
+
+def process_cpu_s(pid):
+    """Reads the clock that clock_getcpuclockid(pid) returns on Linux. It includes threads that have exited."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
+def thread_cpu_s(task_directory):
+    return int(read(task_directory + '/schedstat').split()[0]) / 1e9
+
+
+def run_client(address, mode, topic, partitions, count, record_bytes, *settings):
+    """Runs bench_client and returns the latencies that it prints, sorted, in microseconds."""
+    command = [PROGRAMS + '/bench_client', mode, topic, partitions, count, record_bytes,
+               'bootstrap.servers=' + address, 'socket.nagle.disable=true', *settings]
+    return sorted(map(float, subprocess.check_output(list(map(str, command)), timeout=600).split()))
+
+
+class BrokerCluster:
+    """A running cluster, in which every topic has a replica on every node. Use it as a context manager."""
+    SETTINGS = ('log.segment.delete.delay.ms=100', 'log.initial.task.delay.ms=0', 'auto.create.topics.enable=false')
+
+    def __init__(self, cluster):
+        self.cluster, self.nodes, self.address = cluster.start(), cluster.brokers, cluster.brokers[0].address
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.cluster.close()
+
+    def cpu_s(self):
+        return sum(process_cpu_s(node.process.pid) for node in self.nodes)
+
+    def directories(self, topic):
+        return [path for node in self.nodes for path in glob.glob('%s/%s-*' % (node.data, topic))]
+
+    @contextlib.contextmanager
+    def topic(self, partitions, flush):
+        """Yields the name of a temporary topic, once each of its partitions has committed a record."""
+        name, record = 't%d' % next(TOPIC_NUMBERS), batch(1, 10)
+        with Conn(self.address) as conn:
+            wait_for('topic creation', lambda: conn.create_topic(
+                name, partitions, len(self.nodes), [('flush.messages', flush)] if flush else []) == 0)
+            for (_, index), leader in wait_for('the leaders', lambda: conn.leaders(name)).items():
+                with Conn(self.cluster.broker(leader).address) as producer:
+                    wait_for('the first record', lambda: producer.produce(name, {index: record})[index][0] == 0)
+            yield name
+            assert conn.delete_topic(name) == 0
+        wait_for('topic deletion', lambda: not self.directories(name))
+
+
+class Barnabas(BrokerCluster):
+    def __init__(self, binary, nodes=1, *settings):
+        class Broker(cluster_fixture.Broker):
+            def arguments(self):
+                return [binary] + super().arguments()[1:]
+
+        class Cluster(cluster_fixture.Cluster):
+            broker_type = Broker
+
+        super().__init__(Cluster(nodes, *self.SETTINGS, *settings))
+
+
+class Kafka(BrokerCluster):
+    def __init__(self, nodes):
+        apache_kafka_fixture.JVM_OPTIONS = apache_kafka_fixture.BENCHMARK_JVM_OPTIONS
+        super().__init__(apache_kafka_fixture.ApacheCluster(nodes, *self.SETTINGS))
+        self.compilers = [task for node in self.nodes for task in glob.glob('/proc/%d/task/*' % node.process.pid)
+                          if 'CompilerThre' in read(task + '/comm')]
+
+    def cpu_s(self):
+        """Leaves out the JIT compiler's threads, which are idle in a broker that has run for days."""
+        return super().cpu_s() - sum(map(thread_cpu_s, self.compilers))
+
+
+class Floor(contextlib.nullcontext):
+    """Has the interface of BrokerCluster, and runs new bench_floor processes for each topic."""
+
+    def __init__(self, nodes):
+        super().__init__(self)
+        self.node_count, self.processes, self.address = nodes, [], None
+
+    def cpu_s(self):
+        return sum(process_cpu_s(process.pid) for process in self.processes)
+
+    @contextlib.contextmanager
+    def topic(self, partitions, flush):
+        *followers, leader = map(str, cluster_fixture.free_ports(self.node_count))
+        self.address, self.processes = '127.0.0.1:' + leader, []
+        with tempfile.TemporaryDirectory(prefix='barnabas-floor.') as directory, contextlib.ExitStack() as stack:
+            for port in followers + [leader]:
+                process = stack.enter_context(subprocess.Popen(
+                    [PROGRAMS + '/bench_floor', directory, port, str(partitions), 'nosync' if flush == NEVER else 'sync',
+                     *(followers if port == leader else ())], stdout=subprocess.PIPE))
+                stack.callback(process.kill)
+                process.stdout.read()
+                self.processes.append(process)
+            yield 'floor'
