@@ -78,6 +78,35 @@ static void check_header(const uint8_t *data, const struct batch *batch,
     }
 }
 
+static void add_timestamp(struct batch_summary *summary, int64_t timestamp)
+{
+    if (timestamp < summary->min_timestamp && timestamp != -1) {
+        summary->min_timestamp = timestamp;
+    }
+    if (timestamp > summary->max_timestamp) {
+        summary->max_timestamp = timestamp;
+    }
+}
+
+/* Adds a run of records to the summary, or returns false if they must be checked one by one. */
+static bool accept_run(const struct batch *batch, const struct record_run *run,
+                       const struct log_config *config, int64_t now_ms,
+                       struct batch_summary *summary)
+{
+    int64_t oldest, newest;
+    if (__builtin_add_overflow(batch->base_timestamp, run->min_timestamp_delta, &oldest) ||
+        __builtin_add_overflow(batch->base_timestamp, run->max_timestamp_delta, &newest) ||
+        oldest < 0 || (config->compacted && run->has_null_key) ||
+        timestamp_problem(batch, oldest, config, now_ms) != NULL ||
+        timestamp_problem(batch, newest, config, now_ms) != NULL) {
+        return false;
+    }
+    add_timestamp(summary, oldest);
+    add_timestamp(summary, newest);
+    summary->has_uncompactable_key |= run->has_null_key;
+    return true;
+}
+
 /* Checks the key and timestamp of every record, and reports invalid records in `result`. Returns an
  * error only if the records cannot be decoded within the size limits. */
 static enum err check_records(const uint8_t *data, const struct batch *batch,
@@ -95,6 +124,7 @@ static enum err check_records(const uint8_t *data, const struct batch *batch,
         (struct record_stream_options){.max_record_bytes = config->max_decompressed_message_bytes,
                                        .budget_bytes = budget,
                                        .any_offsets = true});
+    bool scans = true;
     for (int32_t index = 0; record_iterator_next(&walk, &record); index++) {
         const char *problem = timestamp_problem(batch, record.timestamp, config, now_ms);
         if (config->compacted && record.key.size < 0) {
@@ -107,13 +137,15 @@ static enum err check_records(const uint8_t *data, const struct batch *batch,
             reject_record(result, index, KAFKA_INVALID_TIMESTAMP, problem);
         }
         summary->has_uncompactable_key |= (uint32_t)record.key.size > RECORD_KEY_BYTES_MAX;
-        if (record.timestamp < summary->min_timestamp && record.timestamp != -1) {
-            summary->min_timestamp = record.timestamp;
-        }
-        if (record.timestamp > summary->max_timestamp) {
-            summary->max_timestamp = record.timestamp;
-        }
+        add_timestamp(summary, record.timestamp);
         summary->needs_rewrite |= record.offset != index;
+        struct record_run run = scans ? record_iterator_scan(&walk) : (struct record_run){0};
+        if (run.count > 0 && accept_run(batch, &run, config, now_ms, summary)) {
+            record_iterator_skip_run(&walk, &run);
+            index += run.count;
+        } else if (run.count > 0) {
+            scans = false; /* Scanning the run again after each record would take quadratic time. */
+        }
     }
     /* If no record has a timestamp but the header has a base timestamp, rewrite the batch to clear
      * it. The log would otherwise assume that the header's maximum timestamp is missing, and would

@@ -156,6 +156,20 @@ struct wire_bytes record_iterator_read_tail(struct record_iterator *w);
 bool record_next_header(struct record *r, struct record_header *out);
 void record_iterator_free(struct record_iterator *w);
 
+/* Consecutive well-formed records, each under 1 MiB, whose offset deltas equal their indexes. */
+struct record_run {
+    int32_t count; /* If this is 0, the other fields have no meaning. */
+    size_t size;   /* in decompressed bytes */
+    int32_t min_timestamp_delta, max_timestamp_delta; /* from the batch's base timestamp, in ms */
+    bool has_null_key;
+};
+
+/* Summarizes the iterator's next records without consuming them, several times faster than
+ * record_iterator_next. The run may end before any record, valid or not. */
+struct record_run record_iterator_scan(const struct record_iterator *w);
+/* Consumes the non-empty run that record_iterator_scan has just returned. */
+void record_iterator_skip_run(struct record_iterator *w, const struct record_run *run);
+
 /* Control record types. The key of a control record is an int16 version and an int16 type. */
 enum control_type {
     CONTROL_ABORT = 0,

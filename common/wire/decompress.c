@@ -27,6 +27,28 @@ struct decompressor {
     ZSTD_DCtx *zstd;
 };
 
+/* Creating a zstd context costs more than decompressing a small batch, so one is kept for reuse. */
+static _Atomic(ZSTD_DCtx *) spare_zstd;
+
+static ZSTD_DCtx *acquire_zstd(void)
+{
+    ZSTD_DCtx *zstd = atomic_exchange(&spare_zstd, NULL);
+    if (zstd == NULL) {
+        zstd = ZSTD_createDCtx();
+        ASSERT(zstd != NULL);
+        ZSTD_DCtx_setParameter(zstd, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_LIMIT);
+    }
+    return zstd;
+}
+
+static void release_zstd(ZSTD_DCtx *zstd)
+{
+    enum { SPARE_BYTES_MAX = 4 << 20 };
+    ZSTD_DCtx_reset(zstd, ZSTD_reset_session_only);
+    ZSTD_freeDCtx(ZSTD_sizeof_DCtx(zstd) <= SPARE_BYTES_MAX ? atomic_exchange(&spare_zstd, zstd)
+                                                            : zstd);
+}
+
 /* Each codec has a *_step function that decompresses one chunk into `out` and sets d->ended at the
  * end of the stream. This one copies uncompressed data. */
 
@@ -38,6 +60,7 @@ static enum err plain_step(struct decompressor *d, struct bytes *out)
     return ERR_NONE;
 }
 
+/* Java consumers use zlib, so a faster library could accept data that they cannot read. */
 static enum err gzip_step(struct decompressor *d, struct bytes *out)
 {
     d->gzip.next_in = (Bytef *)(uintptr_t)d->in.at;
@@ -138,9 +161,7 @@ struct decompressor *decompressor_new(enum batch_codec codec, const void *data, 
         size_t result = LZ4F_createDecompressionContext(&d->lz4, LZ4F_VERSION);
         ASSERT(!LZ4F_isError(result));
     } else if (codec == BATCH_ZSTD) {
-        d->zstd = ZSTD_createDCtx();
-        ASSERT(d->zstd != NULL);
-        ZSTD_DCtx_setParameter(d->zstd, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_LIMIT);
+        d->zstd = acquire_zstd();
     }
     return d;
 }
@@ -184,9 +205,10 @@ void decompressor_free(struct decompressor *d)
     }
     if (d->codec == BATCH_GZIP) {
         inflateEnd(&d->gzip);
+    } else if (d->codec == BATCH_ZSTD) {
+        release_zstd(d->zstd);
     }
     LZ4F_freeDecompressionContext(d->lz4);
-    ZSTD_freeDCtx(d->zstd);
     mem_free(d);
 }
 

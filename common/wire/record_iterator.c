@@ -70,8 +70,7 @@ static uint64_t read_long_uvarint(struct record_iterator *w, int max_bytes)
     return 0;
 }
 
-/* Reads a zigzag varint. This is the hot spot of produce validation, so the common one-byte and
- * two-byte encodings have fast paths. */
+/* Reads a zigzag varint. The common one-byte and two-byte encodings have fast paths. */
 static inline int64_t read_varint(struct record_iterator *w, int max_bytes)
 {
     const uint8_t *at = w->in.at;

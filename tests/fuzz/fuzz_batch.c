@@ -127,6 +127,15 @@ static void validate(const uint8_t *data, struct batch batch)
         config.max_decompressed_message_bytes = INT32_MAX;
         ASSERT(validate_batch(stored, size, &config, 0, VALIDATION_UNLIMITED, &second));
         ASSERT(second.error == 0 && second.rewritten == NULL);
+        struct record_iterator records;
+        struct record record;
+        ASSERT(batch_parse(stored, size, &batch, NULL) == ERR_NONE);
+        record_iterator_stream(&records, stored, &batch, (struct record_stream_options){0});
+        for (int32_t i = 0; i < batch.records_count; i++) {
+            ASSERT(record_iterator_next(&records, &record));
+            ASSERT(record.offset == i && record.timestamp <= batch.max_timestamp);
+        }
+        record_iterator_free(&records);
     }
     validation_result_free(&first);
     mem_free(copy);

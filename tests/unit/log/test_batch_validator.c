@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/log/batch_validator.h"
+#include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 
@@ -329,6 +330,51 @@ static void test_stored_maximum_never_looks_unset(void **state)
     fixture_free(&f);
 }
 
+/* Checks the run at the start of a batch against the general parser, and returns its length. */
+static int32_t check_run(const uint8_t *data, const struct batch *header)
+{
+    struct record_iterator general, fast;
+    struct record record;
+    record_iterator_stream(&general, data, header, (struct record_stream_options){0});
+    record_iterator_stream(&fast, data, header, (struct record_stream_options){0});
+    struct record_run run = record_iterator_scan(&fast);
+    int64_t oldest = INT64_MAX, newest = INT64_MIN;
+    bool has_null_key = false;
+    for (int32_t i = 0; i < run.count; i++) {
+        assert_true(record_iterator_next(&general, &record));
+        assert_int_equal(record.offset, i);
+        oldest = record.timestamp < oldest ? record.timestamp : oldest;
+        newest = record.timestamp > newest ? record.timestamp : newest;
+        has_null_key |= record.key.size < 0;
+    }
+    if (run.count > 0) {
+        record_iterator_skip_run(&fast, &run);
+        assert_ptr_equal(fast.in.at, general.in.at);
+        assert_int_equal(header->base_timestamp + run.min_timestamp_delta, oldest);
+        assert_int_equal(header->base_timestamp + run.max_timestamp_delta, newest);
+        assert_int_equal(run.has_null_key, has_null_key);
+    }
+    return run.count;
+}
+
+static void test_scan_agrees_with_the_general_parser(void **state)
+{
+    (void)state;
+    for (int32_t value_bytes = 0; value_bytes <= 70; value_bytes += 70) {
+        struct fixture f = fixture_new(BATCH_NONE, 5, value_bytes);
+        uint8_t *data = mem_dup(f.bytes.data, f.bytes.size); /* no spare capacity to overrun */
+        assert_int_equal(check_run(data, &f.header), 4);
+        for (size_t at = BATCH_HEADER_BYTES; at < f.bytes.size; at++) {
+            for (int i = 0; i < 256; i++) {
+                data[at]++;
+                check_run(data, &f.header);
+            }
+        }
+        mem_free(data);
+        fixture_free(&f);
+    }
+}
+
 int main(void)
 {
     for (size_t i = 0; i < 1000; i++) {
@@ -337,6 +383,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_header_timestamp_is_corrected),
         cmocka_unit_test(test_record_errors),
+        cmocka_unit_test(test_scan_agrees_with_the_general_parser),
         cmocka_unit_test(test_wrong_record_count),
         cmocka_unit_test(test_undecodable_batches),
         cmocka_unit_test(test_linked_lz4_blocks),
