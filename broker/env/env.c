@@ -187,8 +187,21 @@ void env_fini(struct env *env)
 
 struct env_queue *env_queue_open(struct env *env, enum env_worker worker)
 {
+    return env_disk_queue_open(env, worker, NULL);
+}
+
+struct env_queue *env_disk_queue_open(struct env *env, enum env_worker worker, const char *dir_path)
+{
     ASSERT(worker < ENV_WORKERS);
-    return env->ops->queue_open(env, worker);
+    return env->ops->queue_open(env, worker, worker == ENV_WORKER_META ? NULL : dir_path);
+}
+
+void env_disk_set_bulk_threads(struct env *env, const char *dir_path, int threads)
+{
+    ASSERT(threads >= 0);
+    if (env->ops->set_bulk_threads != NULL) {
+        env->ops->set_bulk_threads(env, dir_path, threads);
+    }
 }
 
 void env_queue_close(struct env *env, struct env_queue *queue)
@@ -196,12 +209,23 @@ void env_queue_close(struct env *env, struct env_queue *queue)
     env->ops->queue_close(env, queue);
 }
 
-void env_job_submit(struct env *env, struct env_queue *queue, struct env_job *job)
+static void submit_job(struct env *env, struct env_queue *queue, struct env_job *job, bool is_short)
 {
     ASSERT(queue != NULL && job->run != NULL && job->done != NULL);
     job->queue = queue;
     job->env = env;
+    job->is_short = is_short;
     env->ops->job_submit(env, queue, job);
+}
+
+void env_job_submit(struct env *env, struct env_queue *queue, struct env_job *job)
+{
+    submit_job(env, queue, job, false);
+}
+
+void env_job_submit_short(struct env *env, struct env_queue *queue, struct env_job *job)
+{
+    submit_job(env, queue, job, true);
 }
 
 enum err env_listen(struct env *env, struct env_listener *listener, const char *host, uint16_t port,

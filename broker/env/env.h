@@ -88,13 +88,14 @@ void env_post_cancel(struct env *env, struct env_post *post);
 
 /* Each kind of work has its own thread pool, so that one kind cannot delay another. */
 enum env_worker {
-    ENV_WORKER_META,   /* metadata log and quorum state: append and sync */
-    ENV_WORKER_APPEND, /* partition appends */
-    ENV_WORKER_COMMIT, /* fdatasync of partition logs, checkpoints */
-    ENV_WORKER_READ,   /* uncached log reads and offset lookups */
-    ENV_WORKER_BULK,   /* recovery, compaction, deletion and segment rolling */
-    ENV_WORKER_CPU,    /* validation and recompression of produced batches; no file access */
-    ENV_WORKER_HTTP,   /* downloads, which can block for seconds */
+    ENV_WORKER_META,      /* metadata log and quorum state: append and sync */
+    ENV_WORKER_APPEND,    /* partition appends */
+    ENV_WORKER_COMMIT,    /* fdatasync of partition logs, checkpoints */
+    ENV_WORKER_READ,      /* uncached log reads and offset lookups */
+    ENV_WORKER_BULK,      /* recovery, compaction, deletion and segment rolling */
+    ENV_WORKER_CPU,       /* validation and recompression of produced batches; no file access */
+    ENV_WORKER_HTTP,      /* downloads, which can block for seconds */
+    ENV_WORKER_LIFECYCLE, /* creation, truncation and closing of partition logs */
     ENV_WORKERS
 };
 
@@ -110,14 +111,26 @@ struct env_job {
     void (*done)(struct env_job *job);
     struct env_queue *queue; /* private to the env implementation */
     struct env *env;         /* private to the env implementation */
+    bool is_short;           /* private to the env implementation */
 };
 
 struct env_queue *env_queue_open(struct env *env, enum env_worker worker);
+/* Opens a queue on threads that serve only the log directory `dir_path`, so that a slow disk does
+ * not delay the others. There is only one ENV_WORKER_META pool, whatever the directory. */
+struct env_queue *env_disk_queue_open(struct env *env, enum env_worker worker,
+                                      const char *dir_path);
+/* Sets the number of the log directory's ENV_WORKER_BULK jobs that may run at once. 0 selects the
+ * default, which depends on the number of CPUs. The simulator chooses its own number. */
+void env_disk_set_bulk_threads(struct env *env, const char *dir_path, int threads);
 /* Frees the queue after its last job has completed. */
 void env_queue_close(struct env *env, struct env_queue *queue);
 /* Queues a job. Its `run` and `done` must be set, and it must stay at the same address until `done`
  * runs. */
 void env_job_submit(struct env *env, struct env_queue *queue, struct env_job *job);
+/* Like env_job_submit(), for a job that may cost less than waking a thread. The event loop may
+ * pause briefly to run it (broker/os/inline_job.c). The queue must have no other job until `done`
+ * runs. */
+void env_job_submit_short(struct env *env, struct env_queue *queue, struct env_job *job);
 
 enum env_open_flags {
     ENV_OPEN_READ = 0,
@@ -322,7 +335,8 @@ void env_close(struct env *env, env_conn conn, bool flush_first);
 
 struct env_ops {
     uint64_t (*random)(struct env *env);
-    struct env_queue *(*queue_open)(struct env *env, enum env_worker worker);
+    struct env_queue *(*queue_open)(struct env *env, enum env_worker worker, const char *dir_path);
+    void (*set_bulk_threads)(struct env *env, const char *dir_path, int threads); /* may be NULL */
     void (*queue_close)(struct env *env, struct env_queue *queue);
     void (*job_submit)(struct env *env, struct env_queue *queue, struct env_job *job);
     enum err (*listen)(struct env *env, struct env_listener *listener, const char *host,

@@ -121,12 +121,12 @@ static void submit_final_flush(struct log *log)
     }
     task->sync = !dir_prefers_sync_all(log->dir, HASH_COUNT(log->dir->entries));
     log->dir->close.needs_sync = log->dir->close.needs_sync || !task->sync;
-    task_submit(&task->task, log->writer.queue);
+    task_submit(&task->task, log_queue(log, LOG_QUEUE_LIFECYCLE));
 }
 
 static bool is_idle(const struct log *log)
 {
-    return list_empty(&log->tasks) && log->commit.sync.state != SYNC_RUNNING &&
+    return list_empty(&log->tasks) && !log->writer.busy && log->commit.sync.state != SYNC_RUNNING &&
            log->creation.sync.state != SYNC_RUNNING && log->epoch_file.sync.state != SYNC_RUNNING;
 }
 
@@ -145,6 +145,7 @@ static void finish_close(struct log *log)
         entry->high_watermark = entry->checkpointed_high_watermark;
     }
     log->state = LOG_CLOSED;
+    sync_group_leave(&log->writer.sync);
     /* If a compaction's segment swap is waiting for disk space, abandon it. The swap is completed
      * when the log is next opened. */
     cleaner_discard(log);
@@ -285,7 +286,7 @@ static void delete_submit(struct log *log)
     /* Change the state, so that the deletion job is not submitted a second time. */
     log->state = LOG_BROKEN;
     cleaner_discard(log);
-    task_submit(&task->task, log->jobs.bulk_queue);
+    task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
 }
 
 void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *ctx)

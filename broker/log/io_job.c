@@ -47,6 +47,9 @@ static void task_done(void *self)
     if (log == NULL && dir->close.state != DIR_CLOSE_NONE) {
         env_post(dir->env, &dir->close.post);
     }
+    if (log != NULL && list_empty(&log->tasks)) {
+        log_close_queues(log);
+    }
     task->ops->finished(task);
 }
 
@@ -78,8 +81,32 @@ void task_cancel(struct task *task)
     task->base.job.done(&task->base.job);
 }
 
+struct env_queue *log_queue(struct log *log, enum log_queue kind)
+{
+    const enum env_worker workers[LOG_QUEUES] = {
+        [LOG_QUEUE_LIFECYCLE] =
+            log->writer.worker == ENV_WORKER_META ? ENV_WORKER_META : ENV_WORKER_LIFECYCLE,
+        [LOG_QUEUE_BULK] = ENV_WORKER_BULK,
+        [LOG_QUEUE_READ] = ENV_WORKER_READ,
+    };
+    if (log->jobs.queues[kind] == NULL) {
+        log->jobs.queues[kind] = env_disk_queue_open(log->env, workers[kind], log->dir->path);
+    }
+    return log->jobs.queues[kind];
+}
+
+void log_close_queues(struct log *log)
+{
+    for (int i = 0; i < LOG_QUEUES; i++) {
+        if (log->jobs.queues[i] != NULL) {
+            env_queue_close(log->env, log->jobs.queues[i]);
+            log->jobs.queues[i] = NULL;
+        }
+    }
+}
+
 void log_wait_for_truncation(struct log *log, struct task *task)
 {
     task->skip_run = true;
-    task_submit(task, log->writer.queue);
+    task_submit(task, log_queue(log, LOG_QUEUE_LIFECYCLE));
 }

@@ -71,7 +71,7 @@ size_t log_segment_index(const struct log *log, int64_t offset)
 
 bool log_read_hit_truncation(const struct log *log, enum err error)
 {
-    return error != ERR_NONE && log_is_truncating(log) && log->writer.busy;
+    return error != ERR_NONE && log->truncation.running;
 }
 
 bool log_read_is_stale(const struct log *log, uint32_t generation, uint32_t layout, enum err error)

@@ -216,6 +216,10 @@ void log_configure(struct log *log, const struct log_config *config);
 /* If `separate` is true, the log is fsynced in a different batch from ordinary partitions, so that
  * its fsyncs do not delay them. The default is false. */
 void log_set_separate_commit(struct log *log, bool separate);
+/* A log with followers makes its batches readable before it syncs them, so that replication
+ * overlaps with the sync. Other logs may write and sync in one step. The default is true only for
+ * the metadata log. */
+void log_set_has_followers(struct log *log, bool has_followers);
 const struct log_config *log_configuration(const struct log *log);
 
 int64_t log_start(const struct log *log);

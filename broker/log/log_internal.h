@@ -46,10 +46,11 @@ struct log_opening {
 
 /* The write queue, which runs one write or truncation job at a time. */
 struct log_writer {
+    struct sync_member sync; /* membership in a write round */
+    struct list batches;     /* batches waiting to be written, with file positions assigned */
+    bool busy;               /* a write or truncation job is in flight */
+    bool has_followers;
     enum env_worker worker;
-    struct env_queue *queue;
-    struct list batches; /* batches waiting to be written, with file positions assigned */
-    bool busy;           /* a write or truncation job is in flight */
     struct env_post post;
     /* Links the log into file_cache.waiting_logs while it waits to open a segment file. */
     struct list file_wait_node;
@@ -58,10 +59,16 @@ struct log_writer {
     bool file_granted;
 };
 
+enum log_queue {
+    LOG_QUEUE_LIFECYCLE, /* truncation and closing */
+    LOG_QUEUE_BULK,      /* segment rolls, deletions and recovery */
+    LOG_QUEUE_READ,
+    LOG_QUEUES
+};
+
 /* The log's background disk jobs, which may run at the same time as its writes. */
 struct log_jobs {
-    struct env_queue *bulk_queue; /* job queue for segment rolls, deletions and recovery */
-    struct env_queue *read_queue; /* job queue for disk reads; created on first use */
+    struct env_queue *queues[LOG_QUEUES]; /* open only while the log has jobs */
     int segment_changes; /* number of running segment rolls, deletions and compaction swaps */
 };
 
@@ -75,6 +82,7 @@ enum truncation_state {
  * complete when the segment files match them. */
 struct log_truncation {
     enum truncation_state state;
+    bool running;            /* a job is changing the files */
     int64_t offset;          /* target of the latest truncation, or -1 */
     int64_t file_end_offset; /* a lower bound on the log end offset after the truncation */
     /* Sequence number of the checkpoint write that must finish before the files are truncated. */
@@ -224,10 +232,17 @@ bool log_read_is_stale(const struct log *log, uint32_t generation, uint32_t layo
 /* Returns true if a read failed while the log is being truncated. The read should then be retried
  * only after the truncation has finished. */
 bool log_read_hit_truncation(const struct log *log, enum err error);
-/* Delays a read task until the running write or truncation has finished. The task then completes
+/* Delays a read task until the running truncation has finished. The task then completes
  * with ERR_CANCELLED, which makes the reader retry. */
 void log_wait_for_truncation(struct log *log, struct task *task);
 void log_destroy(struct log *log);
+/* Returns one of the log's serial queues, for submitting a task of the log at once. */
+struct env_queue *log_queue(struct log *log, enum log_queue kind);
+void log_close_queues(struct log *log);
+
+/* Frees the batches in the list that contain `offset` or later offsets. */
+void pending_batches_drop(struct log_dir *dir, struct list *batches, int64_t offset);
+void pending_batches_free_spare(struct log_dir *dir);
 
 /* Caches the file position that a batch has just been given, and its bytes if the log has a tailing
  * reader. Reads stop at the log end offset, so they cannot see the batch until it is written. */
@@ -244,6 +259,11 @@ void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct b
  */
 void write_queue_schedule(struct log *log);
 void write_queue_run(struct env_post *post);
+/* Returns true if the log has queued batches and may write them now. */
+bool write_queue_is_ready(const struct log *log);
+struct pending_batch *write_queue_first(const struct log *log); /* NULL if the queue is empty */
+/* Returns batches that could not be written to the head of the queue. */
+void write_queue_put_back(struct log *log, struct list *batches);
 /* Drops the queued batches that contain `offset` or later offsets. */
 void write_queue_drop(struct log *log, int64_t offset);
 /* Seals the active segment and starts a new one at `base_offset`. Does nothing if the active

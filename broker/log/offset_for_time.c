@@ -382,13 +382,10 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
                                      floor < limit ? floor : limit - 1);
         }
     }
-    if (log->jobs.read_queue == NULL) {
-        log->jobs.read_queue = env_queue_open(log->env, ENV_WORKER_READ);
-    }
     if (lookup->awaits_truncation) {
         log_wait_for_truncation(log, &task->task);
     } else if (segment == NULL || !cleaner_delay_read(&task->task, segment)) {
-        task_submit(&task->task, log->jobs.read_queue);
+        task_submit(&task->task, log_queue(log, LOG_QUEUE_READ));
     }
 }
 

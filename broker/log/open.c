@@ -189,6 +189,7 @@ log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct
     log->path = path_join(dir->path, log->name);
     log->config = *config;
     log->writer.worker = append;
+    log->writer.has_followers = append == ENV_WORKER_META;
     log->commit.worker = commit;
     log->commit.unsynced_since_ms = -1;
     log->truncation.offset = -1;
@@ -198,6 +199,7 @@ log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct
     list_init(&log->tasks);
     list_init(&log->writer.batches);
     list_init(&log->truncation.deferred);
+    sync_member_init(&log->writer.sync, log);
     sync_member_init(&log->commit.sync, log);
     sync_member_init(&log->creation.sync, log);
     sync_member_init(&log->epoch_file.sync, log);
@@ -205,8 +207,6 @@ log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct
     list_init(&log->writer.file_wait_node);
     env_post_init(&log->owner.post, deliver_events);
     env_post_init(&log->closing.post, on_close_post);
-    log->writer.queue = env_queue_open(dir->env, append);
-    log->jobs.bulk_queue = env_queue_open(dir->env, ENV_WORKER_BULK);
     log->opening.load = load_new(log);
     log_open_step(log);
     return log;
@@ -235,7 +235,7 @@ void log_open_step(struct log *log)
     }
     copy_entry(load, log);
     log->dir->loads.started += load->counted;
-    task_submit(&load->task, log->jobs.bulk_queue);
+    task_submit(&load->task, log_queue(log, LOG_QUEUE_BULK));
 }
 
 void log_destroy(struct log *log)
@@ -244,6 +244,7 @@ void log_destroy(struct log *log)
     env_post_cancel(log->env, &log->closing.post);
     env_post_cancel(log->env, &log->writer.post);
     group_commit_cancel(log);
+    sync_group_leave(&log->writer.sync);
     sync_group_leave(&log->creation.sync);
     sync_group_leave(&log->epoch_file.sync);
     list_remove(&log->writer.file_wait_node);
@@ -258,11 +259,7 @@ void log_destroy(struct log *log)
     position_cache_free(&log->positions);
     epochs_free(&log->epochs);
     producers_free(&log->producers);
-    env_queue_close(log->env, log->writer.queue);
-    env_queue_close(log->env, log->jobs.bulk_queue);
-    if (log->jobs.read_queue != NULL) {
-        env_queue_close(log->env, log->jobs.read_queue);
-    }
+    log_close_queues(log);
     mem_free(log->error_text);
     mem_free(log->name);
     mem_free(log->path);

@@ -183,7 +183,7 @@ static void start_waiting_read(struct log_dir *dir)
     if (node != NULL) {
         struct read_task *t = CONTAINER_OF(node, struct read_task, waiting);
         dir->files.reads_opening++;
-        task_submit(&t->task, t->task.log->jobs.read_queue);
+        task_submit(&t->task, log_queue(t->task.log, LOG_QUEUE_READ));
     }
 }
 
@@ -280,9 +280,6 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
     task->max_bytes = read->max_bytes;
     task->whole_first = read->min_one_batch;
     task->copy_max_bytes = read->copy_max_bytes;
-    if (log->jobs.read_queue == NULL) {
-        log->jobs.read_queue = env_queue_open(log->env, ENV_WORKER_READ);
-    }
     return task;
 }
 
@@ -304,7 +301,7 @@ static void submit_read(struct log *log, struct read_task *task, const struct se
         return;
     }
     dir->files.reads_opening += task->opening ? 1 : 0;
-    task_submit(&task->task, log->jobs.read_queue);
+    task_submit(&task->task, log_queue(log, LOG_QUEUE_READ));
 }
 
 /* Returns true if the batches must be copied into memory instead of being sent from the file with

@@ -163,7 +163,7 @@ void retention_step(struct log *log)
     }
     log->retention.checkpoint = more ? log->retention.checkpoint : 0;
     log->jobs.segment_changes++;
-    task_submit(&task->task, log->jobs.bulk_queue);
+    task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
 }
 
 /* Starts deleting the segments below the log start offset, if there are any. */

@@ -59,6 +59,11 @@ static void roll_finished(struct task *task)
     struct segment *segment = log->segments[at];
     ASSERT(segment->base_offset == t->base_offset && segment->busy);
     segment->busy = false;
+    env_file_unref(t->file);
+    t->file = NULL;
+    if (segment->file == NULL) {
+        file_pins_sweep(log->dir); /* Close the file if it was evicted during this job. */
+    }
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "cannot flush rolled segment %lld of %s", (long long)t->base_offset,
                  log->name);
@@ -111,5 +116,5 @@ void roll_submit(struct log *log, struct segment *segment)
     segment->busy = true;
     log->jobs.segment_changes++;
     log->entry->clean = false;
-    task_submit(&task->task, log->jobs.bulk_queue);
+    task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
 }

@@ -91,5 +91,5 @@ void timestamp_check_start(struct log *log, const struct segment *segment, int64
     t->high_watermark = high_watermark;
     t->generation = log->generation;
     t->layout = log->layout;
-    task_submit(&t->task, log->jobs.bulk_queue);
+    task_submit(&t->task, log_queue(log, LOG_QUEUE_BULK));
 }

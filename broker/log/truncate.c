@@ -223,6 +223,7 @@ static void truncate_finished(struct task *task)
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     struct log *log = task->log;
     log->writer.busy = false;
+    log->truncation.running = false;
     log->layout++;
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "cannot truncate %s to offset %lld", log->name, (long long)t->offset);
@@ -313,8 +314,9 @@ static void truncate_submit(struct log *log)
     /* If no segment remains, the log ends at its start offset. */
     task->summary.base_offset = task->keep ? keep : min_i64(log->truncation.offset, log->start);
     log->writer.busy = true;
+    log->truncation.running = true;
     log->entry->clean = false;
-    task_submit(&task->task, log->writer.queue);
+    task_submit(&task->task, log_queue(log, LOG_QUEUE_LIFECYCLE));
 }
 
 static void check_truncation(const struct log *log)

@@ -1,65 +1,64 @@
 /* The write queue of a log.
  *
  * Happy path: an append assigns each batch a position in the active segment and queues it. A
- * deferred callback puts all queued batches into one job, which makes one write call per segment.
- * Its completion advances the log end offset. Batches appended meanwhile form the next job.
+ * deferred callback adds the log to its directory's next round (dir/group_write.c).
  *
  * A truncation is a barrier: later batches get no position until it has finished.
  *
- * Failure modes: on a full disk the partial write is undone, and the batches return to the head of
- * the queue to be written at the same positions (disk_space.c). Any other error takes the directory
- * offline, and recovery removes the partial write at the next start. */
+ * Failure modes: the batches stay queued while the disk is full or no file can be opened. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-/* The part of a write job that goes to one segment. */
-struct write_run {
-    struct segment *segment; /* must not be accessed from the worker thread */
-    char *path;              /* set if the job must open the file */
-    struct env_file *file;
-    bool create;
-    bool created;
-    int64_t position;
-    int64_t end;
-    struct env_iov *iov;
-    size_t iov_count;
-    size_t iov_capacity;
-};
+enum { SPARE_BATCHES_MAX = 1024 };
 
-struct write_task {
-    struct task task;
-    struct write_run *runs;
-    size_t run_count;
-    size_t run_capacity;
-    struct list batches; /* the pending batches that this job writes */
-    int64_t end_offset;
-    int64_t bytes;
-    bool checks_space; /* measure the free space before writing */
-    int64_t free_bytes;
-    int64_t total_bytes;
-};
+static struct pending_batch *pending_new(struct dir_appends *appends, struct buf *buf, size_t at,
+                                         const struct batch *batch)
+{
+    struct list *spare = list_pop(&appends->spare_batches);
+    struct pending_batch *pending = spare != NULL ? CONTAINER_OF(spare, struct pending_batch, node)
+                                                  : mem_alloc(sizeof *pending);
+    *pending = (struct pending_batch){.buf = buf_ref(buf), .at = at, .batch = *batch};
+    list_init(&pending->node);
+    appends->spare_count -= spare != NULL;
+    appends->unwritten_bytes += (int64_t)batch->size;
+    return pending;
+}
 
-static void pending_free(struct pending_batch *pending)
+static void pending_free(struct dir_appends *appends, struct pending_batch *pending)
 {
     list_remove(&pending->node);
     buf_unref(pending->buf);
-    mem_free(pending);
+    appends->unwritten_bytes -= (int64_t)pending->batch.size;
+    if (appends->spare_count < SPARE_BATCHES_MAX) {
+        appends->spare_count++;
+        list_push(appends->spare_batches.next, &pending->node);
+    } else {
+        mem_free(pending);
+    }
 }
 
-static void drop_list(struct list *list, int64_t offset)
+void pending_batches_drop(struct log_dir *dir, struct list *batches, int64_t offset)
 {
-    LIST_FOREACH(node, list) {
+    LIST_FOREACH(node, batches) {
         struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
         if (batch_last_offset(&pending->batch) >= offset) {
-            pending_free(pending);
+            pending_free(&dir->appends, pending);
         }
+    }
+}
+
+void pending_batches_free_spare(struct log_dir *dir)
+{
+    ASSERT(dir->appends.unwritten_bytes == 0);
+    LIST_FOREACH(node, &dir->appends.spare_batches) {
+        mem_free(CONTAINER_OF(node, struct pending_batch, node));
     }
 }
 
 void write_queue_drop(struct log *log, int64_t offset)
 {
-    drop_list(&log->writer.batches, offset);
-    drop_list(&log->truncation.deferred, offset);
+    pending_batches_drop(log->dir, &log->writer.batches, offset);
+    pending_batches_drop(log->dir, &log->truncation.deferred, offset);
 }
 
 void write_queue_roll(struct log *log, int64_t base_offset)
@@ -139,11 +138,7 @@ static void assign_position(struct log *log, struct pending_batch *pending)
 void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch)
 {
     ASSERT(batch->base_offset >= log->assigned);
-    struct pending_batch *pending = mem_zalloc(sizeof *pending);
-    pending->buf = buf_ref(buf);
-    pending->at = at;
-    pending->batch = *batch;
-    list_init(&pending->node);
+    struct pending_batch *pending = pending_new(&log->dir->appends, buf, at, batch);
     if (log_is_truncating(log)) {
         list_push(&log->truncation.deferred, &pending->node);
     } else {
@@ -170,166 +165,34 @@ void write_queue_add_deferred(struct log *log)
     }
 }
 
-static void write_release(struct task *task)
+void write_queue_put_back(struct log *log, struct list *batches)
 {
-    struct write_task *t = CONTAINER_OF(task, struct write_task, task);
-    while (!list_empty(&t->batches)) {
-        pending_free(CONTAINER_OF(t->batches.next, struct pending_batch, node));
-    }
-    for (size_t i = 0; i < t->run_count; i++) {
-        env_file_unref(t->runs[i].file);
-        mem_free(t->runs[i].path);
-        mem_free(t->runs[i].iov);
-    }
-    mem_free(t->runs);
-}
-
-/* Truncates away a partial write after the disk filled up, to leave that space for the metadata
- * log. Errors are ignored, because the retried write overwrites the same bytes. */
-static void undo_partial_write(struct write_task *t, struct env_fs *fs)
-{
-    for (size_t i = 0; i < t->run_count && t->runs[i].file != NULL; i++) {
-        (void)env_fs_truncate(fs, t->runs[i].file, t->runs[i].position, NULL);
-    }
-}
-
-static enum err check_free_space(struct write_task *t, struct env_fs *fs)
-{
-    const char *path = t->task.dir->path;
-    enum err e = env_fs_space(fs, path, &t->free_bytes, &t->total_bytes, &t->task.text);
-    int64_t reserved = log_reserved_bytes(t->total_bytes);
-    t->free_bytes -= t->bytes;
-    if (e == ERR_NONE && reserved > 0 && t->free_bytes < reserved) {
-        err_set(
-            &t->task.text,
-            "the write would use the last %lld bytes of the disk, which are reserved for metadata",
-            (long long)reserved);
-        e = ERR_NO_SPACE;
-    }
-    return e;
-}
-
-static void write_run_job(struct task *task, struct env_fs *fs)
-{
-    struct write_task *t = CONTAINER_OF(task, struct write_task, task);
-    task->error = t->checks_space ? check_free_space(t, fs) : ERR_NONE;
-    for (size_t i = 0; task->error == ERR_NONE && i < t->run_count; i++) {
-        struct write_run *run = &t->runs[i];
-        if (run->file == NULL) {
-            int flags = ENV_OPEN_WRITE | (run->create ? ENV_OPEN_CREATE : 0);
-            task->error = env_fs_open(fs, run->path, flags, &run->file, &task->text);
-            run->created = run->create;
-        }
-        if (task->error == ERR_NONE) {
-            task->error = env_fs_write(fs, run->file, run->iov, (int)run->iov_count, run->position,
-                                       &task->text);
-        }
-    }
-    if (task->error == ERR_NO_SPACE) {
-        undo_partial_write(t, fs);
-    }
-}
-
-static void requeue_for_space(struct log *log, struct write_task *t)
-{
-    list_splice(&t->batches, &log->writer.batches);
-    list_splice(&log->writer.batches, &t->batches);
+    list_splice(batches, &log->writer.batches);
+    list_splice(&log->writer.batches, batches);
     if (log_is_truncating(log)) {
-        drop_list(&log->writer.batches,
-                  log->truncation.state == TRUNCATION_FULL ? -1 : log->truncation.offset);
+        pending_batches_drop(log->dir, &log->writer.batches,
+                             log->truncation.state == TRUNCATION_FULL ? -1
+                                                                      : log->truncation.offset);
     }
-    disk_space_mark_full(log->dir, &t->task.text);
-    disk_space_notify_blocked(log);
 }
 
-static void write_finished(struct task *task)
+struct pending_batch *write_queue_first(const struct log *log)
 {
-    struct write_task *t = CONTAINER_OF(task, struct write_task, task);
-    struct log *log = task->log;
-    log->writer.busy = false;
-    file_cache_unreserve(log);
-    if (t->checks_space && task->error == ERR_NONE) {
-        dir_record_space(log->dir, t->free_bytes, t->total_bytes);
-    }
-    if (task->error != ERR_NONE && log->failed) {
-        return; /* The log is already offline and its queue is empty. */
-    }
-    if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "cannot append to %s", log->name);
-        if (task->error == ERR_NO_SPACE && log->state != LOG_CLOSING) {
-            requeue_for_space(log, t);
-            return;
-        }
-        if (task->error == ERR_NO_SPACE) {
-            log_fail_alone(log, task->error, &task->text);
-            return;
-        }
-        log_fail(log, task->error, &task->text);
-        return;
-    }
-    for (size_t i = 0; i < t->run_count; i++) {
-        struct write_run *run = &t->runs[i];
-        struct segment *segment = run->segment;
-        segment->exists = true;
-        segment->written = run->end;
-        segment->dirty = true;
-        segment->name_dirty = segment->name_dirty || run->created;
-        if (segment->file == NULL) {
-            file_cache_put(log, segment, run->file);
-            run->file = NULL;
-        }
-    }
-    int64_t end = t->end_offset;
-    if (log_is_truncating(log) &&
-        (log->truncation.state == TRUNCATION_FULL || end > log->truncation.offset)) {
-        end = log->truncation.offset;
-    }
-    if (!log->failed && end > log->written) {
-        log->written = end;
-        log->owner.written_pending = true;
-        log_notify_owner(log);
-        epoch_checkpoint_schedule(log);
-        group_commit_schedule(log);
-    }
-    write_queue_schedule(log);
+    const struct list *batches = &log->writer.batches;
+    return list_empty(batches) ? NULL : CONTAINER_OF(batches->next, struct pending_batch, node);
 }
 
-static void add_to_run(struct write_task *t, struct log *log, struct pending_batch *pending)
+static bool can_start_job(const struct log *log)
 {
-    struct segment *segment = pending->segment;
-    file_cache_mark_busy(segment);
-    struct write_run *run = t->run_count == 0 ? NULL : &t->runs[t->run_count - 1];
-    if (run == NULL || run->segment != segment) {
-        run = MEM_PUSH(t->runs, t->run_count, t->run_capacity);
-        *run =
-            (struct write_run){.segment = segment,
-                               .position = pending->position,
-                               .create = !segment->exists,
-                               .file = segment->file == NULL ? NULL : env_file_ref(segment->file)};
-        if (run->file == NULL) {
-            run->path = segment_path(log->path, segment->base_offset, ".log");
-        }
-    }
-    *MEM_PUSH(run->iov, run->iov_count, run->iov_capacity) =
-        (struct env_iov){.data = pending->buf->data + pending->at, .size = pending->batch.size};
-    run->end = pending->position + (int64_t)pending->batch.size;
-    t->bytes += (int64_t)pending->batch.size;
-    t->end_offset = batch_next_offset(&pending->batch);
+    return !log->failed && !log->writer.busy && log->closing.state == CLOSING_IDLE &&
+           (log->state == LOG_OPEN || log->state == LOG_CLOSING);
 }
 
-static void submit_write(struct log *log)
+bool write_queue_is_ready(const struct log *log)
 {
-    static const struct task_ops task_ops = {write_run_job, write_finished, write_release};
-    struct write_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
-    list_init(&task->batches);
-    LIST_FOREACH(node, &log->writer.batches) {
-        add_to_run(task, log, CONTAINER_OF(node, struct pending_batch, node));
-    }
-    list_splice(&task->batches, &log->writer.batches);
-    task->checks_space = disk_space_charge(log, task->bytes);
-    log->writer.busy = true;
-    log->entry->clean = false;
-    task_submit(&task->task, log->writer.queue);
+    /* The metadata log keeps trying on a full disk, because it may use the reserved space. */
+    return !list_empty(&log->writer.batches) && can_start_job(log) && log->creation.done &&
+           (!log->dir->space.full || log->owner.events.full == NULL);
 }
 
 static void submit_rolls(struct log *log)
@@ -349,8 +212,7 @@ static void submit_rolls(struct log *log)
 void write_queue_run(struct env_post *post)
 {
     struct log *log = CONTAINER_OF(post, struct log, writer.post);
-    if (log->failed || log->writer.busy || log->closing.state != CLOSING_IDLE ||
-        (log->state != LOG_OPEN && log->state != LOG_CLOSING)) {
+    if (!can_start_job(log)) {
         return;
     }
     bool has_work = !list_empty(&log->writer.batches) || log_is_truncating(log);
@@ -370,10 +232,8 @@ void write_queue_run(struct env_post *post)
     if (list_empty(&log->writer.batches) && truncation_step(log)) {
         return;
     }
-    /* The metadata log keeps trying on a full disk, because it may use the reserved space. */
-    bool may_write = !log->dir->space.full || log->owner.events.full == NULL;
-    if (!list_empty(&log->writer.batches) && may_write && file_cache_reserve(log)) {
-        submit_write(log);
+    if (write_queue_is_ready(log)) {
+        group_commit_schedule_write(log);
     }
     submit_rolls(log);
     retention_step(log);

@@ -24,7 +24,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { IOVS = 64, OPEN_PAUSE_MS = 5, OPEN_TIMEOUT_MS = 10000, LIST_BYTES = 16384 };
+enum { IOVS = 256, OPEN_PAUSE_MS = 5, OPEN_TIMEOUT_MS = 10000, LIST_BYTES = 16384 };
 
 struct os_file {
     /* Must be the first member, so that an env_file pointer can be cast to os_file. */
@@ -43,6 +43,11 @@ static struct os_file *os_file(struct env_file *file)
 int os_file_fd(const struct env_file *file)
 {
     return ((const struct os_file *)file)->fd;
+}
+
+const char *os_file_path(const struct env_file *file)
+{
+    return ((const struct os_file *)file)->path;
 }
 
 struct os *os_of_file(const struct env_file *file)
@@ -97,11 +102,8 @@ static void file_close(struct env_file *file)
     struct os_file *f = os_file(file);
     struct os *os = f->os;
     f->close = (struct env_job){.run = close_run, .done = close_done};
-    if (pthread_equal(pthread_self(), os->loop_thread) && !os->drained && is_deleted(f)) {
-        if (os->close_queue == NULL) {
-            os->close_queue = env_queue_open(&os->env, ENV_WORKER_READ);
-        }
-        env_job_submit(&os->env, os->close_queue, &f->close);
+    if (os_on_event_loop(os) && !os->drained && is_deleted(f)) {
+        os_file_job_submit(os, file, &f->close);
         return;
     }
     close_run(&f->close, &os->fs);

@@ -209,6 +209,7 @@ static void start_thread(struct network_threads *all)
     }
     *MEM_PUSH(all->items, all->count, all->capacity) = thread;
     os->env.conn_count += DESCRIPTORS_PER_THREAD;
+    os->inline_jobs = false; /* With cores to spare, the event loop is the resource to save. */
 }
 
 static struct network_thread *least_used_thread(const struct network_threads *all, size_t limit)

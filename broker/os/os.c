@@ -1,6 +1,6 @@
 /* The event loop. In each iteration libuv delivers frames, completed jobs and signals, on_prepare()
  * runs env's deferred callbacks and timers, and net flushes the queued output. The loop then waits
- * for I/O or the next timer. */
+ * for I/O or the next timer. One short disk job may run between two iterations (inline_job.c). */
 #include "broker/os/os.h"
 
 #include <errno.h>
@@ -21,6 +21,8 @@ enum { BUF_POOL_BYTES = 0 }; /* Reusing buffers would hide invalid accesses. */
 enum { BUF_POOL_BYTES = 32 << 20 };
 #endif
 
+enum { CALLBACK_PASSES_MAX = 4 };
+
 static int64_t thread_cpu_us(void)
 {
     struct timespec now;
@@ -36,7 +38,7 @@ static int64_t clock_ms(clockid_t clock)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static int64_t stopwatch_us(void)
+int64_t os_monotonic_us(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
@@ -45,7 +47,7 @@ static int64_t stopwatch_us(void)
 
 void os_update_clock(struct os *os)
 {
-    os->env.callback_start_us = stopwatch_us();
+    os->env.callback_start_us = os_monotonic_us();
     int64_t now = os->env.callback_start_us / 1000;
     ASSERT(now >= os->env.now_ms);
     os->env.now_ms = now;
@@ -72,6 +74,7 @@ static uint64_t os_random(struct env *env)
 static const struct env_ops os_ops = {
     .random = os_random,
     .queue_open = os_queue_open,
+    .set_bulk_threads = os_set_bulk_threads,
     .queue_close = os_queue_close,
     .job_submit = os_job_submit,
     .listen = os_listen,
@@ -120,10 +123,26 @@ static void set_wake(struct os *os, int64_t wait_ms)
 /* Runs on each iteration after os_stop(), until all jobs have completed and output is flushed. */
 static void drain_loop(struct os *os)
 {
-    uv_idle_stop(&os->idle);
+    if (os->inline_job == NULL) {
+        uv_idle_stop(&os->idle);
+    }
     if (os_network_drain(os) && os->outstanding == 0) {
         os->drained = true;
         uv_stop(&os->loop);
+    }
+}
+
+/* Runs the deferred callbacks and timers. One request causes a short chain of deferred callbacks,
+ * so a few passes run without polling for I/O, unless they take long. */
+static void run_callbacks(struct os *os)
+{
+    os_update_clock(os);
+    int64_t start_ms = os->env.now_ms;
+    for (int pass = 0; pass < CALLBACK_PASSES_MAX && !os->stopping &&
+                       os->env.now_ms - start_ms <= 1 && env_wait_ms(&os->env) == 0;
+         pass++) {
+        env_run_due(&os->env);
+        os_update_clock(os);
     }
 }
 
@@ -134,13 +153,9 @@ static void on_prepare(uv_prepare_t *prepare)
         drain_loop(os);
         return;
     }
-    os_update_clock(os);
-    os_workers_defer_wakeups(os);
-    env_run_due(&os->env);
+    run_callbacks(os);
     os_network_flush(os);
-    os_workers_wake(os);
-    os_update_clock(os);
-    set_wake(os, os->stopping ? 0 : env_wait_ms(&os->env));
+    set_wake(os, os->stopping || os->inline_job != NULL ? 0 : env_wait_ms(&os->env));
 }
 
 static void on_finished(uv_poll_t *poll, int status, int events)
@@ -224,10 +239,11 @@ struct os *os_open(struct logger *logger, struct err_text *text)
         return NULL;
     }
     env_init(&os->env, &os_ops, logger);
-    os->env.stopwatch_us = stopwatch_us;
+    os->env.stopwatch_us = os_monotonic_us;
     os->env.thread_cpu_us = thread_cpu_us;
     os->fs.ops = &os_fs_ops;
     os_syncs_init(os);
+    os->inline_jobs = true;
     os->loop_thread = pthread_self();
     os->env.open_files_max = os_raise_open_files(logger);
     init_handles(os);
@@ -257,7 +273,13 @@ int os_run(struct os *os)
 {
     ASSERT(!os->drained);
     while (!os->drained) {
-        uv_run(&os->loop, UV_RUN_DEFAULT);
+        uv_run(&os->loop, UV_RUN_ONCE);
+        if (os->inline_jobs) {
+            run_callbacks(os); /* These submit the writes of the requests that just arrived. */
+        }
+        if (os->inline_job != NULL) {
+            os_inline_run(os);
+        }
     }
     return os->code;
 }
@@ -287,9 +309,7 @@ void os_free(struct os *os)
         os_stop(os, 0);
         os_run(os);
     }
-    if (os->close_queue != NULL) {
-        os_queue_close(&os->env, os->close_queue);
-    }
+    os_inline_end(os);
     os_tls_free(os);
     os_workers_end(os);
     os_syncs_fini(os);

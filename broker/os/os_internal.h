@@ -3,6 +3,7 @@
 #define BROKER_OS_OS_INTERNAL_H
 
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <sys/stat.h>
 #include <uv.h>
@@ -28,17 +29,40 @@ enum {
 /* The thread pool for one kind of job. `lock` guards the fields that follow it. */
 struct os_thread_pool {
     struct os *os;
-    const char *name;
-    unsigned size;
-    unsigned started;          /* The number of threads started. Only the event loop uses this. */
-    unsigned deferred_wakeups; /* At most `size`. Only the event loop uses this. */
-    pthread_t threads[OS_THREADS_MAX];
+    char name[16];
+    int64_t inline_max_us; /* Short jobs run inline while their queue's mean time is below this. */
+    pthread_t *threads;    /* Only the event loop uses this array. */
+    size_t started;
+    size_t thread_capacity;
     pthread_mutex_t lock;
     pthread_cond_t work;
+    unsigned size; /* The number of jobs that may run at once. Only the event loop changes it. */
+    unsigned running_count;
     struct list ready_queues; /* Queues that have a waiting job and no running job. */
     unsigned idle_count;      /* The number of threads waiting for work. */
     unsigned signalled_count; /* Idle threads that were signalled but have not woken yet. */
     bool stopping;
+};
+
+enum standby_state {
+    STANDBY_IDLE,           /* The main thread runs the event loop. */
+    STANDBY_WATCHING,       /* The main thread runs a job, and the event loop is paused. */
+    STANDBY_RUNS_LOOP,      /* The job is slow, so the standby thread has taken over. */
+    STANDBY_RELEASING_LOOP, /* The job has returned, and the main thread waits for loop_released. */
+    STANDBY_STOPPING
+};
+
+/* The thread that runs the event loop while the main thread is in a slow job (inline_job.c). */
+struct os_standby {
+    _Atomic enum standby_state state;
+    uv_sem_t loop_released;
+    int timer_fd;
+    /* Only the main thread uses the remaining fields. */
+    bool started;
+    pthread_t thread;
+    int64_t deadline_us;
+    int64_t last_job_us;
+    sigset_t original_signal_mask;
 };
 
 struct os_conn {
@@ -94,12 +118,14 @@ struct os {
     size_t random_left;
 
     struct os_thread_pool pools[OS_POOLS];
-    bool defers_wakeups;
+    struct list disks;          /* The thread pools of each log directory. */
+    bool inline_jobs;           /* Short jobs may run on the main thread. */
+    struct env_job *inline_job; /* The job to run after this loop iteration, or NULL. */
+    struct os_standby standby;
     pthread_mutex_t done_lock;
-    struct list done;              /* Completed jobs; guarded by done_lock. */
-    size_t outstanding;            /* The number of submitted jobs whose `done` has not run yet. */
-    struct env_queue *close_queue; /* The queue that closes deleted files; created on demand. */
-    pthread_t loop_thread;
+    struct list done;   /* Completed jobs; guarded by done_lock. */
+    size_t outstanding; /* The number of submitted jobs whose `done` has not run yet. */
+    _Atomic pthread_t loop_thread;
     _Atomic size_t open_files;
 
     struct net *net;
@@ -114,20 +140,33 @@ struct os {
 
 /* Refreshes env's cached clocks. Call this before delivering an event. */
 void os_update_clock(struct os *os);
+int64_t os_monotonic_us(void);
 
 void os_workers_init(struct os *os);
 void os_workers_end(struct os *os); /* Joins the threads. No job may be outstanding. */
 void os_workers_deliver(struct os *os);
-/* Jobs that are submitted between these two calls share their thread wakeups. Waking a thread
- * costs about as much as a small write, and one loop iteration often writes to many logs. */
-void os_workers_defer_wakeups(struct os *os);
-void os_workers_wake(struct os *os);
+void os_wake_loop(const struct os *os); /* Thread-safe. */
+void os_job_run(struct os *os, struct env_job *job);
+void os_job_complete(struct os *os, struct env_job *job); /* Calls `done`. Event loop only. */
+/* Submits a job to the read threads of the log directory that contains `file`. Such jobs run in
+ * parallel. */
+void os_file_job_submit(struct os *os, const struct env_file *file, struct env_job *job);
+void os_set_bulk_threads(struct env *env, const char *dir_path, int threads);
 struct env_queue *os_pool_queue_open(struct os_thread_pool *pool);
-struct env_queue *os_queue_open(struct env *env, enum env_worker worker);
+struct env_queue *os_queue_open(struct env *env, enum env_worker worker, const char *dir_path);
 void os_queue_close(struct env *env, struct env_queue *queue);
 void os_job_submit(struct env *env, struct env_queue *queue, struct env_job *job);
 
+/* Makes `job` the next inline job. Returns false if it must go to a worker thread instead. */
+bool os_inline_offer(struct os *os, struct env_job *job);
+/* Runs and completes os->inline_job. The main thread calls this outside uv_run(). */
+void os_inline_run(struct os *os);
+void os_inline_end(struct os *os);
+/* Returns true if the calling thread owns the event loop's state. Returns false inside a job. */
+bool os_on_event_loop(const struct os *os);
+
 extern const struct env_fs_ops os_fs_ops;
+const char *os_file_path(const struct env_file *file);
 int os_file_fd(const struct env_file *file);
 struct os *os_of_file(const struct env_file *file);
 

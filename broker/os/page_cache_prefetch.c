@@ -136,9 +136,6 @@ bool os_file_prefetch(struct os *os, struct env_file *file, int64_t at, size_t s
     prefetch->at = at;
     prefetch->size = size;
     prefetch->wait = wait;
-    /* Each prefetch has its own queue, so that prefetches run in parallel. */
-    struct env_queue *queue = env_queue_open(&os->env, ENV_WORKER_READ);
-    env_job_submit(&os->env, queue, &prefetch->job);
-    env_queue_close(&os->env, queue);
+    os_file_job_submit(os, file, &prefetch->job);
     return true;
 }

@@ -1,4 +1,4 @@
-/* Worker thread pools.
+/* Worker thread pools. Each log directory has its own, and their threads start on demand.
  *
  * Each job belongs to a serial queue, which runs one job at a time. A pool's threads serve the
  * ready queues round-robin. A completed job is added to the shared done list before its queue runs
@@ -9,6 +9,7 @@
  *
  * Lock order: the pool's lock, then done_lock. */
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,7 +17,18 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { STACK_BYTES = 512 * 1024 };
+enum {
+    STACK_BYTES = 512 * 1024,
+    MEAN_JOBS = 8, /* A queue's mean run time follows roughly this many recent jobs. */
+    /* A longer job counts as this long, so that the mean recovers soon after one stall. */
+    SAMPLE_MAX_US = 10000
+};
+
+struct os_disk {
+    struct list node;
+    char *path; /* The log directory. */
+    struct os_thread_pool pools[ENV_WORKERS];
+};
 
 struct env_queue {
     struct list node; /* Entry in the pool's list of ready queues. */
@@ -24,19 +36,28 @@ struct env_queue {
     bool running;
     struct os_thread_pool *pool;
     /* The number of submitted jobs whose `done` callback has not run. Only the event-loop thread
-     * accesses this field and `closed`. */
+     * accesses this field and the next two. */
     size_t outstanding;
     bool closed;
+    bool has_short_job;
+    int64_t mean_run_us; /* Updated by the thread that runs a short job. */
 };
 
 static const struct {
     const char *name;
     unsigned size; /* The number of threads, or 0 for one per CPU. */
+    int64_t inline_max_us;
 } pool_specs[OS_POOLS] = {
-    [ENV_WORKER_META] = {"bnb-meta", 1},     [ENV_WORKER_APPEND] = {"bnb-append", 2},
-    [ENV_WORKER_COMMIT] = {"bnb-commit", 2}, [ENV_WORKER_READ] = {"bnb-read", 2},
-    [ENV_WORKER_BULK] = {"bnb-bulk", 0},     [ENV_WORKER_CPU] = {"bnb-cpu", 0},
-    [OS_POOL_TLS] = {"bnb-tls", 0},          [ENV_WORKER_HTTP] = {"bnb-http", 2},
+    [ENV_WORKER_META] = {"meta", 1, 0},
+    /* A write needs the CPU on any thread. A sync mostly waits, so its limit is lower. */
+    [ENV_WORKER_APPEND] = {"append", 2, 2000},
+    [ENV_WORKER_COMMIT] = {"commit", 2, 500},
+    [ENV_WORKER_READ] = {"read", 2, 0},
+    [ENV_WORKER_BULK] = {"bulk", 0, 0},
+    [ENV_WORKER_CPU] = {"cpu", 0, 0},
+    [ENV_WORKER_HTTP] = {"http", 2, 0},
+    [ENV_WORKER_LIFECYCLE] = {"logs", 2, 0},
+    [OS_POOL_TLS] = {"tls", 0, 0},
 };
 
 /* Adds a job to the done list. Returns true if the event loop must be woken. */
@@ -49,11 +70,27 @@ static bool push_completed(struct os *os, struct env_job *job)
     return first;
 }
 
-static void wake_loop(const struct os *os)
+void os_wake_loop(const struct os *os)
 {
     const uint64_t one = 1;
     ssize_t size = write(os->finished_fd, &one, sizeof one);
     ASSERT(size == sizeof one);
+}
+
+void os_job_run(struct os *os, struct env_job *job)
+{
+    int64_t start_us = job->is_short ? os_monotonic_us() : 0;
+    job->run(job, &os->fs);
+    if (job->is_short) {
+        int64_t run_us = os_monotonic_us() - start_us;
+        run_us = run_us < SAMPLE_MAX_US ? run_us : SAMPLE_MAX_US;
+        job->queue->mean_run_us += (run_us - job->queue->mean_run_us) / MEAN_JOBS;
+    }
+}
+
+static bool can_start_job(const struct os_thread_pool *pool)
+{
+    return !list_empty(&pool->ready_queues) && pool->running_count < pool->size;
 }
 
 /* Runs the next job of the first ready queue. The caller holds pool->lock, which is released while
@@ -67,19 +104,21 @@ static void run_one(struct os_thread_pool *pool)
     struct list *node = list_pop(&queue->jobs);
     struct env_job *job = CONTAINER_OF(node, struct env_job, node);
     queue->running = true;
+    pool->running_count++;
     pthread_mutex_unlock(&pool->lock);
 
-    job->run(job, &pool->os->fs);
+    os_job_run(pool->os, job);
 
     pthread_mutex_lock(&pool->lock);
     queue->running = false;
+    pool->running_count--;
     if (!list_empty(&queue->jobs)) {
         list_push(&pool->ready_queues, &queue->node);
     }
     if (push_completed(pool->os, job)) {
         /* Unlock first, so that the woken loop can submit another job without blocking. */
         pthread_mutex_unlock(&pool->lock);
-        wake_loop(pool->os);
+        os_wake_loop(pool->os);
         pthread_mutex_lock(&pool->lock);
     }
 }
@@ -89,7 +128,7 @@ static void *worker_main(void *arg)
     struct os_thread_pool *pool = arg;
     pthread_mutex_lock(&pool->lock);
     for (;;) {
-        while (list_empty(&pool->ready_queues) && !pool->stopping) {
+        while (!can_start_job(pool) && !pool->stopping) {
             pool->idle_count++;
             pthread_cond_wait(&pool->work, &pool->lock);
             pool->idle_count--;
@@ -114,21 +153,17 @@ static int start_thread(struct os_thread_pool *pool)
     pthread_attr_init(&attr);
     pthread_attr_setstacksize(&attr, STACK_BYTES);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    int rc = pthread_create(&pool->threads[pool->started], &attr, worker_main, pool);
+    pthread_t thread;
+    int rc = pthread_create(&thread, &attr, worker_main, pool);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     pthread_attr_destroy(&attr);
     if (rc == 0) {
-        pthread_setname_np(pool->threads[pool->started], pool->name);
-        pool->started++;
+        pthread_setname_np(thread, pool->name);
+        *MEM_PUSH(pool->threads, pool->started, pool->thread_capacity) = thread;
     } else {
         logger_warn(pool->os->env.logger, "cannot start thread %s: %s", pool->name, strerror(rc));
     }
     return rc;
-}
-
-struct env_queue *os_queue_open(struct env *env, enum env_worker worker)
-{
-    return os_pool_queue_open(&((struct os *)env)->pools[worker]);
 }
 
 struct env_queue *os_pool_queue_open(struct os_thread_pool *pool)
@@ -181,8 +216,13 @@ void os_job_submit(struct env *env, struct env_queue *queue, struct env_job *job
     struct os *os = (struct os *)env;
     struct os_thread_pool *pool = queue->pool;
     ASSERT(!queue->closed && !os->drained);
+    ASSERT(queue->outstanding == 0 || (!job->is_short && !queue->has_short_job));
     os->outstanding++;
     queue->outstanding++;
+    queue->has_short_job = job->is_short;
+    if (job->is_short && queue->mean_run_us < pool->inline_max_us && os_inline_offer(os, job)) {
+        return;
+    }
 
     pthread_mutex_lock(&pool->lock);
     list_push(&queue->jobs, &job->node);
@@ -190,26 +230,20 @@ void os_job_submit(struct env *env, struct env_queue *queue, struct env_job *job
         list_push(&pool->ready_queues, &queue->node);
     }
     pthread_mutex_unlock(&pool->lock);
-    if (!os->defers_wakeups) {
-        wake_worker(pool);
-    } else if (pool->deferred_wakeups < pool->size) {
-        pool->deferred_wakeups++;
-    }
+    wake_worker(pool);
 }
 
-void os_workers_defer_wakeups(struct os *os)
+void os_job_complete(struct os *os, struct env_job *job)
 {
-    os->defers_wakeups = true;
-}
-
-void os_workers_wake(struct os *os)
-{
-    os->defers_wakeups = false;
-    for (int i = 0; i < OS_POOLS; i++) {
-        for (; os->pools[i].deferred_wakeups > 0; os->pools[i].deferred_wakeups--) {
-            wake_worker(&os->pools[i]);
-        }
+    struct env_queue *queue = job->queue;
+    ASSERT(os->outstanding > 0 && queue->outstanding > 0);
+    os->outstanding--;
+    queue->outstanding--;
+    if (queue->closed && queue->outstanding == 0) {
+        mem_free(queue);
     }
+    os_update_clock(os);
+    job->done(job);
 }
 
 void os_workers_deliver(struct os *os)
@@ -221,16 +255,7 @@ void os_workers_deliver(struct os *os)
     pthread_mutex_unlock(&os->done_lock);
     struct list *node;
     while ((node = list_pop(&batch)) != NULL) {
-        struct env_job *job = CONTAINER_OF(node, struct env_job, node);
-        struct env_queue *queue = job->queue;
-        ASSERT(os->outstanding > 0 && queue->outstanding > 0);
-        os->outstanding--;
-        queue->outstanding--;
-        if (queue->closed && queue->outstanding == 0) {
-            mem_free(queue);
-        }
-        os_update_clock(os);
-        job->done(job);
+        os_job_complete(os, CONTAINER_OF(node, struct env_job, node));
     }
 }
 
@@ -242,37 +267,109 @@ static unsigned default_pool_size(void)
     return processors < 2 ? 2 : processors > OS_THREADS_MAX ? OS_THREADS_MAX : processors;
 }
 
-void os_workers_init(struct os *os)
+static void pools_init(struct os *os, struct os_thread_pool *pools, int count, const char *suffix)
 {
-    pthread_mutex_init(&os->done_lock, NULL);
-    list_init(&os->done);
-    for (int i = 0; i < OS_POOLS; i++) {
-        struct os_thread_pool *pool = &os->pools[i];
+    for (int i = 0; i < count; i++) {
+        struct os_thread_pool *pool = &pools[i];
         pool->os = os;
-        pool->name = pool_specs[i].name;
+        snprintf(pool->name, sizeof pool->name, "bnb-%.6s%.5s", pool_specs[i].name, suffix);
         pool->size = pool_specs[i].size > 0 ? pool_specs[i].size : default_pool_size();
-        ASSERT(pool->size >= 1 && pool->size <= OS_THREADS_MAX);
+        pool->inline_max_us = pool_specs[i].inline_max_us;
         pthread_mutex_init(&pool->lock, NULL);
         pthread_cond_init(&pool->work, NULL);
         list_init(&pool->ready_queues);
     }
 }
 
-void os_workers_end(struct os *os)
+static void pools_end(struct os_thread_pool *pools, int count)
 {
-    ASSERT(os->outstanding == 0);
-    for (int i = 0; i < OS_POOLS; i++) {
-        struct os_thread_pool *pool = &os->pools[i];
+    for (int i = 0; i < count; i++) {
+        struct os_thread_pool *pool = &pools[i];
         pthread_mutex_lock(&pool->lock);
         pool->stopping = true;
         pthread_cond_broadcast(&pool->work);
         pthread_mutex_unlock(&pool->lock);
-        for (unsigned t = 0; t < pool->started; t++) {
+        for (size_t t = 0; t < pool->started; t++) {
             pthread_join(pool->threads[t], NULL);
         }
         ASSERT(list_empty(&pool->ready_queues));
+        mem_free(pool->threads);
         pthread_mutex_destroy(&pool->lock);
         pthread_cond_destroy(&pool->work);
+    }
+}
+
+/* Thread names end in the number of their log directory, in the order of first use. */
+static struct os_disk *find_or_add_disk(struct os *os, const char *dir_path)
+{
+    int number = 0;
+    LIST_FOREACH(node, &os->disks) {
+        struct os_disk *disk = CONTAINER_OF(node, struct os_disk, node);
+        if (strcmp(disk->path, dir_path) == 0) {
+            return disk;
+        }
+        number++;
+    }
+    char suffix[16];
+    snprintf(suffix, sizeof suffix, "-%d", number);
+    struct os_disk *disk = mem_zalloc(sizeof *disk);
+    disk->path = mem_strdup(dir_path);
+    pools_init(os, disk->pools, ENV_WORKERS, suffix);
+    list_push(&os->disks, &disk->node);
+    return disk;
+}
+
+struct env_queue *os_queue_open(struct env *env, enum env_worker worker, const char *dir_path)
+{
+    struct os *os = (struct os *)env;
+    return os_pool_queue_open(dir_path == NULL ? &os->pools[worker]
+                                               : &find_or_add_disk(os, dir_path)->pools[worker]);
+}
+
+void os_set_bulk_threads(struct env *env, const char *dir_path, int threads)
+{
+    struct os_disk *disk = find_or_add_disk((struct os *)env, dir_path);
+    struct os_thread_pool *pool = &disk->pools[ENV_WORKER_BULK];
+    pthread_mutex_lock(&pool->lock);
+    pool->size = threads > 0 ? (unsigned)threads : default_pool_size();
+    pthread_mutex_unlock(&pool->lock);
+}
+
+void os_file_job_submit(struct os *os, const struct env_file *file, struct env_job *job)
+{
+    const char *path = os_file_path(file);
+    struct os_thread_pool *pools = os->pools;
+    size_t longest = 0;
+    LIST_FOREACH(node, &os->disks) {
+        struct os_disk *disk = CONTAINER_OF(node, struct os_disk, node);
+        size_t length = strlen(disk->path);
+        if (length > longest && strncmp(path, disk->path, length) == 0 && path[length] == '/') {
+            longest = length;
+            pools = disk->pools;
+        }
+    }
+    struct env_queue *queue = os_pool_queue_open(&pools[ENV_WORKER_READ]);
+    env_job_submit(&os->env, queue, job);
+    env_queue_close(&os->env, queue);
+}
+
+void os_workers_init(struct os *os)
+{
+    pthread_mutex_init(&os->done_lock, NULL);
+    list_init(&os->done);
+    list_init(&os->disks);
+    pools_init(os, os->pools, OS_POOLS, "");
+}
+
+void os_workers_end(struct os *os)
+{
+    ASSERT(os->outstanding == 0);
+    pools_end(os->pools, OS_POOLS);
+    LIST_FOREACH(node, &os->disks) {
+        struct os_disk *disk = CONTAINER_OF(node, struct os_disk, node);
+        pools_end(disk->pools, ENV_WORKERS);
+        mem_free(disk->path);
+        mem_free(disk);
     }
     pthread_mutex_destroy(&os->done_lock);
 }

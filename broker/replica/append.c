@@ -68,6 +68,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
         return reject_append(append, KAFKA_NOT_ENOUGH_REPLICAS, NULL);
     }
     struct log_append_result result = {0};
+    log_set_has_followers(replica->log, replica->replica_count > 1);
     if (append->from_coordinator) {
         log_append_as_coordinator(replica->log, buf, offset, size, replica->leader_epoch, &result);
     } else {

@@ -281,6 +281,7 @@ static bool append_records(struct replica *replica, const struct wire_records *r
     int64_t next = before;
     size_t size = size_up_to_epoch(records, replica->leader_epoch);
     struct buf *buf = records_buffer(records, frame, &offset);
+    log_set_has_followers(replica->log, false);
     enum err error = log_append_as_follower(replica->log, buf, offset, size, &next, &text);
     buf_unref(buf);
     counters_add(replica->manager->env->counters, COUNTER_REPLICATION_BYTES_IN, (int64_t)size);

@@ -421,7 +421,7 @@ static void submit_step(struct log *log)
     ASSERT(log->cleaning.state == CLEANING_PAUSED || log->cleaning.state == CLEANING_SWAP_PAUSED);
     log->cleaning.state = log_is_swapping(log) ? CLEANING_SWAP_RUNNING : CLEANING_RUNNING;
     if (dir->cleaner.queue == NULL) {
-        dir->cleaner.queue = env_queue_open(dir->env, ENV_WORKER_BULK);
+        dir->cleaner.queue = env_disk_queue_open(dir->env, ENV_WORKER_BULK, dir->path);
     }
     task_submit(&task->task, dir->cleaner.queue);
 }

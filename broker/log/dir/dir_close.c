@@ -128,7 +128,9 @@ void log_dir_free(struct log_dir *dir)
     sync_group_fini(&dir->epoch_writer);
     for (int i = 0; i < ENV_WORKERS; i++) {
         sync_group_fini(&dir->committers[i]);
+        sync_group_fini(&dir->writers[i]);
     }
+    pending_batches_free_spare(dir);
     struct dir_entry *entry = NULL;
     struct dir_entry *next = NULL;
     HASH_ITER(hh, dir->entries, entry, next)

@@ -457,17 +457,20 @@ struct log_dir *log_dir_open(struct env *env, const char *path,
     list_init(&dir->files.waiting_logs);
     dir->files.limit = OPEN_FILES_DEFAULT;
     list_init(&dir->deletions);
+    list_init(&dir->appends.spare_batches);
     env_post_init(&dir->close.post, dir_close_step);
     dir_init_checkpoints(dir);
-    sync_group_init(&dir->partition_creator, dir, &partition_create_ops, ENV_WORKER_APPEND);
+    sync_group_init(&dir->partition_creator, dir, &partition_create_ops, ENV_WORKER_LIFECYCLE);
     sync_group_init(&dir->epoch_writer, dir, &epoch_checkpoint_ops, ENV_WORKER_BULK);
     cleaner_init(dir);
     dir->checkpoints.high_watermark_interval_ms = HIGH_WATERMARK_CHECKPOINT_MS;
     dir->checkpoints.recovery_interval_ms = RECOVERY_CHECKPOINT_MS;
-    dir->checkpoint_queue = env_queue_open(env, ENV_WORKER_COMMIT);
-    dir->bulk_queue = env_queue_open(env, ENV_WORKER_BULK);
+    dir->checkpoint_queue = env_disk_queue_open(env, ENV_WORKER_COMMIT, dir->path);
+    dir->bulk_queue = env_disk_queue_open(env, ENV_WORKER_BULK, dir->path);
     for (int i = 0; i < ENV_WORKERS; i++) {
         sync_group_init(&dir->committers[i], dir, &group_commit_ops, (enum env_worker)i);
+        sync_group_init(&dir->writers[i], dir, &group_write_ops,
+                        i == ENV_WORKER_META ? ENV_WORKER_META : ENV_WORKER_APPEND);
     }
     dir_submit_open(dir);
     return dir;

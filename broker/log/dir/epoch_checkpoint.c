@@ -65,7 +65,7 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
     return e;
 }
 
-static void finish_item(struct log *log, const struct sync_item *item, enum err error)
+static void finish_item(struct log *log, struct sync_item *item, enum err error)
 {
     /* If the log was truncated while leader-epoch-checkpoint was being written, the file may be
      * stale and must be written again. */

@@ -130,18 +130,6 @@ void file_cache_on_sync(struct log *log)
     wake_waiting_logs(log->dir);
 }
 
-/* Returns true if writing the queued batches requires opening a file. */
-static bool needs_open(const struct log *log)
-{
-    LIST_FOREACH(node, &log->writer.batches) {
-        const struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
-        if (pending->segment->file == NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Schedules a sync of every log regardless of flush.messages, because only synced files can be
  * evicted from the cache. */
 static void sync_all_logs(struct log_dir *dir)
@@ -174,7 +162,7 @@ bool file_cache_reserve(struct log *log)
     ASSERT(!log->writer.file_reserved);
     bool granted = log->writer.file_granted;
     log->writer.file_granted = false;
-    bool opens = needs_open(log);
+    bool opens = write_queue_first(log)->segment->file == NULL;
     /* If other logs are waiting to open a file, queue behind them even if this log's file is
      * already open. Otherwise busy logs would never give up their files. A log that is closing does
      * not queue. */

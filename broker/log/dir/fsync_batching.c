@@ -18,14 +18,14 @@ static void round_release(struct task *task)
     struct sync_round *round = CONTAINER_OF(task, struct sync_round, task);
     for (size_t i = 0; i < round->item_count; i++) {
         struct sync_item *item = &round->items[i];
-        for (size_t k = 0; k < item->file_count; k++) {
-            env_file_unref(item->files[k]);
-        }
-        mem_free(item->files);
+        segment_write_release(task->dir, &item->write);
         mem_free(item->path);
         bytes_free(&item->content);
     }
-    mem_free(round->items);
+    for (size_t i = 0; i < round->file_count; i++) {
+        env_file_unref(round->files[i]);
+    }
+    mem_free(round->files);
     env_file_unref(round->lock);
 }
 
@@ -70,24 +70,38 @@ static void start_round(struct env_post *post)
         return;
     }
     if (group->queue == NULL) {
-        group->queue = env_queue_open(dir->env, group->worker);
+        group->queue = env_disk_queue_open(dir->env, group->worker, dir->path);
     }
-    struct sync_round *round = task_new(sizeof *round, dir, NULL, &task_ops);
-    size_t sync_count = 0;
-    while (!list_empty(&group->waiting) && round->item_count < ops->max_items) {
+    size_t limit = 0;
+    for (struct list *node = group->waiting.next; node != &group->waiting && limit < ops->max_items;
+         node = node->next) {
+        limit++;
+    }
+    struct sync_round *round =
+        task_new(sizeof *round + limit * sizeof round->items[0], dir, NULL, &task_ops);
+    size_t path_count = 0;
+    while (!list_empty(&group->waiting) && round->item_count < limit) {
         struct sync_member *member = CONTAINER_OF(group->waiting.next, struct sync_member, node);
-        struct sync_item item = {.member = member, .generation = member->log->generation};
+        struct sync_item *item = &round->items[round->item_count];
+        *item = (struct sync_item){
+            .round = round, .member = member, .generation = member->log->generation};
         sync_group_leave(member);
-        if (ops->prepare(member->log, &item)) {
+        if (ops->prepare(member->log, item)) {
+            ASSERT(member->state == SYNC_IDLE);
             member->state = SYNC_RUNNING;
-            sync_count += item.file_count + (item.path != NULL);
-            *MEM_PUSH(round->items, round->item_count, round->item_capacity) = item;
+            path_count += item->path != NULL;
+            round->item_count++;
         }
     }
     round->group = group;
-    round->lock = dir_prefers_sync_all(dir, sync_count) ? env_file_ref(dir->lock) : NULL;
+    round->lock =
+        dir_prefers_sync_all(dir, round->file_count + path_count) ? env_file_ref(dir->lock) : NULL;
     group->running = true;
-    task_submit(&round->task, group->queue);
+    if (ops->is_short != NULL && ops->is_short(dir)) {
+        env_job_submit_short(dir->env, group->queue, &round->task.base.job);
+    } else {
+        task_submit(&round->task, group->queue);
+    }
 }
 
 void sync_group_init(struct sync_group *group, struct log_dir *dir,

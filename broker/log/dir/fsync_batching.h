@@ -1,18 +1,20 @@
 /* A sync group collects the disk work of many logs and runs it as one job (a "round"), so that the
- * logs can share one syncfs call. Group commit, partition creation and leader epoch checkpoints
- * each use a sync group.
+ * logs can share one completion and one syncfs call. Writes, group commit, partition creation and
+ * leader epoch checkpoints each use a sync group.
  *
  * A group runs one job at a time. Logs that join while it runs are handled by the next job. */
 #ifndef BROKER_LOG_DIR_FSYNC_BATCHING_H
 #define BROKER_LOG_DIR_FSYNC_BATCHING_H
 
+#include "broker/log/dir/group_write.h"
 #include "broker/log/io_job.h"
 #include "common/base/buf.h"
 
 enum {
     /* If at least this many files need an fsync, a single syncfs call is used instead. */
     SYNCFS_MIN_FILES = 4,
-    SYNC_ROUND_MAX_LOGS = 1024 /* maximum number of logs for which one job creates files */
+    SYNC_ROUND_MAX_LOGS =
+        1024 /* maximum number of logs for which one job creates or writes files */
 };
 
 enum sync_state { SYNC_IDLE, SYNC_QUEUED, SYNC_RUNNING };
@@ -24,28 +26,29 @@ struct sync_member {
     struct log *log;
 };
 
-/* One log's share of a batched sync job. The job owns `path`, `content` and `files`. */
+/* One log's share of a batched sync job. The job owns `path`, `content` and `write`. */
 struct sync_item {
+    struct sync_round *round;
     struct sync_member *member; /* must not be accessed from the worker thread */
     /* log->generation when the job started. If it differs afterwards, the log was truncated
      * meanwhile. */
     uint32_t generation;
-    int64_t end_offset;      /* the job makes the log's data below this offset durable */
-    char *path;              /* the file or directory to create or sync; may be NULL */
-    struct bytes content;    /* the content of the file to create */
-    struct env_file **files; /* open files to sync */
-    size_t file_count;
-    size_t file_capacity;
+    int64_t end_offset;   /* the job makes the log's data below this offset durable */
+    char *path;           /* the file or directory to create or sync; may be NULL */
+    struct bytes content; /* the content of the file to create */
+    struct segment_write write;
     bool has_segments; /* set by the job if the new partition's directory already has segments */
 };
 
 struct sync_round {
     struct task task;
     struct sync_group *group;
-    struct env_file *lock; /* the descriptor for syncfs; NULL to sync each file separately */
-    struct sync_item *items;
+    struct env_file *lock;   /* the descriptor for syncfs; NULL to sync each file separately */
+    struct env_file **files; /* counted references to the open files to sync */
+    size_t file_count;
+    size_t file_capacity;
     size_t item_count;
-    size_t item_capacity;
+    struct sync_item items[];
 };
 
 struct sync_group_ops {
@@ -56,6 +59,8 @@ struct sync_group_ops {
     /* Returns true if the next sync job must wait, for example because the disk is full. May be
      * NULL. */
     bool (*is_blocked)(const struct log_dir *dir);
+    /* Returns true if the next job is suitable for env_job_submit_short(). May be NULL. */
+    bool (*is_short)(const struct log_dir *dir);
     /* Fills `item` with the files to write or sync for `log`. Returns false if the log has nothing
      * to do. */
     bool (*prepare)(struct log *log, struct sync_item *item);
@@ -63,7 +68,7 @@ struct sync_group_ops {
     enum err (*run)(struct sync_round *round, struct env_fs *fs, struct err_text *text);
     /* Called on the event loop for each log when the job has finished. It may queue the log
      * again. */
-    void (*finish)(struct log *log, const struct sync_item *item, enum err error);
+    void (*finish)(struct log *log, struct sync_item *item, enum err error);
 };
 
 struct sync_group {

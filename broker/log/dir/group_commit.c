@@ -5,11 +5,21 @@
  * files and any directories with new files, or calls syncfs once if that replaces at least
  * SYNCFS_MIN_FILES syncs. The recorded offsets then become the durable end offsets.
  *
+ * Under light load the same job first writes the queued batches (group_write.c), so an append
+ * needs one job and one completion.
+ *
  * Failure modes: a failed sync cannot be retried safely, so the directory goes offline. If a log is
  * truncated during the job, its recorded offset is discarded and its files are marked dirty
  * again. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
+
+enum {
+    /* With more unwritten bytes in a directory, writing them takes about as long as a sync. They
+     * then get their own round, which overlaps with the sync of earlier writes. */
+    COMBINED_WRITE_MAX_BYTES = 256 << 10,
+    UNSYNCED_ACTIVITY_MS = 1000
+};
 
 static void check_commit(const struct log *log)
 {
@@ -17,35 +27,65 @@ static void check_commit(const struct log *log)
     ASSERT(log->commit.sync.state != SYNC_QUEUED || !log->failed);
 }
 
-static enum err run_round(struct sync_round *round, struct env_fs *fs, struct err_text *text)
+static enum err sync_files(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
     if (round->lock != NULL) {
         return sync_all(fs, round->lock, text);
     }
     enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < round->file_count; i++) {
+        e = segment_sync(fs, round->files[i], text);
+    }
     for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
-        struct sync_item *item = &round->items[i];
-        for (size_t k = 0; e == ERR_NONE && k < item->file_count; k++) {
-            e = segment_sync(fs, item->files[k], text);
-        }
-        if (e == ERR_NONE && item->path != NULL) {
-            e = env_fs_sync_dir(fs, item->path, text);
+        if (round->items[i].path != NULL) {
+            e = env_fs_sync_dir(fs, round->items[i].path, text);
         }
     }
     return e;
 }
 
-/* Adds the log's unsynced segment files to `item`. If one of them is newly created, the partition
- * directory is synced too. */
+static enum err run_round(struct sync_round *round, struct env_fs *fs, struct err_text *text)
+{
+    enum err e = segment_writes_run(round, fs, text);
+    return e == ERR_NONE ? sync_files(round, fs, text) : e;
+}
+
+/* Returns true if a group commit may write the log's queued batches. They then become readable only
+ * after the sync, so no producer or follower may be waiting for the write alone. The file must be
+ * open, because the files to sync are listed before the job starts. */
+static bool can_combine_write(const struct log *log)
+{
+    return log->config.flush_messages == 1 && !log->writer.has_followers &&
+           log->state == LOG_OPEN && !log_is_truncating(log) &&
+           log->writer.sync.state == SYNC_IDLE && write_queue_first(log)->segment->file != NULL &&
+           log->dir->appends.unwritten_bytes <= COMBINED_WRITE_MAX_BYTES &&
+           list_empty(&log->dir->files.waiting_logs);
+}
+
+static void join_write_round(struct log *log)
+{
+    sync_group_join(&log->dir->writers[log->commit.worker], &log->writer.sync);
+}
+
+/* Adds the log's unsynced segment files to the round. If one of them is newly created, the
+ * partition directory is synced too. */
 static bool prepare_item(struct log *log, struct sync_item *item)
 {
+    struct sync_round *round = item->round;
+    if (write_queue_is_ready(log) && list_empty(&log->writer.file_wait_node)) {
+        if (can_combine_write(log) && segment_write_prepare(log, item)) {
+            item->write.segment->dirty = true;
+        } else {
+            join_write_round(log);
+        }
+    }
     item->end_offset = log->written;
     log->commit.end_offset = log->written;
     log->commit.unsynced_since_ms = -1;
     for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (segment->dirty && segment->file != NULL) {
-            *MEM_PUSH(item->files, item->file_count, item->file_capacity) =
+            *MEM_PUSH(round->files, round->file_count, round->file_capacity) =
                 env_file_ref(segment->file);
             segment->dirty = false;
             if (segment->name_dirty) {
@@ -57,6 +97,7 @@ static bool prepare_item(struct log *log, struct sync_item *item)
         }
         ASSERT(!segment->dirty);
     }
+    ASSERT(item->write.segment == NULL || !item->write.segment->dirty);
     return true;
 }
 
@@ -71,11 +112,14 @@ static void mark_dirty_again(struct log *log)
     }
 }
 
-static void finish_item(struct log *log, const struct sync_item *item, enum err error)
+static void finish_item(struct log *log, struct sync_item *item, enum err error)
 {
     (void)error; /* A failed sync has already taken the log offline (log->failed). */
     if (log->state != LOG_OPEN) {
         env_post(log->env, &log->closing.post);
+    }
+    if (item->write.segment != NULL && segment_write_finish(log, item, true)) {
+        item->end_offset = item->write.end_offset;
     }
     if (log->failed) {
         return;
@@ -96,6 +140,25 @@ static void join_round(struct log *log)
 {
     env_timer_cancel(log->env, &log->commit.flush_timer);
     sync_group_join(&log->dir->committers[log->commit.worker], &log->commit.sync);
+}
+
+void group_commit_schedule_write(struct log *log)
+{
+    struct log_dir *dir = log->dir;
+    if (log->config.flush_messages > 1) {
+        dir->appends.last_unsynced_ms = env_now_ms(log->env);
+    }
+    if (can_combine_write(log) && log->commit.sync.state != SYNC_RUNNING &&
+        !dir->committers[log->commit.worker].running) {
+        join_round(log);
+    } else {
+        join_write_round(log);
+    }
+}
+
+void log_set_has_followers(struct log *log, bool has_followers)
+{
+    log->writer.has_followers = has_followers;
 }
 
 void log_set_separate_commit(struct log *log, bool separate)
@@ -173,8 +236,15 @@ void group_commit_cancel(struct log *log)
     env_timer_cancel(log->env, &log->commit.flush_timer);
 }
 
-const struct sync_group_ops group_commit_ops = {.error_prefix = "sync",
+/* A short job may pause the event loop, and logs that do not sync must not wait for a sync. */
+static bool is_short(const struct log_dir *dir)
+{
+    return env_now_ms(dir->env) - dir->appends.last_unsynced_ms >= UNSYNCED_ACTIVITY_MS;
+}
+
+const struct sync_group_ops group_commit_ops = {.error_prefix = "group commit",
                                                 .max_items = SIZE_MAX,
+                                                .is_short = is_short,
                                                 .prepare = prepare_item,
                                                 .run = run_round,
                                                 .finish = finish_item};

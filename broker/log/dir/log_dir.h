@@ -84,6 +84,14 @@ struct file_cache {
     struct env_timer retry_timer;
 };
 
+/* The state that the write queues of a directory share. */
+struct dir_appends {
+    int64_t unwritten_bytes;
+    int64_t last_unsynced_ms; /* when a log with flush.messages above 1 last had batches to write */
+    struct list spare_batches; /* unused instances of struct pending_batch */
+    int spare_count;
+};
+
 struct disk_space {
     int64_t free_bytes; /* last measured free space, minus the bytes appended since */
     int64_t total_bytes;
@@ -172,6 +180,9 @@ struct log_dir {
     struct env_queue *checkpoint_queue;
     struct env_queue *bulk_queue; /* job queue for opening, renaming and deleting directories */
 
+    struct dir_appends appends;
+    /* Both arrays are indexed by the commit worker of a log. */
+    struct sync_group writers[ENV_WORKERS];
     struct sync_group committers[ENV_WORKERS];
     struct sync_group partition_creator;
     struct sync_group epoch_writer;
@@ -298,7 +309,10 @@ void disk_space_stop_polling(struct log_dir *dir);
 /* Schedules a sync of the log's unsynced records according to flush.messages and flush.ms. */
 void group_commit_schedule(struct log *log);
 void group_commit_cancel(struct log *log);
+/* Queues the log for the round that will write its batches: a group commit or a write round. */
+void group_commit_schedule_write(struct log *log);
 
+extern const struct sync_group_ops group_write_ops;
 extern const struct sync_group_ops group_commit_ops;
 extern const struct sync_group_ops partition_create_ops;
 extern const struct sync_group_ops epoch_checkpoint_ops;

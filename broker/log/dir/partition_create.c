@@ -83,7 +83,7 @@ static void reject_existing_directory(struct log *log)
     log_fail_alone(log, ERR_EXISTS, &text);
 }
 
-static void finish_item(struct log *log, const struct sync_item *item, enum err error)
+static void finish_item(struct log *log, struct sync_item *item, enum err error)
 {
     ASSERT(!log->creation.done);
     if (error == ERR_NONE && item->has_segments) {

@@ -250,7 +250,7 @@ struct sim_task {
     int64_t write_at;
 };
 
-struct env_queue *sim_queue_open(struct env *env, enum env_worker worker);
+struct env_queue *sim_queue_open(struct env *env, enum env_worker worker, const char *dir_path);
 void sim_queue_close(struct env *env, struct env_queue *queue);
 void sim_job_submit(struct env *env, struct env_queue *queue, struct env_job *job);
 void sim_jobs_init(struct sim_node *node);

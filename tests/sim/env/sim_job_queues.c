@@ -19,8 +19,9 @@ void sim_jobs_init(struct sim_node *node)
     }
 }
 
-struct env_queue *sim_queue_open(struct env *env, enum env_worker worker)
+struct env_queue *sim_queue_open(struct env *env, enum env_worker worker, const char *dir_path)
 {
+    (void)dir_path; /* The log directories of a simulated node share their threads. */
     struct sim_node *node = sim_node_of(env);
     struct env_queue *queue = mem_zalloc(sizeof *queue);
     queue->worker = worker;

@@ -36,8 +36,9 @@ static void fill_up(struct log_fixture *fx)
 static void test_full_and_freed(void **state)
 {
     (void)state;
-    /* With this seed, the first operation to run out of disk space is a segment write. */
     struct log_fixture *fx = fixture_new(6);
+    /* Without rolls, the first operation to run out of disk space is a segment write. */
+    fx->config.segment_bytes = 1 << 20;
     assert_true(fixture_open(fx));
     log_begin_epoch(fx->log, 0);
     sim_disk_limit(fx->node, 40000);

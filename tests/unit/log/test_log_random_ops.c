@@ -341,6 +341,7 @@ static void run_random_action(struct partition *p)
     } else if (action == 56 && random_below(p->scenario, 2) == 0) {
         delete_log(p);
     } else if (action == 57) {
+        log_set_has_followers(p->log, random_below(p->scenario, 2) == 0);
         log_set_separate_commit(p->log, random_below(p->scenario, 2) == 0);
     } else if (action < 62) {
         retry_last_batch(p);

@@ -128,7 +128,7 @@ static void test_few_partitions(void **state)
     }
 }
 
-/* When many partitions are written at once, they must share a few syncfs calls instead of needing
+/* When many partitions are written at once, they must share one syncfs call instead of needing
  * one fdatasync each. */
 static void test_many_partitions(void **state)
 {
@@ -139,10 +139,75 @@ static void test_many_partitions(void **state)
         print_message("%d partitions: %d writes, %d fdatasync calls, %d syncfs calls\n", counts[i],
                       (int)c.of[SIM_WRITE], (int)c.of[SIM_SYNC], (int)c.of[SIM_SYNC_ALL]);
         assert_int_equal(c.of[SIM_WRITE], counts[i]);
-        assert_true(c.of[SIM_SYNC_ALL] >= 1);
-        assert_true(c.of[SIM_SYNC] + c.of[SIM_SYNC_ALL] < 2 * SYNCFS_MIN_FILES);
-        assert_int_equal(c.all, c.of[SIM_WRITE] + c.of[SIM_SYNC] + c.of[SIM_SYNC_ALL]);
+        assert_int_equal(c.of[SIM_SYNC_ALL], 1);
+        assert_int_equal(c.all, counts[i] + 1);
     }
+}
+
+/* Opens two logs, and starts an append to the first whose sync takes ten seconds. */
+static void start_slow_sync(struct log_set *s, bool has_followers)
+{
+    log_set_open(s, 1, 2);
+    sim_disk_latency(s->fx->node, SIM_SYNC, (struct sim_latency){10000000, 10000000, 0, 0});
+    log_set_has_followers(s->logs[0], has_followers);
+    append_to(s, 0);
+}
+
+static void assert_written_before_sync(struct log_set *s, int i)
+{
+    assert_true(fixture_run(s->fx, 500));
+    assert_int_equal(log_end(s->logs[i]), log_assigned_end(s->logs[i]));
+    assert_true(log_durable_end(s->logs[i]) < log_end(s->logs[i]));
+}
+
+static void test_small_append_is_written_and_synced_by_one_job(void **state)
+{
+    (void)state;
+    struct log_set s;
+    start_slow_sync(&s, false);
+    assert_true(fixture_run(s.fx, 500));
+    assert_true(s.logs[0]->writer.busy && s.logs[0]->commit.sync.state == SYNC_RUNNING);
+    assert_true(log_durable_end(s.logs[0]) < log_assigned_end(s.logs[0]));
+    wait_durable(&s);
+    log_set_free(&s);
+}
+
+static void test_followers_can_read_during_the_sync(void **state)
+{
+    (void)state;
+    struct log_set s;
+    start_slow_sync(&s, true);
+    assert_written_before_sync(&s, 0);
+    log_set_free(&s);
+}
+
+static void test_unsynced_log_does_not_wait_for_another_sync(void **state)
+{
+    (void)state;
+    struct log_set s;
+    start_slow_sync(&s, false);
+    struct log_config config = s.fx->config;
+    config.flush_messages = INT64_MAX;
+    log_configure(s.logs[1], &config);
+    for (int i = 0; i < 2; i++) {
+        append_to(&s, 1);
+        assert_written_before_sync(&s, 1);
+    }
+    log_set_free(&s);
+}
+
+static void test_writes_overlap_a_sync_under_load(void **state)
+{
+    (void)state;
+    struct log_set s;
+    start_slow_sync(&s, false);
+    while (log_bytes(s.logs[0]) < 500000) {
+        append_to(&s, 0);
+    }
+    assert_written_before_sync(&s, 0);
+    append_to(&s, 0);
+    assert_written_before_sync(&s, 0);
+    log_set_free(&s);
 }
 
 struct blocker {
@@ -212,6 +277,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_few_partitions),
         cmocka_unit_test(test_many_partitions),
+        cmocka_unit_test(test_small_append_is_written_and_synced_by_one_job),
+        cmocka_unit_test(test_followers_can_read_during_the_sync),
+        cmocka_unit_test(test_unsynced_log_does_not_wait_for_another_sync),
+        cmocka_unit_test(test_writes_overlap_a_sync_under_load),
         cmocka_unit_test(test_rolls_do_not_block_appends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -90,6 +90,12 @@ static void test_acks(void **state)
     fixture_free(f);
 }
 
+/* Gives the queued append a write job of its own, so that it is written but unsynced for a time. */
+static void write_before_sync(struct replica *replica)
+{
+    log_set_has_followers(replica_log(replica), true);
+}
+
 /* With flush.messages=1 an append waits for the fsync; otherwise it waits only for the write. */
 static void test_durability(void **state)
 {
@@ -107,6 +113,7 @@ static void test_durability(void **state)
     fixture_wait(f, &b.done);
     sim_disk_latency(f->node, SIM_SYNC, (struct sim_latency){.min_us = 900000, .max_us = 900000});
     assert_false(append(hard, &a, -1, -1, -1));
+    write_before_sync(hard);
     assert_false(append(soft, &b, -1, -1, -1));
     fixture_run(f, 500);
     assert_true(b.done);
@@ -147,6 +154,7 @@ static void test_durability_changed(void **state)
                      (struct sim_latency){.min_us = 900000, .max_us = 900000});
     set_flush_messages(f, 1);
     assert_false(append(any, &a, -1, -1, -1));
+    write_before_sync(any);
     fixture_run(f, 500);
     assert_int_equal(log_end(replica_log(any)), 2);
     assert_int_equal(log_durable_end(replica_log(any)), 0);
@@ -157,6 +165,7 @@ static void test_durability_changed(void **state)
     assert_true(log_durable_end(replica_log(any)) >= 2);
     assert_int_equal(replica_high_watermark(any), 2);
     assert_false(append(any, &a, -1, -1, -1));
+    write_before_sync(any);
     fixture_run(f, 500);
     assert_false(a.done);
     set_flush_messages(f, INT64_MAX);

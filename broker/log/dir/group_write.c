@@ -1,0 +1,195 @@
+/* Writes the queued batches of many logs in one job: either a write round, or the first half of a
+ * group commit (group_commit.c).
+ *
+ * Happy path: each log contributes the batches that are queued for one segment. The job's
+ * completion advances the log end offsets. Batches appended meanwhile form the next round.
+ *
+ * Failure modes: on a full disk the partial write is undone and the remaining writes are skipped.
+ * Their batches return to the head of their queues, to be written at the same positions
+ * (disk_space.c). Any other error takes the directory offline, and recovery removes the partial
+ * write at the next start. */
+#include "broker/log/log_internal.h"
+#include "common/base/assert.h"
+
+enum { BATCHES_PER_CALL = 256 };
+
+bool segment_write_prepare(struct log *log, struct sync_item *item)
+{
+    if (!write_queue_is_ready(log) || !file_cache_reserve(log)) {
+        return false;
+    }
+    struct segment_write *write = &item->write;
+    struct segment *segment = write_queue_first(log)->segment;
+    *write = (struct segment_write){.segment = segment,
+                                    .position = write_queue_first(log)->position,
+                                    .create = segment->file == NULL && !segment->exists};
+    if (segment->file != NULL) {
+        write->file = env_file_ref(segment->file);
+    } else {
+        write->path = segment_path(log->path, segment->base_offset, ".log");
+    }
+    list_init(&write->batches);
+    struct pending_batch *pending;
+    while ((pending = write_queue_first(log)) != NULL && pending->segment == segment) {
+        write->bytes += (int64_t)pending->batch.size;
+        write->end_offset = batch_next_offset(&pending->batch);
+        list_remove(&pending->node);
+        list_push(&write->batches, &pending->node);
+    }
+    write->checks_space = disk_space_charge(log, write->bytes);
+    file_cache_mark_busy(segment);
+    log->writer.busy = true;
+    log->entry->clean = false;
+    return true;
+}
+
+static enum err check_free_space(struct segment_write *write, struct env_fs *fs, const char *path,
+                                 struct err_text *text)
+{
+    enum err e = env_fs_space(fs, path, &write->free_bytes, &write->total_bytes, text);
+    int64_t reserved = log_reserved_bytes(write->total_bytes);
+    write->free_bytes -= write->bytes;
+    if (e == ERR_NONE && reserved > 0 && write->free_bytes < reserved) {
+        err_set(
+            text,
+            "the write would use the last %lld bytes of the disk, which are reserved for metadata",
+            (long long)reserved);
+        e = ERR_NO_SPACE;
+    }
+    return e;
+}
+
+static enum err write_batches(struct segment_write *write, struct env_fs *fs, struct err_text *text)
+{
+    enum err e = ERR_NONE;
+    struct list *node = write->batches.next;
+    while (e == ERR_NONE && node != &write->batches) {
+        struct env_iov iov[BATCHES_PER_CALL];
+        int count = 0;
+        int64_t position = CONTAINER_OF(node, struct pending_batch, node)->position;
+        for (; count < BATCHES_PER_CALL && node != &write->batches; node = node->next) {
+            const struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
+            iov[count++] = (struct env_iov){pending->buf->data + pending->at, pending->batch.size};
+        }
+        e = env_fs_write(fs, write->file, iov, count, position, text);
+    }
+    if (e == ERR_NO_SPACE) {
+        /* Leave the space of the partial write to the metadata log. An error is harmless, because
+         * the retry overwrites the same bytes. */
+        (void)env_fs_truncate(fs, write->file, write->position, NULL);
+    }
+    return e;
+}
+
+enum err segment_writes_run(struct sync_round *round, struct env_fs *fs, struct err_text *text)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
+        struct segment_write *write = &round->items[i].write;
+        if (write->segment == NULL) {
+            continue;
+        }
+        if (write->checks_space) {
+            e = check_free_space(write, fs, round->task.path, text);
+        }
+        if (e == ERR_NONE && write->file == NULL) {
+            int flags = ENV_OPEN_WRITE | (write->create ? ENV_OPEN_CREATE : 0);
+            e = env_fs_open(fs, write->path, flags, &write->file, text);
+        }
+        if (e == ERR_NONE) {
+            e = write_batches(write, fs, text);
+        }
+        write->succeeded = e == ERR_NONE;
+    }
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
+static void handle_full_disk(struct log *log, struct sync_item *item)
+{
+    struct err_text text = item->round->task.text;
+    err_wrap(&text, "cannot append to %s", log->name);
+    if (log->state == LOG_CLOSING) {
+        log_fail_alone(log, ERR_NO_SPACE, &text);
+        return;
+    }
+    write_queue_put_back(log, &item->write.batches);
+    disk_space_mark_full(log->dir, &text);
+    disk_space_notify_blocked(log);
+}
+
+static void advance_log_end(struct log *log, const struct segment_write *write)
+{
+    int64_t end = write->end_offset;
+    if (log_is_truncating(log) &&
+        (log->truncation.state == TRUNCATION_FULL || end > log->truncation.offset)) {
+        end = log->truncation.offset;
+    }
+    if (end > log->written) {
+        log->written = end;
+        log->owner.written_pending = true;
+        log_notify_owner(log);
+        epoch_checkpoint_schedule(log);
+    }
+}
+
+bool segment_write_finish(struct log *log, struct sync_item *item, bool synced)
+{
+    struct segment_write *write = &item->write;
+    struct segment *segment = write->segment;
+    log->writer.busy = false;
+    file_cache_unreserve(log);
+    if (log->failed) {
+        return false;
+    }
+    if (!write->succeeded) {
+        handle_full_disk(log, item);
+        return false;
+    }
+    if (write->checks_space) {
+        dir_record_space(log->dir, write->free_bytes, write->total_bytes);
+    }
+    segment->exists = true;
+    segment->written = write->position + write->bytes;
+    segment->dirty = segment->dirty || !synced;
+    segment->name_dirty = segment->name_dirty || write->create;
+    if (segment->file == NULL) {
+        file_cache_put(log, segment, write->file);
+        write->file = NULL;
+    }
+    advance_log_end(log, write);
+    write_queue_schedule(log);
+    return true;
+}
+
+void segment_write_release(struct log_dir *dir, struct segment_write *write)
+{
+    if (write->segment != NULL) {
+        pending_batches_drop(dir, &write->batches, -1);
+        env_file_unref(write->file);
+        mem_free(write->path);
+    }
+}
+
+static void finish_item(struct log *log, struct sync_item *item, enum err error)
+{
+    (void)error; /* A failed round has already taken the log offline. */
+    if (log->state != LOG_OPEN) {
+        env_post(log->env, &log->closing.post);
+    }
+    if (segment_write_finish(log, item, false)) {
+        group_commit_schedule(log);
+    }
+}
+
+static bool is_short(const struct log_dir *dir)
+{
+    (void)dir;
+    return true; /* A write only copies to the page cache. */
+}
+
+const struct sync_group_ops group_write_ops = {.error_prefix = "cannot append",
+                                               .max_items = SYNC_ROUND_MAX_LOGS,
+                                               .is_short = is_short,
+                                               .prepare = segment_write_prepare,
+                                               .run = segment_writes_run,
+                                               .finish = finish_item};
