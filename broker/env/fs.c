@@ -28,6 +28,14 @@ enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env
     return fs->ops->write(fs, file, iov, iov_count, at, text);
 }
 
+void env_fs_will_write(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size)
+{
+    ASSERT(at >= 0 && size > 0);
+    if (fs->ops->will_write != NULL) {
+        fs->ops->will_write(file, at, size);
+    }
+}
+
 enum err env_fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
     return fs->ops->sync_data(fs, file, text);

@@ -11,10 +11,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -236,6 +238,17 @@ static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct 
     return ERR_NONE;
 }
 
+/* ext4 reserves space for a write one block at a time, which takes up to a quarter of the write's
+ * CPU time. Other file systems are left alone: XFS preallocates by itself, and Btrfs would stop
+ * compressing. An error is ignored, because the write reports it if it matters. */
+static void fs_will_write(struct env_file *file, int64_t at, int64_t size)
+{
+    struct statfs volume;
+    if (fstatfs(os_file_fd(file), &volume) == 0 && volume.f_type == EXT4_SUPER_MAGIC) {
+        (void)fallocate(os_file_fd(file), FALLOC_FL_KEEP_SIZE, at, size);
+    }
+}
+
 static enum err fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
     const struct os_file *f = os_file(file);
@@ -425,6 +438,7 @@ const struct env_fs_ops os_fs_ops = {
     .open = fs_open,
     .read = fs_read,
     .write = fs_write,
+    .will_write = fs_will_write,
     .sync_data = fs_sync_data,
     .truncate = fs_truncate,
     .size = fs_size,

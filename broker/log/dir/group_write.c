@@ -11,7 +11,26 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-enum { BATCHES_PER_CALL = 256 };
+enum {
+    BATCHES_PER_CALL = 256,
+    /* Only large segments on a disk with ample space are preallocated, because a segment that is
+     * rolled before it is full keeps the rest of its last step. */
+    PREALLOCATE_STEP_BYTES = 2 << 20,
+    PREALLOCATE_MIN_POSITION = 16 << 20,
+    PREALLOCATE_MIN_FREE_BYTES = 1 << 30
+};
+
+/* A write that enters a new step of the file preallocates up to the end of that step. */
+static int64_t bytes_to_preallocate(const struct log *log, const struct segment_write *write)
+{
+    int64_t step = (write->position + write->bytes) / PREALLOCATE_STEP_BYTES;
+    int64_t end = (step + 1) * PREALLOCATE_STEP_BYTES;
+    end = end < log->config.segment_bytes ? end : log->config.segment_bytes;
+    bool due = step > write->position / PREALLOCATE_STEP_BYTES && end > write->position &&
+               write->position >= PREALLOCATE_MIN_POSITION &&
+               log->dir->space.free_bytes >= PREALLOCATE_MIN_FREE_BYTES;
+    return due ? end - write->position : 0;
+}
 
 bool segment_write_prepare(struct log *log, struct sync_item *item)
 {
@@ -37,6 +56,7 @@ bool segment_write_prepare(struct log *log, struct sync_item *item)
         list_push(&write->batches, &pending->node);
     }
     write->checks_space = disk_space_charge(log, write->bytes);
+    write->preallocate_bytes = bytes_to_preallocate(log, write);
     file_cache_mark_busy(segment);
     log->writer.busy = true;
     log->entry->clean = false;
@@ -61,6 +81,9 @@ static enum err check_free_space(struct segment_write *write, struct env_fs *fs,
 
 static enum err write_batches(struct segment_write *write, struct env_fs *fs, struct err_text *text)
 {
+    if (write->preallocate_bytes > 0) {
+        env_fs_will_write(fs, write->file, write->position, write->preallocate_bytes);
+    }
     enum err e = ERR_NONE;
     struct list *node = write->batches.next;
     while (e == ERR_NONE && node != &write->batches) {

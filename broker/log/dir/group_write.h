@@ -15,6 +15,7 @@ struct segment_write {
     char *path; /* set if the job must open the file */
     int64_t position;
     int64_t bytes;
+    int64_t preallocate_bytes; /* counted from `position`; usually 0 */
     int64_t end_offset;
     bool create;
     bool succeeded;
