@@ -45,9 +45,8 @@ static void on_signal(void *ctx, int signum)
     service_notify_stopping(program->service);
 }
 
-static void on_ready(void *ctx, struct broker *broker)
+static void print_banner(const struct broker *broker)
 {
-    struct program *program = ctx;
     const char *host = broker_host(broker);
     bool v6 = strchr(host, ':') != NULL;
     bool default_address = broker_port(broker) == 9092 && strcmp(host, "127.0.0.1") == 0;
@@ -61,6 +60,15 @@ static void on_ready(void *ctx, struct broker *broker)
                broker_port(broker));
     }
     fflush(stdout);
+}
+
+static void on_ready(void *ctx, struct broker *broker)
+{
+    struct program *program = ctx;
+    /* The banner is for people. Standard output often shares the log's pipe, which may be full. */
+    if (log_output_is_plain() && !stdout_is_blocked()) {
+        print_banner(broker);
+    }
     service_notify_ready(program->service);
     malloc_trim(0); /* Return the memory used for log recovery to the operating system. */
 }
@@ -68,8 +76,10 @@ static void on_ready(void *ctx, struct broker *broker)
 static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, const char *why)
 {
     struct program *program = ctx;
-    if (code != BROKER_EXIT_OK) {
-        report_error(code, why);
+    if (code != BROKER_EXIT_OK && log_output_is_plain()) {
+        log_output_print(why);
+    } else if (code != BROKER_EXIT_OK) {
+        logger_error(program->logger, "exiting with status %d: %s", (int)code, why);
     } else if (program->options->format) {
         printf("formatted for cluster %s: %s\n", broker_cluster_id(broker),
                broker_data_dir(broker));

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/os/os.h"
+#include "broker/os/log_output.h"
 #include "broker/server/status.h"
 #include "common/base/mem.h"
 
@@ -25,12 +26,24 @@ struct service {
     int64_t watchdog_timeout_ms;
 };
 
+/* The status is the only place where a blocked log can be reported while it lasts. */
+static struct broker_status current_status(const struct service *service)
+{
+    struct broker_status status = broker_status(service->broker);
+    if (log_output_is_dropping()) {
+        size_t used = strlen(status.text);
+        snprintf(status.text + used, sizeof status.text - used,
+                 "; dropping log messages because their reader is blocked");
+    }
+    return status;
+}
+
 /* Sends the current status after `assignments`, each of which ends with a newline. */
 static void send_status(struct service *service, const char *assignments)
 {
     char message[512];
     const char *problem = service->reload_problem;
-    service->sent = broker_status(service->broker);
+    service->sent = current_status(service);
     snprintf(message, sizeof message, "%sSTATUS=%s%s%s", assignments, service->sent.text,
              problem != NULL ? "; " : "", problem != NULL ? problem : "");
     os_notify(service->os, message);
@@ -54,7 +67,7 @@ static void log_progress(struct service *service, const struct broker_status *st
 static void on_status_due(struct env_timer *timer)
 {
     struct service *service = CONTAINER_OF(timer, struct service, status_timer);
-    struct broker_status status = broker_status(service->broker);
+    struct broker_status status = current_status(service);
     if (strcmp(status.text, service->sent.text) != 0) {
         /* While the unit is active, an extension would postpone the watchdog. */
         send_status(service, service->is_ready ? "" : EXTEND_TIMEOUT);

@@ -52,6 +52,9 @@ static bool has_other_purpose(const char *variable)
 /* One underscore stands for '.', two for '_' and three for '-'. */
 static const char *setting_name_of(const char *variable, struct arena *arena)
 {
+    if (strcmp(variable, "KAFKA_KRAFT_CLUSTER_ID") == 0) {
+        return "cluster.id"; /* Bitnami's name */
+    }
     const char *at =
         variable + strlen(starts_with(variable, "KAFKA_CFG_") ? "KAFKA_CFG_" : "KAFKA_");
     char *name = arena_alloc(arena, strlen(at) + 1);

@@ -217,8 +217,12 @@ static int16_t alter_isr(struct isr_update *isr_update,
     if (error != 0) {
         return error;
     }
-    struct partition_change change =
-        partition_change_of(isr_update->controller, topic, current, isr_update->call->arena);
+    const char *reason = !ids_contain(isr, current->leader) ? "the leader handed over leadership"
+                         : ids_contain_all(isr, current->isr)
+                             ? "a follower caught up with the leader"
+                             : "the leader reported that a follower is out of sync";
+    struct partition_change change = partition_change_of(isr_update->controller, topic, current,
+                                                         isr_update->call->arena, reason);
     change.isr = isr;
     change.successor = ids_contain(isr, current->leader) ? NO_BROKER : isr.ids[0];
     change.recovery = (enum image_recovery)requested->leader_recovery_state;

@@ -100,7 +100,8 @@ static void retry_election(struct assignment *assignment, const struct image_top
     struct arena arena = {0};
     struct image_partition placed = with_new_directory(assignment, partition, index, &arena);
     struct partition_change change =
-        partition_change_of(assignment->controller, topic, &placed, &arena);
+        partition_change_of(assignment->controller, topic, &placed, &arena,
+                            "a replica was assigned to an online log directory");
     struct image_partition after;
     (void)partition_change_add(&change, assignment->records, &after);
     arena_free(&arena);
@@ -113,7 +114,8 @@ static void remove_from_isr(struct assignment *assignment, const struct image_to
     struct controller *controller = assignment->controller;
     struct arena arena = {0};
     struct image_partition placed = with_new_directory(assignment, partition, index, &arena);
-    struct partition_change change = partition_change_of(controller, topic, &placed, &arena);
+    struct partition_change change = partition_change_of(
+        controller, topic, &placed, &arena, "a replica is in an offline log directory");
     partition_change_exclude(&change, assignment->broker->id);
     struct image_partition after;
     (void)partition_change_add(&change, assignment->records, &after);
@@ -127,7 +129,8 @@ static void remove_from_elr(struct assignment *assignment, const struct image_to
 {
     struct arena arena = {0};
     struct partition_change change =
-        partition_change_of(assignment->controller, topic, partition, &arena);
+        partition_change_of(assignment->controller, topic, partition, &arena,
+                            "a replica restarts empty in another log directory");
     change.unclean = assignment->broker->id;
     struct image_partition after;
     (void)partition_change_add(&change, assignment->records, &after);

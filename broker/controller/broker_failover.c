@@ -10,6 +10,7 @@ struct failover {
     /* the id of the broker being removed if it may have lost data, otherwise NO_BROKER */
     int32_t unclean;
     struct record_list *records;
+    struct err_text reason;
     size_t changed;
     /* the number of partitions that stay leaderless because their only electable replica has lost
      * its log directory */
@@ -29,7 +30,7 @@ static bool update_partition(void *ctx, const struct image_topic *topic,
     ASSERT(failover->leaving == NO_BROKER || failover->returning == NO_BROKER);
     struct arena arena = {0};
     struct partition_change change =
-        partition_change_of(failover->controller, topic, partition, &arena);
+        partition_change_of(failover->controller, topic, partition, &arena, failover->reason.text);
     change.returning = failover->returning;
     change.unclean = failover->unclean;
     partition_change_exclude(&change, failover->leaving);
@@ -51,20 +52,22 @@ static struct failover failover_init(struct controller *controller, struct recor
 }
 
 size_t failover_remove_broker(struct controller *controller, int32_t broker_id,
-                              struct record_list *records)
+                              struct record_list *records, const char *event)
 {
     ASSERT(broker_id >= 0);
     struct failover failover = failover_init(controller, records);
+    err_set(&failover.reason, "broker %" PRId32 " %s", broker_id, event);
     failover.leaving = broker_id;
     image_each_isr_partition(controller->image, broker_id, update_partition, &failover);
     return failover.changed;
 }
 
 size_t failover_remove_unclean_broker(struct controller *controller, int32_t broker_id,
-                                      struct record_list *records)
+                                      struct record_list *records, const char *event)
 {
     ASSERT(broker_id >= 0 && elr_enabled(controller->image));
     struct failover failover = failover_init(controller, records);
+    err_set(&failover.reason, "broker %" PRId32 " %s", broker_id, event);
     failover.leaving = broker_id;
     failover.unclean = broker_id;
     image_each_isr_partition(controller->image, broker_id, update_partition, &failover);
@@ -92,6 +95,7 @@ size_t failover_remove_directories(struct controller *controller, int32_t broker
 {
     ASSERT(broker_id >= 0 && count > 0);
     struct failover failover = failover_init(controller, records);
+    err_set(&failover.reason, "broker %" PRId32 " reported a log directory failure", broker_id);
     failover.leaving = broker_id;
     failover.directories = directories;
     failover.directory_count = count;
@@ -104,6 +108,7 @@ size_t failover_restore_broker(struct controller *controller, int32_t broker_id,
 {
     ASSERT(broker_id >= 0);
     struct failover failover = failover_init(controller, records);
+    err_set(&failover.reason, "broker %" PRId32 " is unfenced", broker_id);
     failover.returning = broker_id;
     image_each_leaderless(controller->image, update_partition, &failover);
     if (failover.empty > 0) {
@@ -128,6 +133,7 @@ bool failover_elect_leaderless(struct controller *controller)
     ASSERT(controller->epoch != -1);
     struct record_list records = {0};
     struct failover failover = failover_init(controller, &records);
+    err_set(&failover.reason, "a replica of the offline partition can now be elected");
     image_each_leaderless(controller->image, update_partition, &failover);
     bool ok = true;
     if (failover.changed > 0) {

@@ -149,6 +149,7 @@ struct partition_change {
     struct controller *controller;
     const struct image_topic *topic;
     const struct image_partition *partition; /* the partition's state before the change */
+    const char *reason;                      /* the cause of the change, for the log */
     enum election election;
     /* a broker that is going offline and must not be elected, although the metadata image still
      * shows it as active */
@@ -174,7 +175,7 @@ struct partition_change {
 struct partition_change partition_change_of(struct controller *controller,
                                             const struct image_topic *topic,
                                             const struct image_partition *partition,
-                                            struct arena *arena);
+                                            struct arena *arena, const char *reason);
 /* Removes `broker_id`, which may be NO_BROKER, from the target ISR and prevents it from being
  * elected. Also permits an unclean election if the topic has
  * unclean.leader.election.enable=true. */
@@ -198,11 +199,6 @@ bool partition_change_blocked_by_directory(const struct partition_change *change
 /* Returns true if the broker is registered, unfenced and not in controlled shutdown. */
 bool broker_active(const struct image *image, int32_t broker_id);
 bool unclean_allowed(const struct controller *controller, const struct image_topic *topic);
-/* Broker ids formatted for a log line, as "1,2,3" or "none". Long lists are truncated. */
-struct ids_text {
-    char text[64];
-};
-struct ids_text ids_text(struct image_ids ids);
 int32_t ids_index_of(struct image_ids ids, int32_t id); /* -1 if `id` is absent */
 bool ids_contain_all(struct image_ids ids, struct image_ids of);
 struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids excluded);
@@ -251,13 +247,13 @@ void leader_rebalance_start(struct controller *controller);
 void leader_rebalance_stop(struct controller *controller);
 
 /* Adds records that remove the broker from every ISR and replace it as leader. Like the next three
- * functions, it returns the number of partitions changed. */
+ * functions, it returns the number of partitions changed. `event` follows "broker N" in the log. */
 size_t failover_remove_broker(struct controller *controller, int32_t broker_id,
-                              struct record_list *records);
+                              struct record_list *records, const char *event);
 /* Like failover_remove_broker, for a broker that may have lost data: also removes it from every
  * ELR. */
 size_t failover_remove_unclean_broker(struct controller *controller, int32_t broker_id,
-                                      struct record_list *records);
+                                      struct record_list *records, const char *event);
 /* Like failover_remove_broker, but only for replicas in the given log directories. */
 size_t failover_remove_directories(struct controller *controller, int32_t broker_id,
                                    const struct uuid *directories, int32_t count,

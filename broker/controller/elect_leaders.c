@@ -99,7 +99,8 @@ static int16_t elect(struct election_request *election, const struct image_topic
         return KAFKA_ELECTION_NOT_NEEDED;
     }
     struct partition_change change =
-        partition_change_of(election->controller, topic, partition, election->call->arena);
+        partition_change_of(election->controller, topic, partition, election->call->arena,
+                            "an administrator requested a leader election");
     change.election = election->unclean ? ELECT_UNCLEAN : ELECT_PREFERRED;
     struct image_partition after;
     bool changed = partition_change_add(&change, election->records, &after);

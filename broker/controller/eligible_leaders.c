@@ -152,8 +152,8 @@ static bool clear_where_unsafe(void *ctx, const struct image_topic *topic,
 {
     struct clearing *clearing = ctx;
     struct arena arena = {0};
-    struct partition_change change =
-        partition_change_of(clearing->controller, topic, partition, &arena);
+    struct partition_change change = partition_change_of(clearing->controller, topic, partition,
+                                                         &arena, "min.insync.replicas changed");
     change.min_isr = elr_min_isr(clearing->controller, clearing->image, topic->name);
     struct image_partition after;
     if (high_watermark_can_advance(&change, partition)) {

@@ -100,7 +100,9 @@ static bool fence(struct controller *controller, const struct image_broker *brok
 {
     ASSERT(!broker->fenced && controller->epoch != -1);
     struct record_list records = {0};
-    size_t changed = failover_remove_broker(controller, broker->id, &records);
+    struct err_text event;
+    err_set(&event, "was fenced: %s", reason);
+    size_t changed = failover_remove_broker(controller, broker->id, &records, event.text);
     add_fencing(&records, broker, FENCE);
     logger_warn(controller_logger(controller),
                 "controller: fenced broker %" PRId32 " (%zu partition(s) updated): %s", broker->id,
@@ -273,11 +275,11 @@ static void enter_state(struct controller *controller, const struct image_broker
         struct broker_registration_change_record record = registration_change(broker);
         record.in_controlled_shutdown = ENTER_CONTROLLED_SHUTDOWN;
         record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 1, &record);
-        changed = failover_remove_broker(controller, broker->id, records);
+        changed = failover_remove_broker(controller, broker->id, records, event);
     } else {
         event = state == FENCED ? "is fenced at its own request"
                                 : "completed controlled shutdown and is fenced";
-        changed = failover_remove_broker(controller, broker->id, records);
+        changed = failover_remove_broker(controller, broker->id, records, event);
         add_fencing(records, broker, FENCE);
     }
     logger_info(controller_logger(controller),
@@ -401,7 +403,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
         enter_state(controller, broker, next, records);
     } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {
         /* A previous controller did not finish moving leadership off this broker. */
-        failover_remove_broker(controller, broker->id, records);
+        failover_remove_broker(controller, broker->id, records, "is in controlled shutdown");
     }
     if (next == CONTROLLED_SHUTDOWN && session->controlled_shutdown_offset < 0) {
         session->controlled_shutdown_offset =

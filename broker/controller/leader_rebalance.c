@@ -28,7 +28,8 @@ static bool elect_preferred(void *ctx, const struct image_topic *topic,
         return true;
     }
     struct partition_change change =
-        partition_change_of(balance->controller, topic, partition, balance->arena);
+        partition_change_of(balance->controller, topic, partition, balance->arena,
+                            "automatic election of the preferred leader");
     struct image_partition after;
     change.election = ELECT_PREFERRED;
     bool moved = partition_change_add(&change, balance->records, &after);

@@ -37,17 +37,6 @@ bool broker_active(const struct image *image, int32_t broker_id)
     return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown;
 }
 
-struct ids_text ids_text(struct image_ids ids)
-{
-    struct ids_text out = {"none"};
-    size_t used = 0;
-    for (int32_t i = 0; i < ids.count && used < sizeof out.text; i++) {
-        used += (size_t)snprintf(out.text + used, sizeof out.text - used, "%s%" PRId32,
-                                 i == 0 ? "" : ",", ids.ids[i]);
-    }
-    return out;
-}
-
 bool ids_contain_all(struct image_ids ids, struct image_ids of)
 {
     for (int32_t i = 0; i < of.count; i++) {
@@ -92,13 +81,14 @@ bool unclean_allowed(const struct controller *controller, const struct image_top
 struct partition_change partition_change_of(struct controller *controller,
                                             const struct image_topic *topic,
                                             const struct image_partition *partition,
-                                            struct arena *arena)
+                                            struct arena *arena, const char *reason)
 {
     ASSERT(topic != NULL && partition != NULL && arena != NULL);
     return (struct partition_change){
         .controller = controller,
         .topic = topic,
         .partition = partition,
+        .reason = reason,
         .election = ELECT_ONLINE,
         .leaving = NO_BROKER,
         .returning = NO_BROKER,
@@ -364,6 +354,15 @@ static void put_record(const struct partition_change *change, const struct image
     record_list_add(records, RECORD_PARTITION_CHANGE, version, &record);
 }
 
+static void describe_ids(const char *name, struct image_ids before, struct image_ids after,
+                         struct bytes *out)
+{
+    if (!ids_equal(before, after)) {
+        bytes_printf(out, "%s%s %s -> %s", out->size > 0 ? "; " : "", name, ids_text(before).text,
+                     ids_text(after).text);
+    }
+}
+
 static void log_change(const struct partition_change *change, const struct image_partition *after)
 {
     const struct image_partition *before = change->partition;
@@ -382,23 +381,29 @@ static void log_change(const struct partition_change *change, const struct image
     }
     if (is_reassigning(before) && !is_reassigning(after)) {
         bool adds = ids_contain_all(after->replicas, before->adding);
-        logger_info(logger,
-                    "controller: %s-%" PRId32 ": reassignment ended with %" PRId32
-                    " replica(s), %" PRId32 " removed: %s",
-                    change->topic->name, before->partition, after->replicas.count,
-                    before->replicas.count - after->replicas.count,
-                    adds ? "all added replicas are in the ISR"
-                         : "the new replicas were dropped from the assignment");
+        logger_partition(logger, LOGGER_INFO, change->topic->name, before->partition,
+                         "controller: %s-%" PRId32 ": reassignment ended with %" PRId32
+                         " replica(s), %" PRId32 " removed: %s",
+                         change->topic->name, before->partition, after->replicas.count,
+                         before->replicas.count - after->replicas.count,
+                         adds ? "all added replicas are in the ISR"
+                              : "the new replicas were dropped from the assignment");
     }
-    logger_debug(logger,
-                 "controller: %s-%" PRId32 ": leader %" PRId32 " -> %" PRId32
-                 ", ISR %s -> %s, ELR %s -> %s%s",
-                 change->topic->name, before->partition, before->leader, after->leader,
-                 ids_text(before->isr).text, ids_text(after->isr).text, ids_text(before->elr).text,
-                 ids_text(after->elr).text,
-                 after->recovery == IMAGE_RECOVERING && before->recovery != IMAGE_RECOVERING
-                     ? ", unclean"
-                     : "");
+    struct bytes text = {0};
+    describe_ids("leader", (struct image_ids){&before->leader, before->leader != NO_BROKER},
+                 (struct image_ids){&after->leader, after->leader != NO_BROKER}, &text);
+    describe_ids("ISR", before->isr, after->isr, &text);
+    describe_ids("ELR", before->elr, after->elr, &text);
+    describe_ids("replicas", before->replicas, after->replicas, &text);
+    if (text.size > 0) {
+        logger_partition(logger, LOGGER_INFO, change->topic->name, before->partition,
+                         "controller: %s-%" PRId32 ": %s (leader epoch %" PRId32 "%s): %s",
+                         change->topic->name, before->partition, (const char *)text.data,
+                         after->leader_epoch,
+                         elected && after->recovery == IMAGE_RECOVERING ? ", unclean election" : "",
+                         change->reason);
+    }
+    bytes_free(&text);
 }
 
 static bool same_state(const struct image_partition *a, const struct image_partition *b)

@@ -121,7 +121,8 @@ static int16_t start_reassignment(struct reassign_context *context,
         return error;
     }
     struct partition_change change =
-        partition_change_of(context->controller, context->topic, current, context->call->arena);
+        partition_change_of(context->controller, context->topic, current, context->call->arena,
+                            "a reassignment was requested");
     reassign_to(&change, target);
     struct image_partition after;
     bool changed = partition_change_add(&change, context->records, &after);
@@ -139,7 +140,8 @@ static int16_t cancel_reassignment(struct reassign_context *context,
                                 "no reassignment of the partition is in progress");
     }
     struct partition_change change =
-        partition_change_of(context->controller, context->topic, current, context->call->arena);
+        partition_change_of(context->controller, context->topic, current, context->call->arena,
+                            "the reassignment was cancelled");
     bool unclean = unclean_allowed(context->controller, context->topic);
     bool clean = reassign_revert(&change);
     if (change.replicas.count == 0 || (!clean && !unclean)) {

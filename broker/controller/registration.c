@@ -255,8 +255,14 @@ void broker_registration_handle(struct controller *controller, struct api_call *
         record.in_controlled_shutdown = existing->in_controlled_shutdown;
     } else {
         unclean = elr_enabled(controller->image) && !restarted_cleanly(call, existing);
-        changed = unclean ? failover_remove_unclean_broker(controller, request->broker_id, records)
-                          : failover_remove_broker(controller, request->broker_id, records);
+        changed =
+            unclean ? failover_remove_unclean_broker(controller, request->broker_id, records,
+                                                     "restarted and may have lost records")
+                    : failover_remove_broker(controller, request->broker_id, records, "restarted");
+        if (!unclean) {
+            /* The broker is about to lead these partitions again, so they need no warning. */
+            controller->failures.offline_count = 0;
+        }
         record.fenced = true;
         record.broker_epoch =
             controller->writer.next_offset(controller->writer.ctx) + (int64_t)records->count;
@@ -296,9 +302,10 @@ void unregister_broker_handle(struct controller *controller, struct api_call *ca
             arena_printf(call->arena, "broker %" PRId32 " is not registered", request->broker_id));
         return;
     }
-    size_t changed = elr_enabled(controller->image)
-                         ? failover_remove_unclean_broker(controller, broker->id, records)
-                         : failover_remove_broker(controller, broker->id, records);
+    size_t changed =
+        elr_enabled(controller->image)
+            ? failover_remove_unclean_broker(controller, broker->id, records, "was unregistered")
+            : failover_remove_broker(controller, broker->id, records, "was unregistered");
     struct unregister_broker_record record;
     wire_defaults(&wire_unregister_broker_record, &record);
     record.broker_id = broker->id;

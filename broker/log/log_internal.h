@@ -203,6 +203,11 @@ struct log {
 void log_open_step(struct log *log);
 /* Detaches the log from its directory entry, so that the partition can be opened again. */
 void log_detach(struct log *log);
+/* Logs a message that has the log's topic and partition as structured fields. */
+#define log_report(log, level, ...)                                                                \
+    logger_partition(env_logger((log)->env), (level),                                              \
+                     (log)->entry != NULL ? (log)->entry->topic : NULL,                            \
+                     (log)->entry != NULL ? (log)->entry->partition : 0, __VA_ARGS__)
 /* Takes the log offline. Any error other than ERR_CORRUPT also takes its directory offline. */
 void log_fail(struct log *log, enum err error, const struct err_text *text);
 /* Takes only this log offline. The directory will not get a clean shutdown marker. */

@@ -38,6 +38,12 @@ bool ids_contain(struct image_ids ids, int32_t id);
 /* Returns true if both lists have the same broker ids in the same order. */
 bool ids_equal(struct image_ids a, struct image_ids b);
 
+/* Broker ids formatted for a log line, as "1,2,3" or "none". Long lists are truncated. */
+struct ids_text {
+    char text[64];
+};
+struct ids_text ids_text(struct image_ids ids);
+
 /* Reserved log directory ids (KIP-858). MIGRATING: the replica predates directory ids. UNASSIGNED:
  * the broker has not chosen a directory yet. LOST: the broker cannot read the replica. */
 enum { DIRECTORY_MIGRATING = 0, DIRECTORY_UNASSIGNED = 1, DIRECTORY_LOST = 2 };

@@ -1,5 +1,6 @@
 /* Creates, copies and frees the reference-counted objects in a metadata image: topics, partitions,
  * configs, registrations and features. */
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"
@@ -99,6 +100,17 @@ bool ids_contain(struct image_ids ids, int32_t id)
         }
     }
     return false;
+}
+
+struct ids_text ids_text(struct image_ids ids)
+{
+    struct ids_text out = {"none"};
+    size_t used = 0;
+    for (int32_t i = 0; i < ids.count && used < sizeof out.text; i++) {
+        used += (size_t)snprintf(out.text + used, sizeof out.text - used, "%s%d", i == 0 ? "" : ",",
+                                 ids.ids[i]);
+    }
+    return out;
 }
 
 bool ids_equal(struct image_ids a, struct image_ids b)

@@ -180,15 +180,9 @@ static struct message *format_message(const struct logger_record *record)
     return message;
 }
 
-/* Writes, queues or drops a record. The caller holds the mutex. */
-static void emit(void *ctx, const struct logger_record *record)
+/* Writes or queues a message. The caller holds the mutex, here and in emit(). */
+static void submit(struct message *message)
 {
-    (void)ctx;
-    if (output.dropped > 0 || output.queued_bytes >= QUEUE_MAX_BYTES) {
-        output.dropped++;
-        return;
-    }
-    struct message *message = format_message(record);
     if (!output.use_queue || !wake_writer()) {
         write_message(message);
         free_message(message);
@@ -197,6 +191,16 @@ static void emit(void *ctx, const struct logger_record *record)
     *(output.first != NULL ? &output.last->next : &output.first) = message;
     output.last = message;
     output.queued_bytes += message->text.size;
+}
+
+static void emit(void *ctx, const struct logger_record *record)
+{
+    (void)ctx;
+    if (output.dropped > 0 || output.queued_bytes >= QUEUE_MAX_BYTES) {
+        output.dropped++;
+    } else {
+        submit(format_message(record));
+    }
 }
 
 static void on_record(void *ctx, const struct logger_record *record)
@@ -241,6 +245,36 @@ void log_output_configure(struct log_output_config config)
     pthread_mutex_lock(&output.mutex);
     output.config = config;
     output.use_queue = fstat(STDERR_FILENO, &st) == 0 && !S_ISREG(st.st_mode);
+    pthread_mutex_unlock(&output.mutex);
+}
+
+bool log_output_is_plain(void)
+{
+    pthread_mutex_lock(&output.mutex);
+    bool is_plain = !output.is_journal && output.config.format != LOG_OUTPUT_JSON;
+    pthread_mutex_unlock(&output.mutex);
+    return is_plain;
+}
+
+bool log_output_is_dropping(void)
+{
+    pthread_mutex_lock(&output.mutex);
+    bool is_dropping = output.dropped > 0;
+    pthread_mutex_unlock(&output.mutex);
+    return is_dropping;
+}
+
+bool stdout_is_blocked(void)
+{
+    return poll(&(struct pollfd){.fd = STDOUT_FILENO, .events = POLLOUT}, 1, 1000) == 0;
+}
+
+void log_output_print(const char *text)
+{
+    struct message *message = mem_zalloc(sizeof *message);
+    bytes_printf(&message->text, "barnabasd: %.*s\n", (int)strcspn(text, "\r\n"), text);
+    pthread_mutex_lock(&output.mutex);
+    submit(message);
     pthread_mutex_unlock(&output.mutex);
 }
 

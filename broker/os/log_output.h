@@ -21,6 +21,14 @@ struct log_output_config {
 /* Applies `config` to later messages. From the first call on, a slow reader no longer delays the
  * threads that log, and the process must call log_output_close() before it exits. */
 void log_output_configure(struct log_output_config config);
+/* Returns true if the log is plain text, which may be mixed with other output for a person. */
+bool log_output_is_plain(void);
+/* Returns true while messages are dropped because the reader has stopped. */
+bool log_output_is_dropping(void);
+/* Returns true if standard output does not become writable within a second. */
+bool stdout_is_blocked(void);
+/* Writes "barnabasd: " and the first line of `text` after the queued messages of a plain log. */
+void log_output_print(const char *text);
 /* Writes the queued messages and the pending counts of repeats. Gives up if the reader accepts
  * nothing for two seconds. Nothing may be logged afterwards. */
 void log_output_close(void);

@@ -202,10 +202,7 @@ static void handle_success(struct replica *replica,
         replica->isr.awaits_metadata = true; /* The next metadata update will set the ISR. */
         return;
     }
-    logger_info(env_logger(replica->manager->env),
-                "%s-%d: the ISR now has %d of %d replicas (partition epoch %d)", replica->topic,
-                replica->key.partition, part->isr.count, replica->replica_count,
-                part->partition_epoch);
+    replica_log_isr_change(replica, (struct image_ids){part->isr.items, part->isr.count}, NULL);
     replica->partition_epoch = part->partition_epoch;
     isr_set(replica, part->isr.items, part->isr.count);
     env_post(replica->manager->env, &replica->advance_post);

@@ -231,6 +231,15 @@ void replica_await_name(struct replica *replica);
 void replica_cancel_name_wait(struct replica *replica);
 /* Opens the replica, if any, that was waiting for the deleted replica's directory name. */
 void replica_name_freed(const struct replica *deleted);
+/* Logs a message that has the replica's topic and partition as structured fields. */
+#define replica_log_line(replica, level, ...)                                                      \
+    logger_partition(env_logger((replica)->manager->env), (level), (replica)->topic,               \
+                     (replica)->key.partition, __VA_ARGS__)
+/* These log a change before it is applied. `reason` is NULL if this leader requested the change. */
+void replica_log_role_change(const struct replica *replica,
+                             const struct image_partition *partition);
+void replica_log_isr_change(const struct replica *replica, struct image_ids isr,
+                            const char *reason);
 /* Applies the leader, epochs, replica list and ISR from the metadata image. */
 void replica_apply_role(struct replica *replica, const struct image_partition *partition);
 /* Starts leading or following in the current leader epoch. The log must be open. */

@@ -198,6 +198,7 @@ void replica_apply_role(struct replica *replica, const struct image_partition *p
     if (!new_epoch && partition->partition_epoch <= replica->partition_epoch) {
         return; /* This partition epoch was already applied from an AlterPartition response. */
     }
+    replica_log_role_change(replica, partition);
     if (new_epoch) {
         replica_end_role(replica);
     }

@@ -18,7 +18,7 @@
 #include "broker/server/query_all_voters.h"
 #include "common/base/mem.h"
 
-enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320, FIRST_WARNING_MS = 2000, ENDPOINT_CONTROLLERS = 2 };
+enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320, ENDPOINT_CONTROLLERS = 2 };
 
 enum voter_state {
     VOTER_UNKNOWN, /* The voter gave no usable response to the latest DescribeCluster request. */
@@ -30,7 +30,7 @@ enum voter_state {
 struct voter_report {
     enum voter_state state;
     char cluster_id[64]; /* Empty unless the voter is formatted or registered. */
-    struct logger_limit warning;
+    struct peer_outage outage;
 };
 
 struct cluster_id_resolver {
@@ -178,8 +178,9 @@ static bool on_response(void *ctx, const struct voter *voter, const struct clien
                               ? reply->error_message
                               : read_response(voters, voter->id, reply->response, report);
     if (problem != NULL) {
-        quorum_client_warn_unreachable(resolver->broker->env, &report->warning, voter->id,
-                                       voter->host, voter->port, problem);
+        quorum_client_log_unreachable(resolver->broker->env, &report->outage, voter->id,
+                                      voter->host, voter->port, problem,
+                                      "controller.quorum.voters");
     }
     return existing_cluster_id(resolver) != NULL;
 }
@@ -258,7 +259,7 @@ static void query_voters(struct broker *broker, void (*then)(struct broker *brok
     resolver->request.endpoint_type = ENDPOINT_CONTROLLERS;
     resolver->retry.fire = begin_round;
     resolver->retry_ms = RETRY_MIN_MS;
-    resolver->warning.window_end_ms = env_now_ms(broker->env) + FIRST_WARNING_MS;
+    resolver->warning.window_end_ms = env_now_ms(broker->env) + PEERS_WARNING_DELAY_MS;
     broker->cluster_id_resolver = resolver;
     begin_round(&resolver->retry);
 }

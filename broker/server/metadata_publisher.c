@@ -6,6 +6,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/metadata_compatibility.h"
+#include "broker/server/quorum_client.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -115,17 +116,25 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
     image_delta_clear(&delta);
 }
 
+static void warn_no_leader(struct env_timer *timer)
+{
+    struct broker *broker = CONTAINER_OF(timer, struct broker, no_leader_warning);
+    logger_warn(env_logger(broker->env), "metadata quorum: still no leader; an election needs a "
+                                         "majority of the voters, or all of them in a new cluster");
+    env_timer_after(broker->env, timer, PEERS_WARNING_INTERVAL_MS);
+}
+
 static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
 {
     struct broker *broker = ctx;
     if (leader_id >= 0) {
         logger_info(env_logger(broker->env), "metadata quorum: leader %d in epoch %d", leader_id,
                     epoch);
-    } else {
-        logger_line(
-            env_logger(broker->env), broker->phase == BROKER_RUNNING ? LOGGER_WARN : LOGGER_INFO,
-            "metadata quorum: no leader in epoch %d; an election needs a majority of the voters",
-            epoch);
+        env_timer_cancel(broker->env, &broker->no_leader_warning);
+    } else if (broker->phase < BROKER_STOPPING && !env_timer_armed(&broker->no_leader_warning)) {
+        logger_info(env_logger(broker->env), "metadata quorum: no leader in epoch %d yet", epoch);
+        broker->no_leader_warning.fire = warn_no_leader;
+        env_timer_after(broker->env, &broker->no_leader_warning, PEERS_WARNING_DELAY_MS);
     }
     if (leader_id >= 0 && !(broker->settings->roles & BROKER_ROLE_BROKER)) {
         node_ready(broker); /* A controller-only node does not register as a broker. */

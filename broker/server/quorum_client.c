@@ -25,7 +25,7 @@ struct peer {
     uint16_t port;
     struct node_client *client; /* NULL if the slot is free. */
     uint64_t used;
-    struct logger_limit unreachable_warning;
+    struct peer_outage outage;
     struct logger_limit mismatch_error;
     /* The request that fetches the peer's cluster id after an INCONSISTENT_CLUSTER_ID error. The
      * address of this field also serves as the callback context. */
@@ -70,26 +70,36 @@ static struct err_text name_of(int32_t id, const char *host, uint16_t port)
     return name;
 }
 
-static const char *setting_of(int32_t id)
+static const char *address_source(const struct peer *peer)
 {
-    return id >= 0 ? "controller.quorum.voters" : "controller.quorum.bootstrap.servers";
+    const struct quorum *quorum = peer->peers->quorum;
+    if (peer->id < 0) {
+        return "controller.quorum.bootstrap.servers";
+    }
+    return quorum != NULL && quorum_kraft_version(quorum) > 0
+               ? "that node's advertised.listeners, or --initial-controllers in a new cluster"
+               : "controller.quorum.voters";
 }
 
-void quorum_client_warn_unreachable(struct env *env, struct logger_limit *limit, int32_t id,
-                                    const char *host, uint16_t port, const char *cause)
+void quorum_client_log_unreachable(struct env *env, struct peer_outage *outage, int32_t id,
+                                   const char *host, uint16_t port, const char *cause,
+                                   const char *source)
 {
-    if (logger_limit_is_first(limit, env_now_ms(env), PEERS_WARNING_INTERVAL_MS)) {
-        struct err_text name = name_of(id, host, port);
-        size_t length = strlen(name.text);
-        if (strncmp(cause, name.text, length) == 0 && strncmp(cause + length, ": ", 2) == 0) {
-            /* Strip the node's name from the start of the error message, so that it is not logged
-             * twice. */
-            cause += length + 2;
-        }
+    struct err_text name = name_of(id, host, port);
+    size_t length = strlen(name.text);
+    if (strncmp(cause, name.text, length) == 0 && strncmp(cause + length, ": ", 2) == 0) {
+        cause += length + 2; /* The node's name would otherwise appear twice. */
+    }
+    int64_t now_ms = env_now_ms(env);
+    if (now_ms >= outage->expires_ms) {
+        outage->warning.window_end_ms = now_ms + PEERS_WARNING_DELAY_MS;
+        logger_info(env_logger(env), "cannot reach %s: %s", name.text, cause);
+    } else if (logger_limit_is_first(&outage->warning, now_ms, PEERS_WARNING_INTERVAL_MS)) {
         logger_warn(env_logger(env),
                     "cannot reach %s: %s. Retrying; if that node is running, check %s", name.text,
-                    cause, setting_of(id));
+                    cause, source);
     }
+    outage->expires_ms = now_ms + PEERS_WARNING_INTERVAL_MS;
 }
 
 static void log_mismatch(void *ctx, const struct client_result *reply)
@@ -104,7 +114,7 @@ static void log_mismatch(void *ctx, const struct client_result *reply)
                  "cluster %s (meta.properties). If the address is wrong, correct %s. If a node has "
                  "the wrong id, correct or unset its cluster.id and restart it with new log.dirs",
                  name.text, (int)theirs.size, theirs.data, peer->peers->cluster_id,
-                 setting_of(peer->id));
+                 address_source(peer));
 }
 
 /* Returns true if a Fetch, Vote or BeginQuorumEpoch response has the error INCONSISTENT_CLUSTER_ID.
@@ -131,11 +141,17 @@ static void log_failure(struct peer *peer, const struct client_result *reply)
         return;
     }
     if (reply->error != ERR_NONE) {
-        quorum_client_warn_unreachable(env, &peer->unreachable_warning, peer->id, peer->host,
-                                       peer->port, reply->error_message);
-    } else if (is_mismatch(peer->api_key, reply->response) &&
-               logger_limit_is_first(&peer->mismatch_error, env_now_ms(env),
-                                     PEERS_WARNING_INTERVAL_MS)) {
+        quorum_client_log_unreachable(env, &peer->outage, peer->id, peer->host, peer->port,
+                                      reply->error_message, address_source(peer));
+        return;
+    }
+    if (env_now_ms(env) < peer->outage.expires_ms) {
+        logger_info(env_logger(env), "%s is now reachable",
+                    name_of(peer->id, peer->host, peer->port).text);
+        peer->outage = (struct peer_outage){0};
+    }
+    if (is_mismatch(peer->api_key, reply->response) &&
+        logger_limit_is_first(&peer->mismatch_error, env_now_ms(env), PEERS_WARNING_INTERVAL_MS)) {
         /* The error response does not contain the other node's cluster id, so fetch it with
          * DescribeCluster for the log message. */
         peer->describe.endpoint_type = ENDPOINT_CONTROLLERS;
@@ -221,7 +237,7 @@ static struct peer *connect_peer(struct quorum_client *peers,
     if (!same_address) {
         struct err_text name = name_of(send->to, send->host, send->port);
         disconnect_peer(peer);
-        peer->unreachable_warning = (struct logger_limit){0};
+        peer->outage = (struct peer_outage){0};
         peer->mismatch_error = (struct logger_limit){0};
         snprintf(peer->host, sizeof peer->host, "%s", send->host);
         peer->peers = peers;

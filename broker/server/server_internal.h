@@ -253,6 +253,7 @@ struct broker {
     struct warning_limit redirect_warning;
     struct warning_limit conn_limit_warning;
     struct warning_limit dropped_warning;
+    struct env_timer no_leader_warning; /* Armed while the metadata quorum has no leader. */
     struct warning_limit fenced_warning;
     struct warning_limit auto_create_warning;
     struct warning_limit group_lag_warning;

@@ -142,11 +142,13 @@ static void on_cluster_id_known(struct broker *broker)
 
 static void log_unclean_dirs(const struct broker *broker)
 {
-    bool may_have_logs = broker->is_restart && (broker->settings->roles & BROKER_ROLE_BROKER);
-    for (int i = 0; may_have_logs && i < broker->dir_count; i++) {
+    /* Kafka writes no marker on a controller, so its absence is not worth a warning there. */
+    bool is_broker = (broker->settings->roles & BROKER_ROLE_BROKER) != 0;
+    for (int i = 0; broker->is_restart && i < broker->dir_count; i++) {
         if (broker->found[i].formatted && !broker->found[i].clean_shutdown) {
-            logger_warn(env_logger(broker->env),
-                        "unclean shutdown detected; recovering the logs in %s",
+            logger_line(env_logger(broker->env), is_broker ? LOGGER_WARN : LOGGER_INFO,
+                        "%s; recovering the logs in %s",
+                        is_broker ? "unclean shutdown detected" : "no clean shutdown marker",
                         log_dir_path(broker->dirs[i]));
         }
     }
@@ -566,12 +568,31 @@ static void open_quorum(struct broker *broker)
     broker->api.transactions = broker->transactions;
 }
 
+static void log_ready(const struct broker *broker)
+{
+    struct bytes listeners = {0};
+    bytes_printf(&listeners, "listening on");
+    for (int i = 0; i < broker->listener_count; i++) {
+        const struct node_listener *listener = &broker->listeners[i];
+        bytes_printf(&listeners, "%s %s://%s:%u", i > 0 ? "," : "", listener->name, listener->host,
+                     listener->env.bound_port);
+        if (endpoints_find(&broker->settings->advertised, listener->name) != NULL) {
+            bytes_printf(&listeners, " (advertised as %s:%u)", listener->advertised_host,
+                         listener->advertised_port);
+        }
+    }
+    logger_info(env_logger(broker->env), "node %d of cluster %s is ready, %s", broker->node_id,
+                broker->cluster_id, (const char *)listeners.data);
+    bytes_free(&listeners);
+}
+
 void node_ready(struct broker *broker)
 {
     if (broker->phase != BROKER_STARTING) {
         return;
     }
     broker->phase = BROKER_RUNNING;
+    log_ready(broker);
     node_conns_serve(broker);
     if (broker->callbacks.ready != NULL) {
         broker->callbacks.ready(broker->callbacks.ctx, broker);

@@ -27,6 +27,9 @@ static void finish_shutdown(struct broker *broker)
         }
     }
     broker->phase = BROKER_STOPPED;
+    if (broker->exit_code == BROKER_EXIT_OK && !broker->format_only) {
+        logger_info(env_logger(broker->env), "node %d has stopped", broker->node_id);
+    }
     if (broker->callbacks.stopped != NULL) {
         broker->callbacks.stopped(broker->callbacks.ctx, broker, broker->exit_code, broker->why);
     }
@@ -123,6 +126,7 @@ static void on_replicas_closed(void *ctx)
 void node_cancel_tasks(struct broker *broker)
 {
     scrape_finish(broker);
+    env_timer_cancel(broker->env, &broker->no_leader_warning);
     cluster_id_cancel(broker);
     liveness_probe_cancel_all(broker);
     endpoint_verifier_stop(broker);
@@ -150,6 +154,10 @@ void node_stop_begin(struct broker *broker)
     if (broker->replicas == NULL) {
         close_quorum(broker);
         return;
+    }
+    /* The replica manager notifies only the directories in log.dirs. */
+    if (broker->all_dir_count > broker->dir_count) {
+        log_dir_begin_shutdown(node_metadata_dir(broker));
     }
     transactions_stop(broker->transactions);
     replicas_close(broker->replicas, on_replicas_closed, broker);

@@ -223,7 +223,9 @@ static void a_formatted_node_warns_about_unreachable_voters(void **state)
     struct fixture *f = running_cluster();
     count_warnings(f, "cannot reach voter 2 at host2:2");
     start(f, BROKER, "1@host1:1,2@host2:2,3@host3:3", NULL);
-    sim_run_for(f->sim, 45000);
+    sim_run_for(f->sim, 4000);
+    assert_int_equal(f->matches, 0); /* A short outage is routine. */
+    sim_run_for(f->sim, 41000);
     assert_int_equal(f->matches, 2);
     start(f, BROKER, NAMED, NULL);
     assert_one_cluster(f);

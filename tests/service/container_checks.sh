@@ -76,6 +76,7 @@ END
     done
 }
 
+journal_has_fields() { journalctl -q NODE_ID=1 MODULE=replica TOPIC=kept PARTITION=0 PRIORITY=6 | grep leader >/dev/null; }
 record_is_readable() { barnabas topic consume kept 2>&1 | grep -q first-record; }
 
 check_installation() {
@@ -89,6 +90,7 @@ check_installation() {
     run barnabas topic create kept 1
     run barnabas topic produce kept <<<first-record
     until_true record_is_readable
+    until_true journal_has_fields
     log 'the packages are installed, and barnabasd.service serves clients'
 }
 

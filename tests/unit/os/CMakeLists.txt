@@ -1,4 +1,5 @@
 unit_test(test_os_files SOURCES test_os_files.c thread_count.c USES os env base)
+unit_test(test_os_log_output SOURCES test_os_log_output.c USES os base)
 unit_test(test_os_event_loop SOURCES test_os_event_loop.c thread_count.c USES os env base)
 unit_test(test_os_lost_wakeup SOURCES test_os_lost_wakeup.c USES os env base
   LINKS -Wl,--wrap=pthread_cond_signal)

@@ -1,0 +1,112 @@
+/* Tests the log formats (RFC 8259 and systemd.journal-fields(7)), the limit on repeats, and the
+ * queue for slow readers. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "broker/os/log_format.h"
+#include "broker/os/log_output.h"
+#include "broker/os/log_repeats.h"
+#include "broker/os/os.h"
+
+static void format_both(void *ctx, const struct logger_record *record)
+{
+    log_format_json(record, (struct timespec){1, 5000000}, 7, ctx);
+    log_format_journal(record, 7, ctx);
+}
+
+static void text_stays_inside_its_field(void **state)
+{
+    (void)state;
+    struct bytes out = {0};
+    const struct logger logger = {LOGGER_INFO, format_both, &out};
+    logger_write(&logger, LOGGER_WARN,
+                 (struct logger_context){"/broker/src/broker/log/dir/a.c", 1, "t\n", 3},
+                 "a\n\"\\\xff");
+    assert_string_equal(
+        (char *)out.data,
+        "{\"time\":\"1970-01-01T00:00:01.005Z\",\"level\":\"WARN\",\"module\":\"log\","
+        "\"node_id\":7,\"topic\":\"t?\",\"partition\":3,\"message\":\"a?\\\"\\\\?\"}\n"
+        "SYSLOG_IDENTIFIER=barnabasd\nPRIORITY=4\nMODULE=log\nNODE_ID=7\n"
+        "TOPIC=t?\nPARTITION=3\nMESSAGE=a?\"\\?\n");
+    bytes_free(&out);
+}
+
+static void keep_summary(void *ctx, const struct logger_record *summary)
+{
+    err_set(ctx, "%s", summary->message);
+}
+
+static void repeats_are_counted(void **state)
+{
+    (void)state;
+    struct err_text summary = {""};
+    struct log_repeats repeats = {.summarize = keep_summary, .ctx = &summary};
+    struct logger_record same = {LOGGER_ERROR, {"a.c", 1, NULL, 0}, "same"};
+    int written[3] = {0};
+    for (int i = 0; i < 300; i++) {
+        char text[16];
+        snprintf(text, sizeof text, "t-%d", i);
+        struct logger_record partition = {LOGGER_INFO, {"a.c", 2, "t", i}, text};
+        struct logger_record change = {LOGGER_INFO, {"b.c", 2, NULL, 0}, text};
+        written[0] += log_repeats_admit(&repeats, &same, i);
+        written[1] += log_repeats_admit(&repeats, &partition, i + 1);
+        written[2] += log_repeats_admit(&repeats, &change, i + 1);
+    }
+    assert_memory_equal(written, ((int[]){5, 100, 300}), sizeof written);
+    assert_int_equal(log_repeats_expire(&repeats, 9999), 10000);
+    assert_string_equal(summary.text, "");
+    assert_true(log_repeats_admit(&repeats, &same, 10000));
+    assert_string_equal(summary.text,
+                        "suppressed 295 similar message(s) within 10 s; the last: same");
+    log_repeats_close(&repeats);
+    assert_string_equal(summary.text,
+                        "suppressed 200 similar message(s) within 10 s; the last: t-299");
+}
+
+static void a_blocked_reader_loses_only_counted_messages(void **state)
+{
+    (void)state;
+    enum { MESSAGES = 4000 };
+    int ends[2];
+    assert_int_equal(pipe(ends), 0);
+    int original = dup(STDERR_FILENO);
+    dup2(ends[1], STDERR_FILENO);
+    struct logger logger = os_logger(LOGGER_INFO);
+    log_output_configure((struct log_output_config){0});
+    for (int i = 0; i < MESSAGES; i++) {
+        logger_info(&logger, "%900d", i);
+    }
+    bool was_dropping = log_output_is_dropping();
+    FILE *reader = fdopen(ends[0], "r");
+    char line[1100] = "";
+    int received = 0;
+    int number = 0;
+    while (fgets(line, sizeof line, reader) != NULL && sscanf(line, "%*s INFO %d", &number) == 1 &&
+           number == received && received < MESSAGES - 1) {
+        received++;
+    }
+    log_output_close();
+    dup2(original, STDERR_FILENO);
+    assert_int_equal(sscanf(line, "%*s WARN dropped %d", &number), 1);
+    assert_int_equal(received + number, MESSAGES);
+    assert_true(was_dropping && !log_output_is_dropping());
+    fclose(reader);
+    close(ends[1]);
+    close(original);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(text_stays_inside_its_field),
+        cmocka_unit_test(repeats_are_counted),
+        cmocka_unit_test(a_blocked_reader_loses_only_counted_messages),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
