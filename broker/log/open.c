@@ -91,12 +91,12 @@ static void load_finished(struct task *task)
     log->entry->clean =
         load->clean && load->opened.truncated_bytes == 0 && load->opened.recovered_bytes == 0;
     if (load->opened.truncated_bytes > 0) {
-        logger_warn(env_logger(log->env),
-                    "recovered %s: truncated %" PRId64
-                    " bytes of incomplete writes; the log ends at offset %" PRId64 " (%" PRId64
-                    " bytes were checked)",
-                    log->name, load->opened.truncated_bytes, log->assigned,
-                    load->opened.recovered_bytes);
+        log_report(log, LOGGER_WARN,
+                   "recovered %s: truncated %" PRId64
+                   " bytes of incomplete writes; the log ends at offset %" PRId64 " (%" PRId64
+                   " bytes were checked)",
+                   log->name, load->opened.truncated_bytes, log->assigned,
+                   load->opened.recovered_bytes);
     }
     log->opening.done(log->owner.ctx, log, &load->opened);
 }

@@ -244,9 +244,8 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
     if (active->size > 0 && start == active->end_offset) {
         write_queue_roll(log, active->end_offset);
     }
-    logger_info(env_logger(log->env),
-                "retention advances the log start offset of %s from %lld to %lld", log->name,
-                (long long)log->start, (long long)start);
+    log_report(log, LOGGER_INFO, "retention advances the log start offset of %s from %lld to %lld",
+               log->name, (long long)log->start, (long long)start);
     log_advance_start(log, start);
     write_queue_schedule(log);
 }

@@ -37,11 +37,11 @@ void log_fail(struct log *log, enum err error, const struct err_text *text)
         dir_fail(log->dir, error, text);
         return;
     }
-    logger_error(env_logger(log->env),
-                 "%s is corrupt and now returns KAFKA_STORAGE_ERROR; its files are unchanged. "
-                 "Restore the damaged file and restart the broker, or move leadership and delete "
-                 "this replica. Cause: %s",
-                 log->name, text->text);
+    log_report(log, LOGGER_ERROR,
+               "%s is corrupt and now returns KAFKA_STORAGE_ERROR; its files are unchanged. "
+               "Restore the damaged file and restart the broker, or move leadership and delete "
+               "this replica. Cause: %s",
+               log->name, text->text);
 }
 
 void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)

@@ -59,9 +59,9 @@ static void check_finished(struct task *task)
         /* The segment could not be read, so its age is unknown and retention must keep it. If its
          * file is permanently missing, there is nothing to lose and the segment may expire. */
         if (task->error != ERR_NONE && (task->error != ERR_NOT_FOUND || segment->busy)) {
-            logger_warn(env_logger(log->env),
-                        "retention cannot determine the age of a segment of %s and will retry: %s",
-                        log->name, task->text.text);
+            log_report(log, LOGGER_WARN,
+                       "retention cannot determine the age of a segment of %s and will retry: %s",
+                       log->name, task->text.text);
             return;
         }
         segment->age_unconfirmed = false;

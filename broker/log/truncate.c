@@ -459,8 +459,8 @@ void log_truncate(struct log *log, int64_t offset)
         log_truncate_fully(log, offset);
         return;
     }
-    logger_info(env_logger(log->env), "truncating %s from offset %lld to %lld", log->name,
-                (long long)log->assigned, (long long)offset);
+    log_report(log, LOGGER_INFO, "truncating %s from offset %lld to %lld", log->name,
+               (long long)log->assigned, (long long)offset);
     log->assigned = offset;
     log->written = min_i64(log->written, offset);
     log->durable = min_i64(log->durable, offset);
@@ -480,8 +480,8 @@ void log_truncate_fully(struct log *log, int64_t offset)
     if (log->failed) {
         return;
     }
-    logger_info(env_logger(log->env), "truncating %s fully; the log restarts at offset %lld",
-                log->name, (long long)offset);
+    log_report(log, LOGGER_INFO, "truncating %s fully; the log restarts at offset %lld", log->name,
+               (long long)offset);
     log->start = offset;
     log->assigned = offset;
     log->written = offset;

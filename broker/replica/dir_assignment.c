@@ -177,8 +177,8 @@ static struct log_dir *choose_dir(const struct replica *replica,
 static void stay_offline(struct replica *replica, const char *reason)
 {
     if (replica->state != REPLICA_FAILED) {
-        logger_error(env_logger(replica->manager->env), "partition %s-%d is offline: %s",
-                     replica->topic, replica->key.partition, reason);
+        replica_log_line(replica, LOGGER_ERROR, "partition %s-%d is offline: %s", replica->topic,
+                         replica->key.partition, reason);
     }
     replica->state = REPLICA_FAILED;
     replica->failure = FAILURE_NO_DIRECTORY;
@@ -356,9 +356,9 @@ static void on_stray_renamed(void *ctx, enum err error, const struct err_text *t
     if (replica->deleting) {
         replica_discard(replica);
     } else if (error != ERR_NONE || manager->closed != NULL) {
-        logger_error(env_logger(manager->env), "partition %s-%d stays offline: %s", replica->topic,
-                     replica->key.partition,
-                     error != ERR_NONE ? text->text : "the broker is shutting down");
+        replica_log_line(replica, LOGGER_ERROR, "partition %s-%d stays offline: %s", replica->topic,
+                         replica->key.partition,
+                         error != ERR_NONE ? text->text : "the broker is shutting down");
         replica->state = REPLICA_FAILED;
         replica->failure = error == ERR_NO_SPACE ? FAILURE_NO_RESOURCES : FAILURE_DIRECTORY;
         replicas_opening_ended(manager);
@@ -432,10 +432,10 @@ static void on_lost_closed(void *ctx, enum err error, const struct err_text *tex
  * election made it the leader. */
 static void recreate_in_other_dir(struct replica *replica)
 {
-    logger_warn(env_logger(replica->manager->env),
-                "partition %s-%d is recreated empty in another log directory after an unclean "
-                "leader election",
-                replica->topic, replica->key.partition);
+    replica_log_line(replica, LOGGER_WARN,
+                     "partition %s-%d is recreated empty in another log directory after an unclean "
+                     "leader election",
+                     replica->topic, replica->key.partition);
     reset_for_reopen(replica);
     log_close(replica->log, on_lost_closed, replica);
 }

@@ -63,9 +63,9 @@ static void back_off(struct replica *replica, const char *reason)
     following->retry_at_ms = now_ms + wait_ms;
     bool warn = following->failures >= WARN_AFTER_FAILURES &&
                 logger_limit_is_first(&replica->manager->fetch_warning, now_ms, WARN_INTERVAL_MS);
-    logger_line(env_logger(replica->manager->env), warn ? LOGGER_WARN : LOGGER_DEBUG,
-                "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
-                replica->key.partition, replica->leader_id, reason, (long long)wait_ms);
+    replica_log_line(replica, warn ? LOGGER_WARN : LOGGER_DEBUG,
+                     "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
+                     replica->key.partition, replica->leader_id, reason, (long long)wait_ms);
     fetcher_mark_changed(replica);
     fetcher_wake(following->fetcher);
 }
@@ -73,11 +73,12 @@ static void back_off(struct replica *replica, const char *reason)
 static void truncate_log(struct replica *replica, int64_t offset)
 {
     if (offset < log_assigned_end(replica->log) && offset < replica->high_watermark) {
-        logger_warn(env_logger(replica->manager->env),
-                    "%s-%d: log diverges from leader %d; truncating to offset %lld, which is below "
-                    "the high watermark %lld",
-                    replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
-                    (long long)replica->high_watermark);
+        replica_log_line(
+            replica, LOGGER_WARN,
+            "%s-%d: log diverges from leader %d; truncating to offset %lld, which is below "
+            "the high watermark %lld",
+            replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
+            (long long)replica->high_watermark);
     }
     log_truncate(replica->log, offset);
     replica_clamp_high_watermark(replica);
@@ -191,11 +192,12 @@ static int64_t probed_offset(const struct replica *replica,
 
 static void restart_log_at(struct replica *replica, int64_t offset)
 {
-    logger_warn(env_logger(replica->manager->env),
-                "%s-%d: the leader's log start offset %lld is above the local log end offset %lld; "
-                "discarding the local log and fetching from the leader's start",
-                replica->topic, replica->key.partition, (long long)offset,
-                (long long)log_assigned_end(replica->log));
+    replica_log_line(
+        replica, LOGGER_WARN,
+        "%s-%d: the leader's log start offset %lld is above the local log end offset %lld; "
+        "discarding the local log and fetching from the leader's start",
+        replica->topic, replica->key.partition, (long long)offset,
+        (long long)log_assigned_end(replica->log));
     log_truncate_fully(replica->log, offset);
     replica->high_watermark = offset;
     update_writing(replica);
@@ -420,10 +422,11 @@ void follower_start(struct replica *replica)
     following->leader_log_start = -1;
     fetcher_join(replica);
     update_writing(replica);
-    logger_info(env_logger(replica->manager->env),
-                "%s-%d: following broker %d in epoch %d from offset %lld (last epoch %d)",
-                replica->topic, replica->key.partition, replica->leader_id, replica->leader_epoch,
-                (long long)log_assigned_end(replica->log), log_last_epoch(replica->log));
+    replica_log_line(replica, LOGGER_INFO,
+                     "%s-%d: following broker %d in epoch %d from offset %lld (last epoch %d)",
+                     replica->topic, replica->key.partition, replica->leader_id,
+                     replica->leader_epoch, (long long)log_assigned_end(replica->log),
+                     log_last_epoch(replica->log));
 }
 
 void follower_stop(struct replica *replica)

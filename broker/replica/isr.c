@@ -111,8 +111,8 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower)
         follower->end < replica->epoch_start || !isr_eligible(replica, follower)) {
         return;
     }
-    logger_info(
-        env_logger(replica->manager->env),
+    replica_log_line(
+        replica, LOGGER_INFO,
         "%s-%d: expanding the ISR: broker %d has caught up at offset %lld (high watermark %lld)",
         replica->topic, replica->key.partition, follower->id, (long long)follower->end,
         (long long)replica->high_watermark);
@@ -158,12 +158,11 @@ static void maybe_shrink(struct replica *replica, int *logged)
             ids[count++] = isr->ids[i]; /* `follower` is NULL for the leader itself. */
             continue;
         }
-        logger_line(env_logger(replica->manager->env),
-                    ++*logged <= SHRINK_WARNINGS_MAX ? LOGGER_WARN : LOGGER_INFO,
-                    "%s-%d: shrinking the ISR: broker %d has lagged for longer than "
-                    "replica.lag.time.max.ms (fetch offset %lld, log end offset %lld)",
-                    replica->topic, replica->key.partition, follower->id, (long long)follower->end,
-                    (long long)log_end(replica->log));
+        replica_log_line(replica, ++*logged <= SHRINK_WARNINGS_MAX ? LOGGER_WARN : LOGGER_INFO,
+                         "%s-%d: shrinking the ISR: broker %d has lagged for longer than "
+                         "replica.lag.time.max.ms (fetch offset %lld, log end offset %lld)",
+                         replica->topic, replica->key.partition, follower->id,
+                         (long long)follower->end, (long long)log_end(replica->log));
     }
     if (count == isr->count || count == 0) {
         mem_free(ids);

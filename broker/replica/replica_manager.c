@@ -54,8 +54,8 @@ static void on_log_failed(void *ctx, struct log *log, enum err error, const stru
 {
     (void)log;
     struct replica *replica = ctx;
-    logger_error(env_logger(replica->manager->env), "partition %s-%d is offline: %s (%s)",
-                 replica->topic, replica->key.partition, text->text, err_name(error));
+    replica_log_line(replica, LOGGER_ERROR, "partition %s-%d is offline: %s (%s)", replica->topic,
+                     replica->key.partition, text->text, err_name(error));
     if (replica->state == REPLICA_ONLINE) {
         replica->state = REPLICA_FAILED;
         replica->failure = replica_classify_failure(replica, error);
@@ -226,8 +226,8 @@ static void on_deleted(void *ctx, enum err error)
     struct replica *replica = ctx;
     struct replica_manager *manager = replica->manager;
     if (error != ERR_NONE) {
-        logger_error(env_logger(manager->env), "cannot delete partition %s-%d: %s", replica->topic,
-                     replica->key.partition, err_name(error));
+        replica_log_line(replica, LOGGER_ERROR, "cannot delete partition %s-%d: %s", replica->topic,
+                         replica->key.partition, err_name(error));
     }
     manager->closing--;
     replica->log = NULL;
@@ -281,8 +281,8 @@ static void on_log_closed(void *ctx, enum err error, const struct err_text *text
     struct replica *replica = ctx;
     struct replica_manager *manager = replica->manager;
     if (error != ERR_NONE) {
-        logger_error(env_logger(manager->env), "cannot close partition %s-%d: %s", replica->topic,
-                     replica->key.partition, text->text);
+        replica_log_line(replica, LOGGER_ERROR, "cannot close partition %s-%d: %s", replica->topic,
+                         replica->key.partition, text->text);
     }
     log_free(replica->log);
     replica->log = NULL;
@@ -321,8 +321,8 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
     if (opened->error != ERR_NONE) {
         /* Opening a log is cancelled only at shutdown, which is not worth an error message. */
         if (opened->error != ERR_CANCELLED) {
-            logger_error(env_logger(manager->env), "partition %s-%d is offline: %s", replica->topic,
-                         replica->key.partition, opened->text.text);
+            replica_log_line(replica, LOGGER_ERROR, "partition %s-%d is offline: %s",
+                             replica->topic, replica->key.partition, opened->text.text);
         }
         replica->state = REPLICA_FAILED;
         replica->failure = replica_classify_failure(replica, opened->error);

@@ -318,18 +318,18 @@ static void end_swap(struct log *log)
 static void finish_compaction(struct log *log)
 {
     const struct compaction *c = log->cleaning.compaction;
-    logger_info(env_logger(log->env),
-                "compacted %s up to offset %lld: %lld bytes read, %lld written, %lld records kept, "
-                "%lld dropped",
-                log->name, (long long)c->map_end, (long long)c->read_bytes,
-                (long long)c->written_bytes, (long long)c->kept_records,
-                (long long)c->dropped_records);
+    log_report(log, LOGGER_INFO,
+               "compacted %s up to offset %lld: %lld bytes read, %lld written, %lld records kept, "
+               "%lld dropped",
+               log->name, (long long)c->map_end, (long long)c->read_bytes,
+               (long long)c->written_bytes, (long long)c->kept_records,
+               (long long)c->dropped_records);
     if (c->skipped_batches > 0) {
-        logger_warn(env_logger(log->env),
-                    "compaction of %s kept %lld batches unchanged because their records are "
-                    "malformed or have keys above 64 MiB. Consumers may fail to read these "
-                    "batches. Tombstones that follow them were not removed",
-                    log->name, (long long)c->skipped_batches);
+        log_report(log, LOGGER_WARN,
+                   "compaction of %s kept %lld batches unchanged because their records are "
+                   "malformed or have keys above 64 MiB. Consumers may fail to read these "
+                   "batches. Tombstones that follow them were not removed",
+                   log->name, (long long)c->skipped_batches);
     }
     log->entry->first_dirty_offset = c->map_end;
     dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
