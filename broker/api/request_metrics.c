@@ -18,7 +18,11 @@ void request_metrics_complete(const struct request *request)
     if (request->api->counters == NULL) {
         return;
     }
-    int64_t duration_us = env_stopwatch_us(request->api->env) - request->dispatched_us;
+    /* The cached time suffices for a request that was delayed, such as nearly every Produce. */
+    const struct env *env = request->api->env;
+    bool was_delayed = env->callback_start_us > request->dispatched_us;
+    int64_t duration_us =
+        (was_delayed ? env->callback_start_us : env_stopwatch_us(env)) - request->dispatched_us;
     count_request(request, request->row->key, duration_us);
     if (request->row->key == WIRE_FETCH) {
         bool is_follower = fetch_replica_id(request) >= 0;
@@ -30,7 +34,8 @@ void request_metrics_complete(const struct request *request)
 
 void request_metrics_errors(const struct request *request, const void *response)
 {
-    if (request->api->counters != NULL) {
+    /* request_metrics_produced() counts the errors of Produce, which is cheaper than a search. */
+    if (request->api->counters != NULL && request->row->key != WIRE_PRODUCE) {
         int16_t key = request->row->key;
         wire_count_errors(wire_api_of(key)->response, request->encode_version, response,
                           counters_of_request(request->api->counters, key)->by_error,
@@ -58,9 +63,15 @@ static bool is_failure(int16_t error)
 void request_metrics_produced(const struct request *request, const struct uuid *topic_id,
                               int16_t error)
 {
-    counters_add_topic(request->api->counters, topic_id, COUNTER_PRODUCE_REQUESTS, 1);
+    struct counters *counters = request->api->counters;
+    if (counters == NULL) {
+        return;
+    }
+    int index = error >= 0 && error + 1 < COUNTED_ERRORS ? error + 1 : 0;
+    counters_of_request(counters, WIRE_PRODUCE)->by_error[index]++;
+    counters_add_topic(counters, topic_id, COUNTER_PRODUCE_REQUESTS, 1);
     if (is_failure(error)) {
-        counters_add_topic(request->api->counters, topic_id, COUNTER_FAILED_PRODUCE_REQUESTS, 1);
+        counters_add_topic(counters, topic_id, COUNTER_FAILED_PRODUCE_REQUESTS, 1);
     }
 }
 

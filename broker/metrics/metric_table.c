@@ -14,8 +14,10 @@ const struct metric_def metric_table[METRICS] = {
         {"barnabas_event_loop_delay_seconds", "histogram", "",
          "How late the event loop runs a timer that is due every 100 ms. Up to 2 ms is normal.",
          NULL},
-    [METRIC_SCRAPE_SLICE] = {"barnabas_scrape_longest_slice_seconds", "gauge", "",
-                             "The longest time for which this scrape held the event loop.", NULL},
+    [METRIC_SCRAPE_SLICE] = {"barnabas_scrape_longest_slice_seconds", "gauge", "clock",
+                             "The longest time for which this scrape held the event loop, as "
+                             "elapsed time and as CPU time.",
+                             NULL},
     [METRIC_CPU] = {"process_cpu_seconds_total", "counter", "", "User and system CPU time.", NULL},
     [METRIC_RESIDENT_MEMORY] = {"process_resident_memory_bytes", "gauge", "",
                                 "Resident memory, without the page cache.", NULL},

@@ -4,7 +4,7 @@
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/server/scrape/scrape_internal.h"
 
-enum { PARTITIONS = 400, GROUPS = 4 };
+enum { PARTITIONS = 200, GROUPS = 4 };
 
 static const char *const group_ids[GROUPS] = {"a", "b", "c", "d"};
 

@@ -3,8 +3,8 @@
 #include "broker/server/scrape/scrape_internal.h"
 #include "common/base/assert.h"
 
-/* In the units of samples.work. A slice covers about 250 partitions. */
-enum { SLICE_WORK = 4000, STEP_WORK = 4 };
+/* In the units of samples.work. A slice covers about 130 partitions. */
+enum { SLICE_WORK = 2000, STEP_WORK = 4 };
 
 static const struct {
     bool (*step)(struct scrape *scrape);
@@ -17,11 +17,17 @@ static const struct {
 
 enum { STAGES = sizeof stages / sizeof stages[0] };
 
+static void keep_longest(int64_t *longest_us, int64_t duration_us)
+{
+    *longest_us = duration_us > *longest_us ? duration_us : *longest_us;
+}
+
 static void run_slice(struct env_post *post)
 {
     struct scrape *scrape = CONTAINER_OF(post, struct scrape, resume);
     struct broker *broker = scrape->broker;
     bool has_coordinators = broker->publishing && node_serves(broker->phase);
+    int64_t start_cpu_us = env_thread_cpu_us(broker->env);
     int64_t start_us = env_stopwatch_us(broker->env);
     int64_t limit = scrape->samples->work + SLICE_WORK;
     while (scrape->stage < STAGES && scrape->samples->work < limit &&
@@ -32,9 +38,8 @@ static void run_slice(struct env_post *post)
         }
         scrape->samples->work += STEP_WORK;
     }
-    int64_t slice_us = env_stopwatch_us(broker->env) - start_us;
-    scrape->longest_slice_us =
-        slice_us > scrape->longest_slice_us ? slice_us : scrape->longest_slice_us;
+    keep_longest(&scrape->longest_slice_us, env_stopwatch_us(broker->env) - start_us);
+    keep_longest(&scrape->longest_slice_cpu_us, env_thread_cpu_us(broker->env) - start_cpu_us);
     if (scrape->stage == STAGES) {
         scrape_finish(broker);
     } else if (scrape->watermarks.pending_queries == 0) {
@@ -60,8 +65,11 @@ void scrape_finish(struct broker *broker)
     if (scrape == NULL) {
         return;
     }
-    samples_add_real(scrape->samples, METRIC_SCRAPE_SLICE, NULL,
+    struct samples *out = scrape->samples;
+    samples_add_real(out, METRIC_SCRAPE_SLICE, samples_label(out, NULL, "clock", "elapsed"),
                      (double)scrape->longest_slice_us / 1e6);
+    samples_add_real(out, METRIC_SCRAPE_SLICE, samples_label(out, NULL, "clock", "cpu"),
+                     (double)scrape->longest_slice_cpu_us / 1e6);
     watermarks_free(scrape);
     bytes_free(&scrape->partitions.topic_name);
     bytes_free(&scrape->groups.scan.topic_name);

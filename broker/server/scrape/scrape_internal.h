@@ -46,6 +46,7 @@ struct scrape {
     struct env_post resume;
     size_t stage;
     int64_t longest_slice_us;
+    int64_t longest_slice_cpu_us;
     int64_t totals[METRICS]; /* The running values of gauges that sum up many steps. */
     int next_request_type;
     struct partition_position partitions;
