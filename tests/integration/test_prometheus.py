@@ -44,13 +44,13 @@ FAULTS = {
 
 
 def provide_prometheus():
-    """Unpacks Debian's packages into a cache if necessary. Installing them would start a service."""
+    """Unpacks Debian 12's package into a cache if necessary. Installing it would start a service."""
     cache = os.path.join(os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache'), 'barnabas-prometheus')
     os.environ['PATH'] += os.pathsep + cache + '/usr/bin'
     if not (shutil.which('prometheus') and shutil.which('promtool')):
         need('apt-get')
         with tempfile.TemporaryDirectory() as folder:
-            if subprocess.run(['apt-get', '-qq', 'download', 'prometheus', 'promtool'], cwd=folder).returncode != 0:
+            if subprocess.run(['apt-get', '-qq', 'download', 'prometheus'], cwd=folder).returncode != 0:
                 raise SystemExit('cannot download Prometheus: run apt-get update, or put prometheus and promtool on PATH')
             os.makedirs(cache, exist_ok=True)
             for package in sorted(glob.glob(folder + '/*.deb')):
