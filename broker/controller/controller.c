@@ -150,6 +150,18 @@ void controller_restored(struct controller *controller, const struct image *imag
     controller->committed = image_clone(image);
 }
 
+void controller_share_image(struct controller *controller, const struct image *image)
+{
+    if (!list_empty(&controller->uncommitted) || image_in_transaction(image) ||
+        image_offset(image) != image_offset(controller_image(controller))) {
+        return;
+    }
+    image_replace(controller->committed, image_clone(image));
+    if (controller->image != NULL) {
+        image_replace(controller->image, image_clone(image));
+    }
+}
+
 void controller_activate(struct controller *controller, int32_t epoch)
 {
     ASSERT(controller->epoch == -1 && controller->image == NULL);

@@ -134,6 +134,9 @@ enum err controller_committed(struct controller *controller, const void *batches
 /* Replaces the committed image with a clone of `image`, which was loaded from a snapshot. The
  * controller must be inactive. */
 void controller_restored(struct controller *controller, const struct image *image);
+/* Lets the controller share memory with `image`, to which the caller has applied the same committed
+ * records. Otherwise a node would store every partition twice. */
+void controller_share_image(struct controller *controller, const struct image *image);
 /* Makes this node the active controller for `epoch`. In a new cluster, it appends the bootstrap
  * records. */
 void controller_activate(struct controller *controller, int32_t epoch);

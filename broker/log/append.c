@@ -63,7 +63,7 @@ static struct rejection check_batches(const struct log *log, const uint8_t *data
                 "the records are not complete record batches in message format v2"};
         }
         /* A rejected marker would leave its transaction open. */
-        if (batch.size > (uint32_t)log->config.max_message_bytes &&
+        if (batch.size > (uint32_t)log->config->max_message_bytes &&
             !(batch.attributes & BATCH_CONTROL)) {
             return (struct rejection){KAFKA_MESSAGE_TOO_LARGE,
                                       "the batch is larger than max.message.bytes"};
@@ -128,7 +128,7 @@ static void append_as_leader(struct log *log, struct buf *buf, size_t offset, si
         reject(result, KAFKA_KAFKA_STORAGE_ERROR, "the log directory is offline");
         return;
     }
-    if (log->dir->space.full && log->owner.events.full != NULL) {
+    if (log->dir->space.full && log->owner.events->full != NULL) {
         reject(result, KAFKA_KAFKA_STORAGE_ERROR, log_full_message);
         return;
     }
@@ -141,7 +141,7 @@ static void append_as_leader(struct log *log, struct buf *buf, size_t offset, si
                r.error == KAFKA_NONE ? "the request contains no records" : r.message);
         return;
     }
-    if (size > (size_t)log->config.segment_bytes) {
+    if (size > (size_t)log->config->segment_bytes) {
         reject(result, KAFKA_RECORD_LIST_TOO_LARGE, "the records are larger than segment.bytes");
         return;
     }
@@ -150,11 +150,11 @@ static void append_as_leader(struct log *log, struct buf *buf, size_t offset, si
         result->duplicate = true;
         result->base_offset = duplicate->first_offset;
         result->last_offset = duplicate->last_offset;
-        result->append_time_ms = log->config.log_append_time ? duplicate->timestamp : -1;
+        result->append_time_ms = log->config->log_append_time ? duplicate->timestamp : -1;
         return;
     }
     result->base_offset = log->assigned;
-    result->append_time_ms = log->config.log_append_time ? env_wall_ms(log->env) : -1;
+    result->append_time_ms = log->config->log_append_time ? env_wall_ms(log->env) : -1;
     for (size_t at = offset; at < offset + size;) {
         struct batch batch;
         enum err parsed = batch_parse_header(buf->data + at, offset + size - at, &batch, NULL);
@@ -206,7 +206,7 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
         err_set(text, "log %s is offline: %s", log->name, log_error_text(log)->text);
         return log->failed ? log->error : ERR_CLOSED;
     }
-    if (log->dir->space.full && log->owner.events.full != NULL) {
+    if (log->dir->space.full && log->owner.events->full != NULL) {
         err_set(text, "%s: log directory %s is full", log->name, log->dir->path);
         return ERR_NO_SPACE;
     }

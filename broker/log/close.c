@@ -82,7 +82,7 @@ static void flush_finished(struct task *task)
     }
     log->durable = log->written;
     log->entry->clean = true;
-    log->closing.state = CLOSING_FLUSHED;
+    log_activate(log)->closing.state = CLOSING_FLUSHED;
     for (size_t i = 0; i < log->segment_count; i++) {
         /* Mark the segment as flushed, so that the recovery point can advance past it. */
         log->segments[i]->flushed = true;
@@ -92,8 +92,8 @@ static void flush_finished(struct task *task)
 static void submit_final_flush(struct log *log)
 {
     static const struct task_ops task_ops = {flush_run, flush_finished, flush_release};
-    ASSERT(log->written == log->assigned && log->closing.state == CLOSING_IDLE);
-    log->closing.state = CLOSING_FLUSHING;
+    ASSERT(log->written == log->assigned && log->activity->closing.state == CLOSING_IDLE);
+    log_activate(log)->closing.state = CLOSING_FLUSHING;
     group_commit_cancel(log);
     struct flush_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->end_offset = log->assigned;
@@ -126,15 +126,17 @@ static void submit_final_flush(struct log *log)
 
 static bool is_idle(const struct log *log)
 {
-    return list_empty(&log->tasks) && !log->writer.busy && log->commit.sync.state != SYNC_RUNNING &&
-           log->creation.sync.state != SYNC_RUNNING && log->epoch_file.sync.state != SYNC_RUNNING;
+    return list_empty(&log->activity->tasks) && !log->activity->writer.busy &&
+           log->activity->commit.sync.state != SYNC_RUNNING &&
+           log->activity->creation.state != SYNC_RUNNING &&
+           log->activity->epoch_write.state != SYNC_RUNNING;
 }
 
 static void finish_close(struct log *log)
 {
     struct dir_entry *entry = log->entry;
     dir_entry_refresh(entry);
-    if (log->closing.state == CLOSING_FLUSHED) {
+    if (log->activity->closing.state == CLOSING_FLUSHED) {
         entry->recovery_point = log_recoverable_end(log);
         manifest_record_log(entry, log);
     } else if (log_is_truncating(log) &&
@@ -145,7 +147,7 @@ static void finish_close(struct log *log)
         entry->high_watermark = entry->checkpointed_high_watermark;
     }
     log->state = LOG_CLOSED;
-    sync_group_leave(&log->writer.sync);
+    sync_group_leave(&log_activate(log)->writer.sync);
     /* If a compaction's segment swap is waiting for disk space, abandon it. The swap is completed
      * when the log is next opened. */
     cleaner_discard(log);
@@ -153,14 +155,15 @@ static void finish_close(struct log *log)
         file_cache_evict(log->segments[i]);
     }
     log_detach(log);
-    log->closing.closed(log->closing.ctx, log->failed ? log->error : ERR_NONE, log_error_text(log));
+    log->activity->closing.closed(log->activity->closing.ctx, log->failed ? log->error : ERR_NONE,
+                                  log_error_text(log));
 }
 
 static void delete_submit(struct log *log);
 
 static void check_closing(const struct log *log)
 {
-    enum closing_state state = log->closing.state;
+    enum closing_state state = log->activity->closing.state;
     bool closes = log->state == LOG_CLOSING || log->state == LOG_CLOSED;
     ASSERT(closes || (state != CLOSING_FLUSHING && state != CLOSING_FLUSHED));
     ASSERT(state != CLOSING_AWAITS_SPACE || log->state == LOG_DELETING);
@@ -169,19 +172,19 @@ static void check_closing(const struct log *log)
 void log_close_step(struct log *log)
 {
     check_closing(log);
-    if (!is_idle(log) || log->closing.state == CLOSING_AWAITS_SPACE) {
+    if (!is_idle(log) || log->activity->closing.state == CLOSING_AWAITS_SPACE) {
         return;
     }
     if (log->state == LOG_DELETING) {
         delete_submit(log);
     } else if (log->state == LOG_CLOSING) {
-        if (log->failed || log->closing.state == CLOSING_FLUSHED) {
+        if (log->failed || log->activity->closing.state == CLOSING_FLUSHED) {
             finish_close(log);
-        } else if (!list_empty(&log->writer.batches) || log_is_truncating(log)) {
+        } else if (!list_empty(&log->activity->writer.batches) || log_is_truncating(log)) {
             write_queue_schedule(log);
-        } else if (!log->creation.done || log->entry->clean) {
+        } else if (!log->created || log->entry->clean) {
             /* Nothing has been written since the last clean shutdown. */
-            log->closing.state = CLOSING_FLUSHED;
+            log_activate(log)->closing.state = CLOSING_FLUSHED;
             finish_close(log);
         } else {
             submit_final_flush(log);
@@ -196,10 +199,10 @@ void log_close(struct log *log,
     ASSERT(done != NULL);
     log->state = LOG_CLOSING;
     cleaner_cancel(log);
-    log->closing.closed = done;
-    log->closing.ctx = ctx;
+    log_activate(log)->closing.closed = done;
+    log_activate(log)->closing.ctx = ctx;
     group_commit_cancel(log);
-    env_post(log->env, &log->closing.post);
+    log_schedule_close_step(log);
 }
 
 struct delete_task {
@@ -246,16 +249,16 @@ static void delete_finished(struct task *task)
     struct delete_task *t = CONTAINER_OF(task, struct delete_task, task);
     struct log *log = task->log;
     struct log_dir *dir = log->dir;
-    void (*deleted)(void *ctx, enum err error) = log->closing.deleted;
-    void *ctx = log->closing.ctx;
+    void (*deleted)(void *ctx, enum err error) = log->activity->closing.deleted;
+    void *ctx = log->activity->closing.ctx;
     struct dir_entry *entry = log->entry;
     if (t->renamed && !t->gone && (task->error == ERR_NONE || task->error == ERR_NO_SPACE)) {
-        dir_remove_later(dir, t->to, dir->space.full ? 0 : log->config.file_delete_delay_ms);
+        dir_remove_later(dir, t->to, dir->space.full ? 0 : log->config->file_delete_delay_ms);
     }
     if (task->error == ERR_NO_SPACE && !dir->failed && !dir->shutting_down) {
         log->state = LOG_DELETING;
-        log->closing.state = CLOSING_AWAITS_SPACE;
-        log->closing.renamed = t->renamed;
+        log_activate(log)->closing.state = CLOSING_AWAITS_SPACE;
+        log_activate(log)->closing.renamed = t->renamed;
         disk_space_mark_full(dir, &task->text);
         return;
     }
@@ -281,8 +284,8 @@ static void delete_submit(struct log *log)
     struct delete_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->from = mem_strdup(log->path);
     task->to = dir_unique_path(log->dir, log->entry->topic, log->entry->partition, "-delete");
-    task->renamed = log->closing.renamed;
-    task->gone = log->closing.renamed;
+    task->renamed = log->activity->closing.renamed;
+    task->gone = log->activity->closing.renamed;
     /* Change the state, so that the deletion job is not submitted a second time. */
     log->state = LOG_BROKEN;
     cleaner_discard(log);
@@ -295,10 +298,10 @@ void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *
     ASSERT(done != NULL);
     log->state = LOG_DELETING;
     cleaner_cancel(log);
-    log->closing.deleted = done;
-    log->closing.ctx = ctx;
+    log_activate(log)->closing.deleted = done;
+    log_activate(log)->closing.ctx = ctx;
     write_queue_drop(log, -1);
-    sync_group_leave(&log->creation.sync);
+    sync_group_leave(&log_activate(log)->creation);
     group_commit_cancel(log);
-    env_post(log->env, &log->closing.post);
+    log_schedule_close_step(log);
 }

@@ -41,13 +41,13 @@ static void task_done(void *self)
     struct task *task = self;
     struct log *log = task->log;
     struct log_dir *dir = task->dir;
-    if (log != NULL && log->state != LOG_OPEN) {
-        env_post(dir->env, &log->closing.post);
+    if (log != NULL) {
+        log_schedule_close_step(log);
     }
     if (log == NULL && dir->close.state != DIR_CLOSE_NONE) {
         env_post(dir->env, &dir->close.post);
     }
-    if (log != NULL && list_empty(&log->tasks)) {
+    if (log != NULL && list_empty(&log->activity->tasks)) {
         log_close_queues(log);
     }
     task->ops->finished(task);
@@ -59,7 +59,8 @@ void *task_new(size_t size, struct log_dir *dir, struct log *log, const struct t
 {
     ASSERT(size >= sizeof(struct task));
     ASSERT(dir != NULL);
-    struct task *task = env_task_new(size, log != NULL ? &log->tasks : &dir->tasks, &task_ops);
+    struct task *task =
+        env_task_new(size, log != NULL ? &log_activate(log)->tasks : &dir->tasks, &task_ops);
     task->dir = dir;
     task->log = log;
     task->ops = ops;
@@ -85,22 +86,23 @@ struct env_queue *log_queue(struct log *log, enum log_queue kind)
 {
     const enum env_worker workers[LOG_QUEUES] = {
         [LOG_QUEUE_LIFECYCLE] =
-            log->writer.worker == ENV_WORKER_META ? ENV_WORKER_META : ENV_WORKER_LIFECYCLE,
+            log->append_worker == ENV_WORKER_META ? ENV_WORKER_META : ENV_WORKER_LIFECYCLE,
         [LOG_QUEUE_BULK] = ENV_WORKER_BULK,
         [LOG_QUEUE_READ] = ENV_WORKER_READ,
     };
-    if (log->jobs.queues[kind] == NULL) {
-        log->jobs.queues[kind] = env_disk_queue_open(log->env, workers[kind], log->dir->path);
+    if (log->activity->jobs.queues[kind] == NULL) {
+        log_activate(log)->jobs.queues[kind] =
+            env_disk_queue_open(log->env, workers[kind], log->dir->path);
     }
-    return log->jobs.queues[kind];
+    return log->activity->jobs.queues[kind];
 }
 
 void log_close_queues(struct log *log)
 {
     for (int i = 0; i < LOG_QUEUES; i++) {
-        if (log->jobs.queues[i] != NULL) {
-            env_queue_close(log->env, log->jobs.queues[i]);
-            log->jobs.queues[i] = NULL;
+        if (log->activity->jobs.queues[i] != NULL) {
+            env_queue_close(log->env, log->activity->jobs.queues[i]);
+            log_activate(log)->jobs.queues[i] = NULL;
         }
     }
 }

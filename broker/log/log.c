@@ -26,7 +26,14 @@ struct log_config log_config_default(void)
 
 void log_notify_owner(struct log *log)
 {
-    env_post(log->env, &log->owner.post);
+    env_post(log->env, &log_activate(log)->events.post);
+}
+
+void log_schedule_close_step(struct log *log)
+{
+    if (log->state != LOG_OPEN) {
+        env_post(log->env, &log_activate(log)->closing.post);
+    }
 }
 
 void log_detach(struct log *log)
@@ -82,8 +89,8 @@ bool log_read_is_stale(const struct log *log, uint32_t generation, uint32_t layo
 
 void log_add_segment(struct log *log, struct segment *segment)
 {
-    int64_t jitter_ms = log->config.segment_jitter_ms;
-    int64_t segment_ms = log->config.segment_ms;
+    int64_t jitter_ms = log->config->segment_jitter_ms;
+    int64_t segment_ms = log->config->segment_ms;
     if (jitter_ms > 0) {
         uint64_t upper_bound = (uint64_t)(jitter_ms < segment_ms ? jitter_ms : segment_ms);
         segment->jitter_ms = (int64_t)(env_random(log->env) % upper_bound);
@@ -94,7 +101,7 @@ void log_add_segment(struct log *log, struct segment *segment)
 
 const struct log_config *log_configuration(const struct log *log)
 {
-    return &log->config;
+    return log->config;
 }
 
 int64_t log_start(const struct log *log)
@@ -140,6 +147,9 @@ int64_t log_recovered_high_watermark(const struct log *log)
 
 void log_set_high_watermark(struct log *log, int64_t high_watermark)
 {
+    if (high_watermark != log->high_watermark) {
+        log_activate(log); /* Checkpoints look for changed offsets only in active logs. */
+    }
     log->high_watermark = high_watermark;
     producers_on_high_watermark(&log->producers, high_watermark);
 }
@@ -250,7 +260,7 @@ size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
 void write_queue_schedule(struct log *log)
 {
 
-    env_post(log->env, &log->writer.post);
+    env_post(log->env, &log_activate(log)->writer.post);
 }
 
 bool log_has_unsaved_epoch(const struct log *log, int64_t offset)
@@ -264,7 +274,7 @@ bool log_has_unsaved_epoch(const struct log *log, int64_t offset)
 
 struct log_view log_view_of(const struct log *log)
 {
-    return (struct log_view){.config = &log->config,
+    return (struct log_view){.config = log->config,
                              .segments = log->segments,
                              .segment_count = log->segment_count,
                              .start_offset = log->start,
@@ -279,13 +289,13 @@ bool log_is_truncating(const struct log *log)
 
 bool log_is_swapping(const struct log *log)
 {
-    return log->cleaning.state == CLEANING_SWAP_PAUSED ||
-           log->cleaning.state == CLEANING_SWAP_RUNNING;
+    return log->activity->cleaning.state == CLEANING_SWAP_PAUSED ||
+           log->activity->cleaning.state == CLEANING_SWAP_RUNNING;
 }
 
 void log_unblock_delete(struct log *log)
 {
-    if (log->closing.state == CLOSING_AWAITS_SPACE) {
-        log->closing.state = CLOSING_IDLE;
+    if (log->activity->closing.state == CLOSING_AWAITS_SPACE) {
+        log_activate(log)->closing.state = CLOSING_IDLE;
     }
 }

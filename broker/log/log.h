@@ -126,7 +126,7 @@ void log_dir_begin_shutdown(struct log_dir *dir);
 void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
                    void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx);
 /* Frees the directory without touching its files. The simulator calls this on an open directory to
- * model a crash. */
+ * model a crash. Its logs must have been freed. */
 void log_dir_free(struct log_dir *dir);
 
 struct log_config {
@@ -220,6 +220,7 @@ void log_set_separate_commit(struct log *log, bool separate);
  * overlaps with the sync. Other logs may write and sync in one step. The default is true only for
  * the metadata log. */
 void log_set_has_followers(struct log *log, bool has_followers);
+/* The result is valid until the next call to log_configure. */
 const struct log_config *log_configuration(const struct log *log);
 
 int64_t log_start(const struct log *log);

@@ -25,23 +25,26 @@ struct pending_batch {
     int64_t position;
 };
 
-struct load;
-
-/* The callbacks of the module that opened the log, and the events not yet delivered to it. */
+/* The callbacks of the module that opened the log. */
 struct log_owner {
-    struct log_events events;
+    const struct log_events *events;
     void *ctx;
+};
+
+/* The events that have not been delivered to the owner yet. */
+struct log_pending_events {
     struct env_post post;
-    bool written_pending;
-    bool durable_pending;
-    bool failed_pending;
-    bool full_pending;
+    bool written;
+    bool durable;
+    bool failed;
+    bool full;
 };
 
 struct log_opening {
     void (*done)(void *ctx, struct log *log, const struct log_open_result *opened);
-    struct load *load;      /* the job that loads the segments; NULL once it is submitted */
+    struct list node;       /* links the log into a list of dir_opening until its job starts */
     int64_t high_watermark; /* recovered from the checkpoint file */
+    bool counted;           /* The log counts towards struct log_load_progress. */
 };
 
 /* The write queue, which runs one write or truncation job at a time. */
@@ -49,8 +52,6 @@ struct log_writer {
     struct sync_member sync; /* membership in a write round */
     struct list batches;     /* batches waiting to be written, with file positions assigned */
     bool busy;               /* a write or truncation job is in flight */
-    bool has_followers;
-    enum env_worker worker;
     struct env_post post;
     /* Links the log into file_cache.waiting_logs while it waits to open a segment file. */
     struct list file_wait_node;
@@ -93,21 +94,13 @@ struct log_truncation {
 /* The log's group commit state. */
 struct log_commit {
     struct sync_member sync;
-    enum env_worker worker;       /* The thread pool that fsyncs this log. */
     int64_t end_offset;           /* the log end offset when the running sync started */
     int64_t unsynced_since_ms;    /* time of the oldest unsynced write, or -1 */
     struct env_timer flush_timer; /* enforces flush.ms */
 };
 
-/* Tracks the creation of the partition directory, which is deferred until the first write. */
-struct log_creation {
-    struct sync_member sync;
-    bool done;
-};
-
 /* The state of the leader-epoch-checkpoint file. */
 struct log_epoch_file {
-    struct sync_member sync;
     bool dirty;         /* the leader epoch cache has changed since the file was last written */
     int64_t end_offset; /* the file contains every leader epoch that starts below this offset */
 };
@@ -152,19 +145,39 @@ struct log_closing {
     struct env_post post;
 };
 
+/* The state that a log needs only while it has work in progress or unsynced records. Anything that
+ * must keep this struct alive has to be checked by is_idle() in activity.c. */
+struct log_activity {
+    struct log *log;
+    struct list node; /* links the log into dir_active_logs.logs */
+    struct list tasks;
+    struct log_pending_events events;
+    struct log_writer writer;
+    struct log_jobs jobs;
+    struct log_commit commit;
+    struct sync_member creation;    /* membership in a round that creates partition directories */
+    struct sync_member epoch_write; /* membership in a round that writes leader-epoch-checkpoint */
+    struct log_retention retention;
+    struct log_cleaning cleaning;
+    struct log_closing closing;
+};
+
 struct log {
     struct log_dir *dir;
     struct dir_entry *entry;
     struct env *env;
     struct uuid topic_id;
-    char *name; /* TOPIC-PARTITION */
+    const char *name; /* TOPIC-PARTITION, the end of `path` */
     char *path;
-    struct log_config config;
+    const struct log_config *config;
     enum log_state state;
+    bool created; /* The partition directory exists. The first write creates it. */
+    bool has_followers;
     bool failed;
     enum err error;
     struct err_text *error_text; /* allocated on failure, to keep this struct small */
-    struct list tasks;
+    enum env_worker append_worker;
+    enum env_worker commit_worker; /* The thread pool that fsyncs this log. */
 
     int64_t start;    /* log start offset */
     int64_t assigned; /* end offset including queued batches */
@@ -185,22 +198,36 @@ struct log {
     bool producers_loaded;      /* false while a truncation rebuilds producer state */
     int32_t cache_credit_bytes; /* While this is positive, new batches go to the batch cache. */
 
+    const struct log_activity *activity; /* Never NULL. Modify it through log_activate(). */
     struct log_owner owner;
     struct log_opening opening;
-    struct log_creation creation;
-    struct log_writer writer;
-    struct log_jobs jobs;
-    struct log_commit commit;
     struct log_epoch_file epoch_file;
     struct log_truncation truncation;
-    struct log_retention retention;
-    struct log_cleaning cleaning;
-    struct log_closing closing;
 };
 
+extern const struct log_activity log_no_activity;
+struct log_activity *log_activity_new(struct log *log);
+void log_activity_free(struct log *log);
+
+/* Returns the log's working state for modification, and allocates it if the log was idle. */
+static inline struct log_activity *log_activate(struct log *log)
+{
+    return log->activity == &log_no_activity ? log_activity_new(log)
+                                             : (struct log_activity *)(uintptr_t)log->activity;
+}
+
+/* Returns the log of a node in dir_active_logs.logs. */
+static inline struct log *active_log_of(struct list *node)
+{
+    return CONTAINER_OF(node, struct log_activity, node)->log;
+}
+
 /* Starts the job that loads the log's segments. Does nothing while an old partition of the same
- * name is still being renamed or removed from the checkpoint files. */
+ * name is still being renamed or removed from the checkpoint files, or while too many other logs
+ * are loading. */
 void log_open_step(struct log *log);
+/* Makes a log without running jobs refer to `entry` in another log directory. */
+void log_change_dir(struct log *log, struct log_dir *dir, struct dir_entry *entry);
 /* Detaches the log from its directory entry, so that the partition can be opened again. */
 void log_detach(struct log *log);
 /* Logs a message that has the log's topic and partition as structured fields. */
@@ -214,10 +241,13 @@ void log_fail(struct log *log, enum err error, const struct err_text *text);
 void log_fail_alone(struct log *log, enum err error, const struct err_text *text);
 /* Continues a pending close or deletion if the log has no jobs in flight. */
 void log_close_step(struct log *log);
+/* Schedules log_close_step, unless the log is open. */
+void log_schedule_close_step(struct log *log);
 /* Lets a deletion that ran out of disk space be retried. */
 void log_unblock_delete(struct log *log);
-/* Schedules delivery of the events that are pending in log->owner. */
+/* Schedules delivery of the events that are pending in log->activity. */
 void log_notify_owner(struct log *log);
+void log_deliver_events(struct env_post *post);
 struct log_view log_view_of(const struct log *log);
 bool log_is_truncating(const struct log *log);
 /* Returns true while the cleaner is replacing segment files. */

@@ -6,6 +6,23 @@
 #include "broker/log/load.h"
 #include "common/base/assert.h"
 
+/* The maximum number of load jobs per directory. A job is larger than its log, and the heap would
+ * keep the holes if there were one for every partition at once. */
+enum { LOADS_MAX = 128 };
+
+static void start_waiting_loads(struct log_dir *dir)
+{
+    while (dir->opening.running < LOADS_MAX && !list_empty(&dir->opening.waiting)) {
+        log_open_step(CONTAINER_OF(dir->opening.waiting.next, struct log, opening.node));
+    }
+}
+
+void dir_resume_opening(struct log_dir *dir)
+{
+    list_splice(&dir->opening.waiting, &dir->opening.blocked);
+    start_waiting_loads(dir);
+}
+
 static void apply_load(struct log *log, struct load *load)
 {
     for (size_t i = 0; i < load->segment_count; i++) {
@@ -38,8 +55,8 @@ static void apply_load(struct log *log, struct load *load)
     log->opening.high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
     log->high_watermark = log->opening.high_watermark;
     producers_on_high_watermark(&log->producers, log->high_watermark);
-    log->creation.done = !load->fresh;
-    log->entry->on_disk = log->creation.done;
+    log->created = !load->fresh;
+    log->entry->on_disk = log->created;
     log->entry->topic_id = log->topic_id;
     if (log_first_unflushed(log) + 1 < log->segment_count) {
         /* If the disk was full during recovery, some rolled segments have no index files yet. The
@@ -60,6 +77,8 @@ static void load_finished(struct task *task)
     struct load *load = CONTAINER_OF(task, struct load, task);
     struct log *log = task->log;
     ASSERT(log->state == LOG_OPENING);
+    log->dir->opening.running--;
+    start_waiting_loads(log->dir);
     load->opened.error = task->error;
     if (task->error != ERR_NONE) {
         load->opened.text = task->text;
@@ -68,7 +87,7 @@ static void load_finished(struct task *task)
         load->opened.error = log->dir->error;
         load->opened.text = log->dir->text;
     }
-    if (load->counted) {
+    if (log->opening.counted) {
         log->dir->loads.finished++;
         log->dir->loads.failed += load->opened.error != ERR_NONE;
     }
@@ -101,51 +120,46 @@ static void load_finished(struct task *task)
     log->opening.done(log->owner.ctx, log, &load->opened);
 }
 
-static void deliver_events(struct env_post *post)
+void log_deliver_events(struct env_post *post)
 {
-    struct log *log = CONTAINER_OF(post, struct log, owner.post);
-    bool written = log->owner.written_pending;
-    bool durable = log->owner.durable_pending;
-    bool failed = log->owner.failed_pending;
-    bool full = log->owner.full_pending;
-    log->owner.written_pending = false;
-    log->owner.durable_pending = false;
-    log->owner.failed_pending = false;
-    log->owner.full_pending = false;
+    struct log *log = CONTAINER_OF(post, struct log_activity, events.post)->log;
+    bool written = log->activity->events.written;
+    bool durable = log->activity->events.durable;
+    bool failed = log->activity->events.failed;
+    bool full = log->activity->events.full;
+    log_activate(log)->events.written = false;
+    log_activate(log)->events.durable = false;
+    log_activate(log)->events.failed = false;
+    log_activate(log)->events.full = false;
     if (log->state != LOG_OPEN) {
         return;
     }
     if (failed) {
-        if (log->owner.events.failed != NULL) {
-            log->owner.events.failed(log->owner.ctx, log, log->error, log_error_text(log));
+        if (log->owner.events->failed != NULL) {
+            log->owner.events->failed(log->owner.ctx, log, log->error, log_error_text(log));
         }
         return;
     }
-    if (written && log->owner.events.written != NULL) {
-        log->owner.events.written(log->owner.ctx, log);
+    if (written && log->owner.events->written != NULL) {
+        log->owner.events->written(log->owner.ctx, log);
     }
     /* A callback may close or delete the log, but the log is not freed until later. */
-    if (durable && log->state == LOG_OPEN && log->owner.events.durable != NULL) {
-        log->owner.events.durable(log->owner.ctx, log);
+    if (durable && log->state == LOG_OPEN && log->owner.events->durable != NULL) {
+        log->owner.events->durable(log->owner.ctx, log);
     }
-    if (full && log->state == LOG_OPEN && log->owner.events.full != NULL) {
-        log->owner.events.full(log->owner.ctx, log);
+    if (full && log->state == LOG_OPEN && log->owner.events->full != NULL) {
+        log->owner.events->full(log->owner.ctx, log);
     }
-}
-
-static void on_close_post(struct env_post *post)
-{
-    log_close_step(CONTAINER_OF(post, struct log, closing.post));
 }
 
 /* Copies the partition's checkpointed offsets and manifest entries into the load job. */
 static void copy_entry(struct load *load, const struct log *log)
 {
     struct dir_entry *entry = log->entry;
-    load->fresh = !entry->on_disk && log->writer.worker != ENV_WORKER_META;
+    load->fresh = !entry->on_disk && log->append_worker != ENV_WORKER_META;
+    load->counted = log->opening.counted;
     load->clean = entry->clean;
     load->is_metadata_log = strcmp(log->name, "__cluster_metadata-0") == 0;
-    load->counted = entry->on_disk && !load->is_metadata_log;
     load->old_time_indexes = log->dir->old_time_indexes;
     load->had_write_failure = log->dir->had_write_failure;
     load->manifest = entry->manifest;
@@ -153,7 +167,7 @@ static void copy_entry(struct load *load, const struct log *log)
     entry->manifest = NULL;
     dir_entry_clear_manifest(entry);
     /* A log that was ever compacted may have offset gaps. */
-    load->compacted = log->config.compacted || entry->first_dirty_offset >= 0;
+    load->compacted = log->config->compacted || entry->first_dirty_offset >= 0;
     load->recovery_point = entry->recovery_point;
     load->high_watermark = entry->high_watermark < 0 ? 0 : entry->high_watermark;
     load->start_offset = entry->start < 0 ? 0 : entry->start;
@@ -164,9 +178,31 @@ static struct load *load_new(struct log *log)
     static const struct task_ops task_ops = {load_run, load_finished, load_release};
     struct load *load = task_new(sizeof *load, log->dir, log, &task_ops);
     load->topic_id = log->topic_id;
-    load->verify = log->config.verify;
-    load->index_interval_bytes = log->config.index_interval_bytes;
+    load->verify = log->config->verify;
+    load->index_interval_bytes = log->config->index_interval_bytes;
     return load;
+}
+
+static void set_path(struct log *log)
+{
+    mem_free(log->path);
+    log->path = path_join(log->dir->path, log->entry->name);
+    log->name = strrchr(log->path, '/') + 1;
+}
+
+void log_change_dir(struct log *log, struct log_dir *dir, struct dir_entry *entry)
+{
+    const struct log_config *config = intern(&dir->shared, log->config, sizeof *config);
+    const struct log_events *events = intern(&dir->shared, log->owner.events, sizeof *events);
+    intern_release(&log->dir->shared, log->config);
+    intern_release(&log->dir->shared, log->owner.events);
+    log->config = config;
+    log->owner.events = events;
+    log->dir = dir;
+    log->entry = entry;
+    set_path(log);
+    list_remove(&log_activate(log)->node);
+    list_push(&dir->active.logs, &log_activate(log)->node);
 }
 
 struct log *
@@ -185,44 +221,44 @@ log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct
     ASSERT(log->entry->log == NULL);
     log->entry->log = log;
     log->topic_id = *topic_id;
-    log->name = mem_strdup(log->entry->name);
-    log->path = path_join(dir->path, log->name);
-    log->config = *config;
-    log->writer.worker = append;
-    log->writer.has_followers = append == ENV_WORKER_META;
-    log->commit.worker = commit;
-    log->commit.unsynced_since_ms = -1;
+    set_path(log);
+    log->config = intern(&dir->shared, config, sizeof *config);
+    log->append_worker = append;
+    log->has_followers = append == ENV_WORKER_META;
+    log->commit_worker = commit;
     log->truncation.offset = -1;
-    log->owner.events = *events;
+    log->owner.events = intern(&dir->shared, events, sizeof *events);
     log->opening.done = opened;
+    log->opening.counted = log->entry->on_disk && append != ENV_WORKER_META;
+    dir->loads.started += log->opening.counted;
     log->owner.ctx = ctx;
-    list_init(&log->tasks);
-    list_init(&log->writer.batches);
+    log->activity = &log_no_activity;
     list_init(&log->truncation.deferred);
-    sync_member_init(&log->writer.sync, log);
-    sync_member_init(&log->commit.sync, log);
-    sync_member_init(&log->creation.sync, log);
-    sync_member_init(&log->epoch_file.sync, log);
-    env_post_init(&log->writer.post, write_queue_run);
-    list_init(&log->writer.file_wait_node);
-    env_post_init(&log->owner.post, deliver_events);
-    env_post_init(&log->closing.post, on_close_post);
-    log->opening.load = load_new(log);
+    list_push(&dir->opening.waiting, &log->opening.node);
     log_open_step(log);
     return log;
 }
 
 void log_open_step(struct log *log)
 {
-    struct load *load = log->opening.load;
-    const struct log_dir *dir = log->dir;
+    if (list_empty(&log->opening.node)) {
+        return;
+    }
+    struct log_dir *dir = log->dir;
     const struct dir_entry *entry = log->entry;
     bool awaits_purge = !entry->on_disk && dir->checkpoints.completed < dir->checkpoints.purge;
     bool cannot_wait = awaits_purge && dir->space.full && dir->shutting_down;
-    if (load == NULL || (!dir->failed && (entry->renaming || (awaits_purge && !cannot_wait)))) {
+    list_remove(&log->opening.node);
+    if (!dir->failed && (entry->renaming || (awaits_purge && !cannot_wait))) {
+        list_push(&dir->opening.blocked, &log->opening.node);
         return;
     }
-    log->opening.load = NULL;
+    if (dir->opening.running >= LOADS_MAX) {
+        list_push(&dir->opening.waiting, &log->opening.node);
+        return;
+    }
+    dir->opening.running++;
+    struct load *load = load_new(log);
     /* A log cannot be opened in an offline log directory, even if it is new. It could inherit the
      * checkpointed offsets of a deleted partition with the same name. */
     if (dir->failed) {
@@ -234,23 +270,22 @@ void log_open_step(struct log *log)
                 dir->path);
     }
     copy_entry(load, log);
-    log->dir->loads.started += load->counted;
     task_submit(&load->task, log_queue(log, LOG_QUEUE_BULK));
 }
 
 void log_destroy(struct log *log)
 {
-    env_post_cancel(log->env, &log->owner.post);
-    env_post_cancel(log->env, &log->closing.post);
-    env_post_cancel(log->env, &log->writer.post);
+    env_post_cancel(log->env, &log_activate(log)->events.post);
+    env_post_cancel(log->env, &log_activate(log)->closing.post);
+    env_post_cancel(log->env, &log_activate(log)->writer.post);
     group_commit_cancel(log);
-    sync_group_leave(&log->writer.sync);
-    sync_group_leave(&log->creation.sync);
-    sync_group_leave(&log->epoch_file.sync);
-    list_remove(&log->writer.file_wait_node);
+    sync_group_leave(&log_activate(log)->writer.sync);
+    sync_group_leave(&log_activate(log)->creation);
+    sync_group_leave(&log_activate(log)->epoch_write);
+    list_remove(&log_activate(log)->writer.file_wait_node);
     file_cache_unreserve(log);
     cleaner_discard(log);
-    env_tasks_free(&log->tasks);
+    env_tasks_free(&log_activate(log)->tasks);
     write_queue_drop(log, -1);
     for (size_t i = 0; i < log->segment_count; i++) {
         segment_free(log->segments[i]);
@@ -259,9 +294,11 @@ void log_destroy(struct log *log)
     position_cache_free(&log->positions);
     epochs_free(&log->epochs);
     producers_free(&log->producers);
-    log_close_queues(log);
+    log_activity_free(log);
+    list_remove(&log->opening.node);
+    intern_release(&log->dir->shared, log->config);
+    intern_release(&log->dir->shared, log->owner.events);
     mem_free(log->error_text);
-    mem_free(log->name);
     mem_free(log->path);
     mem_free(log);
 }
@@ -274,11 +311,11 @@ void log_free(struct log *log)
 
 void log_configure(struct log *log, const struct log_config *config)
 {
-    log->config = *config;
-    if (!config->compacted) {
+    log->config = intern_replace(&log->dir->shared, log->config, config, sizeof *config);
+    if (!log->config->compacted) {
         cleaner_cancel(log); /* cleanup.policy does not include "compact", so stop compacting. */
     }
-    if (log->state == LOG_OPEN) {
+    if (log->state == LOG_OPEN && log->written > log->durable) {
         group_commit_schedule(log);
     }
 }

@@ -78,12 +78,13 @@ static void drop_finished(struct task *task)
 {
     struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
     struct log *log = task->log;
-    log->jobs.segment_changes--;
+    log_activate(log)->jobs.segment_changes--;
     if (task->error == ERR_NO_SPACE) {
         for (size_t i = 0; i < t->base_count; i++) {
             log->segments[i]->busy = false;
         }
-        log->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
+        log_activate(log)->retention.checkpoint =
+            dir_request_checkpoint(log->dir, CHECKPOINT_START);
         disk_space_mark_full(log->dir, &task->text);
         return;
     }
@@ -97,7 +98,7 @@ static void drop_finished(struct task *task)
         ASSERT(first->base_offset == t->bases[i] && first->busy);
         char *path = segment_path(t->task.path, first->base_offset, "");
         dir_remove_segment_later(log->dir, path,
-                                 log->dir->space.full ? 0 : log->config.file_delete_delay_ms);
+                                 log->dir->space.full ? 0 : log->config->file_delete_delay_ms);
         mem_free(path);
         log->bytes -= first->size;
         segment_free(first);
@@ -130,14 +131,14 @@ static bool is_deletable(const struct log *log, const struct segment *segment)
 void retention_step(struct log *log)
 {
     static const struct task_ops task_ops = {drop_run, drop_finished, drop_release};
-    if (log->retention.checkpoint == 0 || log_is_truncating(log) || log->failed ||
+    if (log->activity->retention.checkpoint == 0 || log_is_truncating(log) || log->failed ||
         log->state != LOG_OPEN) {
         return;
     }
     /* Normally the new log start offset is checkpointed before segments are deleted. A full disk
      * may have no space for the checkpoint, so delete first. After a crash, the log then starts at
      * its first remaining record. */
-    bool checkpointed = log->dir->checkpoints.completed >= log->retention.checkpoint;
+    bool checkpointed = log->dir->checkpoints.completed >= log->activity->retention.checkpoint;
     if (!checkpointed && !log->dir->space.full) {
         return;
     }
@@ -147,7 +148,7 @@ void retention_step(struct log *log)
     }
     bool more = below_start(log, count);
     if (count == 0) {
-        log->retention.checkpoint = more ? log->retention.checkpoint : 0;
+        log_activate(log)->retention.checkpoint = more ? log->activity->retention.checkpoint : 0;
         return;
     }
     struct drop_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
@@ -161,8 +162,8 @@ void retention_step(struct log *log)
     if (!log->segments[count]->exists) {
         task->active_base = log->segments[count]->base_offset;
     }
-    log->retention.checkpoint = more ? log->retention.checkpoint : 0;
-    log->jobs.segment_changes++;
+    log_activate(log)->retention.checkpoint = more ? log->activity->retention.checkpoint : 0;
+    log_activate(log)->jobs.segment_changes++;
     task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
 }
 
@@ -170,7 +171,8 @@ void retention_step(struct log *log)
 static void delete_below_start(struct log *log)
 {
     if (below_start(log, 0)) {
-        log->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
+        log_activate(log)->retention.checkpoint =
+            dir_request_checkpoint(log->dir, CHECKPOINT_START);
         /* Segment deletion normally starts after the log start offset is checkpointed. Schedule it
          * now too, because on a full disk it runs without the checkpoint. */
         write_queue_schedule(log);
@@ -184,6 +186,7 @@ void log_advance_start(struct log *log, int64_t offset)
         return;
     }
     ASSERT(offset <= log->assigned);
+    log_activate(log); /* Checkpoints look for changed offsets only in active logs. */
     log->start = offset;
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epoch_checkpoint_schedule(log);
@@ -207,7 +210,7 @@ static void roll_by_age(struct log *log)
     if (since < active->created_ms || since > now) {
         since = active->created_ms;
     }
-    if (now - since > policy_roll_after_ms(&log->config, active)) {
+    if (now - since > policy_roll_after_ms(log->config, active)) {
         write_queue_roll(log, active->end_offset);
         write_queue_schedule(log);
     }
@@ -219,14 +222,14 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
     if (log->failed || log_is_truncating(log)) {
         return;
     }
-    producers_expire(&log->producers, env_now_ms(log->env), log->config.producer_id_expiration_ms);
+    producers_expire(&log->producers, env_now_ms(log->env), log->config->producer_id_expiration_ms);
     position_cache_expire(&log->positions, env_now_ms(log->env), log->written);
     roll_by_age(log);
-    if (log->retention.checkpoint == 0) {
+    if (log->activity->retention.checkpoint == 0) {
         /* A roll may have left a segment entirely below the start offset. */
         delete_below_start(log);
     }
-    if (!log->config.cleanup_delete) {
+    if (!log->config->cleanup_delete) {
         return;
     }
     struct log_view view = log_view_of(log);

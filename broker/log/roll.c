@@ -53,7 +53,7 @@ static void roll_finished(struct task *task)
 {
     struct roll_task *t = CONTAINER_OF(task, struct roll_task, task);
     struct log *log = task->log;
-    log->jobs.segment_changes--;
+    log_activate(log)->jobs.segment_changes--;
     size_t at = log_segment_index(log, t->base_offset);
     ASSERT(at < log->segment_count);
     struct segment *segment = log->segments[at];
@@ -93,7 +93,7 @@ static void roll_finished(struct task *task)
     if (!log->failed && at < log_first_unflushed(log) && segment->end_offset > log->durable &&
         segment->end_offset <= log->written) {
         log->durable = segment->end_offset;
-        log->owner.durable_pending = true;
+        log_activate(log)->events.durable = true;
         log_notify_owner(log);
         group_commit_schedule(log);
     }
@@ -114,7 +114,7 @@ void roll_submit(struct log *log, struct segment *segment)
     txns_encode(&log->producers.aborted, segment->base_offset, segment->end_offset, &task->txns);
     segment->snapshot = (struct bytes){0};
     segment->busy = true;
-    log->jobs.segment_changes++;
+    log_activate(log)->jobs.segment_changes++;
     log->entry->clean = false;
     task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
 }

@@ -15,7 +15,7 @@ void log_fail_alone(struct log *log, enum err error, const struct err_text *text
     log->error_text = mem_alloc(sizeof *log->error_text);
     *log->error_text = *text;
     write_queue_drop(log, -1);
-    list_remove(&log->writer.file_wait_node);
+    list_remove(&log_activate(log)->writer.file_wait_node);
     log->assigned = log->written;
     position_cache_truncate(&log->positions, log->written);
     (void)epochs_truncate_end(&log->epochs, log->written + 1);
@@ -23,7 +23,7 @@ void log_fail_alone(struct log *log, enum err error, const struct err_text *text
         log->producers_loaded = false;
     }
     group_commit_cancel(log);
-    log->owner.failed_pending = true;
+    log_activate(log)->events.failed = true;
     log_notify_owner(log);
 }
 
@@ -67,7 +67,7 @@ void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)
             log_open_step(log);
             log_fail(log, error, text);
             log_unblock_delete(log);
-            env_post(dir->env, &log->closing.post); /* Resume any pending close or deletion. */
+            log_schedule_close_step(log); /* Resume any pending close or deletion. */
         }
     }
 }

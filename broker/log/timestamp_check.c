@@ -47,7 +47,7 @@ static void check_finished(struct task *task)
 {
     struct check_task *t = CONTAINER_OF(task, struct check_task, task);
     struct log *log = task->log;
-    log->retention.checking_timestamps = false;
+    log_activate(log)->retention.checking_timestamps = false;
     if (log->state != LOG_OPEN || log_read_is_stale(log, t->generation, t->layout, task->error)) {
         return;
     }
@@ -79,15 +79,15 @@ static void check_release(struct task *task)
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark)
 {
     static const struct task_ops task_ops = {check_run, check_finished, check_release};
-    if (log->retention.checking_timestamps) {
+    if (log->activity->retention.checking_timestamps) {
         return;
     }
-    log->retention.checking_timestamps = true;
+    log_activate(log)->retention.checking_timestamps = true;
     struct check_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
     t->path = segment_path(log->path, segment->base_offset, ".log");
     t->base_offset = segment->base_offset;
     t->size = segment->written;
-    t->cutoff_ms = env_wall_ms(log->env) - log->config.retention_ms;
+    t->cutoff_ms = env_wall_ms(log->env) - log->config->retention_ms;
     t->high_watermark = high_watermark;
     t->generation = log->generation;
     t->layout = log->layout;

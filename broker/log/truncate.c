@@ -222,7 +222,7 @@ static void truncate_finished(struct task *task)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     struct log *log = task->log;
-    log->writer.busy = false;
+    log_activate(log)->writer.busy = false;
     log->truncation.running = false;
     log->layout++;
     if (task->error != ERR_NONE) {
@@ -275,7 +275,7 @@ static void truncate_finished(struct task *task)
         log->written = min_i64(log->written, end);
         log->durable = min_i64(log->durable, end);
         epoch_checkpoint_truncate(log, end);
-        log->owner.written_pending = true;
+        log_activate(log)->events.written = true;
         log_notify_owner(log);
     }
     if (t->rebuild_producers) {
@@ -296,7 +296,7 @@ static void truncate_submit(struct log *log)
     task->offset = log->truncation.offset;
     task->fully = log->truncation.state == TRUNCATION_FULL;
     task->generation = log->generation;
-    task->index_interval_bytes = log->config.index_interval_bytes;
+    task->index_interval_bytes = log->config->index_interval_bytes;
     task->start_offset = log->start;
     task->rebuild_producers = !log->producers_loaded;
     int64_t keep = -1;
@@ -313,7 +313,7 @@ static void truncate_submit(struct log *log)
     task->keep = keep >= 0;
     /* If no segment remains, the log ends at its start offset. */
     task->summary.base_offset = task->keep ? keep : min_i64(log->truncation.offset, log->start);
-    log->writer.busy = true;
+    log_activate(log)->writer.busy = true;
     log->truncation.running = true;
     log->entry->clean = false;
     task_submit(&task->task, log_queue(log, LOG_QUEUE_LIFECYCLE));
@@ -332,8 +332,9 @@ bool truncation_step(struct log *log)
     if (!log_is_truncating(log)) {
         return false;
     }
-    ASSERT(!log->writer.busy && list_empty(&log->writer.batches));
-    if (log->jobs.segment_changes == 0 && log->epoch_file.sync.state != SYNC_RUNNING &&
+    ASSERT(!log->activity->writer.busy && list_empty(&log->activity->writer.batches));
+    if (log->activity->jobs.segment_changes == 0 &&
+        log->activity->epoch_write.state != SYNC_RUNNING &&
         log->dir->checkpoints.completed >= log->truncation.checkpoint) {
         truncate_submit(log);
     }
@@ -348,7 +349,7 @@ static int64_t batch_start(const struct log *log, int64_t offset)
     if (cached != NULL && !cached->merged && cached->base_offset < offset) {
         return cached->base_offset;
     }
-    const struct list *lists[2] = {&log->writer.batches, &log->truncation.deferred};
+    const struct list *lists[2] = {&log->activity->writer.batches, &log->truncation.deferred};
     for (int i = 0; i < 2; i++) {
         LIST_FOREACH(node, lists[i]) {
             const struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
@@ -394,7 +395,7 @@ int64_t log_recoverable_end(const struct log *log)
      * the records before that segment are certain to survive a crash. */
     int64_t end = min_i64(log->durable, log->truncation.file_end_offset);
     size_t i = log_first_unflushed(log);
-    return log->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
+    return log->activity->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
                ? end
                : min_i64(end, log->segments[i]->base_offset);
 }

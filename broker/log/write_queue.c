@@ -57,7 +57,7 @@ void pending_batches_free_spare(struct log_dir *dir)
 
 void write_queue_drop(struct log *log, int64_t offset)
 {
-    pending_batches_drop(log->dir, &log->writer.batches, offset);
+    pending_batches_drop(log->dir, &log_activate(log)->writer.batches, offset);
     pending_batches_drop(log->dir, &log->truncation.deferred, offset);
 }
 
@@ -119,20 +119,20 @@ static void assign_position(struct log *log, struct pending_batch *pending)
     const struct batch *batch = &pending->batch;
     roll_over_wide_gap(log, batch);
     struct segment *active = log_active_segment(log);
-    if (active == NULL || policy_should_roll(&log->config, active, batch, env_wall_ms(log->env))) {
+    if (active == NULL || policy_should_roll(log->config, active, batch, env_wall_ms(log->env))) {
         write_queue_roll(log, next_base(log));
         active = log_active_segment(log);
     }
     ASSERT(!active->sealed && active->size + (int64_t)batch->size <= INT32_MAX);
     pending->segment = active;
     pending->position = active->size;
-    segment_append(active, batch, log->config.index_interval_bytes);
+    segment_append(active, batch, log->config->index_interval_bytes);
     if (batch->max_timestamp < 0) {
         active->modified_ms = env_wall_ms(log->env);
     }
     log_remember_batch(log, pending);
     log->bytes += (int64_t)batch->size;
-    list_push(&log->writer.batches, &pending->node);
+    list_push(&log_activate(log)->writer.batches, &pending->node);
 }
 
 void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch)
@@ -167,10 +167,10 @@ void write_queue_add_deferred(struct log *log)
 
 void write_queue_put_back(struct log *log, struct list *batches)
 {
-    list_splice(batches, &log->writer.batches);
-    list_splice(&log->writer.batches, batches);
+    list_splice(batches, &log_activate(log)->writer.batches);
+    list_splice(&log_activate(log)->writer.batches, batches);
     if (log_is_truncating(log)) {
-        pending_batches_drop(log->dir, &log->writer.batches,
+        pending_batches_drop(log->dir, &log_activate(log)->writer.batches,
                              log->truncation.state == TRUNCATION_FULL ? -1
                                                                       : log->truncation.offset);
     }
@@ -178,21 +178,22 @@ void write_queue_put_back(struct log *log, struct list *batches)
 
 struct pending_batch *write_queue_first(const struct log *log)
 {
-    const struct list *batches = &log->writer.batches;
+    const struct list *batches = &log->activity->writer.batches;
     return list_empty(batches) ? NULL : CONTAINER_OF(batches->next, struct pending_batch, node);
 }
 
 static bool can_start_job(const struct log *log)
 {
-    return !log->failed && !log->writer.busy && log->closing.state == CLOSING_IDLE &&
+    return !log->failed && !log->activity->writer.busy &&
+           log->activity->closing.state == CLOSING_IDLE &&
            (log->state == LOG_OPEN || log->state == LOG_CLOSING);
 }
 
 bool write_queue_is_ready(const struct log *log)
 {
     /* The metadata log keeps trying on a full disk, because it may use the reserved space. */
-    return !list_empty(&log->writer.batches) && can_start_job(log) && log->creation.done &&
-           (!log->dir->space.full || log->owner.events.full == NULL);
+    return !list_empty(&log->activity->writer.batches) && can_start_job(log) && log->created &&
+           (!log->dir->space.full || log->owner.events->full == NULL);
 }
 
 static void submit_rolls(struct log *log)
@@ -211,16 +212,16 @@ static void submit_rolls(struct log *log)
 
 void write_queue_run(struct env_post *post)
 {
-    struct log *log = CONTAINER_OF(post, struct log, writer.post);
+    struct log *log = CONTAINER_OF(post, struct log_activity, writer.post)->log;
     if (!can_start_job(log)) {
         return;
     }
-    bool has_work = !list_empty(&log->writer.batches) || log_is_truncating(log);
+    bool has_work = !list_empty(&log->activity->writer.batches) || log_is_truncating(log);
     if (has_work && log->dir->space.full && log->state == LOG_CLOSING) {
         struct err_text text;
         err_set(&text, "cannot close log %s: log directory %s is full", log->name, log->dir->path);
         log_fail_alone(log, ERR_NO_SPACE, &text);
-        env_post(log->env, &log->closing.post);
+        log_schedule_close_step(log);
         return;
     }
     if (log->dir->space.full) {
@@ -229,7 +230,7 @@ void write_queue_run(struct env_post *post)
     if (has_work && !partition_ensure_created(log)) {
         return;
     }
-    if (list_empty(&log->writer.batches) && truncation_step(log)) {
+    if (list_empty(&log->activity->writer.batches) && truncation_step(log)) {
         return;
     }
     if (write_queue_is_ready(log)) {

@@ -10,16 +10,21 @@ void replica_load_config(struct replica *replica, const char *topic, struct conf
         config->topic_settings(config->ctx, topic, &cache->settings);
         cache->topic = topic;
     }
-    replica->settings = cache->settings;
-    throttle_apply_config(replica);
+    struct replica_settings settings = cache->settings;
+    throttle_apply_config(replica, &settings);
+    /* Do not keep the throttled-replicas strings, which the replica does not own. */
+    settings.leader_throttled = NULL;
+    settings.follower_throttled = NULL;
+    replica->settings =
+        intern_replace(&replica->manager->shared, replica->settings, &settings, sizeof settings);
 }
 
 static void reload_config(struct replica *replica, struct config_cache *cache)
 {
     replica_load_config(replica, replica->topic, cache);
     if (replica->state == REPLICA_ONLINE) {
-        log_configure(replica->log, &replica->settings.log);
-        if (replica->following.fetcher != NULL) {
+        log_configure(replica->log, &replica->settings->log);
+        if (replica->following != NULL) {
             /* Restart fetching, because topics with flush.messages=1 use a separate fetcher and
              * that config may have changed. */
             follower_stop(replica);

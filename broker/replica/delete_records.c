@@ -13,7 +13,7 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset)
     if (error != KAFKA_NONE) {
         return error;
     }
-    if (replica->settings.log.compacted && !replica->settings.log.cleanup_delete) {
+    if (replica->settings->log.compacted && !replica->settings->log.cleanup_delete) {
         return KAFKA_POLICY_VIOLATION;
     }
     /* A log truncation may just have completed and left the high watermark above the log end

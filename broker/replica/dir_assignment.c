@@ -210,7 +210,7 @@ void replica_assign_dir(struct replica *replica, const struct image_partition *p
     replica->dir = dir;
     replica->state = REPLICA_OPENING;
     dir_assignment_update(replica);
-    replica->settings.log.verify = is_reserved_id(&replica->assigned_dir, DIRECTORY_LOST);
+    replica->verify_log = is_reserved_id(&replica->assigned_dir, DIRECTORY_LOST);
     replica->manager->opening++;
     open_when_name_free(replica);
 }
@@ -363,7 +363,7 @@ static void on_stray_renamed(void *ctx, enum err error, const struct err_text *t
         replica->failure = error == ERR_NO_SPACE ? FAILURE_NO_RESOURCES : FAILURE_DIRECTORY;
         replicas_opening_ended(manager);
     } else {
-        replica->settings.log.verify = false;
+        replica->verify_log = false;
         replica_open_log(replica);
     }
 }
@@ -424,7 +424,7 @@ static void on_lost_closed(void *ctx, enum err error, const struct err_text *tex
         return;
     }
     replica->dir = dir;
-    replica->settings.log.verify = false;
+    replica->verify_log = false;
     open_when_name_free(replica);
 }
 

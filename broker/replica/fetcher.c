@@ -66,21 +66,25 @@ int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failur
     return wait < limit ? wait : limit;
 }
 
+static bool is_member(const struct fetcher *fetcher, const struct replica *replica)
+{
+    return replica->following != NULL && replica->following->fetcher == fetcher;
+}
+
 static void handle_partition(struct fetcher *fetcher, const struct uuid *topic_id,
                              const struct fetch_response_partition *part, struct buf *frame)
 {
     struct replica *replica = replicas_find(fetcher->manager, topic_id, part->partition_index);
-    if (replica == NULL || replica->following.fetcher != fetcher ||
-        !replica->following.in_session) {
+    if (replica == NULL || !is_member(fetcher, replica) || !replica->following->in_session) {
         /* The partition left or rejoined the fetch session after the request was sent, so its data
          * is stale. */
         return;
     }
     fetcher_mark_changed(replica);
-    if (follower_handle_response(replica, part, frame) && replica->following.fetcher == fetcher) {
+    if (follower_handle_response(replica, part, frame) && is_member(fetcher, replica)) {
         /* Move the partition to the back, so that it cannot use up every response's size limit. */
-        list_remove(&replica->following.node);
-        list_push(&fetcher->members, &replica->following.node);
+        list_remove(&replica->following->node);
+        list_push(&fetcher->members, &replica->following->node);
     }
 }
 
@@ -159,7 +163,7 @@ static void on_response(struct replica_call *call, const struct replica_call_res
 
 static bool is_unchanged_in_session(const struct replica *replica)
 {
-    const struct following *following = &replica->following;
+    const struct following *following = replica->following;
     return following->in_session && following->last_sent.offset == replica_local_end(replica) &&
            following->last_sent.log_start == log_start(replica->log) &&
            following->last_sent.leader_epoch == replica->leader_epoch &&
@@ -169,7 +173,7 @@ static bool is_unchanged_in_session(const struct replica *replica)
 static void fill_partition(struct fetcher *fetcher, struct replica *replica,
                            struct fetch_request_partition *part)
 {
-    struct following *following = &replica->following;
+    struct following *following = replica->following;
     following->last_sent.offset = replica_local_end(replica);
     following->last_sent.log_start = log_start(replica->log);
     following->last_sent.leader_epoch = replica->leader_epoch;
@@ -190,8 +194,8 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
 /* Removes the partition from the session. The next request lists it as forgotten. */
 static void leave_session(struct fetcher *fetcher, struct replica *replica)
 {
-    if (replica->following.in_session) {
-        replica->following.in_session = false;
+    if (replica->following->in_session) {
+        replica->following->in_session = false;
         fetcher->session_count--;
         ASSERT(fetcher->session_count >= 0);
         bytes_append(&fetcher->forgotten, &replica->key, sizeof replica->key);
@@ -218,9 +222,9 @@ static void begin_session(struct fetcher *fetcher)
 {
     list_init(&fetcher->pending);
     LIST_FOREACH(node, &fetcher->members) {
-        struct replica *replica = CONTAINER_OF(node, struct replica, following.node);
-        replica->following.in_session = false;
-        list_push(&fetcher->pending, &replica->following.pending);
+        struct replica *replica = CONTAINER_OF(node, struct following, node)->replica;
+        replica->following->in_session = false;
+        list_push(&fetcher->pending, &replica->following->pending);
     }
     fetcher->session_count = 0;
     fetcher->forgotten.size = 0;
@@ -242,16 +246,16 @@ static void add_partitions(struct fetcher *fetcher, struct fetch_request *reques
         arena_array(&fetcher->arena, (size_t)limit, sizeof *request->topics.items);
     request->topics.count = 0;
     LIST_FOREACH(node, &fetcher->pending) {
-        struct replica *replica = CONTAINER_OF(node, struct replica, following.pending);
+        struct replica *replica = CONTAINER_OF(node, struct following, pending)->replica;
         struct fetch_request_topic *topic = NULL;
         follower_maybe_pause(replica, now);
         if (!follower_ready(replica, now)) {
-            int64_t at = replica->following.retry_at_ms;
+            int64_t at = replica->following->retry_at_ms;
             *wake_ms = at > now && at < *wake_ms ? at : *wake_ms;
             leave_session(fetcher, replica);
             continue;
         }
-        list_remove(&replica->following.pending);
+        list_remove(&replica->following->pending);
         if (is_unchanged_in_session(replica)) {
             continue;
         }
@@ -362,8 +366,8 @@ static bool has_new_partition(const struct fetcher *fetcher)
 {
     int64_t now = env_now_ms(fetcher->manager->env);
     LIST_FOREACH(node, &fetcher->pending) {
-        const struct replica *replica = CONTAINER_OF(node, struct replica, following.pending);
-        if (!replica->following.in_session && follower_ready(replica, now)) {
+        const struct replica *replica = CONTAINER_OF(node, struct following, pending)->replica;
+        if (!replica->following->in_session && follower_ready(replica, now)) {
             return true;
         }
     }
@@ -403,7 +407,7 @@ void fetcher_wake(struct fetcher *fetcher)
 
 void fetcher_mark_changed(struct replica *replica)
 {
-    struct following *following = &replica->following;
+    struct following *following = replica->following;
     ASSERT(following->fetcher != NULL);
     if (list_empty(&following->pending)) {
         list_push(&following->fetcher->pending, &following->pending);
@@ -421,7 +425,7 @@ void fetcher_count_writing(struct fetcher *fetcher, bool increment)
 
 static enum replica_channel channel_of(const struct replica *replica)
 {
-    return replica->following.behind  ? REPLICA_CHANNEL_CATCH_UP
+    return replica->following->behind ? REPLICA_CHANNEL_CATCH_UP
            : replica_durable(replica) ? REPLICA_CHANNEL_DURABLE
                                       : REPLICA_CHANNEL_OTHERS;
 }
@@ -466,12 +470,12 @@ static void fetcher_free(struct fetcher *fetcher)
 
 void fetcher_join(struct replica *replica)
 {
-    ASSERT(replica->following.fetcher == NULL);
+    ASSERT(replica->following->fetcher == NULL);
     struct fetcher *fetcher =
         find_or_create_fetcher(replica->manager, replica->leader_id, channel_of(replica));
-    replica->following.fetcher = fetcher;
+    replica->following->fetcher = fetcher;
     /* A new partition goes to the front of the fetch order. */
-    list_push(fetcher->members.next, &replica->following.node);
+    list_push(fetcher->members.next, &replica->following->node);
     fetcher->member_count++;
     fetcher_mark_changed(replica);
     fetcher_wake(fetcher);
@@ -479,12 +483,12 @@ void fetcher_join(struct replica *replica)
 
 void fetcher_leave(struct replica *replica)
 {
-    struct fetcher *fetcher = replica->following.fetcher;
+    struct fetcher *fetcher = replica->following->fetcher;
     ASSERT(fetcher != NULL && fetcher->member_count > 0);
     leave_session(fetcher, replica);
-    list_remove(&replica->following.node);
-    list_remove(&replica->following.pending);
-    replica->following.fetcher = NULL;
+    list_remove(&replica->following->node);
+    list_remove(&replica->following->pending);
+    replica->following->fetcher = NULL;
     fetcher->member_count--;
     if (fetcher->member_count == 0) { /* An empty fetcher has nothing to send. */
         env_post_cancel(fetcher->manager->env, &fetcher->send_post);
@@ -494,14 +498,14 @@ void fetcher_leave(struct replica *replica)
 
 void fetcher_move(struct replica *replica)
 {
-    bool writing = replica->following.writing;
+    bool writing = replica->following->writing;
     if (writing) {
-        fetcher_count_writing(replica->following.fetcher, false);
+        fetcher_count_writing(replica->following->fetcher, false);
     }
     fetcher_leave(replica);
     fetcher_join(replica);
     if (writing) {
-        fetcher_count_writing(replica->following.fetcher, true);
+        fetcher_count_writing(replica->following->fetcher, true);
     }
 }
 

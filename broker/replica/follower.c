@@ -40,9 +40,9 @@ static bool writes_finished(const struct replica *replica)
  * block its other partitions indefinitely. */
 static void update_writing(struct replica *replica)
 {
-    struct following *following = &replica->following;
+    struct following *following = replica->following;
     bool writing = !writes_finished(replica) && !log_dir_full(replica->dir);
-    if (following->fetcher != NULL && writing != following->writing) {
+    if (following != NULL && writing != following->writing) {
         following->writing = writing;
         fetcher_count_writing(following->fetcher, writing);
     }
@@ -55,7 +55,7 @@ enum { WARN_AFTER_FAILURES = 8, WARN_INTERVAL_MS = 10000 };
 /* Logs a fetch failure and delays the partition's next fetch with exponential backoff. */
 static void back_off(struct replica *replica, const char *reason)
 {
-    struct following *following = &replica->following;
+    struct following *following = replica->following;
     ASSERT(following->fetcher != NULL);
     following->failures++;
     int64_t wait_ms = fetcher_backoff_ms(replica->manager, following->failures);
@@ -152,20 +152,20 @@ static void probe_send(struct probe *probe, int64_t timestamp)
 
 static void probe_start(struct replica *replica)
 {
-    ASSERT(replica->following.probe == NULL);
+    ASSERT(replica->following->probe == NULL);
     struct probe *probe = mem_zalloc(sizeof *probe);
     probe->replica = replica;
     probe->leader_end = -1;
-    replica->following.probe = probe;
+    replica->following->probe = probe;
     fetcher_mark_changed(replica);
     probe_send(probe, LATEST);
 }
 
 static void probe_end(struct replica *replica)
 {
-    mem_free(replica->following.probe);
-    replica->following.probe = NULL;
-    fetcher_wake(replica->following.fetcher);
+    mem_free(replica->following->probe);
+    replica->following->probe = NULL;
+    fetcher_wake(replica->following->fetcher);
 }
 
 static int64_t probed_offset(const struct replica *replica,
@@ -209,7 +209,7 @@ static void on_probe(struct replica_call *call, const struct replica_call_result
     struct replica *replica = probe->replica;
     const char *reason = NULL;
     int64_t offset = probed_offset(replica, result, &reason);
-    ASSERT(replica->following.probe == probe);
+    ASSERT(replica->following->probe == probe);
     if (offset < 0) {
         probe_end(replica);
         back_off(replica, reason);
@@ -300,7 +300,7 @@ static bool append_records(struct replica *replica, const struct wire_records *r
 static void handle_error(struct replica *replica, int16_t error)
 {
     if (error == KAFKA_OFFSET_OUT_OF_RANGE) {
-        if (replica->following.probe == NULL) {
+        if (replica->following->probe == NULL) {
             probe_start(replica);
         }
         return;
@@ -313,7 +313,7 @@ static void handle_error(struct replica *replica, int16_t error)
  * Fetch response. It moves back once it reaches the high watermark. */
 static void update_catch_up(struct replica *replica, int32_t received)
 {
-    struct following *following = &replica->following;
+    struct following *following = replica->following;
     bool large_response = received >= replica->manager->config.replication.fetch_max_bytes / 2;
     bool behind = (large_response || following->behind) &&
                   following->leader_high_watermark > log_assigned_end(replica->log);
@@ -327,7 +327,7 @@ static void update_catch_up(struct replica *replica, int32_t received)
 bool follower_handle_response(struct replica *replica, const struct fetch_response_partition *part,
                               struct buf *frame)
 {
-    struct following *following = &replica->following;
+    struct following *following = replica->following;
     ASSERT(replica->state == REPLICA_ONLINE && !replica->leading);
     bool current =
         following->probe == NULL && following->last_sent.offset == log_assigned_end(replica->log);
@@ -360,8 +360,8 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
 
 void follower_advance(struct replica *replica)
 {
-    struct following *following = &replica->following;
-    if (following->fetcher == NULL) {
+    struct following *following = replica->following;
+    if (following == NULL) {
         return;
     }
     int64_t local_end = replica_local_end(replica);
@@ -385,7 +385,7 @@ void follower_advance(struct replica *replica)
 
 void follower_maybe_pause(struct replica *replica, int64_t now_ms)
 {
-    struct following *following = &replica->following;
+    struct following *following = replica->following;
     bool in_sync = following->leader_high_watermark >= 0 &&
                    log_assigned_end(replica->log) >= following->leader_high_watermark;
     bool throttled = replica->throttled_follower && !in_sync &&
@@ -397,7 +397,7 @@ void follower_maybe_pause(struct replica *replica, int64_t now_ms)
 
 bool follower_ready(const struct replica *replica, int64_t now_ms)
 {
-    const struct following *following = &replica->following;
+    const struct following *following = replica->following;
     return following->probe == NULL && writes_finished(replica) &&
            following->retry_at_ms <= now_ms && !log_failed(replica->log) &&
            !handoff_blocks_fetch(replica);
@@ -413,11 +413,12 @@ void follower_start(struct replica *replica)
         /* Without leader epochs, the high watermark is the only safe truncation point. */
         truncate_log(replica, replica->high_watermark);
     }
-    struct following *following = &replica->following;
+    ASSERT(replica->following == NULL);
+    struct following *following = mem_zalloc(sizeof *following);
+    replica->following = following;
+    following->replica = replica;
+    list_init(&following->pending);
     following->retry_at_ms = INT64_MIN;
-    following->failures = 0;
-    following->writing = false;
-    following->in_session = false;
     following->leader_high_watermark = -1;
     following->leader_log_start = -1;
     fetcher_join(replica);
@@ -431,9 +432,8 @@ void follower_start(struct replica *replica)
 
 void follower_stop(struct replica *replica)
 {
-    struct following *following = &replica->following;
-    if (following->fetcher == NULL) {
-        ASSERT(following->probe == NULL);
+    struct following *following = replica->following;
+    if (following == NULL) {
         return;
     }
     if (following->probe != NULL) {
@@ -450,6 +450,6 @@ void follower_stop(struct replica *replica)
     if (following->behind && replica->log != NULL) { /* The log is NULL during replicas_free. */
         log_set_separate_commit(replica->log, false);
     }
-    following->behind = false;
-    ASSERT(following->fetcher == NULL);
+    mem_free(following);
+    replica->following = NULL;
 }

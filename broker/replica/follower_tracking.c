@@ -102,13 +102,14 @@ void followers_rebuild(struct replica *replica, bool keep_progress)
 {
     struct followers old = replica->followers;
     struct followers *now = &replica->followers;
-    now->items = mem_array((size_t)replica->replica_count, sizeof *now->items);
+    now->items = NULL;
     now->count = 0;
     for (int32_t i = 0; i < replica->replica_count; i++) {
         int32_t id = replica->replica_ids[i];
         if (id == replica->manager->config.broker_id) {
             continue;
         }
+        now->items = mem_realloc(now->items, (size_t)(now->count + 1) * sizeof *now->items);
         struct follower *follower = &now->items[now->count++];
         *follower = initial_state(replica, id);
         for (int32_t k = 0; keep_progress && k < old.count; k++) {

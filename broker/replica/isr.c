@@ -59,10 +59,9 @@ void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
                      count < replica->isr.count ? COUNTER_ISR_SHRINKS : COUNTER_ISR_EXPANDS, 1);
     }
     ASSERT(count >= 0);
-    int32_t *copy = mem_dup(ids, (size_t)count * sizeof *copy);
+    replica->isr.ids = intern_replace(&replica->manager->shared, replica->isr.ids, ids,
+                                      (size_t)count * sizeof *ids);
     drop_change(&replica->isr);
-    mem_free(replica->isr.ids);
-    replica->isr.ids = copy;
     replica->isr.count = count;
 }
 

@@ -3,6 +3,13 @@
  * kept in a hash table. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
+#include "common/base/mem.h"
+
+struct name_wait {
+    struct replica *replica;
+    struct bytes name;
+    UT_hash_handle hh;
+};
 
 static struct bytes format_dir_name(const struct replica *replica)
 {
@@ -18,27 +25,33 @@ bool replica_name_taken(const struct replica *replica)
 
 void replica_await_name(struct replica *replica)
 {
-    struct bytes *name = &replica->name_awaited;
-    ASSERT(name->size == 0);
-    *name = format_dir_name(replica);
-    HASH_ADD_KEYPTR(hh_name, replica->manager->names_awaited, name->data, (unsigned)name->size,
-                    replica);
+    ASSERT(replica->name_wait == NULL);
+    struct name_wait *wait = mem_zalloc(sizeof *wait);
+    wait->replica = replica;
+    wait->name = format_dir_name(replica);
+    replica->name_wait = wait;
+    HASH_ADD_KEYPTR(hh, replica->manager->names_awaited, wait->name.data, (unsigned)wait->name.size,
+                    wait);
 }
 
 void replica_cancel_name_wait(struct replica *replica)
 {
-    if (replica->name_awaited.size > 0) {
-        HASH_DELETE(hh_name, replica->manager->names_awaited, replica);
-        bytes_free(&replica->name_awaited);
+    struct name_wait *wait = replica->name_wait;
+    if (wait != NULL) {
+        HASH_DEL(replica->manager->names_awaited, wait);
+        bytes_free(&wait->name);
+        mem_free(wait);
+        replica->name_wait = NULL;
     }
 }
 
 void replica_name_freed(const struct replica *deleted)
 {
-    struct replica *next = NULL;
+    struct name_wait *wait = NULL;
     struct bytes name = format_dir_name(deleted);
-    HASH_FIND(hh_name, deleted->manager->names_awaited, name.data, (unsigned)name.size, next);
+    HASH_FIND(hh, deleted->manager->names_awaited, name.data, (unsigned)name.size, wait);
     bytes_free(&name);
+    struct replica *next = wait != NULL ? wait->replica : NULL;
     if (next != NULL && !replica_name_taken(next)) {
         replica_cancel_name_wait(next);
         replica_open_log(next);

@@ -7,6 +7,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replication.h"
+#include "common/base/intern.h"
 #include "common/base/logger_limit.h"
 
 enum replica_state { REPLICA_OPENING, REPLICA_ONLINE, REPLICA_FAILED, REPLICA_CLOSING };
@@ -54,7 +55,7 @@ struct isolation {
 
 struct replica {
     struct replica_key key;
-    char *topic;
+    const char *topic;
     struct replica_manager *manager;
     struct log_dir *dir; /* The replica's log directory, or NULL if none is assigned. */
     /* The partition's log. The pointer is set as soon as the log starts opening. */
@@ -62,13 +63,11 @@ struct replica {
     /* True once a directory left by a deleted topic of the same name has been renamed to
      * "-stray". */
     bool stray_removed;
+    bool verify_log; /* The log was reported as lost, so opening it must check every batch. */
     /* Why the directory must be renamed to "-stray" before the log opens, or NULL. */
     const char *stray_reason;
-    /* The directory name that this replica waits for while a deleted partition still uses it. Empty
-     * otherwise. */
-    struct bytes name_awaited;
-    /* Entry in the hash table of replicas that wait for their directory name to become free. */
-    UT_hash_handle hh_name;
+    /* Set while a deleted partition still uses this replica's directory name. */
+    struct name_wait *name_wait;
     enum replica_state state;
     enum replica_failure failure;
     int32_t recreate_count;   /* How often the replica was recreated empty after a failure. */
@@ -80,15 +79,15 @@ struct replica {
      * the controller. */
     struct list misplaced;
     bool deleting; /* The metadata no longer assigns the partition to this broker. */
-    struct replica_settings settings;
     bool throttled_leader;
     bool throttled_follower;
+    const struct replica_settings *settings;
     /* Partition state from the metadata image. */
     int32_t leader_id;
     int32_t leader_epoch;
     int32_t partition_epoch;
-    int32_t *replica_ids;
     int32_t replica_count;
+    const int32_t *replica_ids;
     struct isr isr;
     /* The following fields are used while this broker leads the partition. */
     bool leading;  /* This broker has begun its leader epoch in the log. */
@@ -101,8 +100,8 @@ struct replica {
     bool needs_handoff;
     int64_t epoch_start;
     struct followers followers;
-    /* The fetch state, used while this broker follows the partition. */
-    struct following following;
+    /* The fetch state, or NULL unless this broker follows the partition. */
+    struct following *following;
     int64_t high_watermark;
     /* The appends (struct replica_append) that wait to be acknowledged, in offset order. */
     struct list appends;
@@ -130,6 +129,7 @@ struct replica_manager {
     struct list removed;    /* Replicas removed from by_key whose logs are still being deleted. */
     /* The latest metadata image; NULL if replication is disabled (config.transport is NULL). */
     struct image *image;
+    struct intern_table shared; /* The topic names, configs, replica lists and ISRs. */
     struct list fetchers;
     struct logger_limit fetch_warning; /* Rate limit for per-partition fetch warnings. */
     struct isr_sender isr_sender;
@@ -140,7 +140,7 @@ struct replica_manager {
     int opening;
     /* Replicas that wait for a deleted partition to free their directory name, keyed by that
      * name. */
-    struct replica *names_awaited;
+    struct name_wait *names_awaited;
     int closing;
     void (*closed)(void *ctx);
     void *closed_ctx;
@@ -213,7 +213,7 @@ void throttle_record(struct replica_throttle *throttle, int64_t now_ms, int64_t 
 /* Returns true if the average rate over the sample window exceeds the quota. */
 bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms);
 /* Sets the replica's throttle flags from its topic's throttled-replicas lists. */
-void throttle_apply_config(struct replica *replica);
+void throttle_apply_config(struct replica *replica, const struct replica_settings *settings);
 void throttle_load_rates(struct replica_manager *manager);
 
 void isolation_init(struct replica_manager *manager);

@@ -91,7 +91,7 @@ static void apply_retention(struct replica *replica)
     if (log_start(replica->log) == start) {
         return;
     }
-    if (replica->following.fetcher != NULL) {
+    if (replica->following != NULL) {
         fetcher_mark_changed(replica);
     }
     env_post(replica->manager->env, &replica->advance_post);
@@ -147,7 +147,7 @@ static struct replica *replica_new(struct replica_manager *manager, const char *
 {
     struct replica *replica = mem_zalloc(sizeof *replica);
     replica->key = *key;
-    replica->topic = mem_strdup(topic);
+    replica->topic = intern_string(&manager->shared, topic);
     replica->manager = manager;
     replica->leader_id = -1;
     replica->leader_epoch = -1;
@@ -156,8 +156,6 @@ static struct replica *replica_new(struct replica_manager *manager, const char *
     list_init(&replica->removed_node);
     list_init(&replica->misplaced);
     list_init(&replica->isr.queue);
-    list_init(&replica->following.node);
-    list_init(&replica->following.pending);
     env_post_init(&replica->advance_post, on_advance_post);
     replica_load_config(replica, topic, cache);
     HASH_ADD(hh, manager->by_key, key, sizeof replica->key, replica);
@@ -170,10 +168,11 @@ static void replica_free(struct replica *replica)
     list_remove(&replica->removed_node);
     list_remove(&replica->misplaced);
     replica_end_role(replica);
-    mem_free(replica->isr.ids);
+    intern_release(&replica->manager->shared, replica->isr.ids);
     replica_cancel_name_wait(replica);
-    mem_free(replica->replica_ids);
-    mem_free(replica->topic);
+    intern_release(&replica->manager->shared, replica->replica_ids);
+    intern_release(&replica->manager->shared, replica->topic);
+    intern_release(&replica->manager->shared, replica->settings);
     mem_free(replica);
 }
 
@@ -261,7 +260,7 @@ static void replica_drop(struct replica *replica, int16_t error)
     if (was_leader) {
         replica_notify_lost_leadership(replica);
     }
-    if (replica->name_awaited.size > 0) {
+    if (replica->name_wait != NULL) {
         replica_free(replica);
         replicas_opening_ended(manager);
         return;
@@ -333,7 +332,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
     } else {
         replica->state = REPLICA_ONLINE;
         /* The topic config may have changed while the log was opening. */
-        log_configure(log, &replica->settings.log);
+        log_configure(log, &replica->settings->log);
         replica->high_watermark = log_recovered_high_watermark(log);
         replica_begin_role(replica);
         env_post(manager->env, &replica->advance_post);
@@ -354,9 +353,11 @@ void replica_open_log(struct replica *replica)
 {
     ASSERT(replica->log == NULL && replica->state == REPLICA_OPENING);
     replica->stray_reason = NULL;
-    replica->log = log_open(replica->dir, replica->topic, replica->key.partition,
-                            &replica->key.topic_id, &replica->settings.log, ENV_WORKER_APPEND,
-                            ENV_WORKER_COMMIT, &log_callbacks, on_opened, replica);
+    struct log_config config = replica->settings->log;
+    config.verify = replica->verify_log;
+    replica->log =
+        log_open(replica->dir, replica->topic, replica->key.partition, &replica->key.topic_id,
+                 &config, ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &log_callbacks, on_opened, replica);
 }
 
 /* Returns this broker's index in the partition's replica list, or -1. */

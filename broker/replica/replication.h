@@ -65,7 +65,7 @@ void followers_on_log_growth(struct replica *replica);
 enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING };
 
 struct isr {
-    int32_t *ids; /* The ISR that the controller has committed. */
+    const int32_t *ids; /* The ISR that the controller has committed. */
     int32_t count;
     /* The kind of ISR change that has been proposed to the controller. At most one is pending. */
     enum isr_change change;
@@ -133,8 +133,7 @@ bool handoff_blocks_fetch(const struct replica *replica);
 struct probe;
 
 struct following {
-    /* The fetcher that replicates this partition, or NULL if the replica is not following a
-     * leader. */
+    struct replica *replica;
     struct fetcher *fetcher;
     bool behind;      /* The replica is far behind and uses the catch-up fetcher. */
     struct list node; /* Entry in the fetcher's list of partitions. */

@@ -12,7 +12,7 @@
 
 bool replica_durable(const struct replica *replica)
 {
-    return replica->settings.log.flush_messages == 1;
+    return replica->settings->log.flush_messages == 1;
 }
 
 int64_t replica_local_end(const struct replica *replica)
@@ -23,7 +23,7 @@ int64_t replica_local_end(const struct replica *replica)
 
 int32_t replica_min_isr(const struct replica *replica)
 {
-    int32_t wanted = replica->settings.min_insync_replicas;
+    int32_t wanted = replica->settings->min_insync_replicas;
     return wanted < replica->replica_count ? wanted : replica->replica_count;
 }
 
@@ -134,7 +134,7 @@ static void set_resigned(struct replica *replica, bool resigned)
 
 static void begin_leading(struct replica *replica)
 {
-    ASSERT(!replica->leading && replica->following.fetcher == NULL);
+    ASSERT(!replica->leading && replica->following == NULL);
     set_resigned(replica, false);
     log_begin_epoch(replica->log, replica->leader_epoch);
     replica->leading = true;
@@ -150,7 +150,7 @@ static void begin_leading(struct replica *replica)
 void replica_begin_role(struct replica *replica)
 {
     ASSERT(replica->state == REPLICA_ONLINE && replica->log != NULL);
-    if (replica->leading || replica->following.fetcher != NULL) {
+    if (replica->leading || replica->following != NULL) {
         return; /* The replica is already leading or following in this leader epoch. */
     }
     if (replica->leader_id == replica->manager->config.broker_id) {
@@ -182,8 +182,8 @@ void replica_resign(struct replica *replica)
 static void apply_assignment(struct replica *replica, const struct image_partition *partition)
 {
     size_t bytes = (size_t)partition->replicas.count * sizeof *replica->replica_ids;
-    mem_free(replica->replica_ids);
-    replica->replica_ids = mem_dup(partition->replicas.ids, bytes);
+    replica->replica_ids = intern_replace(&replica->manager->shared, replica->replica_ids,
+                                          partition->replicas.ids, bytes);
     replica->replica_count = partition->replicas.count;
     isr_set(replica, partition->isr.ids, partition->isr.count);
     if (replica->leading) {
@@ -296,9 +296,8 @@ int64_t replica_lag(const struct replica *replica)
     if (replica->state != REPLICA_ONLINE || replica->leading) {
         return 0;
     }
-    int64_t reported = replica->following.leader_high_watermark;
-    int64_t high_watermark =
-        replica->following.fetcher != NULL && reported >= 0 ? reported : replica->high_watermark;
+    int64_t reported = replica->following != NULL ? replica->following->leader_high_watermark : -1;
+    int64_t high_watermark = reported >= 0 ? reported : replica->high_watermark;
     int64_t local_end = replica_local_end(replica);
     return high_watermark > local_end ? high_watermark - local_end : 0;
 }

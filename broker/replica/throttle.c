@@ -69,17 +69,13 @@ static bool list_has_replica(const char *list, int32_t partition, int32_t broker
     return list != NULL && strchr(list, '*') != NULL;
 }
 
-void throttle_apply_config(struct replica *replica)
+void throttle_apply_config(struct replica *replica, const struct replica_settings *settings)
 {
-    const struct replica_settings *settings = &replica->settings;
     int32_t id = replica->manager->config.broker_id;
     replica->throttled_leader =
         list_has_replica(settings->leader_throttled, replica->key.partition, id);
     replica->throttled_follower =
         list_has_replica(settings->follower_throttled, replica->key.partition, id);
-    /* Do not keep the throttled-replicas strings, which the replica does not own. */
-    replica->settings.leader_throttled = NULL;
-    replica->settings.follower_throttled = NULL;
 }
 
 void throttle_load_rates(struct replica_manager *manager)

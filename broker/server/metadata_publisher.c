@@ -111,6 +111,7 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
         node_fail(broker, BROKER_EXIT_FAILED, "cannot apply metadata records %lld to %lld: %s",
                   (long long)committed->base_offset, (long long)committed->last_offset, text.text);
     } else {
+        controller_share_image(broker->controller, broker->image);
         node_image_changed(broker, &delta);
     }
     image_delta_clear(&delta);

@@ -69,7 +69,8 @@ void *mem_grow(void *items, size_t count, size_t *capacity, size_t item_bytes)
     if (count < *capacity) {
         return items;
     }
-    size_t new_capacity = *capacity ? *capacity * 2 : 4;
+    /* Start with one item, because most partitions have one segment and one leader epoch. */
+    size_t new_capacity = *capacity ? *capacity * 2 : 1;
     ASSERT(new_capacity <= SIZE_MAX / item_bytes);
     *capacity = new_capacity;
     return mem_realloc(items, new_capacity * item_bytes);

@@ -157,6 +157,9 @@ void server_configure(struct server *server, const char *voters)
     }
     /* The sizes range from less than one batch to more than a run ever fills. */
     set_number(server, "log.batch.cache.bytes", random_below(run, 256 << random_below(run, 10)));
+    /* The same timer frees the working state of idle logs. */
+    set_number(server, "replica.high.watermark.checkpoint.interval.ms",
+               5000 >> random_below(run, 6));
     set_snapshots(server);
     if (run->transactions != NULL) {
         set_transactions(server);

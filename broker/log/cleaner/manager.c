@@ -55,8 +55,8 @@ static double dirty_ratio(const struct cleanable_range *d)
 static bool may_be_cleaned(const struct log *log)
 {
     return log->state == LOG_OPEN && !log->failed && !log_is_truncating(log) &&
-           log->config.compacted && log->producers_loaded && log->retention.checkpoint == 0 &&
-           log->cleaning.compaction == NULL;
+           log->config->compacted && log->producers_loaded &&
+           log->activity->retention.checkpoint == 0 && log->activity->cleaning.compaction == NULL;
 }
 
 static bool swap_blocks_reads(const struct log *log)
@@ -97,12 +97,12 @@ static void submit_step(struct log *log);
 static struct compaction *detach_compaction(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    struct compaction *c = log->cleaning.compaction;
-    ASSERT(dir->cleaner.log == log && log->cleaning.state == CLEANING_PAUSED);
+    struct compaction *c = log->activity->cleaning.compaction;
+    ASSERT(dir->cleaner.log == log && log->activity->cleaning.state == CLEANING_PAUSED);
     env_timer_cancel(dir->env, &dir->cleaner.step_timer);
     dir->cleaner.log = NULL;
-    log->cleaning.compaction = NULL;
-    log->cleaning.state = CLEANING_IDLE;
+    log_activate(log)->cleaning.compaction = NULL;
+    log_activate(log)->cleaning.state = CLEANING_IDLE;
     return c;
 }
 
@@ -142,21 +142,21 @@ static void end_compaction(struct log *log)
 
 static void check_cleaning(const struct log *log)
 {
-    bool active = log->cleaning.state != CLEANING_IDLE;
-    ASSERT(active == (log->cleaning.compaction != NULL) &&
+    bool active = log->activity->cleaning.state != CLEANING_IDLE;
+    ASSERT(active == (log->activity->cleaning.compaction != NULL) &&
            active == (log->dir->cleaner.log == log));
-    ASSERT(!log_is_swapping(log) || log->jobs.segment_changes > 0);
+    ASSERT(!log_is_swapping(log) || log->activity->jobs.segment_changes > 0);
 }
 
 void cleaner_cancel(struct log *log)
 {
     check_cleaning(log);
-    if (log->cleaning.compaction == NULL) {
+    if (log->activity->cleaning.compaction == NULL) {
         return;
     }
     env_post(log->env, &log->dir->cleaner.resume_post);
-    if (log->cleaning.state != CLEANING_PAUSED) {
-        log->cleaning.cancelled = true;
+    if (log->activity->cleaning.state != CLEANING_PAUSED) {
+        log_activate(log)->cleaning.cancelled = true;
     } else {
         end_compaction(log);
     }
@@ -164,8 +164,8 @@ void cleaner_cancel(struct log *log)
 
 void cleaner_discard(struct log *log)
 {
-    if (log->cleaning.compaction != NULL) {
-        log->cleaning.state = CLEANING_PAUSED;
+    if (log->activity->cleaning.compaction != NULL) {
+        log_activate(log)->cleaning.state = CLEANING_PAUSED;
         compaction_free(detach_compaction(log));
     }
 }
@@ -202,10 +202,10 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
     c->dirty_offset = d->dirty_offset;
     c->map_end = d->dirty_offset;
     c->now_ms = env_wall_ms(log->env);
-    c->delete_retention_ms = log->config.delete_retention_ms;
-    c->segment_bytes = log->config.segment_bytes;
-    c->segment_index_bytes = log->config.segment_index_bytes;
-    c->index_interval_bytes = log->config.index_interval_bytes;
+    c->delete_retention_ms = log->config->delete_retention_ms;
+    c->segment_bytes = log->config->segment_bytes;
+    c->segment_index_bytes = log->config->segment_index_bytes;
+    c->index_interval_bytes = log->config->index_interval_bytes;
     for (size_t i = 0; i < d->segments; i++) {
         const struct segment *segment = log->segments[i];
         *MEM_PUSH(c->sources, c->source_count, c->source_capacity) =
@@ -223,9 +223,9 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
     txn_tracker_init(&c->txns, &c->aborted);
     offset_map_init(&c->map, (size_t)dir->cleaner.config.dedupe_buffer_bytes, secret);
     c->phase = COMPACTION_MAP;
-    log->cleaning.compaction = c;
-    log->cleaning.cancelled = false;
-    log->cleaning.state = CLEANING_PAUSED;
+    log_activate(log)->cleaning.compaction = c;
+    log_activate(log)->cleaning.cancelled = false;
+    log_activate(log)->cleaning.state = CLEANING_PAUSED;
     dir->cleaner.log = log;
     submit_step(log);
 }
@@ -253,7 +253,7 @@ static bool group_is_unchanged(const struct log *log, const struct compaction *c
  * cached batch positions and any reads in flight. */
 static void begin_swap(struct log *log, size_t first)
 {
-    const struct compaction *c = log->cleaning.compaction;
+    const struct compaction *c = log->activity->cleaning.compaction;
     /* An entry in cleaner-offset-checkpoint tells recovery that the log may have offset gaps. Add
      * the entry now, in case this compaction does not finish. */
     if (log->entry->first_dirty_offset < 0) {
@@ -265,20 +265,20 @@ static void begin_swap(struct log *log, size_t first)
     }
     log->layout++;
     position_cache_drop_before(&log->positions, c->sources[c->group_end - 1].end_offset);
-    log->jobs.segment_changes++;
-    log->cleaning.state = CLEANING_SWAP_PAUSED;
+    log_activate(log)->jobs.segment_changes++;
+    log_activate(log)->cleaning.state = CLEANING_SWAP_PAUSED;
 }
 
 /* Clears the busy flag of the old segments after the swap to a compacted segment has failed. */
 static void abort_swap(struct log *log)
 {
-    const struct compaction *c = log->cleaning.compaction;
+    const struct compaction *c = log->activity->cleaning.compaction;
     size_t first = log_segment_index(log, c->sources[c->group].base_offset);
     for (size_t i = c->group; i < c->group_end; i++) {
         log->segments[first + i - c->group]->busy = false;
     }
-    log->jobs.segment_changes--;
-    log->cleaning.state = CLEANING_PAUSED;
+    log_activate(log)->jobs.segment_changes--;
+    log_activate(log)->cleaning.state = CLEANING_PAUSED;
     env_post(log->env, &log->dir->cleaner.resume_post);
     /* Resume any truncation or deletion that was waiting for compaction to replace the segments. */
     write_queue_schedule(log);
@@ -286,7 +286,7 @@ static void abort_swap(struct log *log)
 
 static void end_swap(struct log *log)
 {
-    struct compaction *c = log->cleaning.compaction;
+    struct compaction *c = log->activity->cleaning.compaction;
     size_t first = log_segment_index(log, c->sources[c->group].base_offset);
     size_t count = c->group_end - c->group;
     int64_t end_offset = c->sources[c->group_end - 1].end_offset;
@@ -308,8 +308,8 @@ static void end_swap(struct log *log)
     log->bytes += segment->size;
     txn_tracker_prune(&c->txns, &log->producers.aborted);
     log->layout++;
-    log->jobs.segment_changes--;
-    log->cleaning.state = CLEANING_PAUSED;
+    log_activate(log)->jobs.segment_changes--;
+    log_activate(log)->cleaning.state = CLEANING_PAUSED;
     env_post(log->env, &log->dir->cleaner.resume_post);
     /* Resume any truncation or deletion that was waiting for compaction to replace the segments. */
     write_queue_schedule(log);
@@ -317,7 +317,7 @@ static void end_swap(struct log *log)
 
 static void finish_compaction(struct log *log)
 {
-    const struct compaction *c = log->cleaning.compaction;
+    const struct compaction *c = log->activity->cleaning.compaction;
     log_report(log, LOGGER_INFO,
                "compacted %s up to offset %lld: %lld bytes read, %lld written, %lld records kept, "
                "%lld dropped",
@@ -345,7 +345,7 @@ static void finish_compaction(struct log *log)
 static void schedule_step(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    double wait_ms = (double)log->cleaning.compaction->step_bytes * 1000.0 /
+    double wait_ms = (double)log->activity->cleaning.compaction->step_bytes * 1000.0 /
                      dir->cleaner.config.io_max_bytes_per_second;
     if (wait_ms < 1) {
         submit_step(log);
@@ -360,7 +360,7 @@ static void step_failed(struct log *log, struct task *task)
     struct log_dir *dir = log->dir;
     err_wrap(&task->text, "cannot compact %s", log->name);
     if (task->error == ERR_NO_SPACE && log_is_swapping(log) &&
-        log->cleaning.compaction->swap_committed) {
+        log->activity->cleaning.compaction->swap_committed) {
         env_timer_after(dir->env, &dir->cleaner.step_timer, SWAP_RETRY_MS);
         return;
     }
@@ -369,7 +369,7 @@ static void step_failed(struct log *log, struct task *task)
     }
     end_compaction(log);
     /* A concurrent truncation can make a valid segment look corrupt. */
-    bool was_truncated = task->error == ERR_CORRUPT && log->cleaning.cancelled;
+    bool was_truncated = task->error == ERR_CORRUPT && log->activity->cleaning.cancelled;
     if (task->error == ERR_NO_SPACE || task->error == ERR_NOT_FOUND || was_truncated) {
         logger_warn(env_logger(log->env), "compaction was aborted and will be retried: %s",
                     task->text.text);
@@ -381,10 +381,11 @@ static void step_failed(struct log *log, struct task *task)
 static void step_finished(struct task *task)
 {
     struct log *log = task->log;
-    struct compaction *c = log->cleaning.compaction;
+    struct compaction *c = log->activity->cleaning.compaction;
     size_t first = 0;
     check_cleaning(log);
-    log->cleaning.state = log_is_swapping(log) ? CLEANING_SWAP_PAUSED : CLEANING_PAUSED;
+    log_activate(log)->cleaning.state =
+        log_is_swapping(log) ? CLEANING_SWAP_PAUSED : CLEANING_PAUSED;
     if (task->error != ERR_NONE) {
         step_failed(log, task);
         return;
@@ -392,7 +393,7 @@ static void step_finished(struct task *task)
     if (log_is_swapping(log)) {
         end_swap(log);
     }
-    if (log->cleaning.cancelled || log->state != LOG_OPEN || log->failed) {
+    if (log->activity->cleaning.cancelled || log->state != LOG_OPEN || log->failed) {
         end_compaction(log);
     } else if (c->phase == COMPACTION_DONE) {
         finish_compaction(log);
@@ -417,9 +418,11 @@ static void submit_step(struct log *log)
     static const struct task_ops task_ops = {step_run, step_finished, NULL};
     struct log_dir *dir = log->dir;
     struct compaction_task *task = task_new(sizeof *task, dir, log, &task_ops);
-    task->clean = log->cleaning.compaction;
-    ASSERT(log->cleaning.state == CLEANING_PAUSED || log->cleaning.state == CLEANING_SWAP_PAUSED);
-    log->cleaning.state = log_is_swapping(log) ? CLEANING_SWAP_RUNNING : CLEANING_RUNNING;
+    task->clean = log->activity->cleaning.compaction;
+    ASSERT(log->activity->cleaning.state == CLEANING_PAUSED ||
+           log->activity->cleaning.state == CLEANING_SWAP_PAUSED);
+    log_activate(log)->cleaning.state =
+        log_is_swapping(log) ? CLEANING_SWAP_RUNNING : CLEANING_RUNNING;
     if (dir->cleaner.queue == NULL) {
         dir->cleaner.queue = env_disk_queue_open(dir->env, ENV_WORKER_BULK, dir->path);
     }
@@ -460,7 +463,7 @@ static struct log *select_log(struct log_dir *dir, bool checkpointed,
         struct cleanable_range d = measure_cleanable(
             log, checkpointed ? entry->checkpointed_recovery_point : entry->recovery_point);
         struct log_view view = log_view_of(log);
-        bool due = dirty_ratio(&d) > log->config.min_cleanable_dirty_ratio ||
+        bool due = dirty_ratio(&d) > log->config->min_cleanable_dirty_ratio ||
                    policy_compaction_overdue(&view, d.dirty_offset);
         if (d.dirty_bytes > 0 && due &&
             (best == NULL || dirty_ratio(&d) > dirty_ratio(best_range))) {

@@ -11,7 +11,7 @@
 
 struct checkpoint_task {
     struct task task;
-    struct bytes texts[CHECKPOINTS];
+    struct checkpoint lists[CHECKPOINTS];
     int mask;
     uint64_t number;
     int64_t free_bytes;
@@ -28,19 +28,15 @@ static int64_t recovery_point_of(const struct log *log)
     }
     /* Do not advance the recovery point past a leader epoch that is not in leader-epoch-checkpoint
      * yet, because recovery rebuilds only the epochs above the recovery point. */
-    if ((log_has_unsaved_epoch(log, point) || log->epoch_file.sync.state == SYNC_RUNNING) &&
+    if ((log_has_unsaved_epoch(log, point) || log->activity->epoch_write.state == SYNC_RUNNING) &&
         point > log->entry->submitted_recovery_point) {
         point = log->entry->submitted_recovery_point;
     }
     return point;
 }
 
-void dir_entry_refresh(struct dir_entry *entry)
+static void copy_offsets(struct dir_entry *entry, const struct log *log)
 {
-    const struct log *log = entry->log;
-    if (log == NULL || log->state == LOG_OPENING || log->state == LOG_BROKEN) {
-        return;
-    }
     if (log->truncation.state == TRUNCATION_FULL) {
         /* The whole log is being discarded and restarted at a new offset. Until the old segments
          * are gone, checkpoint a recovery point and high watermark of 0, which are valid after any
@@ -62,11 +58,35 @@ void dir_entry_refresh(struct dir_entry *entry)
     ASSERT(entry->recovery_point <= log->durable);
 }
 
-void dir_format_checkpoints(struct log_dir *dir, int mask, struct bytes texts[CHECKPOINTS])
+void dir_entry_refresh(struct dir_entry *entry)
 {
-    struct checkpoint lists[CHECKPOINTS] = {{0}};
+    const struct log *log = entry->log;
+    if (log == NULL || log->state == LOG_OPENING || log->state == LOG_BROKEN) {
+        return;
+    }
+    copy_offsets(entry, log);
+    log->dir->checkpoints.changed_mask |=
+        (entry->high_watermark != entry->submitted_high_watermark ? CHECKPOINT_HIGH_WATERMARK : 0) |
+        (entry->recovery_point != entry->submitted_recovery_point ? CHECKPOINT_RECOVERY_POINT : 0) |
+        (entry->start != entry->submitted_start ? CHECKPOINT_START : 0);
+}
+
+/* The entry of an idle log was refreshed when the log became idle. */
+static void refresh_active_entries(struct log_dir *dir)
+{
+    LIST_FOREACH(node, &dir->active.logs) {
+        struct dir_entry *entry = active_log_of(node)->entry;
+        if (entry != NULL) {
+            dir_entry_refresh(entry);
+        }
+    }
+}
+
+void dir_collect_checkpoints(struct log_dir *dir, int mask, struct checkpoint lists[CHECKPOINTS])
+{
+    refresh_active_entries(dir);
+    dir->checkpoints.changed_mask &= ~mask;
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        dir_entry_refresh(entry);
         if (!entry->on_disk) {
             continue;
         }
@@ -74,7 +94,7 @@ void dir_format_checkpoints(struct log_dir *dir, int mask, struct bytes texts[CH
                                              entry->start, entry->first_dirty_offset};
         for (int i = 0; i < CHECKPOINTS; i++) {
             /* As in Kafka, a log start offset of 0 is omitted. */
-            if (values[i] >= 0 && (i != 2 || values[i] > 0)) {
+            if ((mask & (1 << i)) && values[i] >= 0 && (i != 2 || values[i] > 0)) {
                 checkpoint_add(&lists[i], entry->topic, entry->partition, values[i]);
             }
         }
@@ -88,20 +108,19 @@ void dir_format_checkpoints(struct log_dir *dir, int mask, struct bytes texts[CH
             entry->submitted_start = entry->start;
         }
     }
-    for (int i = 0; i < CHECKPOINTS; i++) {
-        checkpoint_format(&lists[i], &texts[i]);
-        checkpoint_free(&lists[i]);
-    }
 }
 
 enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
-                              const struct bytes texts[CHECKPOINTS], int mask,
+                              const struct checkpoint lists[CHECKPOINTS], int mask,
                               struct err_text *text)
 {
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && i < CHECKPOINTS; i++) {
         if (mask & (1 << i)) {
-            e = file_replace_in(fs, dir_path, dir_checkpoint_names[i], &texts[i], text);
+            struct bytes content = {0};
+            checkpoint_format(&lists[i], &content);
+            e = file_replace_in(fs, dir_path, dir_checkpoint_names[i], &content, text);
+            bytes_free(&content);
         }
     }
     return e;
@@ -110,7 +129,7 @@ enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
 static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
-    task->error = dir_checkpoint_write(fs, task->dir->path, t->texts, t->mask, &task->text);
+    task->error = dir_checkpoint_write(fs, task->dir->path, t->lists, t->mask, &task->text);
     if (task->error == ERR_NONE) {
         task->error =
             env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text);
@@ -135,17 +154,17 @@ static void checkpoint_finished(struct task *task)
     dir->checkpoints.completed = t->number;
     dir_record_space(dir, t->free_bytes, t->total_bytes);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        struct log *log = entry->log;
         if (t->mask & CHECKPOINT_RECOVERY_POINT) {
             entry->checkpointed_recovery_point = entry->submitted_recovery_point;
         }
         if (t->mask & CHECKPOINT_HIGH_WATERMARK) {
             entry->checkpointed_high_watermark = entry->submitted_high_watermark;
         }
-        if (log != NULL) {
-            log_open_step(log);
-        }
-        if (log != NULL && (log_is_truncating(log) || log->retention.checkpoint != 0)) {
+    }
+    dir_resume_opening(dir);
+    LIST_FOREACH(node, &dir->active.logs) {
+        struct log *log = active_log_of(node);
+        if (log_is_truncating(log) || log->activity->retention.checkpoint != 0) {
             write_queue_schedule(log);
         }
     }
@@ -159,7 +178,7 @@ static void checkpoint_release(struct task *task)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
     for (int i = 0; i < CHECKPOINTS; i++) {
-        bytes_free(&t->texts[i]);
+        checkpoint_free(&t->lists[i]);
     }
 }
 
@@ -176,29 +195,23 @@ static void checkpoint_start(struct env_post *post)
     struct checkpoint_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->mask = dir->checkpoints.pending_mask;
     task->number = dir->checkpoints.requested;
-    dir_format_checkpoints(dir, task->mask, task->texts);
+    dir_collect_checkpoints(dir, task->mask, task->lists);
     dir->checkpoints.pending_mask = 0;
     dir->checkpoints.running = true;
     task_submit(&task->task, dir->checkpoint_queue);
 }
 
-static bool offsets_changed(struct log_dir *dir, bool high_watermark)
+static bool offsets_changed(struct log_dir *dir, int mask)
 {
-    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        dir_entry_refresh(entry);
-        if (high_watermark ? entry->high_watermark != entry->submitted_high_watermark
-                           : entry->recovery_point != entry->submitted_recovery_point ||
-                                 entry->start != entry->submitted_start) {
-            return true;
-        }
-    }
-    return false;
+    refresh_active_entries(dir);
+    return (dir->checkpoints.changed_mask & mask) != 0;
 }
 
 static void high_watermark_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, checkpoints.high_watermark_timer);
-    if (offsets_changed(dir, true)) {
+    env_post(dir->env, &dir->active.release_post);
+    if (offsets_changed(dir, CHECKPOINT_HIGH_WATERMARK)) {
         dir_request_checkpoint(dir, CHECKPOINT_HIGH_WATERMARK);
     } else {
         disk_space_refresh(dir);
@@ -209,7 +222,7 @@ static void high_watermark_due(struct env_timer *timer)
 static void recovery_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, checkpoints.recovery_timer);
-    if (offsets_changed(dir, false)) {
+    if (offsets_changed(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START)) {
         dir_request_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
     }
     env_timer_after(dir->env, timer, dir->checkpoints.recovery_interval_ms);

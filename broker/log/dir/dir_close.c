@@ -4,7 +4,7 @@
 
 struct close_task {
     struct task task;
-    struct bytes texts[CHECKPOINTS];
+    struct checkpoint lists[CHECKPOINTS];
     struct bytes manifest;
     struct env_file *lock; /* the descriptor for syncfs; NULL if everything is synced */
     int64_t broker_epoch;
@@ -15,7 +15,7 @@ static void close_release(struct task *task)
 {
     struct close_task *t = CONTAINER_OF(task, struct close_task, task);
     for (int i = 0; i < CHECKPOINTS; i++) {
-        bytes_free(&t->texts[i]);
+        checkpoint_free(&t->lists[i]);
     }
     bytes_free(&t->manifest);
     env_file_unref(t->lock);
@@ -27,7 +27,7 @@ static void close_run(struct task *task, struct env_fs *fs)
     task->error = t->lock != NULL ? sync_all(fs, t->lock, &task->text) : ERR_NONE;
     if (task->error == ERR_NONE) {
         task->error =
-            dir_checkpoint_write(fs, task->dir->path, t->texts, CHECKPOINT_ALL, &task->text);
+            dir_checkpoint_write(fs, task->dir->path, t->lists, CHECKPOINT_ALL, &task->text);
     }
     if (task->error == ERR_NONE && t->clean) {
         task->error =
@@ -71,7 +71,7 @@ static void close_start(struct log_dir *dir)
     task->broker_epoch = dir->close.broker_epoch;
     task->clean = all_clean(dir);
     task->lock = dir->close.needs_sync ? env_file_ref(dir->lock) : NULL;
-    dir_format_checkpoints(dir, CHECKPOINT_ALL, task->texts);
+    dir_collect_checkpoints(dir, CHECKPOINT_ALL, task->lists);
     manifest_format(dir, dir->close.broker_epoch, &task->manifest);
     task_submit(&task->task, dir->checkpoint_queue);
 }
@@ -120,6 +120,8 @@ void log_dir_free(struct log_dir *dir)
     dir_stop_checkpoints(dir);
     disk_space_stop_polling(dir);
     cleaner_stop(dir);
+    ASSERT(list_empty(&dir->active.logs));
+    env_post_cancel(dir->env, &dir->active.release_post);
     env_post_cancel(dir->env, &dir->close.post);
     env_post_cancel(dir->env, &dir->cleaner.resume_post);
     dir_drop_deletions(dir);

@@ -459,6 +459,9 @@ struct log_dir *log_dir_open(struct env *env, const char *path,
     list_init(&dir->deletions);
     list_init(&dir->appends.spare_batches);
     env_post_init(&dir->close.post, dir_close_step);
+    list_init(&dir->opening.blocked);
+    list_init(&dir->opening.waiting);
+    dir_init_active_logs(dir);
     dir_init_checkpoints(dir);
     sync_group_init(&dir->partition_creator, dir, &partition_create_ops, ENV_WORKER_LIFECYCLE);
     sync_group_init(&dir->epoch_writer, dir, &epoch_checkpoint_ops, ENV_WORKER_BULK);

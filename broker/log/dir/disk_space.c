@@ -32,7 +32,7 @@ bool disk_space_charge(struct log *log, int64_t bytes)
     int64_t now = env_now_ms(dir->env);
     bool sample_is_stale = now - dir->space.sampled_ms >= POLL_INTERVAL_MS;
     dir->space.free_bytes = dir->space.free_bytes > bytes ? dir->space.free_bytes - bytes : 0;
-    if (log->owner.events.full == NULL || log->state != LOG_OPEN ||
+    if (log->owner.events->full == NULL || log->state != LOG_OPEN ||
         (!sample_is_stale &&
          dir->space.free_bytes >= LOW_SPACE_FACTOR * log_reserved_bytes(dir->space.total_bytes))) {
         return false;
@@ -101,7 +101,7 @@ static void resume_writes(struct log_dir *dir)
             epoch_checkpoint_schedule(log);
             write_queue_schedule(log);
         } else {
-            env_post(dir->env, &log->closing.post);
+            log_schedule_close_step(log);
         }
     }
     if (dir->checkpoints.pending_mask != 0) {
@@ -115,7 +115,7 @@ static int64_t waiting_bytes(const struct log_dir *dir)
     int64_t bytes = 0;
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         if (entry->log != NULL) {
-            LIST_FOREACH(node, &entry->log->writer.batches) {
+            LIST_FOREACH(node, &entry->log->activity->writer.batches) {
                 bytes += (int64_t)CONTAINER_OF(node, struct pending_batch, node)->batch.size;
             }
         }
@@ -128,13 +128,14 @@ static void retry_urgent_work(struct log_dir *dir)
 {
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         struct log *log = entry->log;
-        if (log == NULL || (log->owner.events.full != NULL && log->retention.checkpoint == 0)) {
+        if (log == NULL ||
+            (log->owner.events->full != NULL && log->activity->retention.checkpoint == 0)) {
             continue;
         }
         write_queue_schedule(log);
         /* Truncating the metadata log may require a checkpoint write first, so attempt that write
          * even though the disk is full. */
-        if (log->owner.events.full == NULL && log_is_truncating(log)) {
+        if (log->owner.events->full == NULL && log_is_truncating(log)) {
             dir->checkpoints.urgent = true;
             env_post(dir->env, &dir->checkpoints.post);
         }
@@ -197,9 +198,9 @@ void disk_space_refresh(struct log_dir *dir)
 
 void disk_space_notify_blocked(struct log *log)
 {
-    if (log->state == LOG_OPEN && !log->failed && !log->writer.busy &&
+    if (log->state == LOG_OPEN && !log->failed && !log->activity->writer.busy &&
         log->written < log->assigned) {
-        log->owner.full_pending = true;
+        log_activate(log)->events.full = true;
         log_notify_owner(log);
     }
 }
@@ -209,8 +210,8 @@ void disk_space_notify_blocked(struct log *log)
 static void on_disk_full(struct log *log)
 {
     if (log->state == LOG_CLOSING) {
-        env_post(log->env, &log->closing.post);
-    } else if (log->retention.checkpoint != 0) {
+        log_schedule_close_step(log);
+    } else if (log->activity->retention.checkpoint != 0) {
         write_queue_schedule(log);
     } else if (log->dir->shutting_down) {
         log_open_step(log);
@@ -242,7 +243,7 @@ void log_dir_begin_shutdown(struct log_dir *dir)
         struct log *log = entry->log;
         if (log != NULL) {
             log_unblock_delete(log);
-            env_post(dir->env, &log->closing.post);
+            log_schedule_close_step(log);
             log_open_step(log);
         }
     }

@@ -78,9 +78,7 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
                      log->epochs.entries[log->epochs.count - 1].start_offset < item->end_offset;
     }
     log->epoch_file.dirty = log->epoch_file.dirty || !up_to_date;
-    if (log->state != LOG_OPEN) {
-        env_post(log->env, &log->closing.post);
-    }
+    log_schedule_close_step(log);
     if (!log->failed) {
         epoch_checkpoint_schedule(log);
         /* Resume any truncation that was waiting for leader-epoch-checkpoint to be written. */
@@ -90,8 +88,8 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
 
 static bool needs_write(const struct log *log)
 {
-    if (!log->creation.done || !log->epoch_file.dirty ||
-        log->epoch_file.sync.state == SYNC_RUNNING || log->failed || log_is_truncating(log) ||
+    if (!log->created || !log->epoch_file.dirty ||
+        log->activity->epoch_write.state == SYNC_RUNNING || log->failed || log_is_truncating(log) ||
         log->dir->space.full || log->state != LOG_OPEN) {
         return false;
     }
@@ -115,8 +113,8 @@ void epoch_checkpoint_truncate(struct log *log, int64_t offset)
 
 void epoch_checkpoint_schedule(struct log *log)
 {
-    if (needs_write(log) && log->epoch_file.sync.state == SYNC_IDLE) {
-        sync_group_join(&log->dir->epoch_writer, &log->epoch_file.sync);
+    if (needs_write(log) && log->activity->epoch_write.state == SYNC_IDLE) {
+        sync_group_join(&log->dir->epoch_writer, &log_activate(log)->epoch_write);
     }
 }
 

@@ -16,7 +16,7 @@ enum { IDLE_CHECK_MS = 60 * 1000, RETRY_MS = 20 };
 static bool is_evictable(const struct log *log, const struct segment *segment)
 {
     return segment->flushed ||
-           (!segment->dirty && !log->writer.busy && log->durable >= log->written);
+           (!segment->dirty && !log->activity->writer.busy && log->durable >= log->written);
 }
 
 void file_cache_mark_busy(struct segment *segment)
@@ -41,9 +41,10 @@ static void wake_waiting_logs(struct log_dir *dir)
     slots = (slots > 0 ? slots : 0) + dir->files.idle_count;
     for (; slots > 0 && !list_empty(&dir->files.waiting_logs); slots--) {
         struct log *log =
-            CONTAINER_OF(dir->files.waiting_logs.next, struct log, writer.file_wait_node);
-        list_remove(&log->writer.file_wait_node);
-        log->writer.file_granted = true;
+            CONTAINER_OF(dir->files.waiting_logs.next, struct log_activity, writer.file_wait_node)
+                ->log;
+        list_remove(&log_activate(log)->writer.file_wait_node);
+        log_activate(log)->writer.file_granted = true;
         write_queue_schedule(log);
     }
 }
@@ -134,10 +135,8 @@ void file_cache_on_sync(struct log *log)
  * evicted from the cache. */
 static void sync_all_logs(struct log_dir *dir)
 {
-    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        if (entry->log != NULL) {
-            group_commit_schedule(entry->log);
-        }
+    LIST_FOREACH(node, &dir->active.logs) {
+        group_commit_schedule(active_log_of(node));
     }
 }
 
@@ -145,8 +144,8 @@ static bool wait_for_slot(struct log *log)
 {
     struct log_dir *dir = log->dir;
     bool first = list_empty(&dir->files.waiting_logs);
-    list_remove(&log->writer.file_wait_node);
-    list_push(&dir->files.waiting_logs, &log->writer.file_wait_node);
+    list_remove(&log_activate(log)->writer.file_wait_node);
+    list_push(&dir->files.waiting_logs, &log_activate(log)->writer.file_wait_node);
     if (first) {
         sync_all_logs(dir);
         env_timer_after(dir->env, &dir->files.retry_timer, RETRY_MS);
@@ -159,9 +158,9 @@ static bool wait_for_slot(struct log *log)
 bool file_cache_reserve(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    ASSERT(!log->writer.file_reserved);
-    bool granted = log->writer.file_granted;
-    log->writer.file_granted = false;
+    ASSERT(!log->activity->writer.file_reserved);
+    bool granted = log->activity->writer.file_granted;
+    log_activate(log)->writer.file_granted = false;
     bool opens = write_queue_first(log)->segment->file == NULL;
     /* If other logs are waiting to open a file, queue behind them even if this log's file is
      * already open. Otherwise busy logs would never give up their files. A log that is closing does
@@ -181,15 +180,15 @@ bool file_cache_reserve(struct log *log)
             file_cache_evict(CONTAINER_OF(dir->files.idle.next, struct segment, lru));
         }
     }
-    log->writer.file_reserved = true;
+    log_activate(log)->writer.file_reserved = true;
     dir->files.reserved_count++;
     return true;
 }
 
 void file_cache_unreserve(struct log *log)
 {
-    if (log->writer.file_reserved) {
-        log->writer.file_reserved = false;
+    if (log->activity->writer.file_reserved) {
+        log_activate(log)->writer.file_reserved = false;
         ASSERT(log->dir->files.reserved_count > 0);
         log->dir->files.reserved_count--;
     }

@@ -24,7 +24,7 @@ enum {
 static void check_commit(const struct log *log)
 {
     ASSERT(log->durable <= log->written);
-    ASSERT(log->commit.sync.state != SYNC_QUEUED || !log->failed);
+    ASSERT(log->activity->commit.sync.state != SYNC_QUEUED || !log->failed);
 }
 
 static enum err sync_files(struct sync_round *round, struct env_fs *fs, struct err_text *text)
@@ -55,16 +55,16 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
  * open, because the files to sync are listed before the job starts. */
 static bool can_combine_write(const struct log *log)
 {
-    return log->config.flush_messages == 1 && !log->writer.has_followers &&
-           log->state == LOG_OPEN && !log_is_truncating(log) &&
-           log->writer.sync.state == SYNC_IDLE && write_queue_first(log)->segment->file != NULL &&
+    return log->config->flush_messages == 1 && !log->has_followers && log->state == LOG_OPEN &&
+           !log_is_truncating(log) && log->activity->writer.sync.state == SYNC_IDLE &&
+           write_queue_first(log)->segment->file != NULL &&
            log->dir->appends.unwritten_bytes <= COMBINED_WRITE_MAX_BYTES &&
            list_empty(&log->dir->files.waiting_logs);
 }
 
 static void join_write_round(struct log *log)
 {
-    sync_group_join(&log->dir->writers[log->commit.worker], &log->writer.sync);
+    sync_group_join(&log->dir->writers[log->commit_worker], &log_activate(log)->writer.sync);
 }
 
 /* Adds the log's unsynced segment files to the round. If one of them is newly created, the
@@ -72,7 +72,7 @@ static void join_write_round(struct log *log)
 static bool prepare_item(struct log *log, struct sync_item *item)
 {
     struct sync_round *round = item->round;
-    if (write_queue_is_ready(log) && list_empty(&log->writer.file_wait_node)) {
+    if (write_queue_is_ready(log) && list_empty(&log->activity->writer.file_wait_node)) {
         if (can_combine_write(log) && segment_write_prepare(log, item)) {
             item->write.segment->dirty = true;
         } else {
@@ -80,8 +80,8 @@ static bool prepare_item(struct log *log, struct sync_item *item)
         }
     }
     item->end_offset = log->written;
-    log->commit.end_offset = log->written;
-    log->commit.unsynced_since_ms = -1;
+    log_activate(log)->commit.end_offset = log->written;
+    log_activate(log)->commit.unsynced_since_ms = -1;
     for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (segment->dirty && segment->file != NULL) {
@@ -115,9 +115,7 @@ static void mark_dirty_again(struct log *log)
 static void finish_item(struct log *log, struct sync_item *item, enum err error)
 {
     (void)error; /* A failed sync has already taken the log offline (log->failed). */
-    if (log->state != LOG_OPEN) {
-        env_post(log->env, &log->closing.post);
-    }
+    log_schedule_close_step(log);
     if (item->write.segment != NULL && segment_write_finish(log, item, true)) {
         item->end_offset = item->write.end_offset;
     }
@@ -130,7 +128,7 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
         ASSERT(item->end_offset <= log->written);
         log->durable = item->end_offset;
         file_cache_on_sync(log);
-        log->owner.durable_pending = true;
+        log_activate(log)->events.durable = true;
         log_notify_owner(log);
     }
     group_commit_schedule(log);
@@ -138,18 +136,18 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
 
 static void join_round(struct log *log)
 {
-    env_timer_cancel(log->env, &log->commit.flush_timer);
-    sync_group_join(&log->dir->committers[log->commit.worker], &log->commit.sync);
+    env_timer_cancel(log->env, &log_activate(log)->commit.flush_timer);
+    sync_group_join(&log->dir->committers[log->commit_worker], &log_activate(log)->commit.sync);
 }
 
 void group_commit_schedule_write(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    if (log->config.flush_messages > 1) {
+    if (log->config->flush_messages > 1) {
         dir->appends.last_unsynced_ms = env_now_ms(log->env);
     }
-    if (can_combine_write(log) && log->commit.sync.state != SYNC_RUNNING &&
-        !dir->committers[log->commit.worker].running) {
+    if (can_combine_write(log) && log->activity->commit.sync.state != SYNC_RUNNING &&
+        !dir->committers[log->commit_worker].running) {
         join_round(log);
     } else {
         join_write_round(log);
@@ -158,15 +156,15 @@ void group_commit_schedule_write(struct log *log)
 
 void log_set_has_followers(struct log *log, bool has_followers)
 {
-    log->writer.has_followers = has_followers;
+    log->has_followers = has_followers;
 }
 
 void log_set_separate_commit(struct log *log, bool separate)
 {
-    bool queued = log->commit.sync.state == SYNC_QUEUED;
-    ASSERT(log->commit.worker != ENV_WORKER_META);
-    sync_group_leave(&log->commit.sync);
-    log->commit.worker = separate ? ENV_WORKER_BULK : ENV_WORKER_COMMIT;
+    bool queued = log->activity->commit.sync.state == SYNC_QUEUED;
+    ASSERT(log->commit_worker != ENV_WORKER_META);
+    sync_group_leave(&log_activate(log)->commit.sync);
+    log->commit_worker = separate ? ENV_WORKER_BULK : ENV_WORKER_COMMIT;
     if (queued) {
         join_round(log);
     }
@@ -174,9 +172,9 @@ void log_set_separate_commit(struct log *log, bool separate)
 
 static void flush_due(struct env_timer *timer)
 {
-    struct log *log = CONTAINER_OF(timer, struct log, commit.flush_timer);
-    if (log->state == LOG_OPEN && !log->failed && log->commit.sync.state != SYNC_RUNNING &&
-        log->written > log->durable) {
+    struct log *log = CONTAINER_OF(timer, struct log_activity, commit.flush_timer)->log;
+    if (log->state == LOG_OPEN && !log->failed &&
+        log->activity->commit.sync.state != SYNC_RUNNING && log->written > log->durable) {
         join_round(log);
     }
 }
@@ -184,13 +182,14 @@ static void flush_due(struct env_timer *timer)
 /* Arms the flush.ms timer. The interval counts from the oldest write that has not been fsynced. */
 static void arm_flush_timer(struct log *log)
 {
-    int64_t since = log->commit.unsynced_since_ms;
-    if (log->config.flush_ms == INT64_MAX) {
-        env_timer_cancel(log->env, &log->commit.flush_timer);
+    int64_t since = log->activity->commit.unsynced_since_ms;
+    if (log->config->flush_ms == INT64_MAX) {
+        env_timer_cancel(log->env, &log_activate(log)->commit.flush_timer);
         return;
     }
-    log->commit.flush_timer.fire = flush_due;
-    env_timer_set(log->env, &log->commit.flush_timer, env_deadline_ms(since, log->config.flush_ms));
+    log_activate(log)->commit.flush_timer.fire = flush_due;
+    env_timer_set(log->env, &log_activate(log)->commit.flush_timer,
+                  env_deadline_ms(since, log->config->flush_ms));
 }
 
 /* Returns true if the log may take part in the next batched fsync (group commit). A log that is
@@ -200,28 +199,29 @@ static bool may_be_synced(const struct log *log)
 {
     bool steady = log->state == LOG_OPEN && !log_is_truncating(log);
     bool writable = log->state == LOG_OPEN || log->state == LOG_CLOSING;
-    return !log->failed && (steady || (writable && !list_empty(&log->writer.batches)));
+    return !log->failed && (steady || (writable && !list_empty(&log->activity->writer.batches)));
 }
 
 void group_commit_schedule(struct log *log)
 {
     check_commit(log);
     if (log->written <= log->durable) {
-        log->commit.unsynced_since_ms = -1;
-        env_timer_cancel(log->env, &log->commit.flush_timer);
+        log_activate(log)->commit.unsynced_since_ms = -1;
+        env_timer_cancel(log->env, &log_activate(log)->commit.flush_timer);
         return;
     }
     if (!may_be_synced(log)) {
         return;
     }
-    if (log->commit.unsynced_since_ms < 0 &&
-        (log->commit.sync.state != SYNC_RUNNING || log->written > log->commit.end_offset)) {
-        log->commit.unsynced_since_ms = env_now_ms(log->env);
+    if (log->activity->commit.unsynced_since_ms < 0 &&
+        (log->activity->commit.sync.state != SYNC_RUNNING ||
+         log->written > log->activity->commit.end_offset)) {
+        log_activate(log)->commit.unsynced_since_ms = env_now_ms(log->env);
     }
-    if (log->commit.sync.state == SYNC_RUNNING) {
+    if (log->activity->commit.sync.state == SYNC_RUNNING) {
         return;
     }
-    if (log->written - log->durable >= log->config.flush_messages ||
+    if (log->written - log->durable >= log->config->flush_messages ||
         !list_empty(&log->dir->files.waiting_logs)) {
         join_round(log);
     } else {
@@ -231,9 +231,9 @@ void group_commit_schedule(struct log *log)
 
 void group_commit_cancel(struct log *log)
 {
-    sync_group_leave(&log->commit.sync);
-    log->commit.unsynced_since_ms = -1;
-    env_timer_cancel(log->env, &log->commit.flush_timer);
+    sync_group_leave(&log_activate(log)->commit.sync);
+    log_activate(log)->commit.unsynced_since_ms = -1;
+    env_timer_cancel(log->env, &log_activate(log)->commit.flush_timer);
 }
 
 /* A short job may pause the event loop, and logs that do not sync must not wait for a sync. */

@@ -25,7 +25,7 @@ static int64_t bytes_to_preallocate(const struct log *log, const struct segment_
 {
     int64_t step = (write->position + write->bytes) / PREALLOCATE_STEP_BYTES;
     int64_t end = (step + 1) * PREALLOCATE_STEP_BYTES;
-    end = end < log->config.segment_bytes ? end : log->config.segment_bytes;
+    end = end < log->config->segment_bytes ? end : log->config->segment_bytes;
     bool due = step > write->position / PREALLOCATE_STEP_BYTES && end > write->position &&
                write->position >= PREALLOCATE_MIN_POSITION &&
                log->dir->space.free_bytes >= PREALLOCATE_MIN_FREE_BYTES;
@@ -58,7 +58,7 @@ bool segment_write_prepare(struct log *log, struct sync_item *item)
     write->checks_space = disk_space_charge(log, write->bytes);
     write->preallocate_bytes = bytes_to_preallocate(log, write);
     file_cache_mark_busy(segment);
-    log->writer.busy = true;
+    log_activate(log)->writer.busy = true;
     log->entry->clean = false;
     return true;
 }
@@ -149,7 +149,7 @@ static void advance_log_end(struct log *log, const struct segment_write *write)
     }
     if (end > log->written) {
         log->written = end;
-        log->owner.written_pending = true;
+        log_activate(log)->events.written = true;
         log_notify_owner(log);
         epoch_checkpoint_schedule(log);
     }
@@ -159,7 +159,7 @@ bool segment_write_finish(struct log *log, struct sync_item *item, bool synced)
 {
     struct segment_write *write = &item->write;
     struct segment *segment = write->segment;
-    log->writer.busy = false;
+    log_activate(log)->writer.busy = false;
     file_cache_unreserve(log);
     if (log->failed) {
         return false;
@@ -196,9 +196,7 @@ void segment_write_release(struct log_dir *dir, struct segment_write *write)
 static void finish_item(struct log *log, struct sync_item *item, enum err error)
 {
     (void)error; /* A failed round has already taken the log offline. */
-    if (log->state != LOG_OPEN) {
-        env_post(log->env, &log->closing.post);
-    }
+    log_schedule_close_step(log);
     if (segment_write_finish(log, item, false)) {
         group_commit_schedule(log);
     }

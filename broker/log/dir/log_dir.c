@@ -34,9 +34,9 @@ struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, 
     struct dir_entry *entry = NULL;
     HASH_FIND_STR(dir->entries, name, entry);
     if (entry == NULL) {
-        entry = mem_zalloc(sizeof *entry);
-        entry->name = mem_strdup(name);
-        entry->topic = mem_strdup(topic);
+        entry = mem_zalloc(sizeof *entry + (size_t)length + 1);
+        memcpy(entry->name, name, (size_t)length + 1);
+        entry->topic = intern_string(&dir->shared, topic);
         entry->partition = partition;
         dir_entry_reset(entry);
         HASH_ADD_KEYPTR(hh, dir->entries, entry->name, strlen(entry->name), entry);
@@ -47,8 +47,7 @@ struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, 
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry)
 {
     HASH_DEL(dir->entries, entry);
-    mem_free(entry->name);
-    mem_free(entry->topic);
+    intern_release(&dir->shared, entry->topic);
     dir_entry_clear_manifest(entry);
     mem_free(entry);
 }

@@ -5,6 +5,7 @@
 #include "broker/log/dir/fsync_batching.h"
 #include "broker/log/log.h"
 #include "broker/log/segment.h"
+#include "common/base/intern.h"
 
 enum {
     LOG_PATH_MAX = 4096,
@@ -16,8 +17,7 @@ enum {
 
 /* A partition in a log directory, whether or not its log is open. */
 struct dir_entry {
-    char *name; /* TOPIC-PARTITION */
-    char *topic;
+    const char *topic;
     int32_t partition;
     struct uuid topic_id; /* from partition.metadata; zero if that is missing */
     bool on_disk;
@@ -41,6 +41,7 @@ struct dir_entry {
     size_t manifest_capacity;
     struct log *log;
     UT_hash_handle hh;
+    char name[]; /* TOPIC-PARTITION */
 };
 
 #define DIR_META_FILE   "meta.properties"
@@ -108,6 +109,7 @@ struct disk_space {
  * a sequence number, so that the requester can wait until its write is on disk. */
 struct dir_checkpoints {
     int pending_mask; /* the CHECKPOINT_* files to write next */
+    int changed_mask; /* the files whose offsets have changed since they were last collected */
     bool running;
     bool urgent;        /* try the next write even if the disk is full */
     uint64_t requested; /* sequence number of the latest request to write the checkpoints */
@@ -158,6 +160,21 @@ struct dir_loads {
     _Atomic int64_t recovered_bytes; /* Recovery adds to this on worker threads. */
 };
 
+/* The logs that have a struct log_activity. Frequent scans visit only these. */
+struct dir_active_logs {
+    struct list logs;
+    struct env_post release_post; /* removes the logs that have become idle */
+    size_t kept;                  /* the number of logs that its last run left in the list */
+    size_t added;                 /* the number of logs that were added since */
+};
+
+/* The logs that are being opened. */
+struct dir_opening {
+    struct list blocked; /* logs that wait for a rename or a checkpoint write */
+    struct list waiting; /* logs that wait for other logs to finish loading */
+    int running;
+};
+
 struct log_dir {
     struct env *env;
     char *path; /* constant, so worker threads may read it */
@@ -186,6 +203,9 @@ struct log_dir {
     struct sync_group committers[ENV_WORKERS];
     struct sync_group partition_creator;
     struct sync_group epoch_writer;
+    struct dir_active_logs active;
+    struct dir_opening opening;
+    struct intern_table shared; /* topic names, configs and callbacks */
     struct file_cache files;
     struct batch_cache *batch_cache; /* shared with the other directories; may be NULL */
     struct disk_space space;
@@ -215,16 +235,19 @@ uint64_t dir_request_checkpoint(struct log_dir *dir, int mask);
 /* Updates the recovery point, high watermark and log start offset that will be checkpointed for a
  * partition from its log. Does nothing if the log is not open. */
 void dir_entry_refresh(struct dir_entry *entry);
+void dir_init_active_logs(struct log_dir *dir);
+/* Retries opening the logs that waited for a checkpoint write. */
+void dir_resume_opening(struct log_dir *dir);
 void dir_init_checkpoints(struct log_dir *dir);
 void dir_start_checkpoints(struct log_dir *dir);
 void dir_stop_checkpoints(struct log_dir *dir);
-/* Formats every checkpoint file into `texts`. For the files selected by `mask`, also remembers
+/* Collects the lines of the checkpoint files that `mask` selects, and remembers
  * which offsets are being written for each partition (the submitted_* fields of struct
  * dir_entry). */
-void dir_format_checkpoints(struct log_dir *dir, int mask, struct bytes texts[CHECKPOINTS]);
+void dir_collect_checkpoints(struct log_dir *dir, int mask, struct checkpoint lists[CHECKPOINTS]);
 /* Replaces the checkpoint files in `mask`. Worker threads only. */
 enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
-                              const struct bytes texts[CHECKPOINTS], int mask,
+                              const struct checkpoint lists[CHECKPOINTS], int mask,
                               struct err_text *text);
 extern const char *const dir_checkpoint_names[CHECKPOINTS];
 /* Removes a directory and its files after a delay. A failure is only logged. */

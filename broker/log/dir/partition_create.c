@@ -85,19 +85,17 @@ static void reject_existing_directory(struct log *log)
 
 static void finish_item(struct log *log, struct sync_item *item, enum err error)
 {
-    ASSERT(!log->creation.done);
+    ASSERT(!log->created);
     if (error == ERR_NONE && item->has_segments) {
         reject_existing_directory(log);
     } else if (error == ERR_NONE) {
-        log->creation.done = true;
+        log->created = true;
         log->entry->on_disk = true;
         write_queue_schedule(log);
     } else if (error == ERR_NO_SPACE) {
         disk_space_notify_blocked(log);
     }
-    if (log->state != LOG_OPEN) {
-        env_post(log->env, &log->closing.post);
-    }
+    log_schedule_close_step(log);
 }
 
 static bool prepare_item(struct log *log, struct sync_item *item)
@@ -114,10 +112,10 @@ static bool is_blocked(const struct log_dir *dir)
 
 bool partition_ensure_created(struct log *log)
 {
-    if (!log->creation.done && log->creation.sync.state != SYNC_RUNNING) {
-        sync_group_join(&log->dir->partition_creator, &log->creation.sync);
+    if (!log->created && log->activity->creation.state != SYNC_RUNNING) {
+        sync_group_join(&log->dir->partition_creator, &log_activate(log)->creation);
     }
-    return log->creation.done;
+    return log->created;
 }
 
 const struct sync_group_ops partition_create_ops = {.error_prefix =

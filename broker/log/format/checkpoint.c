@@ -11,9 +11,7 @@
 
 void checkpoint_free(struct checkpoint *c)
 {
-    for (size_t i = 0; i < c->count; i++) {
-        mem_free(c->lines[i].topic);
-    }
+    arena_free(&c->topics);
     mem_free(c->lines);
     *c = (struct checkpoint){0};
 }
@@ -22,8 +20,26 @@ void checkpoint_add(struct checkpoint *c, const char *topic, int32_t partition, 
 {
     ASSERT(partition >= 0);
     ASSERT(offset >= 0);
-    *MEM_PUSH(c->lines, c->count, c->capacity) = (struct checkpoint_line){
-        .topic = mem_strdup(topic), .partition = partition, .offset = offset};
+    const char *copy = c->count > 0 ? c->lines[c->count - 1].topic : NULL;
+    if (copy == NULL || strcmp(copy, topic) != 0) {
+        copy = arena_strdup(&c->topics, topic);
+    }
+    *MEM_PUSH(c->lines, c->count, c->capacity) =
+        (struct checkpoint_line){.topic = copy, .partition = partition, .offset = offset};
+}
+
+/* Appends a space and a non-negative number. A file can have 100,000 lines and is rewritten every
+ * few seconds, which makes printf too expensive. */
+static void append_field(struct bytes *out, int64_t value)
+{
+    char text[20];
+    size_t at = sizeof text;
+    do {
+        text[--at] = (char)('0' + value % 10);
+        value /= 10;
+    } while (value > 0);
+    text[--at] = ' ';
+    bytes_append(out, text + at, sizeof text - at);
 }
 
 void checkpoint_format(const struct checkpoint *c, struct bytes *out)
@@ -31,8 +47,10 @@ void checkpoint_format(const struct checkpoint *c, struct bytes *out)
     bytes_printf(out, "0\n%zu\n", c->count);
     for (size_t i = 0; i < c->count; i++) {
         const struct checkpoint_line *line = &c->lines[i];
-        bytes_printf(out, "%s %" PRId32 " %" PRId64 "\n", line->topic, line->partition,
-                     line->offset);
+        bytes_append(out, line->topic, strlen(line->topic));
+        append_field(out, line->partition);
+        append_field(out, line->offset);
+        bytes_append(out, "\n", 1);
     }
 }
 

@@ -10,6 +10,7 @@
 
 #include "broker/env/env.h"
 #include "broker/log/format/meta_properties.h"
+#include "common/base/arena.h"
 #include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/base/mem.h"
@@ -24,12 +25,13 @@ enum {
 };
 
 struct checkpoint_line {
-    char *topic; /* owned by the checkpoint */
+    const char *topic; /* owned by the checkpoint */
     int32_t partition;
     int64_t offset;
 };
 
 struct checkpoint {
+    struct arena topics;
     struct checkpoint_line *lines;
     size_t count;
     size_t capacity;

@@ -47,8 +47,13 @@ void check_idle_state(struct scenario *s)
         bool due = log->segment_count > 1 && log->segments[1]->base_offset <= log->start;
         /* Every segment below the log start offset must be deleted by now, unless a compaction is
          * running. */
-        assert_false(due && log->cleaning.compaction == NULL);
-        assert_true(!log->creation.done ||
+        assert_false(due && log->activity->cleaning.compaction == NULL);
+        assert_true(!log->created ||
                     log->entry->checkpointed_recovery_point == log_recoverable_end(log));
+        assert_true(!log->created || log->entry->submitted_start == log->start);
+        /* A synced log needs no working state. The cleaner may have just visited a compacted one.
+         */
+        assert_true(log->activity == &log_no_activity || log->durable < log->written ||
+                    log->config->compacted);
     }
 }

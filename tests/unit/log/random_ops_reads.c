@@ -66,8 +66,8 @@ void check_size(const struct partition *p)
 {
     char path[64];
     int64_t size = 0;
-    if (!list_empty(&p->log->tasks) || p->log->writer.busy ||
-        !list_empty(&p->log->writer.batches) || log_is_truncating(p->log)) {
+    if (!list_empty(&p->log->activity->tasks) || p->log->activity->writer.busy ||
+        !list_empty(&p->log->activity->writer.batches) || log_is_truncating(p->log)) {
         return;
     }
     snprintf(path, sizeof path, "/data/logs/topic-%d", p->number);

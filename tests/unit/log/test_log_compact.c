@@ -386,14 +386,15 @@ static void test_gaps_after_cancel_are_valid(void **state)
     cleaner.io_max_bytes_per_second = 20000;
     log_dir_configure_cleaner(fx->dir, &cleaner);
     fill(fx, 300);
-    while (fx->log->cleaning.compaction == NULL || fx->log->cleaning.compaction->group == 0) {
+    while (fx->log->activity->cleaning.compaction == NULL ||
+           fx->log->activity->cleaning.compaction->group == 0) {
         assert_true(fixture_run(fx, 1));
     }
     fx->config.compacted = false;
     fx->config.cleanup_delete = true;
     log_configure(fx->log, &fx->config);
     assert_true(fixture_run(fx, 3000));
-    assert_null(fx->log->cleaning.compaction);
+    assert_null(fx->log->activity->cleaning.compaction);
     assert_true(fixture_close(fx));
     fx->config.verify = true;
     if (!fixture_open(fx)) {

@@ -463,11 +463,11 @@ static void test_enospc_after_directory_failure(void **state)
     sim_disk_latency(fx->node, SIM_WRITE, (struct sim_latency){10000, 10000, 0, 0});
     sim_disk_limit(fx->node, sim_disk_used(fx->node));
     assert_int_equal(fixture_append(fx, 2, 300, 0), 0);
-    assert_true(fixture_run(fx, 1) && fx->log->writer.busy);
+    assert_true(fixture_run(fx, 1) && fx->log->activity->writer.busy);
     struct err_text text = {"fsync of another log failed"};
     dir_fail(fx->dir, ERR_IO, &text);
     assert_true(fixture_run(fx, 1000));
-    assert_true(list_empty(&fx->log->writer.batches));
+    assert_true(list_empty(&fx->log->activity->writer.batches));
     assert_int_equal(fx->failed_events, 1);
     assert_int_equal(fx->full_events, 0);
     fixture_free(fx);

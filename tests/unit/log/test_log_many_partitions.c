@@ -506,6 +506,53 @@ static void test_last_writes_find_a_file(void **state)
     }
 }
 
+static void test_offsets_of_an_idle_log_are_checkpointed(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(1);
+    assert_true(fixture_open(fx));
+    fill(fx, 3);
+    assert_true(fixture_run(fx, 2 * RECOVERY_CHECKPOINT_MS));
+    assert_ptr_equal(fx->log->activity, &log_no_activity);
+    log_set_high_watermark(fx->log, 4);
+    assert_true(fixture_run(fx, 2 * RECOVERY_CHECKPOINT_MS));
+    assert_ptr_equal(fx->log->activity, &log_no_activity);
+    assert_int_equal(fx->log->entry->checkpointed_high_watermark, 4);
+    log_advance_start(fx->log, 1);
+    assert_true(fixture_run(fx, 2 * RECOVERY_CHECKPOINT_MS));
+    fixture_crash(fx, SIM_KILL);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    assert_int_equal(log_start(fx->log), 1);
+    fixture_free(fx);
+}
+
+static void test_opening_activates_few_logs_at_once(void **state)
+{
+    (void)state;
+    enum { COUNT = 3000 };
+    struct log_set set = {.fx = fixture_new(1), .waiting = COUNT};
+    struct member *members = mem_array(COUNT, sizeof *members);
+    assert_true(fixture_open_dir(set.fx));
+    for (int i = 0; i < COUNT; i++) {
+        members[i].set = &set;
+        members[i].log =
+            log_open(set.fx->dir, "many", i, &set.fx->topic_id, &set.fx->config, ENV_WORKER_APPEND,
+                     ENV_WORKER_COMMIT, &no_events, log_set_opened, &members[i]);
+    }
+    const struct dir_active_logs *active = &set.fx->dir->active;
+    assert_in_range(active->kept + active->added, 1, COUNT / 4);
+    assert_true(log_set_wait(&set));
+    assert_in_range(active->kept + active->added, 0, COUNT / 4);
+    assert_int_equal(set.failed, 0);
+    assert_ptr_equal(members[0].log->config, members[COUNT - 1].log->config);
+    for (int i = 0; i < COUNT; i++) {
+        log_free(members[i].log);
+    }
+    mem_free(members);
+    fixture_free(set.fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -520,6 +567,8 @@ int main(void)
         cmocka_unit_test(test_one_file_too_many),
         cmocka_unit_test(test_last_writes_find_a_file),
         cmocka_unit_test(test_crash_points_of_many),
+        cmocka_unit_test(test_offsets_of_an_idle_log_are_checkpointed),
+        cmocka_unit_test(test_opening_activates_few_logs_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

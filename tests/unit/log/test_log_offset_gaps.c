@@ -98,10 +98,10 @@ static void test_read_waits_for_truncation(void **state)
         assert_true(fixture_close(fx) && fixture_open(fx));
         sim_disk_latency(fx->node, SIM_SYNC, (struct sim_latency){500000, 500000, 0, 0});
         log_truncate(fx->log, 10);
-        while (!fx->log->writer.busy) {
+        while (!fx->log->activity->writer.busy) {
             assert_true(fixture_run(fx, 1));
         }
-        assert_true(fixture_run(fx, 100) && fx->log->writer.busy);
+        assert_true(fixture_run(fx, 100) && fx->log->activity->writer.busy);
         uint64_t before = sim_disk_ops_of(fx->node, SIM_READ);
         if (by_time) {
             struct log_lookup lookup = {.timestamp_ms = LOG_MAX_TIMESTAMP,
@@ -479,7 +479,7 @@ static void test_truncate_during_epoch_checkpoint(void **state)
     for (int i = 0; i < 5; i++) {
         assert_int_equal(put(fx, "ab"), 0);
     }
-    while (fx->log->epoch_file.sync.state != SYNC_RUNNING) {
+    while (fx->log->activity->epoch_write.state != SYNC_RUNNING) {
         assert_true(sim_step(fx->sim));
     }
     log_truncate(fx->log, 6);

@@ -507,6 +507,7 @@ static void run_workload(struct scenario *s, bool fills, bool breaks)
         for (uint64_t n = random_below(s, 15); n > 0; n--) {
             run_random_action(&s->logs[random_below(s, LOGS)]);
         }
+        env_post(fx->env, &fx->dir->active.release_post);
         assert_true(fixture_run(
             fx,
             (int64_t)random_below(s, random_below(s, s->low_traffic ? 8 : 50) == 0 ? 70000 : 8)));

@@ -166,7 +166,8 @@ static void test_small_append_is_written_and_synced_by_one_job(void **state)
     struct log_set s;
     start_slow_sync(&s, false);
     assert_true(fixture_run(s.fx, 500));
-    assert_true(s.logs[0]->writer.busy && s.logs[0]->commit.sync.state == SYNC_RUNNING);
+    assert_true(s.logs[0]->activity->writer.busy &&
+                s.logs[0]->activity->commit.sync.state == SYNC_RUNNING);
     assert_true(log_durable_end(s.logs[0]) < log_assigned_end(s.logs[0]));
     wait_durable(&s);
     log_set_free(&s);

@@ -63,12 +63,18 @@ static void set_flush_messages(struct log_set *f, int64_t messages)
     }
 }
 
+static void free_logs(struct log_set *f)
+{
+    for (int i = 0; i < LOGS && f->logs[i] != NULL; i++) {
+        log_free(f->logs[i]);
+        f->logs[i] = NULL;
+    }
+}
+
 static void cut_power(struct log_set *f)
 {
     fixture_crash(f->fx, SIM_POWER);
-    for (int i = 0; i < LOGS; i++) {
-        log_free(f->logs[i]);
-    }
+    free_logs(f);
 }
 
 /* Appends one synced and one unsynced record to each of `count` logs, and then makes the kernel's
@@ -134,7 +140,11 @@ static void test_durable_without_syncfs(void **state)
         for (int i = 0; clean_stop && i < LOGS; i++) {
             log_close(f.logs[i], on_closed, NULL);
         }
-        assert_true(!clean_stop || (fixture_run(f.fx, 1000) && fixture_close_dir(f.fx)));
+        if (clean_stop) {
+            assert_true(fixture_run(f.fx, 1000));
+            free_logs(&f);
+            assert_true(fixture_close_dir(f.fx));
+        }
         assert_int_equal(sim_disk_ops_of(f.fx->node, SIM_SYNC_ALL), 0);
         cut_power(&f);
         fixture_restart(f.fx);

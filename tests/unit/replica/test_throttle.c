@@ -74,8 +74,7 @@ static bool is_throttled(const char *list, int32_t partition)
 {
     struct replica_manager manager = {.config = {.broker_id = 1}};
     struct replica replica = {.manager = &manager, .key = {.partition = partition}};
-    replica.settings.leader_throttled = list;
-    throttle_apply_config(&replica);
+    throttle_apply_config(&replica, &(struct replica_settings){.leader_throttled = list});
     assert_false(replica.throttled_follower);
     return replica.throttled_leader;
 }
