@@ -61,6 +61,7 @@ struct fetch {
     struct env_post wake;
     /* Continues with the remaining partitions after yielding to the event loop. */
     struct env_post next;
+    int64_t wait_until_ms;
     bool wait_expired;
 };
 
@@ -259,6 +260,16 @@ static void respond(struct fetch *fetch)
 void fetch_respond_now(struct fetch_part *part)
 {
     part->set->fetch->urgent = true;
+}
+
+void fetch_respond_within(struct fetch_part *part, int32_t delay_ms)
+{
+    struct fetch *fetch = part->set->fetch;
+    struct env *env = fetch->request->api->env;
+    if (!fetch->wait_expired && env_now_ms(env) + delay_ms < fetch->wait_until_ms) {
+        fetch->wait_until_ms = env_now_ms(env) + delay_ms;
+        env_timer_set(env, &fetch->timer, fetch->wait_until_ms);
+    }
 }
 
 void fetch_error(struct fetch_part *part, int16_t error)
@@ -580,8 +591,14 @@ static void on_resume(struct env_post *post)
 static void on_timer(struct env_timer *timer)
 {
     struct fetch *fetch = CONTAINER_OF(timer, struct fetch, timer);
+    const struct fetch_request *body = fetch->request->body;
+    int64_t max_wait_until_ms = fetch->request->arrived_ms + body->max_wait_ms;
     fetch->wait_expired = true;
-    fetch->late = true;
+    fetch->late = fetch->wait_until_ms >= max_wait_until_ms;
+    if (!fetch->late) { /* Disk reads may still take until max_wait_ms. */
+        fetch->wait_until_ms = max_wait_until_ms;
+        env_timer_set(fetch->request->api->env, timer, max_wait_until_ms);
+    }
     if (!fetch->in_pass) {
         run_pass(fetch);
     }
@@ -628,7 +645,8 @@ void api_fetch(struct request *request)
      * session. */
     bool has_partitions = fetch_set_count(fetch->set) > 0;
     if (body->max_wait_ms > 0 && has_partitions && fetch->quota_bytes > 0) {
-        env_timer_set(request->api->env, &fetch->timer, request->arrived_ms + body->max_wait_ms);
+        fetch->wait_until_ms = request->arrived_ms + body->max_wait_ms;
+        env_timer_set(request->api->env, &fetch->timer, fetch->wait_until_ms);
     } else {
         fetch->wait_expired = true;
     }

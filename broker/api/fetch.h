@@ -92,6 +92,8 @@ void fetch_error(struct fetch_part *part, int16_t error);
 /* Makes the Fetch request complete as soon as its remaining partitions have been checked, even if
  * min_bytes has not been reached. */
 void fetch_respond_now(struct fetch_part *part);
+/* Shortens the wait for min_bytes, so that the Fetch request completes within `delay_ms`. */
+void fetch_respond_within(struct fetch_part *part, int32_t delay_ms);
 /* Wakes a delayed fetch because one of its partitions has changed. */
 void fetch_wake(struct fetch *fetch);
 /* Completes the fetch with a top-level error and no partitions. */

@@ -6,6 +6,10 @@
  * current (KIP-903) and, in the replica module, the broker must host the partition. */
 #include "broker/api/fetch.h"
 
+/* A response that would carry only a new high watermark waits this long for records. Otherwise a
+ * producer's next batch would find the followers busy with that extra round trip. */
+enum { OFFSETS_LINGER_MS = 5 };
+
 /* Checks the follower's id and broker epoch. Returns 0 or a retriable error, because either
  * broker's metadata may simply be out of date. */
 static int16_t validate_follower(const struct request *request, const struct replica_fetch *fetch)
@@ -63,8 +67,11 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     out->diverging_epoch.end_offset = fetch->diverging_end_offset;
     part->limit_offset = fetch->limit_offset;
     part->needs_recheck = fetch->needs_recheck || fetch->diverging_epoch >= 0;
-    if (fetch->diverging_epoch >= 0 || fetch->offsets_changed) {
+    bool followers_serve_consumers = fetch_part_request(part)->api->rack_aware;
+    if (fetch->diverging_epoch >= 0 || (fetch->offsets_changed && followers_serve_consumers)) {
         fetch_respond_now(part);
+    } else if (fetch->offsets_changed) {
+        fetch_respond_within(part, OFFSETS_LINGER_MS);
     }
     return more;
 }

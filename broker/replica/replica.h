@@ -287,7 +287,7 @@ struct replica_fetch {
  * follower's position, so the request must come from a broker (CVE-2018-1288). Returns true if
  * there are records to send.
  *
- * The caller responds at once on an error, a diverging epoch or `offsets_changed`. Otherwise it may
+ * The caller responds early on an error, a diverging epoch or `offsets_changed`. Otherwise it may
  * delay the request, and calls again with the same struct when its replica_watch fires.
  *
  * Errors, in fetch->error: OFFSET_OUT_OF_RANGE and the errors of replica_check.

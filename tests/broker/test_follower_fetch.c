@@ -8,13 +8,14 @@
 enum { WAIT_MS = 20000 };
 
 static const char *const two_listeners[] = {
+    "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
     "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
     "controller.listener.names=CONTROLLER",
     "broker.session.timeout.ms=600000",
     "broker.rack=a",
-    "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
     "leader.replication.throttled.rate=1000",
     NULL};
+static const char *const *const without_selector = two_listeners + 1;
 
 struct fixture {
     struct one_broker *server;
@@ -95,10 +96,11 @@ static void create_topic(struct fixture *p, const char *throttled)
     p->topic_id = out->topics.items[0].topic_id;
 }
 
-static struct fixture *fixture_throttled(uint64_t seed, const char *throttled)
+static struct fixture *fixture_with(uint64_t seed, const char *const *settings,
+                                    const char *throttled)
 {
     struct fixture *p = mem_zalloc(sizeof *p);
-    p->server = one_broker_new(seed, two_listeners);
+    p->server = one_broker_new(seed, settings);
     p->controller = raw_conn_new_at(p->server, 9093);
     p->producer = raw_conn_new(p->server);
     p->follower = raw_conn_new(p->server);
@@ -112,7 +114,7 @@ static struct fixture *fixture_throttled(uint64_t seed, const char *throttled)
 
 static struct fixture *fixture_new(uint64_t seed)
 {
-    return fixture_throttled(seed, "");
+    return fixture_with(seed, two_listeners, "");
 }
 
 static void fixture_free(struct fixture *p)
@@ -225,6 +227,26 @@ static void test_high_watermark_propagation(void **state)
     /* With the current high watermark, the fetch waits. It is still waiting when fixture_free kills
      * the broker. */
     assert_true(is_waiting(p->follower));
+    fixture_free(p);
+}
+
+/* Without a replica selector, the new high watermark waits briefly for records to travel with. */
+static void test_high_watermark_lingers(void **state)
+{
+    (void)state;
+    struct fixture *p = fixture_with(2, without_selector, "");
+    produce(p);
+    follower_fetch(p, fetch_as(p, 2, p->epoch, 0), 18);
+    struct fetch_request *r = fetch_as(p, 2, p->epoch, 1);
+    r->topics.items[0].partitions.items[0].high_watermark = 0;
+    int32_t id = raw_conn_send(p->follower, WIRE_FETCH, 18, r);
+    one_broker_run(p->server, 3);
+    assert_true(acknowledged(p));
+    assert_true(is_waiting(p->follower));
+    one_broker_run(p->server, 10);
+    assert_false(is_waiting(p->follower));
+    const struct fetch_response *out = raw_conn_receive(p->follower, WIRE_FETCH, 18, id, &p->arena);
+    assert_int_equal(out->responses.items[0].partitions.items[0].high_watermark, 1);
     fixture_free(p);
 }
 
@@ -535,7 +557,7 @@ static void test_session_of_a_follower(void **state)
 /* Returns true if the 1000 bytes/s leader throttle delays a follower that lags by 25000 bytes. */
 static bool is_throttled(uint64_t seed, const char *throttled, bool in_sync)
 {
-    struct fixture *p = fixture_throttled(seed, throttled);
+    struct fixture *p = fixture_with(seed, two_listeners, throttled);
     for (int i = 0; i < 5; i++) {
         struct produce_request *w = new_produce_request(&p->arena, 1, 5000);
         w->topic_data.items[0].name = wire_str("r");
@@ -577,6 +599,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_fetch_advances_high_watermark),
         cmocka_unit_test(test_high_watermark_propagation),
+        cmocka_unit_test(test_high_watermark_lingers),
         cmocka_unit_test(test_invalid_replica_is_rejected),
         cmocka_unit_test(test_deletion_completes_delayed_fetch),
         cmocka_unit_test(test_latest_offset_by_replica_id),
