@@ -161,8 +161,10 @@ const struct setting_def table_log[] = {
     NUMBER("num.partitions", INT, "1", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The number of partitions of a new topic if the request to create the topic does not "
            "specify it."),
-    NUMBER("num.recovery.threads.per.data.dir", INT, "2", 1, INT32_MAX, "", IGNORED, CLUSTER,
-           "The number of threads per log directory that recover logs at startup."),
+    NUMBER("num.recovery.threads.per.data.dir", INT, "2", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
+           "The number of threads per log directory that recover logs at startup, and later roll, "
+           "compact and delete segments. If this is not set, the broker uses one per CPU, from 2 "
+           "to 8."),
     NUMBER("num.replica.alter.log.dirs.threads", INT, NULL, 0, 0, "", IGNORED, 0,
            "The number of threads that move replicas between log directories."),
     TEXT("unclean.leader.election.enable", BOOL, "false", IMPLEMENTED, CLUSTER,

@@ -86,7 +86,8 @@ const struct setting_def table_server[] = {
     NUMBER("metrics.sample.window.ms", LONG, "30000", 1, INT64_MAX, "ms", IGNORED, 0,
            "The length of each sample window over which the broker computes a metric."),
     NUMBER("num.io.threads", INT, "8", 1, INT32_MAX, "", IGNORED, CLUSTER,
-           "The number of request handler threads, which process requests and perform disk I/O."),
+           "The number of request handler threads, which Barnabas does not have. Its event loop "
+           "processes requests, and each log directory has its own disk threads."),
     NUMBER("num.network.threads", INT, "3", 0, INT32_MAX, "", IMPLEMENTED, CLUSTER | LISTENER,
            "The number of threads for socket I/O, TLS and record validation. With 0, or if this is "
            "not set and only one or two cores are usable, the event loop does that work. A change "

@@ -20,8 +20,9 @@
 enum {
     STACK_BYTES = 512 * 1024,
     MEAN_JOBS = 8, /* A queue's mean run time follows roughly this many recent jobs. */
-    /* A longer job counts as this long, so that the mean recovers soon after one stall. */
-    SAMPLE_MAX_US = 10000
+    /* A job counts for at most this multiple of inline_max_us. One stall therefore does not move a
+     * fast queue to its thread, but three in a row do. */
+    SAMPLE_MAX_FACTOR = 4
 };
 
 struct os_disk {
@@ -51,7 +52,7 @@ static const struct {
     [ENV_WORKER_META] = {"meta", 1, 0},
     /* A write needs the CPU on any thread. A sync mostly waits, so its limit is lower. */
     [ENV_WORKER_APPEND] = {"append", 2, 2000},
-    [ENV_WORKER_COMMIT] = {"commit", 2, 500},
+    [ENV_WORKER_COMMIT] = {"commit", 2, 700},
     [ENV_WORKER_READ] = {"read", 2, 0},
     [ENV_WORKER_BULK] = {"bulk", 0, 0},
     [ENV_WORKER_CPU] = {"cpu", 0, 0},
@@ -83,7 +84,8 @@ void os_job_run(struct os *os, struct env_job *job)
     job->run(job, &os->fs);
     if (job->is_short) {
         int64_t run_us = os_monotonic_us() - start_us;
-        run_us = run_us < SAMPLE_MAX_US ? run_us : SAMPLE_MAX_US;
+        int64_t max_us = SAMPLE_MAX_FACTOR * job->queue->pool->inline_max_us;
+        run_us = run_us < max_us ? run_us : max_us;
         job->queue->mean_run_us += (run_us - job->queue->mean_run_us) / MEAN_JOBS;
     }
 }
@@ -263,7 +265,7 @@ void os_workers_deliver(struct os *os)
  * computation. The minimum is two threads, to keep the disk busy. */
 static unsigned default_pool_size(void)
 {
-    unsigned processors = uv_available_parallelism();
+    unsigned processors = (unsigned)os_usable_cores();
     return processors < 2 ? 2 : processors > OS_THREADS_MAX ? OS_THREADS_MAX : processors;
 }
 

@@ -134,9 +134,8 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
     }
     if (changed) {
         broker_settings_refresh(broker->settings);
-        struct log_cleaner_config cleaner = node_cleaner_settings(broker);
         for (int i = 0; i < broker->dir_count; i++) {
-            log_dir_configure_cleaner(broker->dirs[i], &cleaner);
+            node_configure_log_dir(broker, broker->dirs[i]);
         }
     }
 }

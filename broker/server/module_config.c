@@ -71,7 +71,7 @@ void node_throttle_rates(void *ctx, int64_t *leader, int64_t *follower)
     *follower = settings_long(values, "follower.replication.throttled.rate");
 }
 
-struct log_cleaner_config node_cleaner_settings(const struct broker *broker)
+static struct log_cleaner_config cleaner_settings(const struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     return (struct log_cleaner_config){
@@ -80,6 +80,23 @@ struct log_cleaner_config node_cleaner_settings(const struct broker *broker)
         .io_max_bytes_per_second = settings_double(values, "log.cleaner.io.max.bytes.per.second"),
         .backoff_ms = settings_long(values, "log.cleaner.backoff.ms"),
     };
+}
+
+/* Returns 0 if the operator has not chosen a number. */
+static int recovery_threads(const struct settings *values)
+{
+    static const char name[] = "num.recovery.threads.per.data.dir";
+    struct setting_info info;
+    bool overridden = settings_info_of(values, name, &info) && info.effective_text != info.text;
+    return overridden || settings_is_set(values, name) ? settings_int(values, name) : 0;
+}
+
+void node_configure_log_dir(const struct broker *broker, struct log_dir *dir)
+{
+    struct log_cleaner_config cleaner = cleaner_settings(broker);
+    log_dir_configure_cleaner(dir, &cleaner);
+    env_disk_set_bulk_threads(broker->env, log_dir_path(dir),
+                              recovery_threads(broker->settings->values));
 }
 
 int32_t node_setting_at_least_one(const struct settings *values, const char *name)

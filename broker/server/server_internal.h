@@ -451,7 +451,7 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
 /* The following functions build each module's configuration from the broker and topic settings. */
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out);
 void node_throttle_rates(void *ctx, int64_t *leader, int64_t *follower);
-struct log_cleaner_config node_cleaner_settings(const struct broker *broker);
+void node_configure_log_dir(const struct broker *broker, struct log_dir *dir);
 /* Returns the value of an integer setting, but at least 1, because the replica and quorum modules
  * treat 0 as "use the default". */
 int32_t node_setting_at_least_one(const struct settings *values, const char *name);

@@ -252,8 +252,7 @@ static void open_dirs(struct broker *broker)
             log_dir_limit_open_files(broker->dirs[i],
                                      env_segment_files_max(broker->env) / broker->all_dir_count);
         }
-        struct log_cleaner_config cleaner = node_cleaner_settings(broker);
-        log_dir_configure_cleaner(broker->dirs[i], &cleaner);
+        node_configure_log_dir(broker, broker->dirs[i]);
         configure_checkpoints(broker, broker->dirs[i]);
     }
 }

@@ -1,6 +1,7 @@
 /* An LD_PRELOAD library that simulates a failed disk. BROKEN_DISK names a control file containing a
  * directory path. While the control file exists, file operations under that directory fail with
- * EIO. Locks stay held, and close() still works. */
+ * EIO. Locks stay held, and close() still works. If BROKEN_DISK_HANGS is set, the operations wait
+ * for the removal of the control file instead. */
 #define _GNU_SOURCE
 #include <dirent.h>
 #include <dlfcn.h>
@@ -18,7 +19,7 @@
 
 #define NEXT(name) ((__typeof__(&name))(void (*)(void))dlsym(RTLD_NEXT, #name))
 
-static bool is_broken(const char *path)
+static bool is_listed(const char *path)
 {
     char prefix[1024];
     const char *list = getenv("BROKEN_DISK");
@@ -33,6 +34,17 @@ static bool is_broken(const char *path)
     }
     errno = EIO;
     return true;
+}
+
+static bool is_broken(const char *path)
+{
+    if (getenv("BROKEN_DISK_HANGS") == NULL) {
+        return is_listed(path);
+    }
+    while (is_listed(path)) {
+        usleep(10000);
+    }
+    return false;
 }
 
 static bool is_broken_file(int fd)

@@ -1,8 +1,9 @@
 """JBOD tests with two log directories per broker. Directory failure, repair and segment corruption must not lose
 acknowledged records.
 
-disk_failure_injector.c simulates the failure by returning EIO.
+disk_failure_injector.c simulates the failure by returning EIO or by hanging.
 """
+import concurrent.futures
 import glob
 import os
 import shutil
@@ -12,6 +13,7 @@ import time
 import unittest
 
 import cluster_fixture
+import record_batch_builder
 from kafka_client import Conn, text
 from cluster_fixture import Broker, Cluster
 
@@ -240,6 +242,67 @@ class SingleBroker(unittest.TestCase):
         b.start()
         self.assertEqual(len(b.stray_dirs('unheard-of-0')), 1)
         self.assertEqual(self.read('kept'), b'kept\n')
+
+
+class HangingDirs(TwoDirs):
+    def arguments(self):
+        return ['env', 'BROKEN_DISK_HANGS=1'] + super().arguments()
+
+    def thread_count(self, name):
+        return [cluster_fixture.read(path) for path in glob.glob('/proc/%d/task/*/comm' % self.process.pid)].count(name + '\n')
+
+
+class HungDisk(unittest.TestCase):
+    def test_other_directory_keeps_writing_and_reading(self):
+        b = HangingDirs().start()
+        self.addCleanup(b.close)
+        batch = record_batch_builder.batch(1, 100)
+
+        def produce(partition):
+            with Conn(b.address) as conn:
+                return conn.produce('t', {partition: batch})[partition]
+
+        def fetch(partition):
+            with Conn(b.address) as conn:
+                return len(conn.fetch('t', partition, 0, len(batch)))
+
+        with Conn(b.address) as conn:
+            self.assertEqual(conn.create_topic('t', 12, 1), 0)
+        # The restart leaves no batch positions in memory, so that every read needs a disk thread.
+        for offset in range(2):
+            for partition in range(12):
+                wait('the partition accepts records', lambda: produce(partition) == (NONE, offset), b.log)
+            if offset == 0:
+                self.assertEqual(b.stop(), 0)
+                b.start()
+        healthy, hung = ([p for p in range(12) if b.dir_index('t-%d' % p) == i] for i in range(2))
+        self.assertEqual(len(hung), 6)
+        b.break_dir(1)
+        with concurrent.futures.ThreadPoolExecutor(12) as pool:
+            writes = [pool.submit(produce, p) for p in hung]
+            reads = [pool.submit(fetch, p) for p in hung]
+            wait('the read threads hang', lambda: b.thread_count('bnb-read-1') == 2, b.log)
+            self.assertEqual([(produce(p), fetch(p)) for p in healthy], [((NONE, 2), len(batch))] * 6)
+            self.assertFalse(any(future.done() for future in writes + reads))
+            b.repair()
+            self.assertEqual([future.result() for future in writes + reads], [(NONE, 2)] * 6 + [len(batch)] * 6)
+        self.assertEqual(b.stop(), 0)
+
+    def test_number_of_recovery_threads(self):
+        b = HangingDirs('num.recovery.threads.per.data.dir=1').start()
+        self.addCleanup(b.close)
+        with Conn(b.address) as conn:
+            self.assertEqual(conn.create_topic('t', 24, 1, [('segment.ms', '1')]), 0)
+
+            def produce_to_all():
+                results = conn.produce('t', dict.fromkeys(range(24), record_batch_builder.batch(1, 100)))
+                return all(error == NONE for error, _ in results.values())
+
+            for _ in range(3):
+                wait('the partitions accept records', produce_to_all, b.log)
+            self.assertEqual(b.thread_count('bnb-bulk-1'), 1)
+            self.assertEqual(conn.set_broker_config('', 'num.recovery.threads.per.data.dir', '2'), 0)
+            wait('segment rolls start a second thread', lambda: produce_to_all() and b.thread_count('bnb-bulk-1') == 2, b.log)
 
 
 if __name__ == '__main__':

@@ -101,6 +101,18 @@ static void modes_are_private(void **state)
     assert_int_equal(st.st_mode & 0777, 0700);
 }
 
+/* Apache Kafka and recovery take the end of a segment from the size of its file. */
+static void preallocation_keeps_the_size(void **state)
+{
+    (void)state;
+    struct env_file *file = create("preallocated");
+    int64_t size = -1;
+    env_fs_will_write(fs, file, 0, 1 << 20);
+    assert_int_equal(env_fs_size(fs, file, &size, NULL), ERR_NONE);
+    assert_int_equal(size, 0);
+    env_file_unref(file);
+}
+
 static void errors_name_path_and_cause(void **state)
 {
     (void)state;
@@ -302,6 +314,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(modes_are_private),
+        cmocka_unit_test(preallocation_keeps_the_size),
         cmocka_unit_test(errors_name_path_and_cause),
         cmocka_unit_test(a_full_device_is_reported),
         cmocka_unit_test(vectored_writes_keep_their_order),

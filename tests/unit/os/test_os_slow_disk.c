@@ -123,14 +123,15 @@ static void run_slowly(struct env_job *job, struct env_fs *fs)
     usleep(5000);
 }
 
-/* Submits three slow jobs, and then quick ones until another job has run on the main thread. */
+/* Submits six slow jobs, and then quick ones until a fourth job has run on the main thread. The
+ * first three slow jobs run there. */
 static void submit_until_inline_again(struct env_job *job)
 {
-    if (fx.on_main_thread == 2) {
+    if (fx.on_main_thread == 4) {
         os_stop(fx.os, 0);
         return;
     }
-    job->run = fx.submitted++ < 3 ? run_slowly : run_quickly;
+    job->run = fx.submitted++ < 6 ? run_slowly : run_quickly;
     job->done = submit_until_inline_again;
     env_job_submit_short(fx.env, fx.queue, job);
 }
@@ -142,7 +143,7 @@ static void a_slow_queue_uses_its_thread_until_it_is_fast_again(void **state)
     submit_until_inline_again(&fx.jobs[0]);
     os_run(fx.os);
     env_queue_close(fx.env, fx.queue);
-    assert_true(fx.submitted > 4);
+    assert_true(fx.submitted > 7);
 }
 
 static void end_near_the_takeover(struct env_job *job, struct env_fs *fs)
