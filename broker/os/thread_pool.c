@@ -8,7 +8,6 @@
  * is safe because a worker does not touch the queue after adding the job to the done list.
  *
  * Lock order: the pool's lock, then done_lock. */
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,7 +17,6 @@
 #include "common/base/mem.h"
 
 enum {
-    STACK_BYTES = 512 * 1024,
     MEAN_JOBS = 8, /* A queue's mean run time follows roughly this many recent jobs. */
     /* A job counts for at most this multiple of inline_max_us. One stall therefore does not move a
      * fast queue to its thread, but three in a row do. */
@@ -145,22 +143,11 @@ static void *worker_main(void *arg)
     return NULL;
 }
 
-/* Starts a worker with all signals blocked, because the event loop handles signals. */
 static int start_thread(struct os_thread_pool *pool)
 {
-    sigset_t all;
-    sigset_t before;
-    pthread_attr_t attr;
-    sigfillset(&all);
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, STACK_BYTES);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
     pthread_t thread;
-    int rc = pthread_create(&thread, &attr, worker_main, pool);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    pthread_attr_destroy(&attr);
+    int rc = os_start_thread(&thread, pool->name, worker_main, pool);
     if (rc == 0) {
-        pthread_setname_np(thread, pool->name);
         *MEM_PUSH(pool->threads, pool->started, pool->thread_capacity) = thread;
     } else {
         logger_warn(pool->os->env.logger, "cannot start thread %s: %s", pool->name, strerror(rc));

@@ -225,8 +225,9 @@ void node_drop_connection(void *ctx, struct request *request, const char *why)
 
 static struct request *request_new(struct conn *conn, struct buf *frame)
 {
-    struct request *request = mem_zalloc(sizeof *request);
-    request->api = &conn->broker->api;
+    /* Unlike calloc, malloc uses the thread's cache and takes no lock. */
+    struct request *request = mem_alloc(sizeof *request);
+    *request = (struct request){.api = &conn->broker->api};
     request->context = (struct request_context){.principal = principal_ref(conn->principal),
                                                 .listener = conn->listener->kind,
                                                 .listener_name = conn->listener->name,

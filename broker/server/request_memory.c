@@ -238,7 +238,7 @@ void request_memory_on_partial_frame(struct conn *conn, const struct env_partial
     struct conn_memory *state = &conn->memory;
     state->size = size;
     state->received = progress->received;
-    if (!env_timer_armed(&state->check_timer)) {
+    if (progress->received < size && !env_timer_armed(&state->check_timer)) {
         start_deadline(conn);
     }
     if (state->pool != NULL || size <= SMALL_REQUEST_BYTES ||
@@ -290,6 +290,11 @@ void request_memory_on_frame(struct conn *conn, struct buf *frame)
  * pool, so that producers slow down when the disks or the followers do. */
 static bool waits_only_for_appends(struct conn *conn)
 {
+    /* An earlier request of another kind would have left its pool, so only the last one matters. */
+    if (conn->memory.delayed_bytes == 0 &&
+        CONTAINER_OF(conn->requests.prev, struct request, node)->header.api_key == WIRE_PRODUCE) {
+        return true;
+    }
     LIST_FOREACH(node, &conn->requests) {
         const struct request *request = CONTAINER_OF(node, struct request, node);
         if (!request->completed && request->header.api_key != WIRE_PRODUCE) {
