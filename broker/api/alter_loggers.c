@@ -89,6 +89,9 @@ static void fill_logger_results(struct request *request, void *message)
 void api_incremental_alter_configs(struct request *request)
 {
     const struct incremental_alter_configs_request *body = request->body;
+    if (api_reject_invalid_cordon(request)) {
+        return;
+    }
     int32_t loggers = 0;
     /* The loggers in a forwarded request are those of the forwarding broker. */
     for (int32_t i = 0; request->envelope == NULL && i < body->resources.count; i++) {

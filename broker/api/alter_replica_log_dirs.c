@@ -2,11 +2,9 @@
  *
  * If the broker does not host the replica yet, it remembers the preferred directory and returns
  * REPLICA_NOT_AVAILABLE, as Kafka does; kafka-reassign-partitions sends this request before the
- * reassignment. Moving an existing replica between the directories of one broker is not
- * supported. */
+ * reassignment. An existing replica moves in the background (replica/dir_move.c). */
 #include "broker/api/handlers.h"
-
-enum { MOVE_UNSUPPORTED = KAFKA_INVALID_REPLICA_ASSIGNMENT };
+#include "broker/config/cordoned_dirs.h"
 
 /* Returns the log directory with this path, or NULL. */
 static struct log_dir *find_dir(const struct api_context *api, struct wire_str path)
@@ -30,26 +28,22 @@ static int16_t assign_dir(struct request *request, struct log_dir *dir, struct w
     if (log_dir_failed(dir)) {
         return KAFKA_KAFKA_STORAGE_ERROR;
     }
+    struct replica *replica =
+        topic != NULL ? replicas_find(api->replicas, &topic->id, partition) : NULL;
+    /* Unlike in Kafka, a move out of a cordoned directory can be cancelled. */
+    bool cancels =
+        replica != NULL && replica_dir(replica) == dir && replica_future(replica).dir != NULL;
+    if (!cancels && cordoned_dirs_contain(api->settings, log_dir_path(dir))) {
+        return KAFKA_INVALID_REPLICA_ASSIGNMENT;
+    }
     if (topic == NULL || partition < 0 || partition >= topic->partition_count) {
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    const struct replica *replica = replicas_find(api->replicas, &topic->id, partition);
     if (replica == NULL) {
         replicas_set_preferred_dir(api->replicas, &topic->id, partition, dir);
         return KAFKA_REPLICA_NOT_AVAILABLE;
     }
-    if (replica_check(replica, -1, false) == KAFKA_KAFKA_STORAGE_ERROR) {
-        return KAFKA_KAFKA_STORAGE_ERROR;
-    }
-    if (replica_dir(replica) != dir) {
-        logger_warn(
-            env_logger(api->env),
-            "partition %s-%d stays in %s: moving a replica between the log directories of a broker "
-            "is not supported; reassign the replica to another broker and back instead",
-            topic->name, partition, log_dir_path(replica_dir(replica)));
-        return MOVE_UNSUPPORTED;
-    }
-    return KAFKA_NONE;
+    return replica_move_to_dir(replica, dir);
 }
 
 void api_alter_replica_log_dirs(struct request *request)

@@ -67,7 +67,7 @@ static const struct api_row rows[] = {
     {WIRE_DELETE_ACLS, API_FORWARDED, api_controller_call, {CLUSTER(ALTER)}},
     {WIRE_DESCRIBE_CONFIGS, API_BROKER | API_CONTROLLER, api_describe_configs,
      {EACH(DESCRIBE_CONFIGS, TOPIC, "resources", "results", .decide = access_describe_config)}},
-    {WIRE_ALTER_CONFIGS, API_FORWARDED, api_controller_call,
+    {WIRE_ALTER_CONFIGS, API_FORWARDED, api_alter_configs,
      {EACH(ALTER_CONFIGS, TOPIC, "resources", "responses", .decide = access_replace_config)}},
     {WIRE_ALTER_REPLICA_LOG_DIRS, API_BROKER, api_alter_replica_log_dirs, {IN_HANDLER}},
     {WIRE_DESCRIBE_LOG_DIRS, API_BROKER, api_describe_log_dirs, {CLUSTER(DESCRIBE)}},

@@ -1,72 +1,103 @@
-/* DescribeLogDirs (KIP-113, KIP-827) returns the replicas and disk usage of each log directory. */
+/* DescribeLogDirs (KIP-113, KIP-827, KIP-1066) returns the replicas, future replicas and disk usage
+ * of each log directory. */
+#include <stdlib.h>
+#include <string.h>
 
 #include "broker/api/handlers.h"
+#include "broker/config/cordoned_dirs.h"
+#include "common/base/mem.h"
 
-struct fill {
-    struct request *request;
-    struct describe_log_dirs_response_result *result;
-    const struct log_dir *dir;
-    struct api_seen *requested;
+struct replica_list {
+    struct replica **items;
+    size_t count;
+    size_t capacity;
 };
 
-/* Returns the set of local replicas that the request lists. */
-static struct api_seen *find_requested(struct request *request)
+static void add_replica(void *ctx, struct replica *replica)
+{
+    struct replica_list *list = ctx;
+    if (replica != NULL && replica_log(replica) != NULL) {
+        *MEM_PUSH(list->items, list->count, list->capacity) = replica;
+    }
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct replica *const *x = a;
+    const struct replica *const *y = b;
+    int order = strcmp(replica_topic(*x), replica_topic(*y));
+    return order != 0 ? order : replica_partition(*x) - replica_partition(*y);
+}
+
+/* Returns the requested online replicas in topic and partition order, possibly with repeats. */
+static struct replica_list find_requested(const struct request *request)
 {
     const struct describe_log_dirs_request *body = request->body;
-    struct api_seen *requested = NULL;
+    struct replica_list list = {0};
+    if (body->topics.count < 0) {
+        replicas_each(request->api->replicas, add_replica, &list);
+        return list;
+    }
     for (int32_t i = 0; i < body->topics.count; i++) {
         const struct image_topic *topic =
             api_topic(request->api->image, body->topics.items[i].topic, NULL);
         for (int32_t j = 0; topic != NULL && j < body->topics.items[i].partitions.count; j++) {
-            struct replica *replica = replicas_find(request->api->replicas, &topic->id,
-                                                    body->topics.items[i].partitions.items[j]);
-            if (replica != NULL) {
-                api_seen(request, &requested, replica);
-            }
+            add_replica(&list, replicas_find(request->api->replicas, &topic->id,
+                                             body->topics.items[i].partitions.items[j]));
         }
     }
-    return requested;
+    if (list.count > 1) {
+        qsort(list.items, list.count, sizeof(struct replica *), by_name);
+    }
+    return list;
 }
 
-static bool is_requested(const struct fill *fill, const struct replica *replica)
+static bool is_listed_in(const struct replica_list *list, size_t i, const struct log_dir *dir)
 {
-    const struct describe_log_dirs_request *body = fill->request->body;
-    return body->topics.count < 0 || api_seen_has(fill->requested, replica);
+    const struct replica *replica = list->items[i];
+    return (i == 0 || replica != list->items[i - 1]) &&
+           (replica_dir(replica) == dir || replica_future(replica).dir == dir);
 }
 
-/* Replicas are visited in topic and partition order, so a topic's partitions are adjacent. */
-static void add_replica(void *ctx, struct replica *replica)
+static void fill_replicas(struct request *request, const struct replica_list *list,
+                          const struct log_dir *dir,
+                          struct describe_log_dirs_response_result *result)
 {
-    struct fill *fill = ctx;
-    const struct log *log = replica_log(replica);
-    if (log == NULL || replica_dir(replica) != fill->dir || !is_requested(fill, replica)) {
-        return;
+    size_t count = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        count += is_listed_in(list, i, dir);
     }
-    struct describe_log_dirs_response_result *result = fill->result;
-    int32_t last = result->topics.count - 1;
-    if (last < 0 || !wire_str_is(result->topics.items[last].name, replica_topic(replica))) {
-        last = result->topics.count++;
-        const struct image_topic *topic =
-            image_topic_by_id(fill->request->api->image, replica_topic_id(replica));
-        int32_t capacity = topic != NULL ? topic->partition_count : 1;
-        capacity =
-            capacity > replica_partition(replica) ? capacity : replica_partition(replica) + 1;
-        result->topics.items[last].name =
-            wire_str(arena_strdup(&fill->request->arena, replica_topic(replica)));
-        API_ARRAY(fill->request, result->topics.items[last].partitions, capacity);
-        result->topics.items[last].partitions.count = 0;
+    struct describe_log_dirs_response_partition *partitions =
+        arena_array(&request->arena, count + 1, sizeof *partitions);
+    struct describe_log_dirs_response_topic *topic = NULL;
+    API_ARRAY(request, result->topics, count);
+    result->topics.count = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct replica *replica = list->items[i];
+        if (!is_listed_in(list, i, dir)) {
+            continue;
+        }
+        if (topic == NULL || !wire_str_is(topic->name, replica_topic(replica))) {
+            topic = &result->topics.items[result->topics.count++];
+            topic->name = wire_str(arena_strdup(&request->arena, replica_topic(replica)));
+            topic->partitions.items = partitions;
+        }
+        struct future_replica future = replica_future(replica);
+        bool is_future = future.dir == dir;
+        *partitions++ = (struct describe_log_dirs_response_partition){
+            .partition_index = replica_partition(replica),
+            .partition_size = is_future ? future.bytes : log_bytes(replica_log(replica)),
+            .offset_lag = is_future ? future.offset_lag : replica_lag(replica),
+            .is_future_key = is_future};
+        topic->partitions.count++;
     }
-    int32_t n = result->topics.items[last].partitions.count++;
-    result->topics.items[last].partitions.items[n].partition_index = replica_partition(replica);
-    result->topics.items[last].partitions.items[n].partition_size = log_bytes(log);
-    result->topics.items[last].partitions.items[n].offset_lag = replica_lag(replica);
 }
 
 void api_describe_log_dirs(struct request *request)
 {
     struct describe_log_dirs_response *response = api_response(request);
     const struct api_context *api = request->api;
-    struct api_seen *requested = find_requested(request);
+    struct replica_list requested = find_requested(request);
     API_ARRAY(request, response->results, api->dir_count);
     for (int i = 0; i < api->dir_count; i++) {
         struct describe_log_dirs_response_result *result = &response->results.items[i];
@@ -76,11 +107,9 @@ void api_describe_log_dirs(struct request *request)
             result->error_code = KAFKA_KAFKA_STORAGE_ERROR;
             continue;
         }
-        API_ARRAY(request, result->topics, image_topic_count(api->image) + 1);
-        result->topics.count = 0;
-        struct fill fill = {request, result, api->dirs[i], requested};
-        replicas_each(api->replicas, add_replica, &fill);
+        result->is_cordoned = cordoned_dirs_contain(api->settings, log_dir_path(api->dirs[i]));
+        fill_replicas(request, &requested, api->dirs[i], result);
     }
-    api_seen_free(&requested);
+    mem_free(requested.items);
     request_respond(request, response);
 }

@@ -133,6 +133,9 @@ void api_txn_offset_commit(struct request *request);
 void api_describe_configs(struct request *request);
 void api_list_config_resources(struct request *request);
 void api_alter_replica_log_dirs(struct request *request);
+void api_alter_configs(struct request *request);
+/* Responds to IncrementalAlterConfigs and returns true if it has an invalid cordoned.log.dirs. */
+bool api_reject_invalid_cordon(struct request *request);
 void api_describe_client_quotas(struct request *request);
 void api_describe_log_dirs(struct request *request);
 void api_describe_producers(struct request *request);

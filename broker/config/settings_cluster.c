@@ -142,9 +142,9 @@ const struct setting_def table_cluster[] = {
     CHOICE("process.roles", LIST, "broker,controller", "broker|controller", IMPLEMENTED, 0,
            "The roles of this node: broker, controller or both."),
     NUMBER("replica.alter.log.dirs.io.max.bytes.per.second", LONG, "9223372036854775807", 0,
-           INT64_MAX, "bytes/s", IGNORED, CLUSTER | UNLISTED,
+           INT64_MAX, "bytes/s", IMPLEMENTED, CLUSTER | UNLISTED,
            "The maximum rate at which replicas are moved between the log directories of one "
-           "broker. Barnabas does not perform such moves."),
+           "broker."),
     NUMBER("replica.fetch.backoff.ms", INT, "1000", 0, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The maximum delay before a follower fetches again after an error."),
     NUMBER(

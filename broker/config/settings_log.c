@@ -18,10 +18,8 @@ const struct setting_def table_log[] = {
            "'producer' keeps the codec that the producer used."),
     NUMBER("compression.zstd.level", INT, "3", -131072, 22, "", IMPLEMENTED, CLUSTER,
            "The compression level that the broker uses when compression.type is zstd."),
-    TEXT("cordoned.log.dirs", LIST, "",
-         UNSUPPORTED("log directories cannot be cordoned, so new partitions may be placed in any "
-                     "log directory"),
-         PER_BROKER, "The log directories in which the broker must not place any new partitions."),
+    TEXT("cordoned.log.dirs", LIST, "", IMPLEMENTED, PER_BROKER,
+         "The entries of log.dirs that receive no new replicas, or * for all of them."),
     TEXT("create.topic.policy.class.name", CLASS, NULL, UNSUPPORTED(NO_PLUGINS), 0,
          "The Java class that checks CreateTopics requests against a custom policy."),
     NUMBER("default.replication.factor", INT, "1", 1, INT16_MAX, "", IMPLEMENTED, 0,

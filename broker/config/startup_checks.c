@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #include "broker/config/config_internal.h"
+#include "broker/config/cordoned_dirs.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
@@ -459,6 +460,10 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
                 return at(bs, key, text);
             }
         }
+    }
+    if (cordoned_dirs_check(settings_list(bs->values, "cordoned.log.dirs"), bs->log_dirs, text) !=
+        ERR_NONE) {
+        return at(bs, "cordoned.log.dirs", text);
     }
     const char *metadata = settings_string(bs->values, "metadata.log.dir");
     bs->metadata_dir = metadata != NULL && metadata[0] != '\0' ? metadata : bs->log_dirs.items[0];

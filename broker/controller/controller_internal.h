@@ -278,9 +278,13 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
 void placement_reset(struct controller *controller);
 
 /* Checks that the replicas are distinct, registered brokers and that there are `replication_factor`
- * of them (-1 allows any positive count). */
-bool manual_replicas_valid(const struct image *image, const int32_t *replicas, int32_t count,
-                           int32_t replication_factor, struct err_text *text);
+ * of them (-1 allows any positive count). `current` is the partition that is being reassigned, or
+ * NULL. */
+bool manual_replicas_valid(const struct image *image, const struct image_partition *current,
+                           const int32_t *replicas, int32_t count, int32_t replication_factor,
+                           struct err_text *text);
+/* Returns true if the broker must receive no new replicas (KIP-1066). */
+bool all_dirs_cordoned(const struct image_broker *broker);
 /* Validates a manual assignment and adds the partition's record. Returns false with a message in
  * `text` if the assignment is invalid or has no active broker. */
 bool add_manual_partition(struct controller *controller, const struct uuid *topic_id,

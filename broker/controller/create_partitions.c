@@ -5,8 +5,9 @@
 #include "broker/controller/controller_internal.h"
 #include "common/wire/messages.h"
 
-bool manual_replicas_valid(const struct image *image, const int32_t *replicas, int32_t count,
-                           int32_t replication_factor, struct err_text *text)
+bool manual_replicas_valid(const struct image *image, const struct image_partition *current,
+                           const int32_t *replicas, int32_t count, int32_t replication_factor,
+                           struct err_text *text)
 {
     if (count <= 0) {
         err_set(text, "the replica assignment of a partition is empty");
@@ -15,6 +16,14 @@ bool manual_replicas_valid(const struct image *image, const int32_t *replicas, i
     for (int32_t i = 0; i < count; i++) {
         if (image_broker(image, replicas[i]) == NULL) {
             err_set(text, "broker %" PRId32 " is in the replica assignment but is not registered",
+                    replicas[i]);
+            return false;
+        }
+        if (all_dirs_cordoned(image_broker(image, replicas[i])) &&
+            (current == NULL || !ids_contain(current->replicas, replicas[i]))) {
+            err_set(text,
+                    "all log directories of broker %" PRId32
+                    " are cordoned; uncordon one, or choose another broker",
                     replicas[i]);
             return false;
         }
@@ -82,8 +91,8 @@ bool add_manual_partition(struct controller *controller, const struct uuid *topi
                           int32_t partition, struct image_ids replicas, int32_t replication_factor,
                           struct arena *arena, struct record_list *records, struct err_text *text)
 {
-    if (!manual_replicas_valid(controller->image, replicas.ids, replicas.count, replication_factor,
-                               text)) {
+    if (!manual_replicas_valid(controller->image, NULL, replicas.ids, replicas.count,
+                               replication_factor, text)) {
         return false;
     }
     if (!add_partition_record(controller, topic_id, partition, replicas.ids, replicas.count, arena,

@@ -98,7 +98,7 @@ static int16_t check_target(struct reassign_context *context, const struct image
                             struct image_ids target)
 {
     const struct alter_partition_reassignments_request *request = context->call->request;
-    if (!manual_replicas_valid(context->controller->image, target.ids, target.count, -1,
+    if (!manual_replicas_valid(context->controller->image, current, target.ids, target.count, -1,
                                &context->text)) {
         return KAFKA_INVALID_REPLICA_ASSIGNMENT;
     }

@@ -84,9 +84,20 @@ void placement_reset(struct controller *controller)
     }
 }
 
-static bool all_dirs_cordoned(const struct image_broker *broker)
+bool all_dirs_cordoned(const struct image_broker *broker)
 {
-    return broker->log_dir_count > 0 && broker->cordoned_log_dir_count >= broker->log_dir_count;
+    /* A cordoned directory that has failed is no longer in log_dirs, so the counts are not enough.
+     */
+    for (int32_t i = 0; i < broker->log_dir_count; i++) {
+        bool cordoned = false;
+        for (int32_t k = 0; k < broker->cordoned_log_dir_count; k++) {
+            cordoned = cordoned || uuid_equal(&broker->log_dirs[i], &broker->cordoned_log_dirs[k]);
+        }
+        if (!cordoned) {
+            return false;
+        }
+    }
+    return broker->log_dir_count > 0;
 }
 
 static bool count_usable(void *ctx, const struct image_broker *broker)
@@ -239,7 +250,8 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
     if (replication_factor > usable) {
         err_set(text,
                 "%" PRId32 " replica(s) per partition were requested, but only %" PRId32
-                " broker(s) can host them; lower the replication factor or add brokers",
+                " broker(s) can host them; lower the replication factor, add brokers or uncordon "
+                "log directories",
                 replication_factor, usable);
         return false;
     }

@@ -124,12 +124,21 @@ static void submit_final_flush(struct log *log)
     task_submit(&task->task, log_queue(log, LOG_QUEUE_LIFECYCLE));
 }
 
+bool log_has_running_job(const struct log *log)
+{
+    LIST_FOREACH(node, &log->activity->tasks) {
+        if (list_empty(&CONTAINER_OF(node, struct task, base.node)->delay_node)) {
+            return true;
+        }
+    }
+    return log->activity->writer.busy || log->activity->commit.sync.state == SYNC_RUNNING ||
+           log->activity->creation.state == SYNC_RUNNING ||
+           log->activity->epoch_write.state == SYNC_RUNNING;
+}
+
 static bool is_idle(const struct log *log)
 {
-    return list_empty(&log->activity->tasks) && !log->activity->writer.busy &&
-           log->activity->commit.sync.state != SYNC_RUNNING &&
-           log->activity->creation.state != SYNC_RUNNING &&
-           log->activity->epoch_write.state != SYNC_RUNNING;
+    return list_empty(&log->activity->tasks) && !log_has_running_job(log);
 }
 
 static void finish_close(struct log *log)
@@ -172,6 +181,10 @@ static void check_closing(const struct log *log)
 void log_close_step(struct log *log)
 {
     check_closing(log);
+    if (log->move != NULL) {
+        env_post(log->dir->env, &log->move->wake); /* The move ends first. */
+        return;
+    }
     if (!is_idle(log) || log->activity->closing.state == CLOSING_AWAITS_SPACE) {
         return;
     }

@@ -162,6 +162,16 @@ struct log_activity {
     struct log_closing closing;
 };
 
+/* The part of a move to another log directory that the rest of the log sees (move/log_move.c). */
+struct log_move_hooks {
+    bool suspends_cleaning;
+    bool paused; /* The log must not start any disk job. Appends stay in the write queue. */
+    struct list delayed_reads; /* read tasks that wait for the end of the pause */
+    /* Copies of segments with this or a higher base offset are stale. INT64_MAX if none is. */
+    int64_t truncated_to;
+    struct env_post wake;
+};
+
 struct log {
     struct log_dir *dir;
     struct dir_entry *entry;
@@ -203,6 +213,7 @@ struct log {
     struct log_opening opening;
     struct log_epoch_file epoch_file;
     struct log_truncation truncation;
+    struct log_move_hooks *move; /* NULL unless the log is moving to another log directory */
 };
 
 extern const struct log_activity log_no_activity;
@@ -221,6 +232,14 @@ static inline struct log *active_log_of(struct list *node)
 {
     return CONTAINER_OF(node, struct log_activity, node)->log;
 }
+
+static inline bool log_is_paused(const struct log *log)
+{
+    return log->move != NULL && log->move->paused;
+}
+
+/* Returns true if a disk job of the log has been submitted and has not finished. */
+bool log_has_running_job(const struct log *log);
 
 /* Starts the job that loads the log's segments. Does nothing while an old partition of the same
  * name is still being renamed or removed from the checkpoint files, or while too many other logs

@@ -219,7 +219,7 @@ static void roll_by_age(struct log *log)
 void log_apply_retention(struct log *log, int64_t high_watermark)
 {
     ASSERT(log->state == LOG_OPEN);
-    if (log->failed || log_is_truncating(log)) {
+    if (log->failed || log_is_truncating(log) || log_is_paused(log)) {
         return;
     }
     producers_expire(&log->producers, env_now_ms(log->env), log->config->producer_id_expiration_ms);

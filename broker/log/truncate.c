@@ -400,8 +400,22 @@ int64_t log_recoverable_end(const struct log *log)
                : min_i64(end, log->segments[i]->base_offset);
 }
 
+/* Makes a move to another log directory copy the segments again, starting with the one that the
+ * truncation leaves as the active segment. */
+static void invalidate_moved_segments(struct log *log, int64_t offset)
+{
+    int64_t base_offset = 0;
+    for (size_t i = 0; i < log->segment_count && log->segments[i]->base_offset < offset; i++) {
+        base_offset = log->segments[i]->base_offset;
+    }
+    log->move->truncated_to = min_i64(log->move->truncated_to, base_offset);
+}
+
 static void request_truncation(struct log *log, int64_t offset, bool fully)
 {
+    if (log->move != NULL) {
+        invalidate_moved_segments(log, fully ? 0 : offset);
+    }
     log->truncation.file_end_offset =
         min_i64(ends_at_truncation(log) ? log->truncation.file_end_offset : offset,
                 min_end_after_truncation(log, offset));

@@ -184,7 +184,7 @@ struct pending_batch *write_queue_first(const struct log *log)
 
 static bool can_start_job(const struct log *log)
 {
-    return !log->failed && !log->activity->writer.busy &&
+    return !log->failed && !log_is_paused(log) && !log->activity->writer.busy &&
            log->activity->closing.state == CLOSING_IDLE &&
            (log->state == LOG_OPEN || log->state == LOG_CLOSING);
 }

@@ -14,6 +14,7 @@
  *   controller would mistake the empty log for the original. */
 #include <string.h>
 
+#include "broker/log/move/log_move.h"
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -24,21 +25,30 @@ static bool is_reserved_id(const struct uuid *directory, uint64_t number)
     return uuid_equal(directory, &id);
 }
 
-/* Returns the online log directory with the fewest partitions, or NULL if all have failed. */
+static bool is_cordoned(const struct replica_manager *manager, const struct log_dir *dir)
+{
+    return manager->config.is_cordoned != NULL &&
+           manager->config.is_cordoned(manager->config.ctx, dir);
+}
+
+/* Returns the online, uncordoned log directory with the fewest partitions. If all are cordoned, it
+ * returns the first online one, as Kafka does. Returns NULL if all have failed. */
 static struct log_dir *least_loaded_dir(const struct replica_manager *manager)
 {
     struct log_dir *best = NULL;
+    int best_load = 0;
     for (int i = 0; i < manager->dir_count; i++) {
-        if (!log_dir_failed(manager->dirs[i]) &&
-            (best == NULL ||
-             log_dir_partition_count(manager->dirs[i]) < log_dir_partition_count(best))) {
-            best = manager->dirs[i];
+        struct log_dir *dir = manager->dirs[i];
+        int load = is_cordoned(manager, dir) ? INT32_MAX : log_dir_partition_count(dir);
+        if (!log_dir_failed(dir) && (best == NULL || load < best_load)) {
+            best = dir;
+            best_load = load;
         }
     }
     return best;
 }
 
-static bool any_offline(const struct replica_manager *manager)
+bool replicas_any_dir_offline(const struct replica_manager *manager)
 {
     for (int i = 0; i < manager->dir_count; i++) {
         if (log_dir_failed(manager->dirs[i])) {
@@ -102,14 +112,27 @@ static struct log_dir *preferred_dir_or(const struct replica *replica, struct lo
     return preference != NULL && !log_dir_failed(preference->dir) ? preference->dir : fallback;
 }
 
-static struct log_dir *online_by_id(const struct replica_manager *manager, const struct uuid *id)
+static struct log_dir *dir_by_id(const struct replica_manager *manager, const struct uuid *id)
 {
-    for (int i = 0; i < manager->dir_count; i++) {
-        if (!log_dir_failed(manager->dirs[i]) && uuid_equal(log_dir_id(manager->dirs[i]), id)) {
+    for (int i = 0; i < manager->dir_count && !uuid_is_zero(id); i++) {
+        if (uuid_equal(log_dir_id(manager->dirs[i]), id)) {
             return manager->dirs[i];
         }
     }
     return NULL;
+}
+
+static struct log_dir *online_by_id(const struct replica_manager *manager, const struct uuid *id)
+{
+    struct log_dir *dir = dir_by_id(manager, id);
+    return dir != NULL && !log_dir_failed(dir) ? dir : NULL;
+}
+
+bool dir_assignment_is_committed(const struct replica *replica)
+{
+    const struct image *image = replica->manager->image;
+    bool metadata_has_dirs = image != NULL && image_partition_record_version(image) > 0;
+    return !metadata_has_dirs || uuid_equal(&replica->assigned_dir, log_dir_id(replica->dir));
 }
 
 /* Returns a log directory that already holds the partition, preferring `assigned`, or NULL. */
@@ -154,12 +177,23 @@ static struct log_dir *choose_dir(const struct replica *replica,
     const struct uuid *assigned = &replica->assigned_dir;
     struct log_dir *assigned_dir = online_by_id(manager, assigned);
     struct log_dir *existing = find_existing_dir(replica, assigned_dir);
-    if (existing != NULL || assigned_dir != NULL) {
-        return existing != NULL ? existing : preferred_dir_or(replica, assigned_dir);
-    }
     bool lost = is_reserved_id(assigned, DIRECTORY_LOST);
     bool relied = !allow_empty && is_relied_upon(replica, partition);
-    if (any_offline(manager) && (lost || is_unassigned(assigned) ? relied : !allow_empty)) {
+    if (existing == NULL && assigned_dir != NULL && !allow_empty &&
+        log_dir_remnants(assigned_dir, &replica->key.topic_id, replica->key.partition) != 0) {
+        *reason = "the replica was being moved, and its log is in a log directory that is now "
+                  "offline or missing; restore that directory and restart";
+        return NULL;
+    }
+    /* A failed move can leave an outdated log, which must not replace one in an offline directory.
+     */
+    bool may_be_outdated = assigned_dir == NULL && !lost && !is_unassigned(assigned) && relied &&
+                           replicas_any_dir_offline(manager);
+    if ((existing != NULL && !may_be_outdated) || assigned_dir != NULL) {
+        return existing != NULL ? existing : preferred_dir_or(replica, assigned_dir);
+    }
+    if (replicas_any_dir_offline(manager) &&
+        (lost || is_unassigned(assigned) ? relied : !allow_empty)) {
         *reason = "the replica's data may be in an offline log directory; repair the directory and "
                   "restart, or reassign the partition to other brokers";
         return NULL;
@@ -181,7 +215,9 @@ static void stay_offline(struct replica *replica, const char *reason)
                          replica->key.partition, reason);
     }
     replica->state = REPLICA_FAILED;
-    replica->failure = FAILURE_NO_DIRECTORY;
+    replica->failure = online_by_id(replica->manager, &replica->assigned_dir) != NULL
+                           ? FAILURE_MOVED_AWAY
+                           : FAILURE_NO_DIRECTORY;
     replica->dir = NULL;
 }
 
@@ -235,13 +271,19 @@ static struct uuid offline_dir_id(const struct replica_manager *manager)
  * Returns false if the replica's state gives nothing to report, for example while it is opening. */
 static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
 {
-    if (replica->state == REPLICA_ONLINE) {
+    /* If the destination fails just after a move, the metadata still names the healthy source. */
+    bool failed_after_move = replica->state == REPLICA_FAILED &&
+                             replica->failure == FAILURE_DIRECTORY &&
+                             dir_by_id(replica->manager, &replica->assigned_dir) != NULL;
+    if (replica->state == REPLICA_ONLINE || failed_after_move) {
         *directory = *log_dir_id(replica->dir);
         return true;
     }
     /* The replica may be in a failed log directory while the metadata assigns it to no directory.
      * Report one, because the controller cannot otherwise tell that the replica is offline. */
-    bool hidden = replica->failure == FAILURE_NO_DIRECTORY && is_unassigned(&replica->assigned_dir);
+    bool hidden =
+        replica->failure == FAILURE_MOVED_AWAY ||
+        (replica->failure == FAILURE_NO_DIRECTORY && is_unassigned(&replica->assigned_dir));
     *directory = hidden ? offline_dir_id(replica->manager) : uuid_from_number(DIRECTORY_LOST);
     return replica->state == REPLICA_FAILED && (hidden || replica->failure == FAILURE_UNREADABLE);
 }
@@ -450,7 +492,8 @@ void replica_try_recover(struct replica *replica, const struct image_partition *
      * replica->failure is not enough to decide this, because the directory may have failed after
      * the replica went offline. */
     bool elsewhere = allow_empty && replica->dir != NULL && log_dir_failed(replica->dir);
-    if (replica->failure == FAILURE_NO_DIRECTORY || (elsewhere && replica->log == NULL)) {
+    if (replica->failure == FAILURE_NO_DIRECTORY || replica->failure == FAILURE_MOVED_AWAY ||
+        (elsewhere && replica->log == NULL)) {
         replica_assign_dir(replica, partition, allow_empty);
     } else if (elsewhere) {
         recreate_in_other_dir(replica);
@@ -470,22 +513,40 @@ void replica_handle_open_failure(struct replica *replica, const struct image_par
     }
 }
 
+struct stray_search {
+    struct replica_manager *manager;
+    struct log_dir *dir;
+};
+
 static void on_stray(void *ctx, const char *topic, int32_t partition, const struct uuid *topic_id)
 {
-    struct log_dir *dir = ctx;
-    const char *reason = uuid_is_zero(topic_id)
-                             ? "the replica has no topic ID"
-                             : "the cluster metadata does not assign the replica to this broker";
+    const struct stray_search *search = ctx;
+    struct log_dir *dir = search->dir;
+    const struct replica *replica = replicas_find(search->manager, topic_id, partition);
+    if (replica != NULL && replica->dir == NULL) {
+        return; /* This may be the current log. Only the offline directory can tell. */
+    }
+    const char *reason =
+        uuid_is_zero(topic_id)
+            ? "the replica has no topic ID"
+            : "the cluster metadata does not assign the replica to this broker and log directory";
     if (strcmp(topic, "__cluster_metadata") != 0) {
         log_dir_rename_stray(dir, topic, partition, reason, NULL, NULL);
     }
+}
+
+static bool is_hosted(void *ctx, const struct uuid *topic_id, int32_t partition)
+{
+    return replicas_find(ctx, topic_id, partition) != NULL;
 }
 
 void replicas_rename_strays(struct replica_manager *manager)
 {
     for (int i = 0; i < manager->dir_count; i++) {
         if (!log_dir_failed(manager->dirs[i])) {
-            log_dir_each_unopened(manager->dirs[i], on_stray, manager->dirs[i]);
+            log_dir_each_unopened(manager->dirs[i], on_stray,
+                                  &(struct stray_search){manager, manager->dirs[i]});
+            log_dir_prune_remnants(manager->dirs[i], is_hosted, manager);
         }
     }
 }

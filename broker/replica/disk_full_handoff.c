@@ -57,6 +57,27 @@ static int32_t next_candidate(const struct replica_manager *manager)
     return next;
 }
 
+struct replica_call free_space_call(int32_t broker_id, struct describe_log_dirs_request *request,
+                                    void (*done)(struct replica_call *call,
+                                                 const struct replica_call_result *result))
+{
+    return (struct replica_call){.broker_id = broker_id,
+                                 .channel = REPLICA_CHANNEL_LOOKUP,
+                                 .api_key = WIRE_DESCRIBE_LOG_DIRS,
+                                 .min_version = DESCRIBE_LOG_DIRS_VERSION,
+                                 .max_version = DESCRIBE_LOG_DIRS_VERSION,
+                                 .request = request,
+                                 .done = done};
+}
+
+struct describe_log_dirs_request_topic free_space_topic(const struct replica *replica,
+                                                        struct arena *arena)
+{
+    return (struct describe_log_dirs_request_topic){
+        .topic = wire_str(arena_strdup(arena, replica->topic)),
+        .partitions = {arena_dup(arena, &replica->key.partition, sizeof(int32_t)), 1}};
+}
+
 static void on_response(struct replica_call *call, const struct replica_call_result *result);
 
 static void query_free_space(struct replica_manager *manager, int32_t id)
@@ -71,23 +92,13 @@ static void query_free_space(struct replica_manager *manager, int32_t id)
     request->topics.count = 0;
     for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         if (is_ready_for_handoff(replica) && could_lead(replica, id)) {
-            struct describe_log_dirs_request_topic *topic =
-                &request->topics.items[request->topics.count++];
-            topic->topic = wire_str(arena_strdup(&handoff->arena, replica->topic));
-            topic->partitions.items =
-                arena_dup(&handoff->arena, &replica->key.partition, sizeof replica->key.partition);
-            topic->partitions.count = 1;
+            request->topics.items[request->topics.count++] =
+                free_space_topic(replica, &handoff->arena);
         }
     }
     handoff->candidate = id;
     handoff->sent = true;
-    handoff->call = (struct replica_call){.broker_id = id,
-                                          .channel = REPLICA_CHANNEL_LOOKUP,
-                                          .api_key = WIRE_DESCRIBE_LOG_DIRS,
-                                          .min_version = DESCRIBE_LOG_DIRS_VERSION,
-                                          .max_version = DESCRIBE_LOG_DIRS_VERSION,
-                                          .request = request,
-                                          .done = on_response};
+    handoff->call = free_space_call(id, request, on_response);
     replicas_send(manager, &handoff->call);
 }
 
@@ -133,8 +144,8 @@ static int32_t hand_off_partitions(struct replica_manager *manager,
     for (int32_t i = 0; known != NULL && i < topic->partitions.count; i++) {
         struct replica *replica =
             replicas_find(manager, &known->id, topic->partitions.items[i].partition_index);
-        if (replica != NULL && is_ready_for_handoff(replica) &&
-            could_lead(replica, manager->handoff.candidate)) {
+        if (replica != NULL && !topic->partitions.items[i].is_future_key &&
+            is_ready_for_handoff(replica) && could_lead(replica, manager->handoff.candidate)) {
             isr_propose_handoff(replica, manager->handoff.candidate);
             count++;
         }

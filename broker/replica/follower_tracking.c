@@ -85,6 +85,7 @@ void followers_on_log_growth(struct replica *replica)
         struct follower *follower = &replica->followers.items[i];
         if (follower->end < log_end(replica->log)) {
             detach_clock(follower);
+            full_followers_watch(replica);
         }
     }
 }
@@ -148,6 +149,9 @@ int64_t follower_last_fetch_ms(const struct follower *follower)
 bool follower_caught_up(const struct replica *replica, const struct follower *follower)
 {
     ASSERT(replica->leading);
+    if (follower->disk_full) {
+        return false;
+    }
     int64_t lag_ms = env_now_ms(replica->manager->env) - caught_up_at(follower);
     return follower->end == log_end(replica->log) ||
            lag_ms <= replica->manager->config.replication.lag_time_max_ms;

@@ -85,7 +85,7 @@ bool isr_eligible(const struct replica *replica, const struct follower *follower
     const struct image_broker *broker = replicas_broker(replica->manager, follower->id);
     return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
            (follower->broker_epoch == -1 || follower->broker_epoch == broker->epoch) &&
-           has_online_dir(replica, broker);
+           !follower->disk_full && has_online_dir(replica, broker);
 }
 
 static void propose_change(struct replica *replica, enum isr_change change, int32_t *ids,
@@ -143,7 +143,7 @@ void isr_propose_handoff(struct replica *replica, int32_t successor)
  * are logged at WARN, and the rest at INFO. */
 enum { SHRINK_WARNINGS_MAX = 10 };
 
-static void maybe_shrink(struct replica *replica, int *logged)
+void isr_maybe_shrink(struct replica *replica, int *logged)
 {
     struct isr *isr = &replica->isr;
     if (isr->change != ISR_STEADY || isr->count <= 1) {
@@ -157,11 +157,12 @@ static void maybe_shrink(struct replica *replica, int *logged)
             ids[count++] = isr->ids[i]; /* `follower` is NULL for the leader itself. */
             continue;
         }
-        replica_log_line(replica, ++*logged <= SHRINK_WARNINGS_MAX ? LOGGER_WARN : LOGGER_INFO,
-                         "%s-%d: shrinking the ISR: broker %d has lagged for longer than "
-                         "replica.lag.time.max.ms (fetch offset %lld, log end offset %lld)",
-                         replica->topic, replica->key.partition, follower->id,
-                         (long long)follower->end, (long long)log_end(replica->log));
+        replica_log_line(
+            replica, ++*logged <= SHRINK_WARNINGS_MAX ? LOGGER_WARN : LOGGER_INFO,
+            "%s-%d: shrinking the ISR: broker %d has %s (fetch offset %lld, log end offset %lld)",
+            replica->topic, replica->key.partition, follower->id,
+            follower->disk_full ? "a full disk" : "lagged for longer than replica.lag.time.max.ms",
+            (long long)follower->end, (long long)log_end(replica->log));
     }
     if (count == isr->count || count == 0) {
         mem_free(ids);
@@ -177,7 +178,7 @@ static void on_shrink(struct env_timer *timer)
     int logged = 0;
     for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         if (replica->leading && replica->state == REPLICA_ONLINE) {
-            maybe_shrink(replica, &logged);
+            isr_maybe_shrink(replica, &logged);
         }
     }
     env_timer_after(manager->env, timer, manager->config.replication.lag_time_max_ms / 2);

@@ -38,14 +38,23 @@ struct replica_settings {
     const char *follower_throttled;
 };
 
+/* Limits in bytes per second (KIP-73, KIP-113). INT64_MAX means unlimited. */
+struct throttle_rates {
+    int64_t leader;   /* leader.replication.throttled.rate */
+    int64_t follower; /* follower.replication.throttled.rate */
+    int64_t dir_move; /* replica.alter.log.dirs.io.max.bytes.per.second */
+};
+
 struct replicas_config {
     int32_t broker_id;
     /* Fills in a topic's effective config. Called when a replica is created and when the config
      * changes. */
     void (*topic_settings)(void *ctx, const char *topic, struct replica_settings *out);
-    /* Fills in {leader,follower}.replication.throttled.rate in bytes per second (KIP-73). Called at
-     * startup and when a broker config changes. NULL disables throttling. */
-    void (*throttle_rates)(void *ctx, int64_t *leader, int64_t *follower);
+    /* Fills in the throttles. Called at startup and when a broker config changes. NULL disables
+     * throttling. */
+    void (*throttle_rates)(void *ctx, struct throttle_rates *rates);
+    /* Returns true if the directory is in cordoned.log.dirs (KIP-1066). May be NULL. */
+    bool (*is_cordoned)(void *ctx, const struct log_dir *dir);
     /* Leadership notifications; both may be NULL. `became_leader` is a deferred callback that runs
      * once the log is open and the leader epoch has begun. `lost_leadership` runs when the
      * partition is deleted, its log fails or the epoch ends. It runs even if this broker also leads
@@ -114,6 +123,21 @@ void replicas_assignment_reported(struct replica_manager *manager,
  * deleted. */
 void replicas_set_preferred_dir(struct replica_manager *manager, const struct uuid *topic_id,
                                 int32_t partition, struct log_dir *dir);
+/* Starts moving the replica to `dir` in the background (KIP-113), in place of any earlier move. The
+ * replica's current directory cancels the move.
+ *
+ * Errors: KAFKA_STORAGE_ERROR if the replica or any log directory is offline or `dir` is full,
+ * INVALID_TOPIC_EXCEPTION if the topic name is too long, REPLICA_NOT_AVAILABLE during shutdown. */
+int16_t replica_move_to_dir(struct replica *replica, struct log_dir *dir);
+
+/* The copy of a replica that is moving to another log directory. */
+struct future_replica {
+    struct log_dir *dir; /* NULL if the replica is not moving. */
+    int64_t bytes;
+    int64_t offset_lag; /* How far the copy is behind the replica's log end offset. */
+};
+
+struct future_replica replica_future(const struct replica *replica);
 /* Renames partition directories that belong to none of this broker's replicas to "-stray". Call it
  * once, after a first replicas_apply whose delta covered the whole image. */
 void replicas_rename_strays(struct replica_manager *manager);

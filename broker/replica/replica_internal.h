@@ -26,6 +26,7 @@ enum replica_failure {
     FAILURE_DIRECTORY,    /* The log directory has failed. */
     FAILURE_UNREADABLE,   /* The partition's files are corrupt or unreadable. */
     FAILURE_NO_DIRECTORY, /* The replica may be in an offline or missing log directory. */
+    FAILURE_MOVED_AWAY,   /* A move has left the log in an offline or missing log directory. */
     FAILURE_NO_RESOURCES  /* Out of disk space or file descriptors; the open is retried. */
 };
 
@@ -53,6 +54,15 @@ struct isolation {
     struct env_timer timer;
 };
 
+/* The moves between this broker's log directories (see dir_move.c). */
+struct dir_moves {
+    struct list queue;
+    struct replica_throttle throttle;
+    struct env_timer timer; /* Armed while the queue is not empty. */
+    uint64_t polls;
+    struct env_post copy_post;
+};
+
 struct replica {
     struct replica_key key;
     const char *topic;
@@ -78,7 +88,8 @@ struct replica {
     /* Links the replica into manager->misplaced while its log directory still has to be reported to
      * the controller. */
     struct list misplaced;
-    bool deleting; /* The metadata no longer assigns the partition to this broker. */
+    struct dir_move *move; /* NULL unless the replica is moving to another log directory. */
+    bool deleting;         /* The metadata no longer assigns the partition to this broker. */
     bool throttled_leader;
     bool throttled_follower;
     const struct replica_settings *settings;
@@ -100,6 +111,7 @@ struct replica {
     bool needs_handoff;
     int64_t epoch_start;
     struct followers followers;
+    struct list lag_node; /* Entry in full_followers.watched. */
     /* The fetch state, or NULL unless this broker follows the partition. */
     struct following *following;
     int64_t high_watermark;
@@ -134,6 +146,8 @@ struct replica_manager {
     struct logger_limit fetch_warning; /* Rate limit for per-partition fetch warnings. */
     struct isr_sender isr_sender;
     struct handoff handoff;
+    struct full_followers full_followers;
+    struct dir_moves moves;
     struct replica_throttle leader_throttle;
     struct replica_throttle follower_throttle;
     struct isolation isolation;
@@ -208,6 +222,19 @@ void replica_handle_open_failure(struct replica *replica, const struct image_par
  * REPLICA_OPENING, without a log. `reason` must be static, because it is kept for a retry if the
  * disk is full. */
 void replica_rename_to_stray(struct replica *replica, const char *reason);
+
+bool replicas_any_dir_offline(const struct replica_manager *manager);
+/* Returns true if the metadata names the online replica's log directory. */
+bool dir_assignment_is_committed(const struct replica *replica);
+
+void dir_moves_init(struct replica_manager *manager);
+void dir_moves_stop(struct replica_manager *manager);
+/* Repeats a move that a restart has interrupted. If the log was `created` empty, the files that the
+ * move left are renamed to "-stray" instead. */
+void dir_move_on_log_opened(struct replica *replica, bool created);
+void dir_move_on_replica_dropped(struct replica *replica);
+/* Frees the replica's move, if any, without disk I/O. */
+void dir_move_free(struct replica *replica);
 
 void throttle_record(struct replica_throttle *throttle, int64_t now_ms, int64_t bytes);
 /* Returns true if the average rate over the sample window exceeds the quota. */

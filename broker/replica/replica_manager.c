@@ -155,6 +155,7 @@ static struct replica *replica_new(struct replica_manager *manager, const char *
     list_init(&replica->watches);
     list_init(&replica->removed_node);
     list_init(&replica->misplaced);
+    list_init(&replica->lag_node);
     list_init(&replica->isr.queue);
     env_post_init(&replica->advance_post, on_advance_post);
     replica_load_config(replica, topic, cache);
@@ -168,6 +169,7 @@ static void replica_free(struct replica *replica)
     list_remove(&replica->removed_node);
     list_remove(&replica->misplaced);
     replica_end_role(replica);
+    dir_move_free(replica);
     intern_release(&replica->manager->shared, replica->isr.ids);
     replica_cancel_name_wait(replica);
     intern_release(&replica->manager->shared, replica->replica_ids);
@@ -255,6 +257,7 @@ static void replica_drop(struct replica *replica, int16_t error)
     replica->state = REPLICA_CLOSING;
     replica_end_role(replica);
     replica->deleting = true;
+    dir_move_on_replica_dropped(replica);
     replica_fail_appends(replica, error);
     replica_fire_watches(replica);
     if (was_leader) {
@@ -334,6 +337,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
         /* The topic config may have changed while the log was opening. */
         log_configure(log, &replica->settings->log);
         replica->high_watermark = log_recovered_high_watermark(log);
+        dir_move_on_log_opened(replica, opened->created);
         replica_begin_role(replica);
         env_post(manager->env, &replica->advance_post);
     }
@@ -472,6 +476,8 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     list_init(&manager->fetchers);
     isr_sender_init(manager);
     handoff_init(manager);
+    full_followers_init(manager);
+    dir_moves_init(manager);
     isolation_init(manager);
     dir_assignment_init(manager);
     env_post_init(&manager->opened_post, on_opened_post);
@@ -539,6 +545,8 @@ void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), vo
     env_timer_cancel(manager->env, &manager->isolation.timer);
     isr_sender_stop(manager);
     handoff_stop(manager);
+    full_followers_stop(manager);
+    dir_moves_stop(manager);
     for (int i = 0; i < manager->dir_count; i++) {
         log_dir_begin_shutdown(manager->dirs[i]);
     }
@@ -589,6 +597,8 @@ void replicas_free(struct replica_manager *manager)
     fetchers_stop(manager);
     isr_sender_stop(manager);
     handoff_stop(manager);
+    full_followers_stop(manager);
+    dir_moves_stop(manager);
     image_free(manager->image);
     env_timer_cancel(manager->env, &manager->maintenance);
     env_timer_cancel(manager->env, &manager->isolation.timer);

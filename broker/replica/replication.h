@@ -33,6 +33,8 @@ struct follower {
     int64_t last_fetch_leader_end;
     int64_t last_caught_up_ms;
     int64_t broker_epoch;
+    bool disk_full;        /* A full disk keeps the follower out of the ISR. */
+    int64_t disk_full_end; /* The value of `end` when the full disk was detected. */
     /* The time of the latest request in the follower's fetch session. It keeps the follower in the
      * ISR of an idle partition, which incremental fetches omit. NULL unless the follower is at the
      * log end offset. */
@@ -101,9 +103,12 @@ int32_t isr_maximal_count(const struct replica *replica);
 /* Sets the committed ISR and discards any pending change. */
 void isr_set(struct replica *replica, const int32_t *ids, int32_t count);
 /* Returns true if the follower may join the ISR: it is unfenced, is not shutting down, fetched with
- * its current broker epoch (KIP-841, KIP-903), and its log directory is online. */
+ * its current broker epoch (KIP-841, KIP-903), and its log directory is online and not full. */
 bool isr_eligible(const struct replica *replica, const struct follower *follower);
 void isr_maybe_expand(struct replica *replica, const struct follower *follower);
+/* Proposes an ISR without the followers that lag or have a full disk. *logged counts the messages,
+ * of which only the first few are warnings. */
+void isr_maybe_shrink(struct replica *replica, int *logged);
 /* Proposes an ISR without this broker, with the in-sync follower `successor` as the new leader. No
  * other ISR change may be pending. */
 void isr_propose_handoff(struct replica *replica, int32_t successor);
@@ -129,6 +134,26 @@ void handoff_request(struct replica *replica);
  * full. It must not fetch yet, because it would rejoin the ISR and then stall acks=all
  * producers. */
 bool handoff_blocks_fetch(const struct replica *replica);
+
+/* These build the DescribeLogDirs request that finds the free space of another broker's replicas.
+ */
+struct replica_call free_space_call(int32_t broker_id, struct describe_log_dirs_request *request,
+                                    void (*done)(struct replica_call *call,
+                                                 const struct replica_call_result *result));
+struct describe_log_dirs_request_topic free_space_topic(const struct replica *replica,
+                                                        struct arena *arena);
+
+/* The leaders' search for followers whose disk is full (see full_follower_detection.c). */
+struct full_followers {
+    struct list watched; /* Leader replicas that may have a stalled or full follower. */
+    struct list queries; /* At most one request in flight for each broker. */
+    struct env_timer timer;
+};
+
+void full_followers_init(struct replica_manager *manager);
+void full_followers_stop(struct replica_manager *manager);
+/* Checks the leader's followers periodically, until none is behind or full. */
+void full_followers_watch(struct replica *replica);
 
 struct probe;
 

@@ -166,6 +166,7 @@ void replica_end_role(struct replica *replica)
     replica->leading = false;
     follower_stop(replica);
     followers_free(&replica->followers);
+    list_remove(&replica->lag_node);
     isr_set(replica, NULL, 0);
 }
 

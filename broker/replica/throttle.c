@@ -80,12 +80,13 @@ void throttle_apply_config(struct replica *replica, const struct replica_setting
 
 void throttle_load_rates(struct replica_manager *manager)
 {
-    manager->leader_throttle.rate = INT64_MAX;
-    manager->follower_throttle.rate = INT64_MAX;
+    struct throttle_rates rates = {INT64_MAX, INT64_MAX, INT64_MAX};
     if (manager->config.throttle_rates != NULL) {
-        manager->config.throttle_rates(manager->config.ctx, &manager->leader_throttle.rate,
-                                       &manager->follower_throttle.rate);
+        manager->config.throttle_rates(manager->config.ctx, &rates);
     }
+    manager->leader_throttle.rate = rates.leader;
+    manager->follower_throttle.rate = rates.follower;
+    manager->moves.throttle.rate = rates.dir_move;
 }
 
 void replicas_charge_leader_quota(struct replica_manager *manager, int64_t bytes)

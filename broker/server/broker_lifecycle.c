@@ -22,6 +22,7 @@
 #include "broker/server/status.h"
 #include "common/base/assert.h"
 
+enum { METADATA_VERSION_WITH_CORDONS = 30 };
 enum {
     REGISTER_RETRY_MS = 50,
     REGISTER_DOUBLE_MAX = 4,
@@ -348,6 +349,21 @@ static void fill_offline_dirs(struct broker *broker, struct broker_heartbeat_req
     }
 }
 
+/* Reports cordoned.log.dirs (KIP-1066). The controller places no replicas on a broker whose online
+ * directories are all cordoned. Heartbeats start only after the dynamic configs have been read. */
+static void fill_cordoned_dirs(struct broker *broker, struct broker_heartbeat_request *request)
+{
+    request->cordoned_log_dirs.count = 0;
+    request->cordoned_log_dirs.items =
+        arena_array(&broker->registration.arena, (size_t)broker->dir_count, sizeof(struct uuid));
+    for (int i = 0; i < broker->dir_count; i++) {
+        const struct uuid *id = log_dir_id(broker->dirs[i]);
+        if (node_dir_is_cordoned(broker, broker->dirs[i]) && !uuid_is_zero(id)) {
+            request->cordoned_log_dirs.items[request->cordoned_log_dirs.count++] = *id;
+        }
+    }
+}
+
 /* Returns true if a full disk has stalled the metadata log for a whole session. Such a broker
  * misses leadership changes. Kafka exits in this case; this broker requests fencing until space is
  * available. */
@@ -390,6 +406,9 @@ static void send_heartbeat(struct broker *broker)
     struct broker_heartbeat_request *request = arena_alloc(&self->arena, sizeof *request);
     wire_defaults(&wire_broker_heartbeat_request, request);
     fill_offline_dirs(broker, request);
+    if (image_feature_level(broker->image, "metadata.version") >= METADATA_VERSION_WITH_CORDONS) {
+        fill_cordoned_dirs(broker, request);
+    }
     request->broker_id = broker->node_id;
     request->broker_epoch = self->broker_epoch;
     request->current_metadata_offset = image_offset(broker->image);
@@ -470,6 +489,16 @@ void node_report_failed_dirs(struct broker *broker)
         failed += log_dir_failed(broker->dirs[i]);
     }
     if (failed > broker->registration.reported_failed_dirs) {
+        send_heartbeat(broker);
+    }
+}
+
+void node_report_cordoned_dirs(struct broker *broker)
+{
+    const struct image_broker *registered = image_broker(broker->image, broker->node_id);
+    if (registered != NULL &&
+        (registered->cordoned_log_dir_count > 0 ||
+         settings_list(broker->settings->values, "cordoned.log.dirs").count > 0)) {
         send_heartbeat(broker);
     }
 }

@@ -1,5 +1,6 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
 
+#include "broker/config/cordoned_dirs.h"
 #include "broker/server/replica_client.h"
 #include "broker/server/server_internal.h"
 
@@ -63,12 +64,19 @@ void node_topic_settings(void *ctx, const char *topic, struct replica_settings *
         settings_int(broker->settings->values, "producer.id.expiration.ms");
 }
 
-void node_throttle_rates(void *ctx, int64_t *leader, int64_t *follower)
+void node_throttle_rates(void *ctx, struct throttle_rates *rates)
 {
     const struct broker *broker = ctx;
     const struct settings *values = broker->settings->values;
-    *leader = settings_long(values, "leader.replication.throttled.rate");
-    *follower = settings_long(values, "follower.replication.throttled.rate");
+    rates->leader = settings_long(values, "leader.replication.throttled.rate");
+    rates->follower = settings_long(values, "follower.replication.throttled.rate");
+    rates->dir_move = settings_long(values, "replica.alter.log.dirs.io.max.bytes.per.second");
+}
+
+bool node_dir_is_cordoned(void *ctx, const struct log_dir *dir)
+{
+    const struct broker *broker = ctx;
+    return cordoned_dirs_contain(broker->settings, log_dir_path(dir));
 }
 
 static struct log_cleaner_config cleaner_settings(const struct broker *broker)

@@ -396,6 +396,8 @@ void node_registration_image_changed(struct broker *broker);
 void node_on_replicas_opened(struct broker *broker);
 /* Sends a heartbeat immediately if a log directory has failed since the last heartbeat. */
 void node_report_failed_dirs(struct broker *broker);
+/* Sends a heartbeat at once after a config change, if any log directory is or was cordoned. */
+void node_report_cordoned_dirs(struct broker *broker);
 /* Requests a controlled shutdown, which ends in node_stop_begin(). Returns false if this broker is
  * not live or no other broker can take over; the caller may then stop immediately. */
 bool node_begin_controlled_shutdown(struct broker *broker);
@@ -450,7 +452,8 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
 
 /* The following functions build each module's configuration from the broker and topic settings. */
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out);
-void node_throttle_rates(void *ctx, int64_t *leader, int64_t *follower);
+void node_throttle_rates(void *ctx, struct throttle_rates *rates);
+bool node_dir_is_cordoned(void *ctx, const struct log_dir *dir);
 void node_configure_log_dir(const struct broker *broker, struct log_dir *dir);
 /* Returns the value of an integer setting, but at least 1, because the replica and quorum modules
  * treat 0 as "use the default". */

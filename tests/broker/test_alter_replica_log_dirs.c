@@ -1,15 +1,14 @@
-/* Tests AlterReplicaLogDirs, which can choose the directory of a replica that does not exist yet
- * but cannot move an existing replica. */
+/* Tests the choice of a replica's log directory, and moves between directories (KIP-113). */
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { TARGET = 3 };
 
-/* Asks broker TARGET to place partition 0 of `topic` in `path`. Returns the error code. */
+/* Asks the last broker to place partition 0 of `topic` in `path`. Returns the error code. */
 static int16_t alter_log_dir(struct three_brokers *t, const char *path, const char *topic)
 {
     struct arena arena = {0};
-    struct raw_conn *c = raw_conn_new(brokers_get(t, TARGET));
+    struct raw_conn *c = raw_conn_new(brokers_get(t, t->count));
     struct alter_replica_log_dirs_request *r = request_new(WIRE_ALTER_REPLICA_LOG_DIRS, &arena);
     int32_t zero = 0;
     struct alter_replica_log_dirs_request_topic entry = {.name = wire_str(topic),
@@ -48,7 +47,7 @@ static void reassign(struct three_brokers *t, const char *topic, int32_t *ids, i
 
 static const char *dir_of(struct three_brokers *t, const char *topic)
 {
-    return log_dir_path(replica_dir(brokers_replica(t, TARGET, topic)));
+    return log_dir_path(replica_dir(brokers_replica(t, t->count, topic)));
 }
 
 static void test_new_replica_uses_requested_dir(void **state)
@@ -73,7 +72,7 @@ static void test_new_replica_uses_requested_dir(void **state)
     three_brokers_free(t);
 }
 
-static void test_existing_replica_is_not_moved(void **state)
+static void test_errors(void **state)
 {
     (void)state;
     struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
@@ -81,7 +80,6 @@ static void test_existing_replica_is_not_moved(void **state)
     const char *own = dir_of(t, "there");
     const char *other = strcmp(own, "/data/a") == 0 ? "/data/b" : "/data/a";
     assert_int_equal(alter_log_dir(t, own, "there"), KAFKA_NONE);
-    assert_int_equal(alter_log_dir(t, other, "there"), KAFKA_INVALID_REPLICA_ASSIGNMENT);
     assert_int_equal(alter_log_dir(t, "/data/c", "there"), KAFKA_LOG_DIR_NOT_FOUND);
     assert_int_equal(alter_log_dir(t, own, "nowhere"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     brokers_create_topic(t, "more"); /* The new topic is placed in the other log directory. */
@@ -94,11 +92,211 @@ static void test_existing_replica_is_not_moved(void **state)
     three_brokers_free(t);
 }
 
+enum { RECORDS = 6, DELETED_RECORDS = 2 };
+
+struct file_count {
+    const char *part;
+    int count;
+};
+
+static void count_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    struct file_count *files = ctx;
+    (void)data;
+    (void)size;
+    files->count += strstr(path, files->part) != NULL;
+}
+
+static int count_files(struct three_brokers *t, const char *part)
+{
+    struct file_count files = {part, 0};
+    sim_disk_walk(brokers_get(t, t->count)->node, "/data", count_file, &files);
+    return files.count;
+}
+
+/* Starts one broker whose topic "t" is in `source`, with a log start offset that is checkpointed.
+ */
+static struct three_brokers *broker_with_topic_in(uint64_t seed, const char *source)
+{
+    struct three_brokers *t = three_brokers_new(seed, ONE_BROKER);
+    int64_t start = DELETED_RECORDS;
+    brokers_create_topic(t, "t");
+    assert_int_equal(alter_log_dir(t, source, "t"), KAFKA_NONE);
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, 1000);
+    assert_string_equal(dir_of(t, "t"), source);
+    assert_int_equal(replica_delete_records(brokers_replica(t, 1, "t"), &start), KAFKA_NONE);
+    brokers_stop(t, 1);
+    brokers_start(t, 1);
+    return t;
+}
+
+static void assert_intact(struct three_brokers *t, int64_t end)
+{
+    brokers_await_leader(t, 1, "t", true);
+    brokers_run(t, 1500);
+    assert_int_equal(log_start(replica_log(brokers_replica(t, 1, "t"))), DELETED_RECORDS);
+    assert_int_equal(brokers_read(t, 1, "t", DELETED_RECORDS), end - DELETED_RECORDS);
+    assert_int_equal(count_files(t, "-future/") + count_files(t, "-delete/"), 0);
+    assert_int_equal(count_files(t, "/t-0/partition.metadata"), 1);
+}
+
+static void start_move(struct three_brokers *t, int dir_index)
+{
+    assert_int_equal(
+        replica_move_to_dir(brokers_replica(t, 1, "t"), brokers_get(t, 1)->broker->dirs[dir_index]),
+        KAFKA_NONE);
+}
+
+/* Runs until the k-th file operation from now. Returns false if the move is over before that. */
+static bool run_operations(struct three_brokers *t, uint64_t k)
+{
+    struct sim_node *node = brokers_get(t, 1)->node;
+    uint64_t last = sim_disk_ops(node) + k;
+    while (sim_disk_ops(node) < last) {
+        assert_true(sim_step(t->sim));
+    }
+    return replica_future(brokers_replica(t, 1, "t")).dir != NULL || count_files(t, "-delete/") > 0;
+}
+
+/* The first restart finds /data/b unreadable. The replica must then be complete or offline. */
+static void test_power_loss_at_every_operation(void **state)
+{
+    (void)state;
+    for (int destination = 0; destination < 2; destination++) {
+        bool moving = true;
+        for (uint64_t k = 1; moving; k++) {
+            struct three_brokers *t = broker_with_topic_in(k, destination ? "/data/a" : "/data/b");
+            struct one_broker *b = brokers_get(t, 1);
+            start_move(t, destination);
+            moving = run_operations(t, k);
+            sim_node_crash(b->node, SIM_POWER);
+            broker_free(b->broker);
+            b->broker = NULL;
+            brokers_fail_second_dir(t, 1, SIM_ANY_OP);
+            brokers_start(t, 1);
+            const struct log *log = replica_log(brokers_replica(t, 1, "t"));
+            assert_true(log == NULL || log_end(log) == RECORDS);
+            bool produced = brokers_produce_at(t, 1, "t") == KAFKA_NONE;
+            brokers_kill(t, 1);
+            sim_disk_heal(b->node);
+            brokers_start(t, 1);
+            assert_intact(t, RECORDS + produced);
+            three_brokers_free(t);
+        }
+    }
+}
+
+enum interruption {
+    FAIL_SOURCE,
+    FAIL_DESTINATION,
+    FILL,
+    CANCEL,
+    SHUT_DOWN,
+    RECREATE,
+    INTERRUPTIONS
+};
+
+static void interrupt(struct three_brokers *t, enum interruption kind)
+{
+    struct sim_node *node = brokers_get(t, 1)->node;
+    int produced = 0;
+    if (kind == RECREATE) {
+        brokers_delete_topic(t, "t");
+        brokers_create_topic(t, "t");
+        brokers_produce(t, "t", 1);
+        brokers_run(t, 1000);
+        assert_int_equal(brokers_read(t, 1, "t", 0), 1);
+        assert_int_equal(count_files(t, "-future/"), 0);
+        return;
+    }
+    if (kind == CANCEL) {
+        start_move(t, 0);
+    } else if (kind == FILL) {
+        sim_disk_limit(node, sim_disk_used(node));
+        brokers_run(t, 500);
+        sim_disk_limit(node, INT64_MAX / 2);
+    } else if (kind == SHUT_DOWN) {
+        bool started = count_files(t, "-future/") > 0;
+        brokers_stop(t, 1);
+        brokers_start(t, 1);
+        brokers_run(t, 1500);
+        assert_true(!started || brokers_in_second_dir(t, 1, "t"));
+    } else {
+        brokers_fail_second_dir(t, 1, SIM_ANY_OP);
+        brokers_run(t, 500);
+        produced = brokers_produce_at(t, 1, "t") == KAFKA_NONE;
+        brokers_kill(t, 1);
+        sim_disk_heal(node);
+        brokers_start(t, 1);
+    }
+    assert_intact(t, RECORDS + produced);
+    assert_true(kind != CANCEL || !brokers_in_second_dir(t, 1, "t"));
+}
+
+static void test_interruptions(void **state)
+{
+    (void)state;
+    for (int kind = 0; kind < INTERRUPTIONS; kind++) {
+        bool moving = true;
+        /* Only the first three kinds can take effect in the middle of a disk job. */
+        for (uint64_t k = 1; moving; k += kind <= FILL ? 1 : 3) {
+            struct three_brokers *t =
+                broker_with_topic_in(k, kind == FAIL_SOURCE ? "/data/b" : "/data/a");
+            start_move(t, kind != FAIL_SOURCE);
+            moving = run_operations(t, k);
+            interrupt(t, (enum interruption)kind);
+            three_brokers_free(t);
+        }
+    }
+}
+
+/* Truncates the log behind the back of its leader, which therefore produces nothing afterwards. */
+static void test_truncation_during_move(void **state)
+{
+    (void)state;
+    bool moving = true;
+    for (uint64_t k = 1; moving; k += 2) {
+        struct three_brokers *t = broker_with_topic_in(k, "/data/a");
+        start_move(t, 1);
+        moving = run_operations(t, k);
+        log_truncate(replica_log(brokers_replica(t, 1, "t")), RECORDS - 1);
+        brokers_run(t, 1000);
+        assert_string_equal(dir_of(t, "t"), "/data/b");
+        brokers_kill(t, 1);
+        brokers_start(t, 1);
+        assert_intact(t, RECORDS - 1);
+        three_brokers_free(t);
+    }
+}
+
+static void test_producer_sees_no_error(void **state)
+{
+    (void)state;
+    struct three_brokers *t = broker_with_topic_in(1, "/data/a");
+    int end = RECORDS;
+    for (int destination = 1; destination < 6; destination++) {
+        start_move(t, destination % 2);
+        while (replica_future(brokers_replica(t, 1, "t")).dir != NULL) {
+            brokers_produce(t, "t", 1);
+            assert_in_range(++end, 0, 5000);
+        }
+        assert_int_equal(brokers_in_second_dir(t, 1, "t"), destination % 2);
+    }
+    assert_intact(t, end);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_replica_uses_requested_dir),
-        cmocka_unit_test(test_existing_replica_is_not_moved),
+        cmocka_unit_test(test_errors),
+        cmocka_unit_test(test_producer_sees_no_error),
+        cmocka_unit_test(test_power_loss_at_every_operation),
+        cmocka_unit_test(test_interruptions),
+        cmocka_unit_test(test_truncation_during_move),
+
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

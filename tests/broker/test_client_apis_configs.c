@@ -222,7 +222,7 @@ void test_configs_validation(void **state)
     assert_int_equal(alter(c, TOPIC, "t", "min.compaction.lag.ms", "101", "is more than"),
                      KAFKA_INVALID_CONFIG);
     assert_int_equal(alter(c, TOPIC, "t", "min.compaction.lag.ms", "100", NULL), 0);
-    /* This throttle has no effect, but is accepted because Kafka's reassignment tool sets it. */
+    /* Kafka's reassignment tool sets this throttle. */
     static const char throttle[] = "replica.alter.log.dirs.io.max.bytes.per.second";
     assert_int_equal(alter(c, BROKER, "1", throttle, "1000", NULL), 0);
     expect_config(c, BROKER, "1", throttle, "1000@2 1000@2");

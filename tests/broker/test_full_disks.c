@@ -58,9 +58,9 @@ static void test_full_leader_hands_off(void **state)
     assert_int_equal(brokers_produce_at(t, first, "b"), KAFKA_KAFKA_STORAGE_ERROR);
     brokers_run(t, 10000);
     assert_int_equal(brokers_partition(t, last, "b")->leader, last);
-    /* Ignore the result: this request may time out while a follower with a full disk is still in
-     * the ISR. */
-    (void)brokers_produce_at(t, last, "b");
+    /* The other full broker leaves the ISR before this request times out. */
+    assert_int_equal(brokers_produce_at(t, last, "b"), 0);
+    assert_int_equal(brokers_read(t, last, "b", 0), 2);
     brokers_run(t, 60000);
     assert_int_equal(brokers_produce_at(t, last, "b"), 0);
     /* The old leader's disk is too full to store the metadata record that names the new leader. It
@@ -70,7 +70,8 @@ static void test_full_leader_hands_off(void **state)
     sim_disk_limit(brokers_get(t, first)->node, INT64_C(1) << 30);
     sim_disk_limit(brokers_get(t, next)->node, INT64_C(1) << 30);
     brokers_await_isr(t, last, "b", 3);
-    assert_int_equal(brokers_read(t, last, "b", 0), 3);
+    /* Retention has removed the first two records, whose timestamps are old. */
+    assert_int_equal(brokers_read(t, last, "b", 2), 1);
     three_brokers_free(t);
 }
 

@@ -29,7 +29,7 @@ class ApacheBroker(cluster_fixture.Broker):
     def arguments(self):
         path = os.path.join(self.root, 'server.properties')
         settings = dict(DEFAULTS, **dict(setting.split('=', 1) for setting in self.settings))
-        settings['log.dirs'] = self.data
+        settings['log.dirs'] = ','.join([self.data, *self.more_dirs])
         with open(path, 'w') as file:
             file.writelines('%s=%s\n' % pair for pair in settings.items())
         if self.starts == 1:

@@ -78,6 +78,7 @@ class Broker:
     def __init__(self, *settings, data_dir=None):
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
         self.data = data_dir or os.path.join(self.root, 'data')
+        self.more_dirs = []  # Log directories in addition to `data`.
         self.port = free_ports(1)[0]
         self.address = '127.0.0.1:%d' % self.port
         self.settings = (['num.network.threads=' + NETWORK_THREADS] if NETWORK_THREADS else []) + list(settings)
@@ -87,7 +88,7 @@ class Broker:
         LIVE.append(self)
 
     def arguments(self):
-        args = [BARNABASD, '--data-dir', self.data, '--set', 'listeners=PLAINTEXT://' + self.address]
+        args = [BARNABASD, '--data-dir', ','.join([self.data, *self.more_dirs]), '--set', 'listeners=PLAINTEXT://' + self.address]
         for setting in self.settings:
             args += ['--set', setting]
         return args

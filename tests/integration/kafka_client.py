@@ -102,6 +102,12 @@ class Conn:
         body = struct.pack('>ib', 1, 4) + text(broker) + struct.pack('>i', 1) + text(key) + b'\0' + text(value) + b'\0'
         return self.request(44, 0, body).take('iih')[2]
 
+    def move_replica(self, topic, partition, path):
+        """Sends AlterReplicaLogDirs and returns the error code."""
+        one = struct.pack('>i', 1)
+        response = self.request(34, 1, one + text(path) + one + text(topic) + one + struct.pack('>i', partition))
+        return struct.unpack('>h', response.data[-2:])[0]
+
     def elect_preferred(self, timeout_ms=10000):
         """Runs a preferred leader election for all partitions. Returns the top-level error code."""
         return self.request(43, 1, struct.pack('>bii', 0, -1, timeout_ms)).take('ih')[1]

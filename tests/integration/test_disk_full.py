@@ -192,6 +192,55 @@ class DiskFull(Disk, unittest.TestCase):
         self.assertEqual(self.broker.kcat('-C', '-t', 'new', '-e', '-q'), b'y\n')
 
 
+class FullDiskInCluster(Disk, unittest.TestCase):
+    def test_follower_leaves_isr_and_moves_to_another_disk(self):
+        """The lag limit is an hour, so only the detection of the full disk lets the producer continue."""
+        self.mount_tmpfs()
+        servers = cluster_fixture.Cluster(2, 'replica.lag.time.max.ms=3600000')
+        self.addCleanup(servers.close)
+        leader, follower = servers.brokers
+        follower.more_dirs = [self.data]
+        servers.start()
+        lines = (b'x' * 999 + b'\n') * 1000
+        conn, admin = self.enterContext(kafka_client.Conn(leader.address)), self.enterContext(kafka_client.Conn(follower.address))
+        self.assertEqual(conn.create_topic('n', 2, 2), 0)
+        partition = next(number for number, row in servers.wait_in_sync('n', 2).items() if row['leader'] == 1)
+
+        def produce():
+            leader.kcat('-P', '-t', 'n', '-p', str(partition), '-X', 'acks=all', '-X', 'enable.idempotence=true', data=lines)
+
+        def move(path):
+            self.assertEqual(admin.move_replica('n', partition, path), 0)
+
+        def await_isr(size):
+            cluster_fixture.wait_for('an ISR of %d' % size, lambda: len(conn.in_sync('n', partition)) == size)
+
+        move(self.data)
+        produce()
+        cluster_fixture.wait_for('the move', lambda: os.path.isdir('%s/n-%d' % (self.data, partition)))
+        for remedy in (lambda: os.unlink(self.filler), lambda: move(follower.data)):
+            self.fill(leave=0)
+            produce()
+            await_isr(1)
+            produce()
+            remedy()
+            await_isr(2)
+        self.assertEqual(leader.log().count('broker 2 has a full disk'), 2)
+
+        # A move that does not fit is abandoned before it fills the destination.
+        os.unlink(self.filler)
+        cluster_fixture.wait_for('the removal of the old files', lambda: not any(name.endswith('-delete') for name in os.listdir(self.data)))
+        self.fill(leave=10 << 20)
+        cluster_fixture.wait_for('an accepted move', lambda: admin.move_replica('n', partition, self.data) == 0)
+        follower.wait_log('cannot move from')
+        produce()
+        segments = []
+        for broker in servers.brokers:
+            with open('%s/n-%d/%020d.log' % (broker.data, partition, 0), 'rb') as file:
+                segments.append(file.read())
+        self.assertTrue(segments[0] == segments[1] and len(segments[0]) > 6 * len(lines))
+
+
 if __name__ == '__main__':
     cluster_fixture.need('kcat', 'unshare', 'mount')
     in_namespace()

@@ -126,7 +126,7 @@ HAVE_JAVA=
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
+        for name in java-client kafka-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
         return
     fi
     download_kafka_jars || { FAILED=$((FAILED + 1)); return; }
@@ -163,6 +163,7 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try reassignment python3 -B $HERE/reassignment.py
     [ -z "$HAVE_JAVA" ] || try voter-changes python3 -B $HERE/voter_changes.py
     [ -z "$HAVE_JAVA" ] || try replication-throttle python3 -B $HERE/replication_throttle.py
+    [ -z "$HAVE_JAVA" ] || [ ! -x "$CACHE/python/bin/python" ] || try log-dir-moves "$CACHE/python/bin/python" -B $HERE/log_dir_moves.py
     [ ! -x "$CACHE/python/bin/python" ] || clients+=(python)
     [ ! -x "$CACHE/go/bin/failover_client" ] || clients+=(go)
     [ -z "$HAVE_JAVA" ] || clients+=(java)

@@ -10,7 +10,7 @@ program(sim
     workloads/rebalancer.c workloads/rebalancer_classic.c checkers/partition_ownership.c
     workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c
     workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c
-    workloads/group_member.c
+    workloads/group_member.c workloads/log_dir_move.c checkers/full_follower.c
   USES metadata_inspect server config client simenv wire env base)
 
 add_test(NAME sim_short COMMAND sim --seed 1 --count 15)
@@ -18,5 +18,6 @@ add_test(NAME sim_quorum_short COMMAND sim --quorum --seed 1 --count 50)
 add_test(NAME sim_determinism COMMAND sim --seed 1001 --count 8 --twice)
 add_test(NAME sim_seeds COMMAND sim --seed 16 --count 65)
 add_test(NAME sim_quorum COMMAND sim --quorum --seed 51 --count 200)
-set_tests_properties(sim_short sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
+add_test(NAME sim_full_follower COMMAND sim --full-follower --servers 3 --seed 1 --count 3)
+set_tests_properties(sim_short sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
 set_tests_properties(sim_seeds sim_quorum PROPERTIES TIMEOUT 900 LABELS slow COST 100)

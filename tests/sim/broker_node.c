@@ -143,7 +143,13 @@ void server_configure(struct server *server, const char *voters)
     server->settings = broker_settings_new();
     set_number(server, "node.id", server->id);
     set(server, "log.dirs",
-        random_chance(run, 25) ? SERVER_METADATA_DIR ",/data/b" : SERVER_METADATA_DIR);
+        run->dir_moves || random_chance(run, 25) ? SERVER_METADATA_DIR ",/data/b"
+                                                 : SERVER_METADATA_DIR);
+    if (run->dir_moves && random_chance(run, 60)) {
+        /* Slow moves overlap with more truncations and faults. */
+        set_number(server, "replica.alter.log.dirs.io.max.bytes.per.second",
+                   8000 + random_below(run, 30000));
+    }
     if (run->server_count > 1) {
         set_quorum(server, voters);
     } else {

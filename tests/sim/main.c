@@ -20,6 +20,8 @@ struct arguments {
     bool verbose;
     bool twice;
     bool transactions;
+    bool dir_moves;
+    bool full_follower;
     bool stop;
     bool phases;
     /* If nonzero, inject only cluster-wide power failures, at least this many. */
@@ -72,6 +74,8 @@ static int usage(void)
           "  --blackouts N  inject only cluster-wide power failures, and stop after N\n"
           "  --acked N      with --blackouts, also require N acknowledged records\n"
           "  --transactions run transactions with every seed (default: every third)\n"
+          "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
+          "  --full-follower fill one disk, and inject no other fault\n"
           "  --stop         stop at the first failing seed\n",
           stderr);
     return 2;
@@ -100,6 +104,14 @@ static bool parse(int argc, char **argv, struct arguments *a)
         }
         if (strcmp(argv[i], "--twice") == 0) {
             a->twice = true;
+            continue;
+        }
+        if (strcmp(argv[i], "--dir-moves") == 0) {
+            a->dir_moves = true;
+            continue;
+        }
+        if (strcmp(argv[i], "--full-follower") == 0) {
+            a->full_follower = true;
             continue;
         }
         if (strcmp(argv[i], "--transactions") == 0) {
@@ -153,6 +165,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     for (int i = 0; i < FAULTS; i++) {
         printf(" %s %llu", fault_name((enum fault)i), (unsigned long long)t->faults[i]);
     }
+    printf("; %llu log directory moves", (unsigned long long)t->dir_moves);
     printf("; %llu transactions, %llu acknowledged as committed, %llu fenced producers\n",
            (unsigned long long)t->txns, (unsigned long long)t->txn_commits,
            (unsigned long long)t->txn_fenced);
@@ -167,6 +180,8 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.blackouts = a->blackouts > 0;
     options.sink = a->verbose ? print_line : NULL;
     options.transactions = a->transactions;
+    options.dir_moves = a->dir_moves;
+    options.full_follower = a->full_follower;
     snprintf(abort_message, sizeof abort_message, "seed %llu FAILED: the simulator aborted\n",
              (unsigned long long)seed);
     simulation_run(&options, stats, &result);

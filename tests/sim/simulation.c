@@ -9,7 +9,7 @@
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
  * because consumers may have to reread many tiny segments from a slow replica. */
 enum { RECOVERY_TIMEOUT_MS = 180000, LAST_CRASH_PERCENT = 50, CONVERGENCE_CHECK_US = 20000 };
-enum { TRANSACTIONS_EVERY_SEEDS = 3 };
+enum { TRANSACTIONS_EVERY_SEEDS = 3, DIR_MOVES_EVERY_SEEDS = 5 };
 
 int64_t random_below(struct simulation *run, int64_t bound)
 {
@@ -124,7 +124,7 @@ static void choose_config(struct simulation *run)
     config->election_ms = 200 + random_below(run, 800);
     config->quorum_fetch_ms = 2 * config->election_ms;
     config->session_ms = 1000 + random_below(run, 4000);
-    config->lag_ms = 1000 + random_below(run, 5000);
+    config->lag_ms = run->full_follower ? 30000 : 1000 + random_below(run, 5000);
     config->min_insync = random_chance(run, 75) ? 2 : 1;
     choose_snapshots(run);
     run->racks = random_chance(run, 50) ? 0 : 1 + (int)random_below(run, 3);
@@ -214,6 +214,9 @@ static void make_actors(struct simulation *run)
     if (run->broker_count > 1 && random_chance(run, 50)) {
         add(run, unclean_election_new(run));
     }
+    if (run->dir_moves) {
+        add(run, dir_move_workload_new(run));
+    }
     if (run->transactions != NULL) {
         add_transaction_actors(run);
     } else if (random_chance(run, 75)) {
@@ -233,6 +236,9 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     *run = (struct simulation){
         .seed = options->seed, .max_events = options->max_events, .stats = stats};
     run->blackouts = options->blackouts;
+    run->full_follower = options->full_follower;
+    run->dir_moves =
+        !options->quorum && (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
     run->sim = sim_new(&sim);
     run->rng = sim_rng(run->sim);
     run->history = client_history_new(&run->status);
@@ -361,9 +367,13 @@ static void crash_all(struct simulation *run)
 
 static void run_phases(struct simulation *run)
 {
-    faults_begin(run);
-    int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
-    sim_run_until(run->sim, check_invariants, run, 2000 + random_below(run, max_ms), 0);
+    if (run->full_follower) {
+        full_follower_run(run, check_invariants);
+    } else {
+        faults_begin(run);
+        int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
+        sim_run_until(run->sim, check_invariants, run, 2000 + random_below(run, max_ms), 0);
+    }
     if (failed(run)) {
         return;
     }

@@ -75,6 +75,10 @@ void server_stop(struct server *server);
 /* Crashes the machine, which restarts with empty disks. */
 void server_wipe(struct server *server);
 void server_free(struct server *server);
+struct replica;
+/* Returns the log directory that has the replica's files. At the end of a move, the files are
+ * renamed shortly before the broker updates replica_dir(). */
+const char *server_replica_dir(const struct server *server, const struct replica *replica);
 
 struct actor;
 
@@ -120,6 +124,7 @@ struct actor *admin_new(struct simulation *run);
 struct actor *preferred_election_new(struct simulation *run);
 struct actor *reassignment_workload_new(struct simulation *run);
 struct actor *min_isr_workload_new(struct simulation *run);
+struct actor *dir_move_workload_new(struct simulation *run);
 struct actor *unclean_election_new(struct simulation *run);
 
 struct topic_plan {
@@ -185,11 +190,13 @@ struct simulation {
     struct run_stats *stats;
     struct server servers[SERVERS_MAX];
     int server_count;
-    int broker_count; /* The first broker_count servers are brokers. */
-    int replicas;     /* Replication factor of most topics. */
-    int racks;        /* Number of racks; 0 leaves broker.rack unset. */
-    bool quorum_only; /* Run controllers only, without brokers or clients. */
-    bool blackouts;   /* Inject only cluster-wide power failures. */
+    int broker_count;   /* The first broker_count servers are brokers. */
+    int replicas;       /* Replication factor of most topics. */
+    int racks;          /* Number of racks; 0 leaves broker.rack unset. */
+    bool quorum_only;   /* Run controllers only, without brokers or clients. */
+    bool blackouts;     /* Inject only cluster-wide power failures. */
+    bool dir_moves;     /* Every broker has two log directories, and replicas move between them. */
+    bool full_follower; /* The only fault is one full disk. */
     struct cluster_config config;
     struct snapshot_config snapshots;
     struct checker *checker;
@@ -240,6 +247,8 @@ struct simulation_options {
     uint64_t max_events;                       /* Stop after this many events; 0 for never. */
     uint64_t servers;                          /* Cluster size; 0 picks one at random. */
     bool transactions;                         /* Run transactions with every seed. */
+    bool dir_moves;                            /* Move replicas with every seed. */
+    bool full_follower;                        /* The only fault is one full disk. */
     bool quorum;                               /* Run controllers only and fail their leaders. */
     bool blackouts;                            /* Inject only cluster-wide power failures. */
     void (*sink)(void *ctx, const char *line); /* Receives the event trace; may be NULL. */
@@ -264,6 +273,9 @@ void count_fault(struct simulation *run, enum fault fault);
 const char *fault_name(enum fault fault);
 /* Prints fault counts by phase. Returns false if a possible combination never occurred. */
 bool phase_report(const struct run_stats *t);
+
+/* Runs the fault phase of --full-follower, and calls `check_invariants` after every event. */
+void full_follower_run(struct simulation *run, bool (*check_invariants)(void *run));
 
 void faults_begin(struct simulation *run);
 /* With some probability, schedules a power failure within the next few milliseconds. Workloads call

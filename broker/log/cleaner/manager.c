@@ -55,8 +55,9 @@ static double dirty_ratio(const struct cleanable_range *d)
 static bool may_be_cleaned(const struct log *log)
 {
     return log->state == LOG_OPEN && !log->failed && !log_is_truncating(log) &&
-           log->config->compacted && log->producers_loaded &&
-           log->activity->retention.checkpoint == 0 && log->activity->cleaning.compaction == NULL;
+           (log->move == NULL || !log->move->suspends_cleaning) && log->config->compacted &&
+           log->producers_loaded && log->activity->retention.checkpoint == 0 &&
+           log->activity->cleaning.compaction == NULL;
 }
 
 static bool swap_blocks_reads(const struct log *log)
@@ -66,6 +67,10 @@ static bool swap_blocks_reads(const struct log *log)
 
 bool cleaner_delay_read(struct task *task, const struct segment *segment)
 {
+    if (log_is_paused(task->log)) {
+        list_push(&task->log->move->delayed_reads, &task->delay_node);
+        return true;
+    }
     bool delayed = swap_blocks_reads(task->log) && segment->busy && segment->flushed;
     if (delayed) {
         list_push(&task->dir->cleaner.delayed_reads, &task->delay_node);

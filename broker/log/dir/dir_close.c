@@ -1,4 +1,5 @@
 /* Closes a log directory: writes the checkpoints and the clean shutdown marker, then unlocks it. */
+#include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "common/base/assert.h"
 
@@ -125,6 +126,7 @@ void log_dir_free(struct log_dir *dir)
     env_post_cancel(dir->env, &dir->close.post);
     env_post_cancel(dir->env, &dir->cleaner.resume_post);
     dir_drop_deletions(dir);
+    remnants_free(&dir->remnants);
     env_tasks_free(&dir->tasks);
     sync_group_fini(&dir->partition_creator);
     sync_group_fini(&dir->epoch_writer);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "common/base/assert.h"
 
@@ -29,6 +30,7 @@ struct open_task {
     struct open_entry *entries;
     size_t entry_count;
     size_t entry_capacity;
+    struct list remnants;
     char **deletions;
     size_t deletion_count;
     size_t deletion_capacity;
@@ -52,6 +54,7 @@ static void open_release(struct task *task)
         mem_free(t->deletions[i]);
     }
     mem_free(t->deletions);
+    remnants_free(&t->remnants);
     bytes_free(&t->content);
 }
 
@@ -114,7 +117,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     char topic[LOG_NAME_MAX];
     int32_t partition = 0;
     size_t length = strlen(name);
-    if (!is_dir || length >= LOG_NAME_MAX) {
+    struct uuid unknown_id = uuid_zero();
+    if (!is_dir || length >= LOG_NAME_MAX || remnants_add(&t->remnants, name, &unknown_id)) {
         return;
     }
     if (length > 7 && strcmp(name + length - 7, "-delete") == 0) {
@@ -263,7 +267,7 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
         }
         mem_free(path);
     }
-    return e;
+    return e == ERR_NONE ? remnants_load(&t->remnants, fs, t->task.path, &t->task.text) : e;
 }
 
 static enum err lock_directory(struct open_task *t, struct env_fs *fs)
@@ -377,10 +381,11 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
     HASH_ITER(hh, dir->entries, entry, next)
     {
         if (!entry->on_disk) {
-            /* The partition is checkpointed but has no directory. It was deleted just before a
-             * crash or removed by hand, so acknowledged records may be missing. */
+            /* The partition is checkpointed but has no directory. Unless it was being moved, it was
+             * deleted just before a crash or by hand, so acknowledged records may be missing. */
+            bool moved = remnants_contain(&dir->remnants, entry->topic, entry->partition);
             t->found.intact_broker_epoch =
-                entry->high_watermark > 0 ? -1 : t->found.intact_broker_epoch;
+                entry->high_watermark > 0 && !moved ? -1 : t->found.intact_broker_epoch;
             dir_entry_drop(dir, entry);
             all_present = false;
         }
@@ -412,6 +417,7 @@ static void open_finished(struct task *task)
         }
         dir->meta = t->found.meta;
         dir_record_space(dir, t->free_bytes, t->total_bytes);
+        list_splice(&dir->remnants, &t->remnants);
         add_entries(dir, t);
         dir->ready = true;
         for (size_t i = 0; i < t->deletion_count; i++) {
@@ -428,6 +434,7 @@ static void dir_submit_open(struct log_dir *dir)
 {
     static const struct task_ops task_ops = {open_run, open_finished, open_release};
     struct open_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
+    list_init(&task->remnants);
     task_submit(&task->task, dir->bulk_queue);
 }
 
@@ -458,6 +465,7 @@ struct log_dir *log_dir_open(struct env *env, const char *path,
     dir->files.limit = OPEN_FILES_DEFAULT;
     list_init(&dir->deletions);
     list_init(&dir->appends.spare_batches);
+    list_init(&dir->remnants);
     env_post_init(&dir->close.post, dir_close_step);
     list_init(&dir->opening.blocked);
     list_init(&dir->opening.waiting);

@@ -90,7 +90,7 @@ static bool needs_write(const struct log *log)
 {
     if (!log->created || !log->epoch_file.dirty ||
         log->activity->epoch_write.state == SYNC_RUNNING || log->failed || log_is_truncating(log) ||
-        log->dir->space.full || log->state != LOG_OPEN) {
+        log->dir->space.full || log_is_paused(log) || log->state != LOG_OPEN) {
         return false;
     }
     /* An epoch without records does not need to be written yet. */

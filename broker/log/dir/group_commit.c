@@ -199,7 +199,8 @@ static bool may_be_synced(const struct log *log)
 {
     bool steady = log->state == LOG_OPEN && !log_is_truncating(log);
     bool writable = log->state == LOG_OPEN || log->state == LOG_CLOSING;
-    return !log->failed && (steady || (writable && !list_empty(&log->activity->writer.batches)));
+    return !log->failed && !log_is_paused(log) &&
+           (steady || (writable && !list_empty(&log->activity->writer.batches)));
 }
 
 void group_commit_schedule(struct log *log)

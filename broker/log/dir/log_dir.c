@@ -142,7 +142,7 @@ bool log_dir_has_partition(const struct log_dir *dir, const char *topic, int32_t
 bool log_dir_name_in_use(const struct log_dir *dir, const char *topic, int32_t partition)
 {
     const struct dir_entry *entry = find(dir, topic, partition);
-    return entry != NULL && entry->log != NULL;
+    return entry != NULL && (entry->log != NULL || entry->moving_in);
 }
 
 int log_dir_partition_count(const struct log_dir *dir)

@@ -21,8 +21,9 @@ struct dir_entry {
     int32_t partition;
     struct uuid topic_id; /* from partition.metadata; zero if that is missing */
     bool on_disk;
-    bool renaming; /* the directory is being renamed and cannot be opened */
-    bool clean;    /* closed cleanly since it was last written */
+    bool renaming;  /* the directory is being renamed and cannot be opened */
+    bool moving_in; /* a move from another log directory has reserved the name */
+    bool clean;     /* closed cleanly since it was last written */
     /* The next three offsets are the values to checkpoint; -1 if unknown. */
     int64_t recovery_point;
     int64_t high_watermark;
@@ -193,6 +194,7 @@ struct log_dir {
     _Atomic bool shutting_down; /* recovery reads this on a worker thread */
     struct dir_entry *entries;  /* hash table of partitions, by name */
     struct list tasks;
+    struct list remnants;  /* directories left by moves (move_remnants.c) */
     struct list deletions; /* files waiting for file.delete.delay.ms */
     struct env_queue *checkpoint_queue;
     struct env_queue *bulk_queue; /* job queue for opening, renaming and deleting directories */
@@ -274,8 +276,8 @@ void cleaner_on_checkpoint(struct log_dir *dir);
 void cleaner_cancel(struct log *log);
 /* Frees the log's compaction immediately, without removing its temporary files. */
 void cleaner_discard(struct log *log);
-/* Delays a read if compaction is replacing `segment`, and returns true in that case. After the
- * replacement, the read task completes with ERR_CANCELLED so that the reader retries. */
+/* Delays a read if compaction is replacing `segment` or the log is paused, and returns true in that
+ * case. Afterwards, the read task completes with ERR_CANCELLED so that the reader retries. */
 bool cleaner_delay_read(struct task *task, const struct segment *segment);
 
 /* Caches `file` as the segment's open file and takes over the reference. */

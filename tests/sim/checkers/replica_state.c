@@ -214,7 +214,10 @@ static void check_replica(void *ctx, struct replica *replica)
     if (tracked->compacted) {
         check_epoch_cache(tracked, visit->server, replica_log(replica), cursor->next, high);
     }
-    tracked_log_verify(tracked, cursor, visit->server, log_dir_path(replica_dir(replica)), high);
+    if (cursor->next < high) {
+        tracked_log_verify(tracked, cursor, visit->server,
+                           server_replica_dir(visit->server, replica), high);
+    }
 }
 
 /* Checks that a partition's current leader never exposes a lower high watermark than earlier

@@ -271,7 +271,7 @@ static bool read_replica(const struct server *server, const struct image_topic *
     if (replica == NULL || replica_log(replica) == NULL) {
         return false;
     }
-    snprintf(path, sizeof path, "%s/%s-%d/%020d.log", log_dir_path(replica_dir(replica)),
+    snprintf(path, sizeof path, "%s/%s-%d/%020d.log", server_replica_dir(server, replica),
              topic->name, partition, 0);
     *data = NULL;
     *size = 0;

@@ -33,7 +33,6 @@ static void unsupported_values_are_rejected(void **state)
         {"listener.name.plaintext.plain.sasl.server.callback.handler.class", "hush"},
         {"create.topic.policy.class.name", "example.Policy"},
         {"alter.config.policy.class.name", "example.Policy"},
-        {"cordoned.log.dirs", "*"},
         {"remote.log.storage.system.enable", "true"},
     };
     struct broker_settings *bs = broker_settings_new();

@@ -28,11 +28,10 @@ void cluster_settings(void *ctx, const char *topic, struct replica_settings *out
     out->min_insync_replicas = 2;
 }
 
-static void throttle_rates(void *ctx, int64_t *leader, int64_t *follower)
+static void throttle_rates(void *ctx, struct throttle_rates *rates)
 {
     const struct node *node = ctx;
-    *leader = INT64_MAX;
-    *follower = node->cluster->follower_rate > 0 ? node->cluster->follower_rate : INT64_MAX;
+    rates->follower = node->cluster->follower_rate > 0 ? node->cluster->follower_rate : INT64_MAX;
 }
 
 static void start_replica_manager(struct node *node)

@@ -339,6 +339,9 @@ void cluster_request(struct inbound *inbound, int16_t api_key, int16_t version, 
     }
     if (api_key == WIRE_LIST_OFFSETS) {
         serve_list_offsets(inbound, version, correlation, &body);
+    } else if (api_key == WIRE_DESCRIBE_LOG_DIRS) {
+        struct describe_log_dirs_response no_dirs = {0};
+        cluster_respond(inbound, correlation, api_key, version, &no_dirs);
     } else {
         assert_int_equal(api_key, WIRE_ALTER_PARTITION);
         serve_alter(inbound, version, correlation, &body);

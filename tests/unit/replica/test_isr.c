@@ -18,6 +18,9 @@ struct isr_test {
 static void on_send(void *ctx, struct replica_call *call)
 {
     struct isr_test *test = ctx;
+    if (call->api_key == WIRE_DESCRIBE_LOG_DIRS) {
+        return; /* A stalled follower does not report its free space either. */
+    }
     assert_int_equal(call->api_key, WIRE_ALTER_PARTITION);
     assert_null(test->alter);
     test->alter = call;
@@ -26,6 +29,9 @@ static void on_send(void *ctx, struct replica_call *call)
 static void on_cancel(void *ctx, struct replica_call *call)
 {
     struct isr_test *test = ctx;
+    if (call->api_key == WIRE_DESCRIBE_LOG_DIRS) {
+        return;
+    }
     assert_ptr_equal(test->alter, call);
     test->alter = NULL;
 }

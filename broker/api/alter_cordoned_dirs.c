@@ -1,0 +1,127 @@
+/* Validates changes of cordoned.log.dirs (KIP-1066) before they reach the controller, which knows
+ * log directories only by ID. A broker accepts only its own paths. A controller accepts from a
+ * client only the paths that are cordoned already. One invalid value rejects the whole request. */
+#include <string.h>
+
+#include "broker/api/handlers.h"
+#include "broker/config/cordoned_dirs.h"
+
+#define KEY "cordoned.log.dirs"
+
+enum { SET = 0, APPEND = 2 };
+
+/* Splits a comma-separated list, and drops the spaces around its items. */
+static struct setting_list split(struct arena *arena, struct wire_str value)
+{
+    size_t size = value.size > 0 ? (size_t)value.size : 0;
+    const char **items = arena_array(arena, size + 1, sizeof *items);
+    struct setting_list list = {items, 0};
+    for (const char *at = size > 0 ? wire_str_dup(arena, value) : NULL; at != NULL;) {
+        at += strspn(at, " ");
+        size_t length = strcspn(at, ",");
+        const char *next = at[length] == ',' ? at + length + 1 : NULL;
+        while (length > 0 && at[length - 1] == ' ') {
+            length--;
+        }
+        items[list.count++] = arena_printf(arena, "%.*s", (int)length, at);
+        at = next;
+    }
+    return list;
+}
+
+static int16_t check_value(struct request *request, struct wire_str broker, struct wire_str value,
+                           bool appends, struct err_text *text)
+{
+    struct arena *arena = &request->arena;
+    /* The controller rejects a cluster-wide or oversized value. */
+    if (request->envelope != NULL || broker.size <= 0 || value.size <= 0 ||
+        value.size > INT16_MAX) {
+        return KAFKA_NONE;
+    }
+    const char *stored = image_config_value(request->api->image, IMAGE_RESOURCE_BROKER,
+                                            wire_str_dup(arena, broker), KEY);
+    if (stored != NULL && wire_str_is(value, stored)) {
+        return KAFKA_NONE;
+    }
+    if (stored != NULL && stored[0] != '\0' && appends) {
+        value = wire_str(arena_printf(arena, "%s,%.*s", stored, (int)value.size, value.data));
+    }
+    struct setting_list paths = split(arena, value);
+    bool on_controller = request->context.listener == API_CONTROLLER;
+    if (!on_controller && api_is_this_node(request, broker)) {
+        return cordoned_dirs_check(paths, request->api->settings->log_dirs, text) == ERR_NONE
+                   ? KAFKA_NONE
+                   : KAFKA_INVALID_REQUEST;
+    }
+    bool cordons_all = paths.count == 1 && strcmp(paths.items[0], "*") == 0;
+    if (on_controller && !cordons_all &&
+        cordoned_dirs_check(paths, split(arena, wire_str(stored)), text) == ERR_NONE) {
+        return KAFKA_NONE;
+    }
+    err_set(text, "only a broker itself can check its " KEY "; send the request to that broker");
+    return on_controller ? KAFKA_INVALID_CONFIG : KAFKA_INVALID_REQUEST;
+}
+
+/* Responds with one error for every resource. Both config APIs use the same field names. */
+#define REJECT_ALL(request, body, response, error, message)                                        \
+    do {                                                                                           \
+        struct wire_str reason = wire_str(arena_strdup(&(request)->arena, message));               \
+        API_ARRAY(request, (response)->responses, (body)->resources.count);                        \
+        for (int32_t n = 0; n < (body)->resources.count; n++) {                                    \
+            (response)->responses.items[n].resource_type =                                         \
+                (body)->resources.items[n].resource_type;                                          \
+            (response)->responses.items[n].resource_name =                                         \
+                (body)->resources.items[n].resource_name;                                          \
+            (response)->responses.items[n].error_code = error;                                     \
+            (response)->responses.items[n].error_message = reason;                                 \
+        }                                                                                          \
+        request_respond(request, response);                                                        \
+    } while (0)
+
+bool api_reject_invalid_cordon(struct request *request)
+{
+    const struct incremental_alter_configs_request *body = request->body;
+    struct err_text text = {""};
+    int16_t error = KAFKA_NONE;
+    for (int32_t i = 0; i < body->resources.count; i++) {
+        const struct incremental_alter_configs_request_resource *resource =
+            &body->resources.items[i];
+        for (int32_t k = 0; error == KAFKA_NONE && k < resource->configs.count; k++) {
+            int8_t operation = resource->configs.items[k].config_operation;
+            if (resource->resource_type == IMAGE_RESOURCE_BROKER &&
+                (operation == SET || operation == APPEND) &&
+                wire_str_is(resource->configs.items[k].name, KEY)) {
+                error = check_value(request, resource->resource_name,
+                                    resource->configs.items[k].value, operation == APPEND, &text);
+            }
+        }
+    }
+    if (error != KAFKA_NONE) {
+        struct incremental_alter_configs_response *response = api_response(request);
+        REJECT_ALL(request, body, response, error, text.text);
+    }
+    return error != KAFKA_NONE;
+}
+
+void api_alter_configs(struct request *request)
+{
+    const struct alter_configs_request *body = request->body;
+    struct err_text text = {""};
+    int16_t error = KAFKA_NONE;
+    for (int32_t i = 0; i < body->resources.count; i++) {
+        const struct alter_configs_request_resource *resource = &body->resources.items[i];
+        for (int32_t k = 0; error == KAFKA_NONE && k < resource->configs.count; k++) {
+            if (resource->resource_type == IMAGE_RESOURCE_BROKER &&
+                wire_str_is(resource->configs.items[k].name, KEY)) {
+                error = check_value(request, resource->resource_name,
+                                    resource->configs.items[k].value, false, &text);
+            }
+        }
+    }
+    if (error == KAFKA_NONE) {
+        api_controller_call(request);
+    } else {
+        struct alter_configs_response *response = api_response(request);
+        REJECT_ALL(request, body, response, error, text.text);
+    }
+}

@@ -1,0 +1,21 @@
+/* The directories that moves between log directories leave behind (enum log_remnant). Private to
+ * the log module. */
+#ifndef BROKER_LOG_DIR_MOVE_REMNANTS_H
+#define BROKER_LOG_DIR_MOVE_REMNANTS_H
+
+#include "broker/log/log_internal.h"
+#include "broker/log/move/log_move.h"
+
+/* Adds the directory `name` to `remnants` and returns true if it has the name of a remnant. */
+bool remnants_add(struct list *remnants, const char *name, const struct uuid *topic_id);
+/* Reads the topic IDs of the remnants that were found at startup. Worker threads only. */
+enum err remnants_load(struct list *remnants, struct env_fs *fs, const char *dir_path,
+                       struct err_text *text);
+bool remnants_contain(const struct list *remnants, const char *topic, int32_t partition);
+void remnants_free(struct list *remnants);
+/* Returns a new path for the old files of a log that has moved. The caller frees it. */
+char *remnant_source_path(const struct log_dir *dir, const char *topic, int32_t partition);
+/* Deletes a future or source directory in the background, or renames it to "-stray". */
+void remnant_remove(struct log_dir *dir, const char *path, bool keep_data);
+
+#endif

@@ -1,0 +1,497 @@
+/* Drives the move of an open log to another log directory.
+ *
+ * Happy path: create the future directory -> copy the segments, with compaction suspended -> pause
+ * the log's disk work and copy the rest -> checkpoint its offsets in the destination -> rename both
+ * directories -> continue in the destination. The log writes nothing between the last copy and the
+ * second rename, so after a crash every directory with the partition's name has all its records.
+ *
+ * Failure modes: segments that are truncated or deleted meanwhile are removed from the copy. If the
+ * destination fails or runs out of space, or a batch is corrupt, the copy is deleted and the log
+ * stays in the source. A log directory in which a rename has an unknown outcome goes offline. */
+#include <string.h>
+
+#include "broker/log/dir/move_remnants.h"
+#include "broker/log/move/move_files.h"
+#include "common/base/assert.h"
+
+enum { PAUSED_POLL_MS = 1, CREATION_POLL_MS = 100 };
+
+enum move_phase {
+    MOVE_CREATING,
+    MOVE_COPYING,
+    MOVE_DRAINING,      /* the log is paused, and the last batches are being copied */
+    MOVE_CHECKPOINTING, /* the copy is complete, and the destination's checkpoints are pending */
+};
+
+struct log_move {
+    struct log_move_hooks hooks;
+    struct log *log;
+    struct log_dir *destination;
+    const struct log_move_events *events;
+    void *ctx;
+    enum move_phase phase;
+    bool busy; /* a disk job is running */
+    bool cancelled;
+    bool caught_up;    /* the last job copied up to what was then the end of the log */
+    size_t copy_index; /* the element of files.copies that the running job works on */
+    struct move_files files;
+    struct dir_entry *entry; /* the partition's reserved entry in the destination, or NULL */
+    uint64_t checkpoint;     /* the destination's checkpoint write that includes `entry` */
+    struct env_queue *queue;
+    struct env_timer timer;
+};
+
+struct move_task {
+    struct task task;
+    struct log_move *move;
+    move_job *run;
+    void (*succeeded)(struct log_move *move);
+};
+
+void log_move_free(struct log_move *move)
+{
+    struct move_files *files = &move->files;
+    struct env *env = move->destination->env;
+    move->log->move = NULL;
+    list_remove(&move->hooks.delayed_reads);
+    env_timer_cancel(env, &move->timer);
+    env_post_cancel(env, &move->hooks.wake);
+    env_queue_close(env, move->queue);
+    mem_free(files->source);
+    mem_free(files->retired);
+    mem_free(files->staging);
+    mem_free(files->future);
+    mem_free(files->target);
+    mem_free(files->copies);
+    bytes_free(&files->epochs);
+    mem_free(move);
+}
+
+/* Restarts the disk work that was held back while the log was paused. */
+static void resume_log(struct log *log, struct list *delayed_reads)
+{
+    write_queue_schedule(log);
+    group_commit_schedule(log);
+    epoch_checkpoint_schedule(log);
+    struct list *node;
+    while ((node = list_pop(delayed_reads)) != NULL) {
+        task_cancel(CONTAINER_OF(node, struct task, delay_node));
+    }
+}
+
+static void end_move(struct log_move *move, enum err error, const struct err_text *text)
+{
+    struct log *log = move->log;
+    const struct log_move_events *events = move->events;
+    void *ctx = move->ctx;
+    struct list delayed_reads;
+    list_init(&delayed_reads);
+    list_splice(&delayed_reads, &move->hooks.delayed_reads);
+    log_move_free(move);
+    events->ended(ctx, error, text);
+    resume_log(log, &delayed_reads);
+    log_schedule_close_step(log);
+}
+
+static void abandon(struct log_move *move, enum err error, const struct err_text *text)
+{
+    struct log_dir *destination = move->destination;
+    if (move->files.target_exists) {
+        move->entry->moving_in = false; /* The next start chooses between the two directories. */
+        end_move(move, error, text);
+        return;
+    }
+    if (move->entry != NULL) {
+        dir_entry_drop(destination, move->entry);
+        dir_purge_checkpoints(destination);
+    }
+    if (move->phase == MOVE_CREATING) {
+        dir_remove_later(destination, move->files.staging, 0);
+    }
+    /* If the source has failed, the copy may be all that is left of the records. */
+    if (move->log->dir->failed && !move->cancelled) {
+        (void)remnants_add(&destination->remnants, strrchr(move->files.future, '/') + 1,
+                           &move->files.topic_id);
+    } else if (move->cancelled || move->log->state != LOG_CLOSING) {
+        remnant_remove(destination, move->files.future, false);
+    }
+    end_move(move, error, text);
+}
+
+/* Returns the reason why the move cannot go on, or ERR_NONE. */
+static enum err check_interrupted(const struct log_move *move, struct err_text *text)
+{
+    const struct log_dir *destination = move->destination;
+    if (move->cancelled || move->log->state != LOG_OPEN) {
+        err_set(text, "the move was cancelled");
+        return ERR_CANCELLED;
+    }
+    if (move->log->failed) {
+        err_set(text, "the replica is offline");
+        return ERR_IO;
+    }
+    if (destination->failed || destination->space.full) {
+        err_set(text, "%s is %s", destination->path, destination->failed ? "offline" : "full");
+        return destination->failed ? ERR_IO : ERR_NO_SPACE;
+    }
+    return ERR_NONE;
+}
+
+/* Returns true if truncation or retention explains why a segment could not be read. */
+static bool source_has_changed(const struct log_move *move, enum err error)
+{
+    return move->phase == MOVE_COPYING && (error == ERR_NOT_FOUND || error == ERR_CORRUPT) &&
+           (move->hooks.truncated_to != INT64_MAX ||
+            (error == ERR_NOT_FOUND && move->files.segment.base_offset < move->log->start));
+}
+
+static void job_run(struct task *task, struct env_fs *fs)
+{
+    struct move_task *t = CONTAINER_OF(task, struct move_task, task);
+    task->error = t->run(&t->move->files, fs, &task->text);
+}
+
+static void job_finished(struct task *task)
+{
+    struct move_task *t = CONTAINER_OF(task, struct move_task, task);
+    struct log_move *move = t->move;
+    bool source_failed = move->files.source_failed;
+    move->busy = false;
+    env_post(task->dir->env, &move->hooks.wake);
+    if (task->error == ERR_NONE) {
+        t->succeeded(move);
+    } else if (!source_failed || !source_has_changed(move, task->error)) {
+        /* As for a fetch, an error in reading the source does not take it offline. */
+        if (move->files.target_exists || (task->error == ERR_IO && !source_failed)) {
+            dir_fail(source_failed ? move->log->dir : move->destination, ERR_IO, &task->text);
+        }
+        abandon(move, task->error, &task->text);
+    }
+}
+
+static void submit(struct log_move *move, move_job *run, void (*succeeded)(struct log_move *move))
+{
+    static const struct task_ops task_ops = {job_run, job_finished, NULL};
+    struct move_task *task = task_new(sizeof *task, move->destination, NULL, &task_ops);
+    task->move = move;
+    task->run = run;
+    task->succeeded = succeeded;
+    move->busy = true;
+    move->files.source_failed = false;
+    move->files.epochs.size = 0;
+    epochs_format(&move->log->epochs, &move->files.epochs);
+    /* The directory's own queue creates the future directory only after an earlier one is gone. */
+    task_submit(&task->task,
+                move->phase == MOVE_CREATING ? move->destination->bulk_queue : move->queue);
+}
+
+static void on_created(struct log_move *move)
+{
+    move->phase = MOVE_COPYING;
+    move->events->copied(move->ctx, 0);
+}
+
+static void on_segment_removed(struct log_move *move)
+{
+    struct move_files *files = &move->files;
+    struct segment_copy *removed = &files->copies[move->copy_index];
+    files->copy_count--;
+    memmove(removed, removed + 1, (files->copy_count - move->copy_index) * sizeof *removed);
+    move->events->copied(move->ctx, 0);
+}
+
+static void on_segment_copied(struct log_move *move)
+{
+    struct move_files *files = &move->files;
+    if (move->copy_index == files->copy_count) {
+        *MEM_PUSH(files->copies, files->copy_count, files->copy_capacity) =
+            (struct segment_copy){0};
+    }
+    int64_t bytes = files->segment.bytes - files->copies[move->copy_index].bytes;
+    files->copies[move->copy_index] = files->segment;
+    move->caught_up = !files->segment_flushed && files->segment.bytes == files->segment_bytes;
+    move->events->copied(move->ctx, bytes);
+}
+
+/* Returns the index of a copied segment that truncation or retention has invalidated, or
+ * copy_count if there is none. Only the first or last one is returned, to avoid holes. */
+static size_t find_stale_copy(struct log_move *move)
+{
+    const struct log *log = move->log;
+    const struct move_files *files = &move->files;
+    size_t count = files->copy_count;
+    if (count > 0 && files->copies[count - 1].base_offset >= move->hooks.truncated_to) {
+        return count - 1;
+    }
+    move->hooks.truncated_to = INT64_MAX;
+    return count > 0 && files->copies[0].base_offset < log->segments[0]->base_offset ? 0 : count;
+}
+
+/* Starts the next job that makes the copy match the log's files. Returns false if it matches. */
+static bool submit_copy(struct log_move *move, int64_t max_bytes)
+{
+    const struct log *log = move->log;
+    struct move_files *files = &move->files;
+    move->copy_index = find_stale_copy(move);
+    if (move->copy_index < files->copy_count) {
+        files->segment = files->copies[move->copy_index];
+        submit(move, move_remove_segment, on_segment_removed);
+        return true;
+    }
+    for (size_t i = 0; i < log->segment_count && log->segments[i]->exists; i++) {
+        const struct segment *segment = log->segments[i];
+        struct segment_copy copy = {segment->base_offset, segment->base_offset, 0, false};
+        copy = i < files->copy_count ? files->copies[i] : copy;
+        ASSERT(copy.base_offset == segment->base_offset && copy.bytes <= segment->written);
+        if (i == files->copy_count || copy.bytes < segment->written ||
+            (segment->flushed && !copy.complete)) {
+            move->copy_index = i;
+            files->segment = copy;
+            files->segment_bytes = segment->written;
+            files->segment_flushed = segment->flushed;
+            files->max_bytes = max_bytes;
+            submit(move, move_copy_segment, on_segment_copied);
+            return true;
+        }
+    }
+    return false;
+}
+
+static int64_t size_of_batches(const struct list *batches)
+{
+    int64_t bytes = 0;
+    LIST_FOREACH(node, batches) {
+        bytes += (int64_t)CONTAINER_OF(node, struct pending_batch, node)->batch.size;
+    }
+    return bytes;
+}
+
+/* Makes the paused log use the destination's files, file cache and checkpoints. */
+static void switch_directory(struct log_move *move)
+{
+    struct log *log = move->log;
+    struct log_dir *source = log->dir;
+    int64_t unwritten_bytes = size_of_batches(&log->activity->writer.batches) +
+                              size_of_batches(&log->truncation.deferred);
+    source->appends.unwritten_bytes -= unwritten_bytes;
+    move->destination->appends.unwritten_bytes += unwritten_bytes;
+    log_close_queues(log);
+    list_remove(&log_activate(log)->writer.file_wait_node);
+    for (size_t i = 0; i < log->segment_count; i++) {
+        file_cache_evict(log->segments[i]);
+        log->segments[i]->dirty = false;
+        log->segments[i]->name_dirty = false;
+    }
+    move->entry->first_dirty_offset = log->entry->first_dirty_offset;
+    move->entry->moving_in = false;
+    move->entry->log = log;
+    dir_entry_drop(source, log->entry);
+    dir_purge_checkpoints(source);
+    log_change_dir(log, move->destination, move->entry);
+    /* A pending truncation or deletion now has to wait for the destination's checkpoints. */
+    log->truncation.checkpoint =
+        log_is_truncating(log) ? dir_request_checkpoint(log->dir, CHECKPOINT_ALL) : 0;
+    if (log->activity->retention.checkpoint != 0) {
+        log_activate(log)->retention.checkpoint =
+            dir_request_checkpoint(log->dir, CHECKPOINT_START);
+    }
+    log->epoch_file.dirty = true;
+    log->epoch_file.end_offset = 0;
+    log->durable = log->written;
+    log_activate(log)->events.durable = true;
+    log_notify_owner(log);
+}
+
+static void on_renamed(struct log_move *move)
+{
+    struct log *log = move->log;
+    struct log_dir *destination = move->destination;
+    if (log->failed) {
+        abandon(move, ERR_IO, log_error_text(log));
+        return;
+    }
+    bool added = remnants_add(&log->dir->remnants, strrchr(move->files.retired, '/') + 1,
+                              &move->files.topic_id);
+    ASSERT(added);
+    switch_directory(move);
+    if (destination->failed) {
+        log_fail(log, destination->error, &destination->text);
+    }
+    end_move(move, ERR_NONE, log_error_text(log));
+}
+
+/* Recovery needs the log start offset, and must know which offset gaps come from compaction, so the
+ * destination checkpoints the partition before the rename. */
+static void on_copy_complete(struct log_move *move)
+{
+    move->entry->on_disk = true;
+    move->checkpoint = dir_request_checkpoint(move->destination, CHECKPOINT_ALL);
+}
+
+static void complete_copy(struct log_move *move)
+{
+    struct dir_entry *current = move->log->entry;
+    struct dir_entry *entry =
+        dir_find_or_add_entry(move->destination, current->topic, current->partition);
+    if (entry->on_disk || entry->log != NULL || entry->moving_in) {
+        struct err_text text;
+        err_set(&text, "%s already exists", move->files.target);
+        abandon(move, ERR_EXISTS, &text);
+        return;
+    }
+    dir_entry_refresh(current);
+    dir_entry_reset(entry);
+    entry->moving_in = true;
+    entry->topic_id = move->files.topic_id;
+    entry->recovery_point = current->recovery_point;
+    entry->high_watermark = current->high_watermark;
+    entry->start = current->start;
+    entry->first_dirty_offset = current->first_dirty_offset;
+    move->entry = entry;
+    move->phase = MOVE_CHECKPOINTING;
+    submit(move, move_copy_remaining_files, on_copy_complete);
+}
+
+static void pause_log(struct log_move *move)
+{
+    move->phase = MOVE_DRAINING;
+    move->hooks.paused = true;
+    group_commit_cancel(move->log);
+    sync_group_leave(&log_activate(move->log)->writer.sync);
+    sync_group_leave(&log_activate(move->log)->epoch_write);
+    env_post(move->destination->env, &move->hooks.wake);
+}
+
+static void drain(struct log_move *move)
+{
+    struct log *log = move->log;
+    if (log_is_truncating(log)) {
+        move->phase = MOVE_COPYING;
+        move->hooks.paused = false;
+        move->caught_up = false;
+        resume_log(log, &move->hooks.delayed_reads);
+    } else if (log_has_running_job(log)) {
+        env_timer_after(log->dir->env, &move->timer, PAUSED_POLL_MS);
+    } else if (!submit_copy(move, LOG_MOVE_STEP_MAX_BYTES)) {
+        complete_copy(move);
+    }
+}
+
+static void advance(struct env_post *post)
+{
+    struct log_move *move = CONTAINER_OF(post, struct log_move, hooks.wake);
+    struct env *env = move->destination->env;
+    struct err_text text;
+    if (move->busy) {
+        return;
+    }
+    enum err error = check_interrupted(move, &text);
+    if (error != ERR_NONE) {
+        abandon(move, error, &text);
+        return;
+    }
+    switch (move->phase) {
+    case MOVE_CREATING:
+        /* A future directory without a source would look like a lost log at the next start. */
+        if (partition_ensure_created(move->log)) {
+            submit(move, move_create_future, on_created);
+        } else {
+            env_timer_after(env, &move->timer, CREATION_POLL_MS);
+        }
+        break;
+    case MOVE_COPYING:
+        if (move->caught_up &&
+            log_bytes(move->log) - log_move_copied_bytes(move) <= LOG_MOVE_STEP_MAX_BYTES) {
+            pause_log(move);
+        }
+        break;
+    case MOVE_DRAINING:
+        drain(move);
+        break;
+    case MOVE_CHECKPOINTING:
+        if (move->destination->checkpoints.completed >= move->checkpoint) {
+            submit(move, move_rename_directories, on_renamed);
+        } else {
+            env_timer_after(env, &move->timer, PAUSED_POLL_MS);
+        }
+        break;
+    }
+}
+
+static void on_timer(struct env_timer *timer)
+{
+    advance(&CONTAINER_OF(timer, struct log_move, timer)->hooks.wake);
+}
+
+bool log_move_continue(struct log_move *move, int64_t max_bytes)
+{
+    struct log *log = move->log;
+    struct err_text text;
+    if (move->busy || move->phase != MOVE_COPYING) {
+        return move->phase != MOVE_CREATING;
+    }
+    if (check_interrupted(move, &text) != ERR_NONE) {
+        env_post(log->dir->env, &move->hooks.wake);
+        return false;
+    }
+    move->hooks.suspends_cleaning = true;
+    cleaner_cancel(log);
+    if (log_is_truncating(log) || log_is_swapping(log)) {
+        return false;
+    }
+    move->caught_up = false;
+    if (!submit_copy(move, max_bytes)) {
+        pause_log(move);
+    }
+    return true;
+}
+
+struct log_move *log_move_start(struct log *log, struct log_dir *destination,
+                                const struct log_move_events *events, void *ctx)
+{
+    const char *topic = log->entry->topic;
+    int32_t partition = log->entry->partition;
+    ASSERT(log->state == LOG_OPEN && log->move == NULL && destination != log->dir);
+    struct log_move *move = mem_zalloc(sizeof *move);
+    move->log = log;
+    move->destination = destination;
+    move->events = events;
+    move->ctx = ctx;
+    move->files = (struct move_files){.source_dir = log->dir->path,
+                                      .destination_dir = destination->path,
+                                      .source = path_join(log->dir->path, log->entry->name),
+                                      .target = path_join(destination->path, log->entry->name),
+                                      .topic_id = log->entry->topic_id};
+    move->files.retired = remnant_source_path(log->dir, topic, partition);
+    move->files.staging = dir_unique_path(destination, topic, partition, "-delete");
+    move->files.future = dir_unique_path(destination, topic, partition, "-future");
+    move->queue = env_disk_queue_open(destination->env, ENV_WORKER_BULK, destination->path);
+    move->timer.fire = on_timer;
+    move->hooks.truncated_to = INT64_MAX;
+    list_init(&move->hooks.delayed_reads);
+    env_post_init(&move->hooks.wake, advance);
+    env_post(destination->env, &move->hooks.wake);
+    log->move = &move->hooks;
+    return move;
+}
+
+void log_move_cancel(struct log_move *move)
+{
+    move->cancelled = true;
+    env_post(move->destination->env, &move->hooks.wake);
+}
+
+int64_t log_move_copied_bytes(const struct log_move *move)
+{
+    int64_t bytes = 0;
+    for (size_t i = 0; i < move->files.copy_count; i++) {
+        bytes += move->files.copies[i].bytes;
+    }
+    return bytes;
+}
+
+int64_t log_move_end_offset(const struct log_move *move)
+{
+    const struct move_files *files = &move->files;
+    return files->copy_count > 0 ? files->copies[files->copy_count - 1].end_offset : 0;
+}

@@ -1,0 +1,222 @@
+/* Copies a log's files to its future directory, and renames the directories.
+ *
+ * Segments are copied in order and synced one by one, and a segment's offset index comes last. The
+ * future directory is therefore always a log without holes that Kafka can recover and continue. */
+#include "broker/log/move/move_files.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/log/dir/log_dir.h"
+#include "common/base/mem.h"
+
+enum { COMPANION_LIMIT_BYTES = 1 << 30 };
+
+/* The files that accompany a segment's .log file. */
+static const char *const companion_suffixes[] = {".snapshot", ".txnindex", ".timeindex", ".index",
+                                                 NULL};
+
+static enum err from_source(struct move_files *files, enum err error)
+{
+    files->source_failed = error != ERR_NONE;
+    return error;
+}
+
+enum err move_create_future(struct move_files *files, struct env_fs *fs, struct err_text *text)
+{
+    struct bytes content = {0};
+    partition_metadata_format(&files->topic_id, &content);
+    enum err e = env_fs_mkdir(fs, files->staging, text);
+    if (e == ERR_NONE) {
+        e = file_replace_in(fs, files->staging, "partition.metadata", &content, text);
+    }
+    if (e == ERR_NONE) {
+        e = env_fs_rename(fs, files->staging, files->future, text);
+    }
+    bytes_free(&content);
+    return e == ERR_NONE ? env_fs_sync_dir(fs, files->destination_dir, text) : e;
+}
+
+static enum err read_batches(struct move_files *files, struct env_fs *fs, struct bytes *out,
+                             struct err_text *text)
+{
+    struct segment_copy *segment = &files->segment;
+    struct env_file *file = NULL;
+    enum err e = segment_open_file(fs, files->source, segment->base_offset, ".log", ENV_OPEN_READ,
+                                   &file, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    struct batch_scanner scanner;
+    batch_scanner_init(&scanner, fs, file, segment->bytes, files->segment_bytes);
+    while (e == ERR_NONE && scanner.at < files->segment_bytes &&
+           (out->size == 0 || (int64_t)out->size < files->max_bytes)) {
+        struct scanned_batch found;
+        e = batch_scanner_next(&scanner, true, &found, text);
+        if (e == ERR_NONE) {
+            bytes_append(out, found.bytes, found.batch.size);
+            segment->end_offset = batch_next_offset(&found.batch);
+        } else {
+            err_wrap(text, "cannot read %s/%020lld.log at offset %lld", files->source,
+                     (long long)segment->base_offset, (long long)segment->end_offset);
+        }
+    }
+    batch_scanner_free(&scanner);
+    env_file_unref(file);
+    return e;
+}
+
+/* The copy leaves twice the reserved space, so that the destination's own logs keep working. */
+static enum err check_free_space(const struct move_files *files, struct env_fs *fs, size_t bytes,
+                                 struct err_text *text)
+{
+    int64_t free_bytes = 0;
+    int64_t total_bytes = 0;
+    enum err e = env_fs_space(fs, files->destination_dir, &free_bytes, &total_bytes, text);
+    if (e == ERR_NONE && total_bytes > 0 &&
+        free_bytes - (int64_t)bytes < 2 * log_reserved_bytes(total_bytes)) {
+        err_set(text, "%s has only %lld bytes free", files->destination_dir, (long long)free_bytes);
+        return ERR_NO_SPACE;
+    }
+    return e;
+}
+
+static enum err write_batches(struct move_files *files, struct env_fs *fs,
+                              const struct bytes *batches, struct err_text *text)
+{
+    struct segment_copy *segment = &files->segment;
+    struct env_file *file = NULL;
+    bool creates = segment->bytes == 0;
+    enum err e = segment_open_file(fs, files->future, segment->base_offset, ".log",
+                                   ENV_OPEN_WRITE | (creates ? ENV_OPEN_CREATE : 0), &file, text);
+    if (e == ERR_NONE && batches->size > 0) {
+        struct env_iov iov = {.data = batches->data, .size = batches->size};
+        e = env_fs_write(fs, file, &iov, 1, segment->bytes, text);
+    }
+    if (e == ERR_NONE) {
+        e = segment_sync(fs, file, text);
+    }
+    env_file_unref(file);
+    segment->bytes += (int64_t)batches->size;
+    return e == ERR_NONE && creates ? env_fs_sync_dir(fs, files->future, text) : e;
+}
+
+/* Copies the indexes and the producer snapshot that are named after `offset`, if they exist. */
+static enum err copy_companions(struct move_files *files, struct env_fs *fs, int64_t offset,
+                                struct err_text *text)
+{
+    enum err e = ERR_NONE;
+    for (int i = 0; e == ERR_NONE && companion_suffixes[i] != NULL; i++) {
+        struct bytes content = {0};
+        char *from = segment_path(files->source, offset, companion_suffixes[i]);
+        char *to = segment_path(files->future, offset, companion_suffixes[i]);
+        e = env_fs_read_file(fs, from, COMPANION_LIMIT_BYTES, &content, text);
+        e = e == ERR_NONE ? file_put(fs, to, content.data, content.size, true, text)
+                          : from_source(files, e == ERR_NOT_FOUND ? ERR_NONE : e);
+        mem_free(from);
+        mem_free(to);
+        bytes_free(&content);
+    }
+    return e;
+}
+
+/* Writing the leader epochs also syncs the future directory. */
+static enum err write_epochs(struct move_files *files, struct env_fs *fs, struct err_text *text)
+{
+    return file_replace_in(fs, files->future, "leader-epoch-checkpoint", &files->epochs, text);
+}
+
+enum err move_copy_segment(struct move_files *files, struct env_fs *fs, struct err_text *text)
+{
+    struct segment_copy *segment = &files->segment;
+    struct bytes batches = {0};
+    enum err e = from_source(files, read_batches(files, fs, &batches, text));
+    e = e == ERR_NONE ? check_free_space(files, fs, batches.size, text) : e;
+    e = e == ERR_NONE ? write_batches(files, fs, &batches, text) : e;
+    bytes_free(&batches);
+    segment->complete = files->segment_flushed && segment->bytes == files->segment_bytes;
+    if (e == ERR_NONE && segment->complete) {
+        e = copy_companions(files, fs, segment->base_offset, text);
+        e = e == ERR_NONE ? write_epochs(files, fs, text) : e;
+    }
+    return e;
+}
+
+enum err move_remove_segment(struct move_files *files, struct env_fs *fs, struct err_text *text)
+{
+    enum err e = ERR_NONE;
+    for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
+        e = segment_remove_file(fs, files->future, files->segment.base_offset, segment_suffixes[i],
+                                text);
+    }
+    return e == ERR_NONE ? env_fs_sync_dir(fs, files->future, text) : e;
+}
+
+struct offsets {
+    int64_t *items;
+    size_t count;
+    size_t capacity;
+};
+
+/* Collects the distinct offsets in the names of companion files, which are listed in order. */
+static void add_companion_offset(void *ctx, const char *name, bool is_dir)
+{
+    struct offsets *offsets = ctx;
+    int64_t offset = 0;
+    for (int i = 0; !is_dir && companion_suffixes[i] != NULL; i++) {
+        if (segment_name_parse(name, companion_suffixes[i], &offset) &&
+            (offsets->count == 0 || offsets->items[offsets->count - 1] != offset)) {
+            *MEM_PUSH(offsets->items, offsets->count, offsets->capacity) = offset;
+        }
+    }
+}
+
+enum err move_copy_remaining_files(struct move_files *files, struct env_fs *fs,
+                                   struct err_text *text)
+{
+    struct offsets offsets = {0};
+    enum err e =
+        from_source(files, env_fs_list(fs, files->source, add_companion_offset, &offsets, text));
+    size_t at = 0;
+    for (size_t i = 0; e == ERR_NONE && i < offsets.count; i++) {
+        int64_t offset = offsets.items[i];
+        while (at < files->copy_count && files->copies[at].base_offset < offset) {
+            at++;
+        }
+        if (at == files->copy_count || files->copies[at].base_offset != offset ||
+            !files->copies[at].complete) {
+            e = copy_companions(files, fs, offset, text);
+        }
+    }
+    mem_free(offsets.items);
+    return e == ERR_NONE ? write_epochs(files, fs, text) : e;
+}
+
+/* Renames the copy back or removes it, because the source is too full even for a rename. */
+static enum err revert_target(struct move_files *files, struct env_fs *fs, struct err_text *text)
+{
+    enum err e = env_fs_rename(fs, files->target, files->future, text);
+    if (e == ERR_NO_SPACE) {
+        e = dir_remove_tree(fs, files->target, true, text);
+    }
+    e = e == ERR_NONE ? env_fs_sync_dir(fs, files->destination_dir, text) : e;
+    files->target_exists = e != ERR_NONE;
+    return e == ERR_NONE ? from_source(files, ERR_NO_SPACE) : e;
+}
+
+/* A crash between the renames leaves two equal logs. In the opposite order it would leave none, and
+ * Kafka would start the replica empty. */
+enum err move_rename_directories(struct move_files *files, struct env_fs *fs, struct err_text *text)
+{
+    enum err e = env_fs_rename(fs, files->future, files->target, text);
+    files->target_exists = e != ERR_NO_SPACE;
+    e = e == ERR_NONE ? env_fs_sync_dir(fs, files->destination_dir, text) : e;
+    if (e != ERR_NONE) {
+        return e;
+    }
+    e = env_fs_rename(fs, files->source, files->retired, text);
+    if (e == ERR_NO_SPACE) {
+        return revert_target(files, fs, text);
+    }
+    return from_source(files, e == ERR_NONE ? env_fs_sync_dir(fs, files->source_dir, text) : e);
+}
