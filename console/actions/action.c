@@ -45,6 +45,7 @@ const struct action_ops *action_ops_of(const struct action *a)
         [ACTION_TOPIC_REPLICAS] = &action_topic_replicas,
         [ACTION_ABORT_TRANSACTION] = &action_abort_transaction,
         [ACTION_UNCLEAN] = &action_unclean,
+        [ACTION_MOVE_DIR] = &action_move_dir,
         [ACTION_THROTTLE] = &action_throttle,
     };
     ASSERT(a->spec.id < sizeof table / sizeof *table && table[a->spec.id] != NULL);
@@ -159,7 +160,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         err_set(text, "action %s was run on another cluster (%s)", entry->id, entry->cluster_id);
         return false;
     }
-    if (entry != NULL && a->spec.id != ACTION_REPLAY &&
+    if (entry != NULL && a->spec.id != ACTION_REPLAY && a->spec.id != ACTION_MOVE_DIR &&
         journal_entry_has_recreated_topic(entry, m)) {
         err_set(text, "action %s changed a topic that has since been deleted and recreated",
                 entry->id);
@@ -192,6 +193,8 @@ static void update_estimate(struct action *a, const struct model *m)
 {
     if (a->plan.copies_data && a->state != ACTION_CLOSED) {
         throttle_observe(a, m);
+        copy_progress_update(a, m);
+    } else if (a->spec.id == ACTION_MOVE_DIR && a->state != ACTION_CLOSED) {
         copy_progress_update(a, m);
     }
 }
@@ -489,10 +492,12 @@ bool action_on_response(struct action *a, const struct action_response *response
 }
 
 /* Returns true if the operator confirms a rule instead of a list of rows. A throttle applies to the
- * partitions that are moving, and those change from one poll to the next. */
+ * partitions that are moving, and those change from one poll to the next. So do the directories of
+ * replicas whose moves are resumed or undone. */
 static bool has_volatile_rows(const struct action *a)
 {
-    return a->spec.id == ACTION_THROTTLE;
+    return a->spec.id == ACTION_THROTTLE ||
+           (a->spec.id == ACTION_MOVE_DIR && a->spec.entry != NULL);
 }
 
 static void revalidate(struct action *a, const struct model *m, const struct action_plan *now)
@@ -538,7 +543,8 @@ static void verify_batch(struct action *a, const struct model *m)
     }
     a->unreadable_since_ms = 0;
     why[0] = '\0';
-    switch (batch_advance(a, m, why)) {
+    const struct action_ops *ops = action_ops_of(a);
+    switch (ops->advance != NULL ? ops->advance(a, m, why) : batch_advance(a, m, why)) {
     case BATCH_STEP_WAIT:
         break;
     case BATCH_STEP_SEND:
@@ -589,7 +595,8 @@ static void refresh_plan(struct action *a, const struct model *m)
     if (a->state != ACTION_CHECKING) {
         a->outdated =
             !exists || (!a->plan.pending && !has_volatile_rows(a) && is_outdated(&a->plan, &now));
-        if (!exists && a->plan.pending && a->spec.id == ACTION_ABORT_TRANSACTION) {
+        if (!exists && a->plan.pending &&
+            (a->spec.id == ACTION_ABORT_TRANSACTION || a->spec.directory[0] != '\0')) {
             finish_not_sent(a, error.text, "Nothing was changed.");
         }
         /* The cluster data that the plan was waiting for has arrived, so show the full preview. */
@@ -716,6 +723,7 @@ const char *action_awaited_node(const struct action *a)
     const struct action_ops *kind = action_ops_of(a);
     return kind->is_fresh == action_reassignments_fresh ? "the active controller"
            : kind->is_fresh == action_group_fresh       ? "the group coordinator"
+           : kind == &action_move_dir                   ? "the broker"
                                                         : "all brokers";
 }
 

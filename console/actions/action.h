@@ -49,6 +49,7 @@ enum {
     ACTION_LATE_MS = 3000,
     ACTION_CONFIGS_BYTES = 1024,
     ACTION_PASSWORD_BYTES = 512,
+    ACTION_PATH_BYTES = 512,
     ACTION_CLUSTER_BYTES = 64,
     ACTION_ENTRY_ID_BYTES = 32
 };
@@ -78,6 +79,7 @@ enum action_id {
     ACTION_TOPIC_REPLICAS,
     ACTION_ABORT_TRANSACTION,
     ACTION_UNCLEAN,
+    ACTION_MOVE_DIR,
     ACTION_THROTTLE
 };
 
@@ -129,6 +131,11 @@ struct action_spec {
     /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. For
      * ACTION_SECURITY, the command in the syntax of security_syntax.h. */
     char configs[ACTION_CONFIGS_BYTES];
+    /* A log directory of `broker`. ACTION_MOVE_DIR moves the partition there, or empties it if
+     * `topic` is empty. ACTION_CONFIG adds it to cordoned.log.dirs if `cordon` is set, and
+     * otherwise removes it. */
+    char directory[ACTION_PATH_BYTES];
+    bool cordon;
     enum security_kind security_kind;
     bool needs_password;
     bool validate_only; /* The broker checks the request without applying it. */
@@ -273,7 +280,8 @@ struct action_row {
     struct action_brokers replicas;        /* The partition's current replica assignment. */
     struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
     bool cancel_first;                 /* An ongoing reassignment must be cancelled first. */
-    const struct abort_step *abort;    /* NULL in other actions. */
+    bool copies_to_dir; /* The replica is copied from log directory from_text to to_text. */
+    const struct abort_step *abort; /* NULL in other actions. */
     enum action_row_state state;
 };
 

@@ -4,6 +4,10 @@
 
 #include "console/actions/action.h"
 
+enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_END };
+
+#define DIR_MOVE_THROTTLE_CONFIG "replica.alter.log.dirs.io.max.bytes.per.second"
+
 struct action_ops {
     const char *name; /* The name of this action type in the action journal, such as "elect". */
     bool reversible;
@@ -35,6 +39,8 @@ struct action_ops {
     /* Returns true if cluster state `m`, polled after the request, shows that the action took
      * effect. Also describes the target's current state in `now`, if `m` contains the target. */
     bool (*verify)(const struct action *a, const struct model *m, char now[TEXT_MAX]);
+    /* Replaces batch_advance() for a change that is not visible in the metadata. May be NULL. */
+    enum batch_step (*advance)(struct action *a, const struct model *m, char why[TEXT_MAX]);
 };
 
 extern const struct action_ops action_elect;
@@ -59,6 +65,7 @@ extern const struct action_ops action_topic_replicas;
 extern const struct action_ops action_abort_transaction;
 extern const struct action_ops action_unclean;
 extern const struct action_ops action_throttle;
+extern const struct action_ops action_move_dir;
 
 const struct action_ops *action_ops_of(const struct action *a);
 /* Returns the name to display for the node that the action is waiting on, such as "the active
@@ -117,6 +124,14 @@ bool action_lacks_disk_space(const struct model_broker *b, int64_t bytes);
  * If that request has failed, stores its error in the plan instead. */
 void action_await_settings(struct action_plan *plan, const struct model_settings *s,
                            const char *resource);
+/* Returns true if the plan must wait for the broker's log directories or cannot read them, and then
+ * sets its notice. */
+bool action_awaits_dirs(struct action_plan *plan, const struct model *m,
+                        const struct model_broker *b);
+/* Returns the broker's log directory, or NULL with an error in `text` that lists the valid paths.
+ */
+const struct model_dir *action_find_dir(const struct model_broker *b, const char *path,
+                                        struct err_text *text);
 /* Initializes a plan that alters a topic, group, broker or config, with space for `rows`
  * changes. */
 void action_resource_begin(struct action_plan *plan, int rows);
@@ -168,7 +183,6 @@ void batch_apply_results(struct action *a, const bool *failed);
  * the latest request changed anything. */
 void batch_abort(struct action *a, bool touched);
 
-enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_END };
 /* Decides whether the action should keep waiting, send its next request, stop early or finish. `m`
  * is the cluster state polled after the last response. For BATCH_STEP_STOP, `why` receives the
  * reason. */

@@ -20,7 +20,8 @@ static enum err convert_unit(const char *key, const char *value, char number[TEX
 {
     int64_t n = 0;
     bool duration = ends_with(key, ".ms");
-    bool size = ends_with(key, ".bytes") || ends_with(key, ".throttled.rate");
+    bool size = ends_with(key, ".bytes") || ends_with(key, ".throttled.rate") ||
+                strcmp(key, DIR_MOVE_THROTTLE_CONFIG) == 0;
     if (!(duration || size) || (value[0] != '\0' && value[strspn(value, "-0123456789")] == '\0')) {
         return ERR_NONE;
     }
@@ -184,6 +185,7 @@ static const char *add_setting(struct action_plan *plan, const struct action_spe
     static const struct model_setting unset = {.source = "default"};
     if (now == NULL && s->topic == NULL &&
         (strcmp(key, "leader.replication.throttled.rate") == 0 ||
+         strcmp(key, DIR_MOVE_THROTTLE_CONFIG) == 0 ||
          strcmp(key, "follower.replication.throttled.rate") == 0)) {
         now = &unset;
     }
@@ -229,6 +231,44 @@ void action_await_settings(struct action_plan *plan, const struct model_settings
         text_add(plan->notice, "Cannot read the configs of %s: %s.", resource,
                  text_sanitize(s->error, safe));
     }
+}
+
+/* Writes the change of cordoned.log.dirs that cordons or uncordons spec->directory. */
+static bool format_cordon(char word[ACTION_CONFIGS_BYTES], const struct action_spec *spec,
+                          const struct model_broker *b, const struct model_settings *s,
+                          struct err_text *text)
+{
+    static const char key[] = "cordoned.log.dirs";
+    const struct model_setting *now = model_find_setting(s, key);
+    bool all = strcmp(spec->directory, "*") == 0;
+    if (now == NULL) {
+        err_set(text, "broker %d does not support %s, which Kafka added in version 4.3", (int)b->id,
+                key);
+        return false;
+    }
+    if (!all && action_find_dir(b, spec->directory, text) == NULL) {
+        return false;
+    }
+    /* The setting is consulted too, because an offline directory is never flagged as cordoned. */
+    struct arena arena = {0};
+    const char *current = arena_printf(&arena, ",%s,", now->value == NULL ? "" : now->value);
+    const char *list = all && spec->cordon ? "*" : "";
+    for (int i = 0; !all && i < b->dir_count; i++) {
+        const struct model_dir *d = &b->dirs[i];
+        bool listed = d->cordoned || strcmp(current, ",*,") == 0 ||
+                      strstr(current, arena_printf(&arena, ",%s,", d->path)) != NULL;
+        if (strcmp(d->path, spec->directory) == 0 ? spec->cordon : listed) {
+            list = arena_printf(&arena, "%s%s%s", list, list[0] == '\0' ? "" : ",", d->path);
+        }
+    }
+    const char *in_file = own_value(spec, now) != NULL ? now->fallback : now->value;
+    bool deletes = list[0] == '\0' && (in_file == NULL || in_file[0] == '\0');
+    int size = snprintf(word, ACTION_CONFIGS_BYTES, "%s%s%s", key, deletes ? "" : "=", list);
+    arena_free(&arena);
+    if (size >= ACTION_CONFIGS_BYTES) {
+        err_set(text, "%s would exceed %d bytes; use kafka-configs.sh", key, ACTION_CONFIGS_BYTES);
+    }
+    return size < ACTION_CONFIGS_BYTES;
 }
 
 static bool plan_config(struct action_plan *plan, const struct action_spec *spec,
@@ -360,10 +400,32 @@ static bool verify_config(const struct action *a, const struct model *m, char no
     return matching == a->plan.row_count;
 }
 
+/* `cordon` and `uncordon` are config changes whose value depends on the broker's directories. */
+static bool plan_config_or_cordon(struct action_plan *plan, const struct action_spec *spec,
+                                  const struct model *m, const struct action_plan *previewed,
+                                  struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    const struct model_broker *b = model_find_broker(m, spec->broker);
+    const struct model_settings *s = find_settings(spec, m);
+    if (spec->directory[0] == '\0' || b == NULL) {
+        return plan_config(plan, spec, m, previewed, text);
+    }
+    struct action_spec change = *spec;
+    bool valid =
+        action_awaits_dirs(plan, m, b) ||
+        ((s == NULL || s->read_ms == 0 || format_cordon(change.configs, spec, b, s, text)) &&
+         plan_config(plan, &change, m, previewed, text));
+    plan->title[0] = '\0';
+    text_add(plan->title, "%s %s on broker %d", spec->cordon ? "Cordon" : "Uncordon",
+             text_sanitize(spec->directory, safe), (int)b->id);
+    return valid;
+}
+
 const struct action_ops action_config = {
     .name = "config",
     .reversible = true,
-    .plan = plan_config,
+    .plan = plan_config_or_cordon,
     .is_fresh = config_fresh,
     .confirm_hint = "y: apply",
     .failed = "Config change failed",

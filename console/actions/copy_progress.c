@@ -1,10 +1,12 @@
 #include "console/actions/copy_progress.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "console/actions/replication_throttle.h"
 #include "console/model/meter.h"
+#include "console/actions/action_type_interface.h"
 
 enum {
     ASSUMED_BYTES_PER_S = 50 << 20,
@@ -15,7 +17,7 @@ enum {
 
 bool copy_progress_applies(const struct action *a)
 {
-    return a->plan.copies_data && a->plan.needs_verification;
+    return (a->plan.copies_data || a->spec.id == ACTION_MOVE_DIR) && a->plan.needs_verification;
 }
 
 static void measure_row(struct action_row *row, const struct model *m)
@@ -108,10 +110,29 @@ static double predict_seconds(const struct action *a, const struct model *m)
     return seconds;
 }
 
+/* Returns a broker's limit on moves between its log directories, MODEL_NONE or MODEL_UNKNOWN. */
+static int64_t dir_move_throttle(const struct model *m, int32_t broker)
+{
+    const struct model_settings *s = model_find_settings(m, NULL, broker);
+    if (s == NULL || s->read_ms == 0) {
+        return MODEL_UNKNOWN;
+    }
+    const struct model_setting *setting = model_find_setting(s, DIR_MOVE_THROTTLE_CONFIG);
+    if (setting != NULL && setting->value == NULL) {
+        return MODEL_UNKNOWN;
+    }
+    int64_t rate = setting == NULL ? INT64_MAX : strtoll(setting->value, NULL, 10);
+    return rate == INT64_MAX ? MODEL_NONE : rate > 0 ? rate : 1;
+}
+
 void copy_progress_update(struct action *a, const struct model *m)
 {
     const double limit = 1e15; /* Keeps the conversions to integers in range. */
     struct action_copy *c = &a->copy;
+    bool moves_dirs = a->spec.id == ACTION_MOVE_DIR;
+    if (moves_dirs) {
+        a->throttle.rate = dir_move_throttle(m, a->spec.broker);
+    }
     c->total_bytes = c->copied_bytes = 0;
     c->wait_reason[0] = '\0';
     for (int i = 0; i < a->plan.row_count; i++) {
@@ -132,7 +153,9 @@ void copy_progress_update(struct action *a, const struct model *m)
         c->baseline_throttle = a->throttle.rate;
     }
     int64_t elapsed_ms = m->taken_ms - c->baseline_ms;
-    double seconds = predict_seconds(a, m);
+    int64_t dir_rate = a->throttle.rate > 0 ? a->throttle.rate : ASSUMED_BYTES_PER_S;
+    double seconds = moves_dirs ? (double)(c->total_bytes - c->copied_bytes) / (double)dir_rate
+                                : predict_seconds(a, m);
     c->bytes_per_s = MODEL_UNKNOWN;
     if (elapsed_ms >= MIN_MEASURED_MS) {
         c->bytes_per_s =
@@ -168,7 +191,9 @@ char *copy_progress_estimate(const struct action *a, char out[TEXT_MAX])
         text_add(out, " if each broker copies %d MiB/s; %s.", ASSUMED_BYTES_PER_S >> 20,
                  a->throttle.rate == MODEL_NONE ? "no throttle is set" : "the throttle is unknown");
     }
-    text_add(out, " Keep the console open until it finishes.");
+    text_add(out, " %s",
+             a->spec.id == ACTION_MOVE_DIR ? "The broker continues if the console exits."
+                                           : "Keep the console open until it finishes.");
     return out;
 }
 

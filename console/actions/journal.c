@@ -229,6 +229,9 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
         journal_set(o, "name", json_text_encode(row->topic));
         journal_set(o, "old", json_text_encode(row->from_text));
         journal_set(o, "new", json_text_encode(row->to_text));
+        if (a->spec.id == ACTION_MOVE_DIR) {
+            journal_set(o, "partition", json_integer(row->partition));
+        }
         if (row->to_followers != NULL) {
             journal_set(o, "new_followers", json_text_encode(row->to_followers));
         }

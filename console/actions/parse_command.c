@@ -45,6 +45,32 @@ static enum err parse_partition_command(struct action_spec *spec, enum command_i
     }
 }
 
+/* Parses the arguments of a command that end with BROKER DIR. */
+static enum err parse_dir_command(struct action_spec *spec, enum command_id id,
+                                  const char *const words[], int count, struct err_text *text)
+{
+    const char *path = words[count - 1];
+    size_t length = strlen(path);
+    bool moves = id == COMMAND_MOVE_DIR || id == COMMAND_EMPTY_DIR;
+    *spec = (struct action_spec){.id = moves ? ACTION_MOVE_DIR : ACTION_CONFIG,
+                                 .partition = -1,
+                                 .cordon = id == COMMAND_CORDON};
+    if (id == COMMAND_MOVE_DIR &&
+        !text_parse_partition(words[1], spec->topic, sizeof spec->topic, &spec->partition)) {
+        err_set(text, "%.300s: expected TOPIC-PARTITION, such as orders-0", words[1]);
+        return ERR_INVALID;
+    }
+    if (length == 0 || length >= sizeof spec->directory) {
+        err_set(text, "the log directory's path must have 1 to %d bytes", ACTION_PATH_BYTES - 1);
+        return ERR_INVALID;
+    }
+    while (length > 1 && path[length - 1] == '/') {
+        length--;
+    }
+    memcpy(spec->directory, path, length);
+    return read_broker(words[count - 2], &spec->broker, text);
+}
+
 enum err action_spec_parse(struct action_spec *spec, const struct command *c,
                            const char *const words[], int count, int64_t now_ms,
                            struct err_text *text)
@@ -68,6 +94,11 @@ enum err action_spec_parse(struct action_spec *spec, const struct command *c,
         }
         action_spec_evacuate(spec, broker);
         return ERR_NONE;
+    case COMMAND_MOVE_DIR:
+    case COMMAND_EMPTY_DIR:
+    case COMMAND_CORDON:
+    case COMMAND_UNCORDON:
+        return parse_dir_command(spec, c->id, words, count, text);
     case COMMAND_SECURITY:
         return action_spec_security(spec, words, count, text);
     case COMMAND_ABORT:

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "console/model/dir_contents.h"
+
 enum {
     TOLERANCE_DIVISOR = 20, /* A difference under 1/20 of the mean load is not worth a copy. */
     SMALL_DIVISOR = 16,     /* A partition under 1/16 of the mean size is balanced by count. */
@@ -21,7 +23,7 @@ enum measure { BYTES, REPLICAS, LEADERS, MEASURE_COUNT };
 
 struct node {
     int rack;
-    bool usable; /* The broker is alive and is not being drained. */
+    bool usable; /* The broker is alive, and is neither cordoned nor being drained. */
     bool responsive;
     bool may_lead;
     int64_t load[MEASURE_COUNT];
@@ -148,7 +150,9 @@ static void load_brokers(struct planner *p)
     p->nodes = arena_array(&p->scratch, (size_t)p->m->broker_count + 1, sizeof *p->nodes);
     for (int i = 0; i < p->m->broker_count; i++) {
         struct node *n = &p->nodes[i];
-        n->usable = b[i].alive && !(p->goal.kind == PLACEMENT_DRAIN && i == p->subject);
+        bool cordoned = p->goal.kind != PLACEMENT_LEADERS && model_broker_is_cordoned(&b[i]);
+        n->usable =
+            b[i].alive && !cordoned && !(p->goal.kind == PLACEMENT_DRAIN && i == p->subject);
         n->responsive = b[i].unresponsive_since_ms == 0;
         /* A broker that has replicas but leads none may have been evacuated for maintenance. */
         bool evacuated = b[i].replicas > 0 && b[i].leaders == 0;

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_type_interface.h"
+#include "console/model/dir_contents.h"
 
 char *action_add_detail(struct action_plan *plan, const char *label)
 {
@@ -233,8 +234,39 @@ int action_row_copies(const struct action_row *row)
 int64_t action_row_copy_bytes(const struct action_row *row)
 {
     int64_t bytes = 0;
-    for (int i = action_row_copies(row); i > 0; i--) {
+    for (int i = action_row_copies(row) + row->copies_to_dir; i > 0; i--) {
         bytes = model_sum(bytes, row->size_bytes);
     }
     return bytes;
+}
+
+bool action_awaits_dirs(struct action_plan *plan, const struct model *m,
+                        const struct model_broker *b)
+{
+    char safe[TEXT_MAX];
+    const char *error = !b->alive           ? "the broker is down"
+                        : b->dir_count == 0 ? m->parts[MODEL_LOG_DIRS].error
+                                            : NULL;
+    plan->pending = error == NULL && !dir_contents_known(b);
+    if (error != NULL) {
+        text_add(plan->notice, "Cannot read the log directories of broker %d: %s.", (int)b->id,
+                 text_sanitize(error, safe));
+    } else if (plan->pending) {
+        text_add(plan->notice, "Waiting for the log directories of broker %d.", (int)b->id);
+    }
+    return error != NULL || plan->pending;
+}
+
+const struct model_dir *action_find_dir(const struct model_broker *b, const char *path,
+                                        struct err_text *text)
+{
+    char paths[TEXT_MAX] = "";
+    const struct model_dir *d = model_find_dir(b, path);
+    if (d == NULL) {
+        for (int i = 0; i < b->dir_count; i++) {
+            text_add(paths, "%s%s", i == 0 ? "" : ", ", b->dirs[i].path);
+        }
+        err_set(text, "broker %d has no log directory %s; it has %s", (int)b->id, path, paths);
+    }
+    return d;
 }

@@ -8,6 +8,7 @@
 #include "console/actions/action_type_interface.h"
 #include "console/actions/broker_load.h"
 #include "console/actions/placement.h"
+#include "console/model/dir_contents.h"
 
 enum err action_spec_rebalance(struct action_spec *spec, const char *const words[], int count,
                                struct err_text *text)
@@ -144,9 +145,13 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
                      const struct model *m)
 {
     const struct model_broker *b = model_find_broker(m, spec->broker);
-    if (b != NULL && spec->id != ACTION_DRAIN && (!b->alive || b->unresponsive_since_ms != 0)) {
+    bool cordoned = b != NULL && spec->id == ACTION_SPREAD && model_broker_is_cordoned(b);
+    if (b != NULL && spec->id != ACTION_DRAIN &&
+        (!b->alive || b->unresponsive_since_ms != 0 || cordoned)) {
         text_add(plan->notice, "Cannot reassign: broker %d is %s.", (int)b->id,
-                 b->alive ? "not responding" : "down");
+                 cordoned   ? "cordoned"
+                 : b->alive ? "not responding"
+                            : "down");
         return;
     }
     if (b != NULL && spec->id == ACTION_BALANCE_LEADERS && b->out_of_sync > 0) {

@@ -52,6 +52,10 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
     *spec = (struct action_spec){.id = ACTION_REPLAY, .partition = -1, .broker = entry->broker};
     spec->entry = entry;
     spec->undo = undo;
+    if (strcmp(entry->kind, action_move_dir.name) == 0) {
+        spec->id = ACTION_MOVE_DIR;
+        return ERR_NONE;
+    }
     if (undo && strcmp(entry->kind, "config") == 0) {
         enum err e = action_spec_undo_config(spec, entry, text);
         spec->entry = e == ERR_NONE ? entry : NULL;

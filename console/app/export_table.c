@@ -48,6 +48,7 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
                                      .group = v->scope.group,
                                      .transaction = v->scope.transaction,
                                      .command = v->scope.command,
+                                     .directory = v->scope.directory,
                                      .broker = v->scope.broker};
         json_print(ui_displayed_model(ui), &target, to);
     } else {

@@ -13,6 +13,7 @@
 #include "console/model/throughput.h"
 #include "console/model/group_rebalance.h"
 #include "console/model/transactions.h"
+#include "console/model/dir_contents.h"
 
 static json_t *number_of(int64_t value)
 {
@@ -505,12 +506,30 @@ static json_t *log_dirs(const struct model *m, const struct view_target *target)
             set(o, "directory", json_text_encode(d->path));
             set(o, "error", json_text_encode(d->error));
             set(o, "replicas", number_of(d->replicas));
+            set(o, "cordoned", json_boolean(d->cordoned));
             set(o, "moving_in", number_of(d->future));
             set(o, "size_bytes", number_of(d->size_bytes));
             set(o, "disk_total_bytes", number_of(d->total_bytes));
             set(o, "disk_usable_bytes", number_of(d->usable_bytes));
             json_array_append_new(list, o);
         }
+    }
+    return list;
+}
+
+static json_t *dir_replicas(const struct model *m, const struct view_target *target)
+{
+    const struct model_dir *d =
+        model_find_dir(model_find_broker(m, target->broker), target->directory);
+    json_t *list = json_array();
+    for (int i = 0; d != NULL && i < d->content_count; i++) {
+        json_t *o = json_object();
+        set(o, "topic", json_text_encode(d->contents[i].topic));
+        set(o, "partition", json_integer(d->contents[i].partition));
+        set(o, "future", json_boolean(d->contents[i].is_future));
+        set(o, "size_bytes", number_of(d->contents[i].size_bytes));
+        set(o, "offset_lag", number_of(d->contents[i].offset_lag));
+        json_array_append_new(list, o);
     }
     return list;
 }
@@ -537,6 +556,7 @@ json_t *json_document(const struct model *m, const struct view_target *target)
         [VIEW_REASSIGNMENTS] = reassignments,
         [VIEW_CONFIGS] = configs,
         [VIEW_LOG_DIRS] = log_dirs,
+        [VIEW_DIR_REPLICAS] = dir_replicas,
         [VIEW_GROUP] = groups,
         [VIEW_TRANSACTIONS] = transactions,
         [VIEW_TRANSACTION] = transactions,
@@ -616,8 +636,9 @@ static int64_t leader_after(const struct action_row *row)
     return stays ? row->after : MODEL_UNKNOWN;
 }
 
-static json_t *changes_of(const struct action_plan *plan)
+static json_t *changes_of(const struct action *a)
 {
+    const struct action_plan *plan = &a->plan;
     json_t *list = json_array();
     for (int i = 0; i < plan->row_count; i++) {
         if (plan->rows[i].partition < 0) {
@@ -627,8 +648,13 @@ static json_t *changes_of(const struct action_plan *plan)
         json_t *o = json_object();
         set(o, "topic", json_text_encode(plan->rows[i].topic));
         set(o, "partition", json_integer(plan->rows[i].partition));
-        set(o, "before", number_of(plan->rows[i].before));
-        set(o, "after", number_of(leader_after(&plan->rows[i])));
+        if (a->spec.id == ACTION_MOVE_DIR) {
+            set(o, "before", json_text_encode(plan->rows[i].from_text));
+            set(o, "after", json_text_encode(plan->rows[i].to_text));
+        } else {
+            set(o, "before", number_of(plan->rows[i].before));
+            set(o, "after", number_of(leader_after(&plan->rows[i])));
+        }
         if (plan->rows[i].replicas.count > 0) {
             set(o, "replicas_before", brokers_of(plan->rows[i].replicas));
             set(o, "replicas_after", brokers_of(plan->rows[i].to_replicas));
@@ -676,7 +702,7 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     }
     set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
     set(o, "plan", plan);
-    set(o, "changes", changes_of(&a->plan));
+    set(o, "changes", changes_of(a));
     set(o, "brokers", loads_of(&a->plan));
     set(o, "eta_ms", copy_progress_applies(a) ? json_integer(a->copy.eta_ms) : json_null());
     set(o, "possible", json_boolean(a->plan.possible));

@@ -78,6 +78,7 @@ static void build_poll_scope(const struct action_run *p, struct poll_scope *want
     const struct options *o = p->options;
     const struct action_spec *spec = &p->spec;
     *want = (struct poll_scope){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS};
+    poll_scope_add_log_dirs(spec, want);
     if (o->command == COMMAND_RESET) {
         want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
         poll_scope_add_group(want, o->words[0]);

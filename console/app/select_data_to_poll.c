@@ -51,6 +51,17 @@ void poll_scope_add_entry(const struct journal_entry *r, struct poll_scope *scop
     }
 }
 
+void poll_scope_add_log_dirs(const struct action_spec *spec, struct poll_scope *scope)
+{
+    if (spec->id == ACTION_MOVE_DIR || spec->directory[0] != '\0') {
+        scope->parts |= 1u << MODEL_LOG_DIRS | 1u << MODEL_SETTINGS;
+        scope->dir_contents[scope->dir_contents_count++] = spec->broker;
+    }
+    if (spec->id == ACTION_MOVE_DIR) {
+        poll_scope_add_settings(scope, "", spec->broker);
+    }
+}
+
 /* Requests the configs, groups and offsets that the current admin action needs in the next poll,
  * regardless of which view is on screen. */
 static void add_action(const struct action *a, struct poll_scope *scope)
@@ -58,6 +69,7 @@ static void add_action(const struct action *a, struct poll_scope *scope)
     if (a->state == ACTION_CLOSED) {
         return;
     }
+    poll_scope_add_log_dirs(&a->spec, scope);
     if (a->spec.id == ACTION_THROTTLE || throttle_wants_rates(a)) {
         scope->parts |= 1u << MODEL_SETTINGS;
         scope->broker_settings = true;
@@ -101,6 +113,9 @@ struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
         poll_scope_add_settings(&scope, v->scope.topic, v->scope.broker);
     }
     scope.broker_settings = v->id == VIEW_REASSIGNMENTS || (v->id == VIEW_CONFIGS && !scoped);
+    if (v->id == VIEW_DIR_REPLICAS) {
+        scope.dir_contents[scope.dir_contents_count++] = v->scope.broker;
+    }
     add_action(&ui->action, &scope);
     return scope;
 }

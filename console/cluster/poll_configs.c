@@ -4,6 +4,7 @@
 
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/dir_contents.h"
 
 enum { TOPICS_PER_REQUEST = 500, SETTINGS_PER_REQUEST = 100 };
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 }; /* ConfigResource.Type */
@@ -175,9 +176,21 @@ void poll_request_settings(struct poll *p)
     }
 }
 
+static bool wants_dir_contents(const struct poll *p, int32_t broker)
+{
+    bool wanted = false;
+    for (int i = 0; i < p->scope.dir_contents_count; i++) {
+        wanted = wanted || p->scope.dir_contents[i] == broker;
+    }
+    return wanted;
+}
+
 static void on_log_dirs(struct call *c, const void *response)
 {
     apply_log_dirs(c->poll->draft, c->broker, response, clock_ms());
+    if (wants_dir_contents(c->poll, c->broker)) {
+        apply_dir_contents(c->poll->draft, c->broker, response);
+    }
     poll_keep_error(c);
 }
 
@@ -192,7 +205,11 @@ void poll_request_log_dirs(struct poll *p)
          * if the broker may be down. */
         bool maybe_down =
             b->unresponsive_since_ms != 0 || !admin_client_is_connected(p->client, id);
-        if (b->alive && (due || maybe_down) && !poll_has_overdue_call(p, id)) {
+        enum { CONTENTS_EVERY_MS = 1000 };
+        bool watched =
+            wants_dir_contents(p, id) &&
+            (!dir_contents_known(b) || clock_ms() - b->dirs_read_ms >= CONTENTS_EVERY_MS);
+        if (b->alive && (due || maybe_down || watched) && !poll_has_overdue_call(p, id)) {
             struct call *c =
                 poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, on_log_dirs);
             struct describe_log_dirs_request *r = c->request;

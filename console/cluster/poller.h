@@ -84,7 +84,11 @@ struct poll_scope {
     struct poll_name *settings;
     int setting_count;
     bool broker_settings; /* Poll the configs of every broker. */
-    bool topic_settings;  /* Poll the configs of every topic. */
+    /* The brokers whose log directories are read often and with all their replicas: one for the
+     * view, and one for the action. */
+    int32_t dir_contents[2];
+    int dir_contents_count;
+    bool topic_settings; /* Poll the configs of every topic. */
     /* The result decides whether a broker may restart, so poll_now() rereads all of its inputs. */
     bool restart_safety;
     bool ignore_certificates; /* Their expiry does not affect the health. */

@@ -6,6 +6,7 @@
 #include "console/model/text_format.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"
+#include "console/model/dir_contents.h"
 
 void completion_offer(const struct completion *c, const char *word)
 {
@@ -48,6 +49,22 @@ static void offer_transactions(const struct completion *c, const struct model *m
     }
 }
 
+static void offer_dirs(const struct completion *c, const struct model *m)
+{
+    for (int i = 0; i < m->broker_count; i++) {
+        for (int k = 0; k < m->brokers[i].dir_count; k++) {
+            const char *path = m->brokers[i].dirs[k].path;
+            int first = 0; /* Brokers usually have the same paths, which are offered once. */
+            while (model_find_dir(&m->brokers[first], path) == NULL) {
+                first++;
+            }
+            if (first == i) {
+                completion_offer(c, path);
+            }
+        }
+    }
+}
+
 static void offer_brokers(const struct completion *c, const struct model *m)
 {
     char word[16];
@@ -81,10 +98,15 @@ static void offer_placeholder(const struct completion *c, const char *name)
     static const struct {
         const char *name;
         void (*offer)(const struct completion *c, const struct model *m);
-    } sources[] = {{"TOPIC", offer_topics},       {"TOPIC-PARTITION", offer_partitions},
-                   {"GROUP", offer_groups},       {"USER", offer_users},
-                   {"RESOURCE", offer_resources}, {"RESOURCE...", offer_resources},
-                   {"BROKER", offer_brokers},     {"TXN", offer_transactions}};
+    } sources[] = {{"TOPIC", offer_topics},
+                   {"TOPIC-PARTITION", offer_partitions},
+                   {"GROUP", offer_groups},
+                   {"USER", offer_users},
+                   {"RESOURCE", offer_resources},
+                   {"RESOURCE...", offer_resources},
+                   {"BROKER", offer_brokers},
+                   {"TXN", offer_transactions},
+                   {"DIR", offer_dirs}};
     if (name[0] >= 'a' && name[0] <= 'z') {
         completion_offer(c, name);
     } else if (strcmp(name, "TO") == 0 || strcmp(name, "FROM") == 0) {

@@ -23,6 +23,10 @@ enum command_id {
     COMMAND_ABORT,
     COMMAND_UNCLEAN,
     COMMAND_THROTTLE,
+    COMMAND_MOVE_DIR,
+    COMMAND_EMPTY_DIR,
+    COMMAND_CORDON,
+    COMMAND_UNCORDON,
     COMMAND_REBALANCE, /* The drain, spread and balance commands. */
     COMMAND_PLANS,     /* This and the following commands are not actions. */
     COMMAND_SHOW,      /* Prints a view, as --once does. */

@@ -236,6 +236,14 @@ static void copy_dirs(struct arena *a, struct model_broker *b)
     for (int i = 0; i < b->dir_count; i++) {
         b->dirs[i].path = copy_text(a, b->dirs[i].path);
         b->dirs[i].error = copy_text(a, b->dirs[i].error);
+        struct model_dir *d = &b->dirs[i];
+        if (d->contents != NULL) {
+            d->contents =
+                arena_dup(a, d->contents, ((size_t)d->content_count + 1) * sizeof *d->contents);
+            for (int k = 0; k < d->content_count; k++) {
+                d->contents[k].topic = copy_text(a, d->contents[k].topic);
+            }
+        }
     }
 }
 

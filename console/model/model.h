@@ -121,6 +121,15 @@ struct model_part {
     const char *error; /* Why the latest request failed, or NULL. */
 };
 
+/* A replica as DescribeLogDirs reports it. */
+struct model_dir_replica {
+    const char *topic;
+    int32_t partition;
+    bool is_future; /* This is the incomplete copy of a replica in another directory. */
+    int64_t size_bytes;
+    int64_t offset_lag;
+};
+
 struct model_dir {
     const char *path;
     const char *error; /* The Kafka error name if the directory is offline, else NULL. */
@@ -129,6 +138,11 @@ struct model_dir {
     int64_t usable_bytes;
     int64_t replicas;
     int64_t future; /* Future replicas, being moved here from another log directory. */
+    bool cordoned;  /* The directory receives no new replicas (KIP-1066). */
+    /* The replicas, sorted by name (see dir_contents.h). NULL unless poll_scope.dir_contents asks
+     * for them. They are not recorded. */
+    struct model_dir_replica *contents;
+    int content_count;
 };
 
 struct model_broker {

@@ -10,6 +10,7 @@
 #include "console/actions/copy_progress.h"
 #include "console/actions/replication_throttle.h"
 #include "console/ui/views/security.h"
+#include "console/model/dir_contents.h"
 
 /* Shows a warning and returns true if admin actions are disabled, because the console is read-only
  * or is showing recorded history. */
@@ -527,8 +528,53 @@ static void pick_leader(struct ui *ui)
     }
 }
 
+/* Opens the prompt with a move of the selected replica to the emptiest other directory. */
+static void prompt_dir_move(struct ui *ui, const struct row *row, bool cancels)
+{
+    char command[PROMPT_MAX_BYTES + 1];
+    const struct model_broker *b = row->owner;
+    const struct model_dir *to =
+        model_emptiest_dir(b, model_find_dir(b, ui_view(ui)->scope.directory), NULL);
+    if (snprintf(command, sizeof command, "move-dir %s-%d %d %s", row->id.name, (int)row->id.number,
+                 (int)b->id,
+                 cancels      ? "cancel"
+                 : to != NULL ? to->path
+                              : "") < (int)sizeof command) {
+        command_open_prompt(ui, command);
+    } else {
+        ui_set_message(ui, STYLE_WARNING, "the names are too long; run barnabas move-dir instead");
+    }
+}
+
+static void start_dir_action(struct ui *ui, enum input input)
+{
+    char broker[16];
+    const struct row *row = selected_row(ui);
+    if (reject_multiple_marks(ui, "select only one row")) {
+        return;
+    }
+    if (row == NULL || !view_supports_key(ui_view(ui)->ops, input)) {
+        ui_set_message(ui, STYLE_NORMAL, "select a directory in the log dirs view (press 0)");
+    } else if (ui_view(ui)->id == VIEW_DIR_REPLICAS) {
+        prompt_dir_move(ui, row, input == INPUT_CANCEL);
+    } else {
+        const struct model_dir *d = row->item;
+        const char *name = input == INPUT_MOVE_DIR ? "empty-dir"
+                           : d->cordoned           ? "uncordon"
+                                                   : "cordon";
+        const char *words[COMMANDS_MAX_WORDS + 1] = {name, broker, d->path};
+        snprintf(broker, sizeof broker, "%d", (int)row->id.number);
+        action_dialog_run_command(ui, commands_find(name, ""), words, 3);
+    }
+}
+
 void action_dialog_start(struct ui *ui, enum input input)
 {
+    if (input == INPUT_MOVE_DIR || input == INPUT_CORDON ||
+        (input == INPUT_CANCEL && ui_view(ui)->id == VIEW_DIR_REPLICAS)) {
+        start_dir_action(ui, input);
+        return;
+    }
     switch ((int)input) {
     case INPUT_ELECT:
         elect(ui);
@@ -606,7 +652,8 @@ void action_dialog_handle_key(struct ui *ui, int key)
         handle_resume_key(ui, key);
         return;
     }
-    if (key == 't' && action_is_running(&ui->action) && copy_progress_applies(&ui->action)) {
+    if (key == 't' && ui->action.plan.copies_data && action_is_running(&ui->action) &&
+        copy_progress_applies(&ui->action)) {
         ui->action.hidden = true;
         command_open_prompt(ui, "throttle ");
         return;
@@ -615,8 +662,8 @@ void action_dialog_handle_key(struct ui *ui, int key)
     if (!action_handle_key(&ui->action, key, ui->now_ms) && changes_nothing) {
         ui_set_message(ui, STYLE_NORMAL, "nothing was changed");
     } else if (ui->action.hidden && copy_progress_applies(&ui->action)) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "the reassignment continues; :resume shows its progress again");
+        ui_set_message(ui, STYLE_NORMAL, "the %s continues; :resume shows its progress again",
+                       ui->action.plan.copies_data ? "reassignment" : "move");
     }
     ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);
 }

@@ -108,7 +108,8 @@ static void add_copy_progress(struct lines *l, const struct action *a)
     } else if (a->copy.paused_ms != 0) {
         text_add(add_line(l, "", STYLE_WARNING), "Paused: %s.", a->copy.pause_reason);
     }
-    text_add(add_line(l, "", STYLE_KEY), "t: throttle   %sEsc: continue in background",
+    text_add(add_line(l, "", STYLE_KEY), "%s%sEsc: continue in background",
+             a->plan.copies_data ? "t: throttle   " : "",
              a->stop                           ? "Stopping after this batch.   "
              : a->batch.to < a->plan.row_count ? "s: stop after this batch   "
                                                : "");

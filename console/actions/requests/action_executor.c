@@ -51,6 +51,10 @@ static void send(struct executor *executor)
         admin_send_abort(&executor->request, executor->client, &a->plan, on_response, executor);
         return;
     }
+    if (a->spec.id == ACTION_MOVE_DIR) {
+        admin_send_dir_moves(&executor->request, executor->client, a, on_response, executor);
+        return;
+    }
     switch (a->batch.phase) {
     case ACTION_PHASE_REPLICAS:
         admin_send_reassignments(&executor->request, executor->client, &a->plan, a->batch,

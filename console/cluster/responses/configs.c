@@ -5,6 +5,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/dir_contents.h"
 
 static int64_t parse_number(struct wire_str text)
 {
@@ -213,6 +214,7 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
     const char *path = wire_str_dup(&draft->arena, dir->log_dir);
     to->path = path == NULL ? "" : path;
     to->error = read ? NULL : kafka_error_name(dir->error_code);
+    to->cordoned = dir->is_cordoned;
     to->total_bytes = model_or_unknown(dir->total_bytes);
     to->usable_bytes = model_or_unknown(dir->usable_bytes);
     to->size_bytes = to->replicas = to->future = read ? 0 : MODEL_UNKNOWN;
@@ -276,6 +278,28 @@ void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_l
         }
     }
     apply_part_status(draft, MODEL_LOG_DIRS, "DescribeLogDirs", r->error_code, now_ms);
+}
+
+void apply_dir_contents(struct model *draft, int32_t broker,
+                        const struct describe_log_dirs_response *r)
+{
+    const struct model_broker *b = model_find_broker(draft, broker);
+    for (int i = 0; b != NULL && i < b->dir_count; i++) {
+        struct model_dir *d = &b->dirs[i];
+        d->contents = arena_array(&draft->arena, (d->error == NULL ? (size_t)d->replicas : 0) + 1,
+                                  sizeof *d->contents);
+        for (int32_t k = 0; d->error == NULL && k < r->results.items[i].topics.count; k++) {
+            const struct describe_log_dirs_response_topic *t = &r->results.items[i].topics.items[k];
+            const char *name = wire_str_dup(&draft->arena, t->name);
+            for (int32_t n = 0; name != NULL && n < t->partitions.count; n++) {
+                const struct describe_log_dirs_response_partition *p = &t->partitions.items[n];
+                d->contents[d->content_count++] = (struct model_dir_replica){
+                    name, p->partition_index, p->is_future_key, model_or_unknown(p->partition_size),
+                    model_or_unknown(p->offset_lag)};
+            }
+        }
+        dir_contents_sort(d);
+    }
 }
 
 void apply_replica_sizes(struct model *draft, int32_t broker,

@@ -53,6 +53,10 @@ void apply_all_configs(struct model *draft, const struct describe_configs_respon
                        int64_t now_ms);
 void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
                     int64_t now_ms);
+/* Also stores the replicas of each directory. Call it after apply_log_dirs, with the same response.
+ */
+void apply_dir_contents(struct model *draft, int32_t broker,
+                        const struct describe_log_dirs_response *r);
 /* Applies DescribeLogDirs for a subset of partitions. Updates replica sizes but not broker
  * totals. */
 void apply_replica_sizes(struct model *draft, int32_t broker,

@@ -470,6 +470,22 @@ static void visit_security(struct codec *c, struct model_security *s)
     }
 }
 
+/* This section is present only if a directory is cordoned, so that older files stay readable. */
+static void visit_cordons(struct codec *c, struct model *m)
+{
+    bool present = is_decoding(c) && c->at != c->end;
+    for (int i = 0; i < m->broker_count; i++) {
+        for (int k = 0; k < m->brokers[i].dir_count; k++) {
+            present = present || m->brokers[i].dirs[k].cordoned;
+        }
+    }
+    for (int i = 0; present && i < m->broker_count; i++) {
+        for (int k = 0; k < m->brokers[i].dir_count; k++) {
+            visit_bool(c, &m->brokers[i].dirs[k].cordoned);
+        }
+    }
+}
+
 static void visit_model(struct codec *c)
 {
     struct model *m = c->m;
@@ -508,6 +524,7 @@ static void visit_model(struct codec *c)
         visit_transactions(c, &m->transactions);
         visit_quorum(c, &m->quorum);
         visit_trends(c, m);
+        visit_cordons(c, m);
     }
 }
 

@@ -105,6 +105,8 @@ const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT
         redact_name(&r, "rack", &b->rack);
         for (int j = 0; j < b->dir_count; j++) {
             redact_name(&r, "dir", &b->dirs[j].path);
+            b->dirs[j].contents = NULL;
+            b->dirs[j].content_count = 0;
         }
     }
     for (int i = 0; i < r.m->topic_count; i++) {

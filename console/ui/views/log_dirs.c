@@ -57,8 +57,11 @@ static void state_value(const struct row *row, struct cell *c)
         c->style = STYLE_WARNING;
         return;
     }
-    cell_text(c, d->error != NULL ? d->error : full ? "full" : "ok");
-    c->style = d->error == NULL && !full ? STYLE_GOOD : STYLE_CRITICAL;
+    cell_text(c, d->error != NULL ? d->error
+                 : full           ? (d->cordoned ? "full, cordoned" : "full")
+                 : d->cordoned    ? "cordoned"
+                                  : "ok");
+    c->style = d->error != NULL || full ? STYLE_CRITICAL : d->cordoned ? STYLE_WARNING : STYLE_GOOD;
 }
 
 static const struct column columns[] = {
@@ -91,6 +94,15 @@ static bool has_problem(const struct row *row)
     return d->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, d);
 }
 
+static bool open_replicas(const struct view *v, const struct row *row, struct view_target *to)
+{
+    (void)v;
+    to->id = VIEW_DIR_REPLICAS;
+    to->broker = (int32_t)row->id.number;
+    to->directory = row->id.name;
+    return true;
+}
+
 const struct view_ops view_log_dirs = {
     .name = "log-dirs",
     .columns = columns,
@@ -98,5 +110,6 @@ const struct view_ops view_log_dirs = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
     .rows_from = MODEL_LOG_DIRS,
     .load = load,
+    .open = open_replicas,
     .has_problem = has_problem,
 };

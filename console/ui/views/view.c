@@ -22,6 +22,7 @@ static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_MESSAGE] = &view_message,
     [VIEW_CONTEXTS] = &view_contexts,
     [VIEW_DRAFT] = &view_draft,
+    [VIEW_DIR_REPLICAS] = &view_dir_replicas,
     [VIEW_HELP] = &view_help,
     [VIEW_TRANSACTIONS] = &view_transactions,
     [VIEW_TRANSACTION] = &view_transaction,
@@ -44,7 +45,8 @@ bool view_is_specific_key(enum input input)
            input == INPUT_RESET || input == INPUT_EVACUATE || input == INPUT_DESCRIBE ||
            input == INPUT_DELETE || input == INPUT_CANCEL || input == INPUT_SEEK ||
            input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
-           input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD;
+           input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD ||
+           input == INPUT_MOVE_DIR || input == INPUT_CORDON;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -61,7 +63,11 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_MOVE:
         return ops->elects == VIEW_ELECTS_PARTITION;
     case INPUT_CANCEL:
-        return ops == &view_reassignments || ops == &view_messages;
+        return ops == &view_reassignments || ops == &view_messages || ops == &view_dir_replicas;
+    case INPUT_MOVE_DIR:
+        return ops == &view_log_dirs || ops == &view_dir_replicas;
+    case INPUT_CORDON:
+        return ops == &view_log_dirs;
     case INPUT_ABORT:
         return ops->rows_from == MODEL_TRANSACTIONS;
     case INPUT_RESET:
@@ -147,6 +153,7 @@ struct view *view_new(const struct view_target *to)
     v->scope.topic = to->topic == NULL ? NULL : mem_strdup(to->topic);
     v->scope.group = to->group == NULL ? NULL : mem_strdup(to->group);
     v->scope.command = to->command == NULL ? NULL : mem_strdup(to->command);
+    v->scope.directory = to->directory == NULL ? NULL : mem_strdup(to->directory);
     v->scope.transaction = to->transaction == NULL ? NULL : mem_strdup(to->transaction);
     v->scope.broker = to->broker;
     v->scope.reason = to->reason;
@@ -178,6 +185,7 @@ void view_free(struct view *v)
     mem_free(v->scope.command);
     mem_free(v->scope.topic);
     mem_free(v->scope.transaction);
+    mem_free(v->scope.directory);
     mem_free(v->scope.group);
     mem_free(v);
 }
@@ -237,6 +245,9 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     }
     if (v->scope.group != NULL) {
         text_add(out, " %s", text_sanitize(v->scope.group, safe));
+    }
+    if (v->scope.directory != NULL) {
+        text_add(out, " in %s", text_sanitize(v->scope.directory, safe));
     }
     if (v->scope.transaction != NULL) {
         text_add(out, " %s", text_sanitize(v->scope.transaction, safe));

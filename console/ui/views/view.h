@@ -29,13 +29,14 @@ enum view_id {
     VIEW_CERTIFICATES,
     VIEW_CONFIGS,
     VIEW_LOG_DIRS,
-    VIEW_GROUP,       /* One group's members and offsets. */
-    VIEW_MESSAGES,    /* The records of a topic or partition that match a query. */
-    VIEW_MESSAGE,     /* One record in full. */
-    VIEW_DRAFT,       /* The preview of a record to produce. */
-    VIEW_CONTEXTS,    /* The clusters defined in console.ini. */
-    VIEW_EXPLAIN,     /* How the ACLs decide one request. */
-    VIEW_TRANSACTION, /* The partitions of one transaction. */
+    VIEW_GROUP,        /* One group's members and offsets. */
+    VIEW_MESSAGES,     /* The records of a topic or partition that match a query. */
+    VIEW_MESSAGE,      /* One record in full. */
+    VIEW_DRAFT,        /* The preview of a record to produce. */
+    VIEW_CONTEXTS,     /* The clusters defined in console.ini. */
+    VIEW_EXPLAIN,      /* How the ACLs decide one request. */
+    VIEW_TRANSACTION,  /* The partitions of one transaction. */
+    VIEW_DIR_REPLICAS, /* The replicas in one log directory. */
     VIEW_HELP,
     VIEW_COUNT,
     VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
@@ -47,6 +48,7 @@ struct view_scope {
     int32_t partition; /* The partition whose records are shown; used only by the message views. */
     char *group;
     char *transaction;
+    char *directory;
     char *command;  /* The list or explain command whose result is shown, or NULL. */
     int32_t broker; /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
@@ -101,6 +103,7 @@ struct view_target {
     const struct message *message;
     const char *group;
     const char *transaction;
+    const char *directory;
     const char *command;
     int32_t broker;
     enum model_reason_id reason;
@@ -171,6 +174,7 @@ extern const struct view_ops view_events;
 extern const struct view_ops view_reassignments;
 extern const struct view_ops view_configs;
 extern const struct view_ops view_log_dirs;
+extern const struct view_ops view_dir_replicas;
 extern const struct view_ops view_group;
 extern const struct view_ops view_messages;
 extern const struct view_ops view_message;

@@ -109,14 +109,14 @@ static void add_dirs(struct model *m)
         struct model_broker *b = &m->brokers[i];
         b->dirs = arena_array(&m->arena, 2, sizeof *b->dirs);
         b->dir_count = 2;
-        b->dirs[0] =
-            (struct model_dir){"/var/lib/barnabas/a", NULL, 5 << 20, 1 << 30, 1 << 29, 3, 1};
-        b->dirs[1] =
-            (struct model_dir){"/var/lib/barnabas/b", NULL, 1 << 20, 1 << 30, 1 << 20, 1, 0};
+        b->dirs[0] = (struct model_dir){
+            "/var/lib/barnabas/a", NULL, 5 << 20, 1 << 30, 1 << 29, 3, 1, .cordoned = false};
+        b->dirs[1] = (struct model_dir){
+            "/var/lib/barnabas/b", NULL, 1 << 20, 1 << 30, 1 << 20, 1, 0, .cordoned = false};
     }
     m->brokers[1].dirs[0] = (struct model_dir){
         "/var/lib/barnabas/a", "KAFKA_STORAGE_ERROR", MODEL_UNKNOWN, MODEL_UNKNOWN,
-        MODEL_UNKNOWN,         MODEL_UNKNOWN,         MODEL_UNKNOWN};
+        MODEL_UNKNOWN,         MODEL_UNKNOWN,         MODEL_UNKNOWN, .cordoned = false};
 }
 
 static void add_settings(struct model *m)

@@ -1,0 +1,29 @@
+/* Finds replicas in the log directories of a broker. */
+#ifndef CONSOLE_MODEL_DIR_CONTENTS_H
+#define CONSOLE_MODEL_DIR_CONTENTS_H
+
+#include "console/model/model.h"
+
+struct replica_location {
+    const struct model_dir *dir; /* NULL if no online directory has the replica. */
+    const struct model_dir_replica *current;
+    const struct model_dir *future_dir; /* NULL unless the replica is moving. */
+    const struct model_dir_replica *future;
+};
+
+/* Returns true if the snapshot lists the replicas of each directory. `b` may be NULL. */
+bool dir_contents_known(const struct model_broker *b);
+void dir_contents_sort(struct model_dir *d);
+struct replica_location dir_contents_locate(const struct model_broker *b, const char *topic,
+                                            int32_t partition);
+/* Returns the broker's directory with this path, or NULL. `b` may be NULL. */
+const struct model_dir *model_find_dir(const struct model_broker *b, const char *path);
+/* Returns the online, uncordoned directory other than `except` that has the most free space, or
+ * NULL. `planned_bytes` is NULL, or has the bytes to subtract from each directory's free space. */
+const struct model_dir *model_emptiest_dir(const struct model_broker *b,
+                                           const struct model_dir *except,
+                                           const int64_t *planned_bytes);
+/* Returns true if the broker has cordoned directories, and no other online one. */
+bool model_broker_is_cordoned(const struct model_broker *b);
+
+#endif

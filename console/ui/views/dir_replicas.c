@@ -1,0 +1,98 @@
+/* The replicas in one log directory, with the progress of those that are moving in or out. */
+#include "console/model/dir_contents.h"
+#include "console/model/meter.h"
+#include "console/ui/views/view.h"
+
+enum { METER_CELLS = 10 };
+
+static struct replica_location locate(const struct row *row)
+{
+    return dir_contents_locate(row->owner, row->id.name, (int32_t)row->id.number);
+}
+
+static void topic_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, row->id.name);
+}
+
+static void partition_value(const struct row *row, struct cell *c)
+{
+    cell_id(c, (int32_t)row->id.number);
+}
+
+static void size_value(const struct row *row, struct cell *c)
+{
+    cell_size(c, ((const struct model_dir_replica *)row->item)->size_bytes);
+}
+
+static void copied_value(const struct row *row, struct cell *c)
+{
+    struct replica_location at = locate(row);
+    cell_number(c, at.future != NULL ? at.future->size_bytes : MODEL_NONE);
+    if (at.future != NULL && at.current != NULL) {
+        meter_with_percent(at.future->size_bytes, at.current->size_bytes, METER_CELLS, c->text);
+    }
+}
+
+static void lag_value(const struct row *row, struct cell *c)
+{
+    struct replica_location at = locate(row);
+    cell_number(c, at.future != NULL ? at.future->offset_lag : MODEL_NONE);
+}
+
+static void moving_value(const struct row *row, struct cell *c)
+{
+    char text[TEXT_MAX] = "";
+    struct replica_location at = locate(row);
+    if (at.future != NULL && at.future == row->item) {
+        text_add(text, "from %s", at.dir != NULL ? at.dir->path : "an offline directory");
+    } else if (at.future != NULL) {
+        text_add(text, "to %s", at.future_dir->path);
+    }
+    cell_text(c, text);
+    c->style = STYLE_WARNING;
+}
+
+static const struct column columns[] = {
+    {"topic", 12, 60, TEXT_NAME, 0, topic_value},
+    {"partition", 9, 0, TEXT_RIGHT, 0, partition_value},
+    {"size", 9, 0, TEXT_RIGHT, 0, size_value},
+    {"copied", 6, 0, TEXT_RIGHT, 1, copied_value},
+    {"copy lag", 8, 0, TEXT_RIGHT, 2, lag_value},
+    {"moving", 12, 60, TEXT_NAME, 0, moving_value},
+};
+
+static void load(struct view *v)
+{
+    const struct model_broker *b = model_find_broker(v->model, v->scope.broker);
+    const struct model_dir *d = model_find_dir(b, v->scope.directory);
+    for (int i = 0; d != NULL && i < d->content_count; i++) {
+        const struct model_dir_replica *r = &d->contents[i];
+        if (!v->hide_internal || r->topic[0] != '_' || r->topic[1] != '_') {
+            table_add(&v->table, (struct row){{r->topic, r->partition}, r, b});
+        }
+    }
+}
+
+static bool head(const struct view *v, int index, struct cell *line)
+{
+    cell_text(line, "The replicas have not been read. Recordings do not include them.");
+    return index == 0 && v->model != NULL &&
+           !dir_contents_known(model_find_broker(v->model, v->scope.broker));
+}
+
+static bool is_moving(const struct row *row)
+{
+    return locate(row).future != NULL;
+}
+
+const struct view_ops view_dir_replicas = {
+    .name = "replicas",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
+    .rows_from = MODEL_LOG_DIRS,
+    .load = load,
+    .head = head,
+    .has_problem = is_moving,
+};

@@ -1,0 +1,83 @@
+"""Moves replicas between log directories and cordons directories, from the command line and with keys.
+
+Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
+"""
+import glob
+import os
+import unittest
+
+import apache_kafka_fixture
+import cluster_fixture
+from tmux_driver import Terminal
+
+THROTTLE = 'replica.alter.log.dirs.io.max.bytes.per.second'
+RECORDS = b''.join(b'%0999d\n' % number for number in range(4000))
+
+
+class LogDirs(unittest.TestCase):
+    def setUp(self):
+        self.servers = (apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster)(1)
+        self.addCleanup(self.servers.close)
+        broker = self.servers.broker(1)
+        self.first, self.second = broker.data, broker.data + '2'
+        broker.more_dirs = [self.second]
+        self.command = self.servers.start().command
+        self.command('cordon', '1', self.second + '/')
+        self.servers.until('the cordon', lambda: self.row(self.second)['cordoned'])
+        self.command('topic', 'create', 'orders', '3', '1')
+        for partition in '012':
+            self.servers.kcat('-P', '-t', 'orders', '-p', partition, data=RECORDS if partition == '0' else b'x\n')
+
+    def row(self, path):
+        return next(row for row in self.servers.console('log-dirs') if row['directory'] == path)
+
+    def assert_in_second(self, *partitions):
+        self.assertEqual(sorted(glob.glob('orders-?', root_dir=self.second)), ['orders-%d' % number for number in partitions])
+
+    def assert_fails(self, message, *args):
+        with self.assertRaisesRegex(AssertionError, message):
+            self.command(*args)
+
+    def check_commands(self):
+        self.assert_in_second()
+        self.assert_fails('is cordoned; uncordon it first', 'move-dir', 'orders-0', '1', self.second)
+        self.assert_fails('no other usable log directory', 'empty-dir', '1', self.first)
+        self.assert_fails('has no log directory /missing; it has', 'cordon', '1', '/missing')
+        self.assert_fails('no online replica of orders-7', 'move-dir', 'orders-7', '1', self.second)
+        self.command('uncordon', '1', self.second)
+        self.servers.until('the end of the cordon', lambda: not self.row(self.second)['cordoned'])
+        self.assertIn('orders-0  %s -> %s' % (self.first, self.second), self.command('empty-dir', '1', self.first, '--dry-run'))
+        self.command('move-dir', 'orders-1', '1', self.second)
+        self.assert_in_second(1)
+        self.assertIn('2 of 2 in the planned directory', self.command('empty-dir', '1', self.first))
+        self.assert_in_second(0, 1, 2)
+        self.command('undo', 'last')
+        self.assert_in_second(1)
+
+    def check_keys(self):
+        self.command('config', 'broker', '1', THROTTLE + '=1KiB')
+        terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.servers.root, os.path.abspath(cluster_fixture.BARNABAS),
+                                                              self.servers.bootstrap), columns=130)
+        self.addCleanup(terminal.close)
+        terminal.expect('Log dirs')
+        for keys, expected in [(['0'], 'data2'), (['/', '!data2', 'Enter', 'Enter'], r'orders +2'), (['M', 'Enter'], 'y: apply'),
+                               (['y'], r'0 of 1 done, 1 copying'), (['Escape'], r'orders +0 .* to \S+data2')]:
+            terminal.keys(*keys)
+            terminal.expect(expected)
+        self.assertEqual(self.row(self.second)['moving_in'], 1)
+        self.assertIn('cancels the move', self.command('move-dir', 'orders-0', '1', 'cancel'))
+        terminal.expect('a move failed or was cancelled')
+        self.assert_in_second(1)
+        for keys, expected in [(['0', 'C'], 'y: apply'), (['y'], 'to undo'), (['Space'], r'data .* cordoned')]:
+            terminal.keys(*keys)
+            terminal.expect(expected)
+
+    def test_commands_and_keys(self):
+        self.check_commands()
+        self.check_keys()
+        self.assertTrue(self.servers.kcat('-C', '-t', 'orders', '-p', '0', '-e', '-q') == RECORDS)
+
+
+if __name__ == '__main__':
+    cluster_fixture.need('kcat', 'tmux')
+    unittest.main()
