@@ -15,6 +15,7 @@
 
 #include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/imported_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
@@ -547,10 +548,12 @@ void group_join(struct groups *service, struct coordinator_call *call)
         struct coordinator_batch batch = coordinator_batch_of(&shard->base);
         consumer_write_group_tombstones(consumers->base, &batch);
         error = coordinator_append(&batch);
-        if (error != KAFKA_NONE) {
-            reject_join(call, error);
-            return;
-        }
+    } else {
+        error = imported_group_release(shard, request->group_id);
+    }
+    if (error != KAFKA_NONE) {
+        reject_join(call, error);
+        return;
     }
     if (group == NULL) {
         group = classic_group_create(shard, request->group_id);

@@ -1,6 +1,7 @@
 /* The group coordinator's state machine: routes requests and records to their handlers. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/imported_group.h"
 #include "common/base/assert.h"
 
 static struct consumer_timing default_timing(void *ctx, const char *group_id)
@@ -56,6 +57,11 @@ static bool replay(struct coordinator_shard *base, struct coordinator_record *re
         return offset_record_replay(group_shard_of(base), record);
     case RECORD_GROUP_METADATA:
         return classic_record_replay(group_shard_of(base), record);
+    case RECORD_SHARE_GROUP:
+    case RECORD_SHARE_MEMBER:
+    case RECORD_STREAMS_GROUP:
+    case RECORD_STREAMS_MEMBER:
+        return imported_group_replay(group_shard_of(base), record);
     default:
         return consumer_record_replay(group_shard_of(base), record);
     }

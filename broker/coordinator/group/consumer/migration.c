@@ -3,6 +3,7 @@
 #include "broker/coordinator/group/consumer/migration.h"
 
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/imported_group.h"
 
 struct converted_member {
     const char *id;
@@ -127,7 +128,12 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
 {
     const struct classic_group *classic = classic_group_find(shard, group_id);
     if (classic == NULL) {
-        return KAFKA_NONE;
+        int16_t error = imported_group_release(shard, group_id);
+        if (error == KAFKA_INCONSISTENT_GROUP_PROTOCOL) {
+            *message = "the group is a share group; delete it, or use another group.id";
+            return KAFKA_GROUP_ID_NOT_FOUND;
+        }
+        return error;
     }
     bool was_stable = classic->state == GROUP_STABLE;
     struct consumer_batch batch = {coordinator_batch_of(&shard->base), group_id};
