@@ -13,13 +13,14 @@ module(console_config FOLDERS cluster/config USES sasl_client client net_layers 
   LINKS PkgConfig::CURL PkgConfig::JANSSON)
 module(console_responses FOLDERS cluster/responses USES console_model wire)
 module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV)
+module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig::LIBUV)
 module(console_records FOLDERS records USES console_cluster
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::AVRO PkgConfig::CURL)
 module(console_actions FOLDERS actions USES console_model wire LINKS PkgConfig::JANSSON)
 module(console_requests FOLDERS actions/requests USES console_actions console_records LINKS PkgConfig::LIBUV)
 module(console_views FOLDERS ui/views USES console_records console_term)
 module(console_ui FOLDERS ui USES console_actions console_views)
-module(console_app FOLDERS app USES console_ui console_requests console_recording console_mock
+module(console_app FOLDERS app USES console_ui console_requests console_recording console_mock console_migration
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 
 program(barnabas SOURCES main.c USES console_app LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

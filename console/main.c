@@ -8,6 +8,7 @@
 
 #include "console/app/interactive_main_loop.h"
 #include "console/app/health_check.h"
+#include "console/app/migration_check.h"
 #include "console/app/print_view_once.h"
 #include "console/app/options.h"
 #include "console/app/run_action.h"
@@ -40,12 +41,13 @@ static int report_usage_error(const char *message, bool check)
     return check ? CHECK_UNKNOWN : 2;
 }
 
-/* Returns true if --check or --wait-healthy is present, even if the other arguments are invalid. */
+/* Returns true if the arguments request a check, even if they are otherwise invalid. */
 static bool has_check_option(int argc, char **argv)
 {
     bool any = false;
     for (int i = 1; i < argc; i++) {
-        any = any || strcmp(argv[i], "--check") == 0 || strcmp(argv[i], "--wait-healthy") == 0;
+        any = any || strcmp(argv[i], "--check") == 0 || strcmp(argv[i], "--wait-healthy") == 0 ||
+              strcmp(argv[i], "migration-check") == 0;
     }
     return any;
 }
@@ -82,6 +84,9 @@ static int dispatch(struct options *o, char next[APP_NEXT_BYTES])
     if (o->command == COMMAND_TOPIC_CONSUME || (o->once && o->view == VIEW_MESSAGES)) {
         return topic_consume_run(o);
     }
+    if (o->command == COMMAND_MIGRATION_CHECK) {
+        return migration_check_run(o);
+    }
     if (o->command == COMMAND_TOPIC_PRODUCE) {
         return topic_produce_run(o);
     }
@@ -108,18 +113,19 @@ static int run(struct options *o, char next[APP_NEXT_BYTES])
     struct context context;
     struct err_text text;
     int status = 0;
+    bool is_check = o->check || o->command == COMMAND_MIGRATION_CHECK;
     enum err e = context_apply(&o->target, &context, &text);
     if (e == ERR_NONE && needs_cluster(o)) {
         e = connection_options_new(context.settings, &o->target.connection, &text);
     }
     if (e != ERR_NONE) {
-        status = report_usage_error(text.text, o->check);
+        status = report_usage_error(text.text, is_check);
     } else {
         if (o->target.notice[0] != '\0' && (o->once || o->check || o->command != COMMAND_NONE)) {
             report_usage_error(o->target.notice, o->check);
         }
         const char *conflict = find_option_conflict(o);
-        status = conflict == NULL ? dispatch(o, next) : report_usage_error(conflict, o->check);
+        status = conflict == NULL ? dispatch(o, next) : report_usage_error(conflict, is_check);
     }
     connection_options_free(o->target.connection);
     context_free(&context);

@@ -49,21 +49,44 @@ bool metadata_supports_features(const struct image *image, struct err_text *list
     return found.text[0] == '\0';
 }
 
+/* Appends the kafka-features.sh command that moves an unsupported feature into its range. */
+static bool add_remedy(void *ctx, const struct image_feature *feature)
+{
+    struct bytes *commands = ctx;
+    if (metadata_supports_feature(wire_str(feature->name), feature->level)) {
+        return true;
+    }
+    struct controller_feature range = supported_range(wire_str(feature->name));
+    bool too_low = feature->level < range.min;
+    bytes_printf(commands, "%s`kafka-features.sh --bootstrap-server HOST:PORT ",
+                 commands->size > 0 ? " and " : "");
+    if (range.max == 0) {
+        bytes_printf(commands, "disable --feature %s`", feature->name);
+    } else {
+        bytes_printf(commands, "%s --feature %s=%d`", too_low ? "upgrade" : "downgrade",
+                     feature->name, too_low ? range.min : range.max);
+    }
+    return true;
+}
+
 bool metadata_require_features(struct broker *broker, const struct image *image, const char *source)
 {
     struct err_text list;
     if (metadata_supports_features(image, &list)) {
         return true;
     }
+    struct bytes commands = {0};
+    image_each_feature(image, add_remedy, &commands);
     node_fail(broker, BROKER_EXIT_REFUSED,
-              "%s has unsupported feature levels: %s. With Apache Kafka running, set supported "
-              "levels (kafka-features.sh disable, downgrade or upgrade), then start this node "
+              "%s has unsupported feature levels: %s. With Apache Kafka running, check the cluster "
+              "with `barnabas migration-check`, run %s, then start this node "
               "again%s. If Kafka rejects the change, copy the topics to a new cluster instead",
-              source, list.text,
+              source, list.text, (const char *)commands.data,
               broker->settings->voters.count == 1 &&
                       (broker->settings->roles & BROKER_ROLE_CONTROLLER)
                   ? ""
                   : " while the controllers are reachable");
+    bytes_free(&commands);
     return false;
 }
 

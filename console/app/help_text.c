@@ -42,6 +42,8 @@ static const struct status_row {
      "broker responded in time, or the named object does not exist"},
     {"--check, --wait-healthy",
      "0: ok; 1: warning; 2: critical; 3: health unknown, or invalid arguments"},
+    {"migration-check",
+     "0: ready; 1: only warnings; 2: blockers; 3: something is unchecked, or invalid arguments"},
     {"commands", "0: the change was applied, was not needed, or passed --dry-run; 1: not applied "
                  "or partly applied; 2: invalid arguments; 3: outcome unknown"},
 };

@@ -31,6 +31,7 @@ enum command_id {
     COMMAND_PLANS,     /* This and the following commands are not actions. */
     COMMAND_SHOW,      /* Prints a view, as --once does. */
     COMMAND_COMPLETION,
+    COMMAND_MIGRATION_CHECK,
     COMMAND_TOPIC_CONSUME,
     COMMAND_TOPIC_PRODUCE,
     COMMAND_MESSAGES,

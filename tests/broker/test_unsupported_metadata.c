@@ -142,6 +142,17 @@ static void start_is_rejected_without_a_write(void **state)
     }
 }
 
+static void the_error_names_the_commands(void **state)
+{
+    (void)state;
+    struct three_brokers *t = killed_node();
+    append_to_log(brokers_get(t, 1), share_on);
+    append_to_log(brokers_get(t, 1), level_34);
+    assert_start_rejected(t, 1, "HOST:PORT disable --feature share.version`");
+    assert_start_rejected(t, 1, "HOST:PORT downgrade --feature metadata.version=33`");
+    three_brokers_free(t);
+}
+
 static void kraft_version_is_checked(void **state)
 {
     (void)state;
@@ -256,6 +267,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(start_is_rejected_without_a_write),
+        cmocka_unit_test(the_error_names_the_commands),
         cmocka_unit_test(kraft_version_is_checked),
         cmocka_unit_test(only_the_final_state_counts),
         cmocka_unit_test(a_snapshot_supersedes_earlier_records),

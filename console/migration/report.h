@@ -1,0 +1,39 @@
+/* The findings of a migration check. */
+#ifndef CONSOLE_MIGRATION_REPORT_H
+#define CONSOLE_MIGRATION_REPORT_H
+
+#include "common/base/arena.h"
+
+enum migration_severity {
+    MIGRATION_READY,
+    MIGRATION_WARNING,   /* The migration works, but something behaves differently afterwards. */
+    MIGRATION_UNCHECKED, /* The check could not read what it needed. */
+    MIGRATION_BLOCKER,   /* barnabasd would not start, or would not serve or enforce something. */
+};
+
+struct migration_finding {
+    enum migration_severity severity;
+    const char *problem;
+    const char *remedy;
+    const char **objects; /* Such as "topic orders". */
+    size_t object_count;
+    size_t object_capacity;
+};
+
+/* A zeroed struct is an empty report. */
+struct migration_report {
+    struct arena arena;
+    enum migration_severity worst;
+    struct migration_finding *findings;
+    size_t count;
+    size_t capacity;
+};
+
+/* Adds `object` to the finding with this problem and remedy, which is created if necessary. The
+ * strings are copied. */
+void migration_report_add(struct migration_report *report, enum migration_severity severity,
+                          const char *object, const char *remedy, const char *problem_format, ...)
+    __attribute__((format(printf, 5, 6)));
+void migration_report_free(struct migration_report *report);
+
+#endif

@@ -1,0 +1,381 @@
+#include "console/migration/rules.h"
+
+#include <fnmatch.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/acl/acl.h"
+#include "common/sasl/mechanism.h"
+
+/* Kafka's ConfigSource codes (KIP-226). */
+enum {
+    SOURCE_TOPIC = 1,
+    SOURCE_BROKER,
+    SOURCE_CLUSTER,
+    SOURCE_FILE,
+    SOURCE_DEFAULT,
+    SOURCE_GROUP = 8
+};
+
+void migration_check_feature(struct migration_report *report, const char *name, int level)
+{
+    static const struct {
+        const char *name;
+        int min, max;
+    } supported[] = {{"metadata.version", 17, 33},
+                     {"eligible.leader.replicas.version", 0, 1},
+                     {"kraft.version", 0, 1},
+                     {"group.version", 0, 1},
+                     {"transaction.version", 0, 2}};
+    int min = 0;
+    int max = 0;
+    for (size_t i = 0; i < sizeof supported / sizeof *supported; i++) {
+        if (strcmp(name, supported[i].name) == 0) {
+            min = supported[i].min;
+            max = supported[i].max;
+        }
+    }
+    if (level >= min && level <= max) {
+        return;
+    }
+#define TOOL "`kafka-features.sh --bootstrap-server HOST:PORT "
+    struct arena *a = &report->arena;
+    const char *remedy =
+        max == 0
+            ? arena_printf(
+                  a, "Stop the clients that use it, and run " TOOL "disable --feature %s`.", name)
+        : level < min
+            ? arena_printf(a, "Upgrade Kafka, and run " TOOL "upgrade --feature %s=%d`.", name, min)
+            : arena_printf(a,
+                           "Run " TOOL "downgrade --feature %s=%d`. If Kafka rejects that, copy "
+                           "the topics to a new cluster.",
+                           name, max);
+    migration_report_add(report, MIGRATION_BLOCKER, "cluster", remedy,
+                         "The feature level %s=%d is not supported.", name, level);
+}
+
+struct limitation {
+    enum migration_severity severity;
+    const char *cause;
+    const char *remedy;
+};
+
+static const struct limitation plugins = {
+    MIGRATION_BLOCKER, "Java plug-ins cannot be loaded",
+    "Switch to Kafka's built-in implementation, or remove the setting."};
+static const struct limitation reporters = {MIGRATION_WARNING, "Java metric reporters will not run",
+                                            "Set metrics.listener, and scrape it with Prometheus."};
+static const struct limitation providers = {
+    MIGRATION_WARNING,
+    "only the file, directory and environment providers exist, and dynamic configs cannot use them",
+    "Move every dynamic config that contains a ${...} variable to server.properties."};
+static const struct limitation tokens = {
+    MIGRATION_BLOCKER, "there are no delegation tokens",
+    "Give the tokens' clients SCRAM users, expire every token with kafka-delegation-tokens.sh, "
+    "remove the setting, and wait for the next metadata snapshot."};
+static const struct limitation kerberos = {
+    MIGRATION_BLOCKER, "there is no Kerberos",
+    "Move to SCRAM, OAUTHBEARER or mutual TLS, and remove the setting."};
+static const struct limitation oauth_login = {
+    MIGRATION_BLOCKER, "nodes do not request OAuth tokens",
+    "Use SCRAM, PLAIN or mutual TLS between nodes, and remove the setting."};
+static const struct limitation tiered = {
+    MIGRATION_BLOCKER, "there is no tiered storage",
+    "Copy the remote records that you need to local topics. Then set remote.storage.enable=false "
+    "and remote.log.delete.on.disable=true on each tiered topic, which deletes its remote records, "
+    "and remove the brokers' remote.log.* settings."};
+static const struct limitation two_phase = {
+    MIGRATION_BLOCKER, "there is no two-phase commit",
+    "Complete the prepared transactions, and remove the setting."};
+static const struct limitation other_groups = {
+    MIGRATION_WARNING, "it applies only to share or streams groups",
+    "Delete the config with kafka-configs.sh, unless you need it for a return to Kafka."};
+static const struct limitation static_only = {
+    MIGRATION_BLOCKER, "it cannot be set dynamically",
+    "Put the value in server.properties, and delete the dynamic config with kafka-configs.sh."};
+static const struct limitation unknown = {MIGRATION_WARNING,
+                                          "this dynamic config is unknown and will have no effect",
+                                          "Delete it with kafka-configs.sh."};
+static const struct limitation host_names = {MIGRATION_BLOCKER, "host names are not resolved",
+                                             "Replace the host names with IP addresses."};
+
+#define KAFKA "org.apache.kafka."
+
+/* The first rule whose pattern matches a name applies. */
+static const struct rule {
+    const char *pattern;
+    const struct limitation *limitation;
+    const char *accepted; /* The supported values or list items, separated by commas. */
+} rules[] = {
+    {"*.policy.class.name", &plugins, ""},
+    {"authorizer.class.name", &plugins, KAFKA "metadata.authorizer.StandardAuthorizer"},
+    {"client.quota.callback.class", &plugins, ""},
+    {"config.providers", &providers, ""},
+    {"group.consumer.assignors", &plugins,
+     "uniform,range," KAFKA "coordinator.group.assignor.UniformAssignor," KAFKA
+     "coordinator.group.assignor.RangeAssignor"},
+    {"principal.builder.class", &plugins,
+     KAFKA "common.security.authenticator.DefaultKafkaPrincipalBuilder"},
+    {"replica.selector.class", &plugins,
+     KAFKA "common.replica.LeaderSelector," KAFKA "common.replica.RackAwareReplicaSelector"},
+    {"sasl.oauthbearer.jwt.retriever.class", &plugins,
+     KAFKA "common.security.oauthbearer.DefaultJwtRetriever"},
+    {"sasl.oauthbearer.jwt.validator.class", &plugins,
+     KAFKA "common.security.oauthbearer.DefaultJwtValidator"},
+    {"sasl.server.callback.handler.class", &plugins,
+     KAFKA "common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"},
+    {"sasl.*.class", &plugins, ""},
+    {"security.providers", &plugins, ""},
+    {"ssl.engine.factory.class", &plugins, ""},
+    {"ssl.provider", &plugins, ""},
+    {"ssl.trustmanager.algorithm", &plugins, "PKIX"},
+    {"kafka.metrics.reporters", &reporters, ""},
+    {"metric.reporters", &reporters, KAFKA "common.metrics.JmxReporter"},
+    {"delegation.token.expiry.time.ms", &tokens, "86400000"},
+    {"delegation.token.max.lifetime.ms", &tokens, "604800000"},
+    {"delegation.token.*.key", &tokens, ""},
+    {"sasl.kerberos.principal.to.local.rules", &kerberos, "DEFAULT"},
+    {"sasl.kerberos.service.name", &kerberos, ""},
+    {"sasl.oauthbearer.assertion.algorithm", &oauth_login, "RS256"},
+    {"sasl.oauthbearer.assertion.claim.exp.seconds", &oauth_login, "300"},
+    {"sasl.oauthbearer.assertion.claim.jti.include", &oauth_login, "false"},
+    {"sasl.oauthbearer.assertion.claim.nbf.seconds", &oauth_login, "60"},
+    {"sasl.oauthbearer.assertion.*", &oauth_login, ""},
+    {"sasl.oauthbearer.client.credentials.*", &oauth_login, ""},
+    {"sasl.oauthbearer.scope", &oauth_login, ""},
+    {"sasl.oauthbearer.token.endpoint.url", &oauth_login, ""},
+    {"remote.log.metadata.manager.class.name", &tiered,
+     KAFKA "server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager"},
+    {"remote.log.storage.manager.class.name", &tiered, ""},
+    {"remote.log.storage.system.enable", &tiered, "false"},
+    {"remote.storage.enable", &tiered, "false"},
+    {"transaction.two.phase.commit.enable", &two_phase, "false"},
+};
+
+/* Removes and returns the first item of a comma-separated list, or returns NULL at its end. */
+static char *next_item(char **list)
+{
+    *list += strspn(*list, ", \t");
+    char *item = *list;
+    *list += strcspn(item, ", \t");
+    if (**list != '\0') {
+        *(*list)++ = '\0';
+    }
+    return item[0] != '\0' ? item : NULL;
+}
+
+static bool is_accepted(struct arena *arena, const struct rule *rule, char *value)
+{
+    const char *accepted = arena_printf(arena, ",%s,", rule->accepted);
+    for (const char *item; (item = next_item(&value)) != NULL;) {
+        if (strstr(accepted, arena_printf(arena, ",%s,", item)) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static const struct rule *find_rule(const char *name)
+{
+    bool has_prefix = fnmatch("listener.name.*", name, 0) == 0;
+    while (name != NULL) {
+        for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+            if (fnmatch(rules[i].pattern, name, 0) == 0) {
+                return &rules[i];
+            }
+        }
+        const char *dot = strchr(name, '.');
+        name = has_prefix && dot != NULL ? dot + 1 : NULL;
+    }
+    return NULL;
+}
+
+static bool has_host_name(char *limits)
+{
+    for (char *item; (item = next_item(&limits)) != NULL;) {
+        char *colon = strrchr(item, ':');
+        if (colon != NULL) {
+            *colon = '\0';
+        }
+        item[strcspn(item, "]")] = '\0';
+        if (acl_network_parse(item + (item[0] == '[')).size == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const struct limitation *
+find_limitation(struct arena *arena, const char *name,
+                const struct describe_configs_response_config *config)
+{
+    char *value = wire_str_dup(arena, config->value.size >= 0 ? config->value : wire_str("hidden"));
+    bool dynamic =
+        config->config_source == SOURCE_BROKER || config->config_source == SOURCE_CLUSTER;
+    const struct rule *rule = find_rule(name);
+    if (config->config_source == SOURCE_GROUP) {
+        return fnmatch("consumer.*", name, 0) == 0 ? NULL : &other_groups;
+    }
+    if (dynamic && strcmp(name, "config.providers") == 0 && value[0] != '\0') {
+        return &static_only;
+    }
+    if (rule != NULL) {
+        return is_accepted(arena, rule, value) ? NULL : rule->limitation;
+    }
+    if (strcmp(name, "max.connections.per.ip.overrides") == 0) {
+        return has_host_name(value) ? &host_names : NULL;
+    }
+    if (dynamic && (strcmp(name, "listeners") == 0 || strcmp(name, "advertised.listeners") == 0 ||
+                    strcmp(name, "listener.security.protocol.map") == 0 ||
+                    (strcmp(name, "max.connections.per.ip") == 0 && strcmp(value, "0") == 0))) {
+        return &static_only;
+    }
+    return dynamic && config->config_type == 0 ? &unknown : NULL;
+}
+
+char *migration_config_value(struct migration_report *report,
+                             const struct describe_configs_response_result *configs,
+                             const char *name)
+{
+    size_t size = strlen(name);
+    for (int32_t i = 0; i < configs->configs.count; i++) {
+        const struct describe_configs_response_config *config = &configs->configs.items[i];
+        if (config->value.size > 0 && (size_t)config->name.size == size &&
+            strncasecmp(config->name.data, name, size) == 0) {
+            return wire_str_dup(&report->arena, config->value);
+        }
+    }
+    return arena_strdup(&report->arena, "");
+}
+
+struct node_check {
+    struct migration_report *report;
+    const char *object;
+    const struct describe_configs_response_result *configs;
+};
+
+static char *node_value(const struct node_check *n, const char *name)
+{
+    return migration_config_value(n->report, n->configs, name);
+}
+
+static char *listener_value(const struct node_check *n, const char *listener, const char *name)
+{
+    char *value =
+        node_value(n, arena_printf(&n->report->arena, "listener.name.%s.%s", listener, name));
+    return value[0] != '\0' ? value : node_value(n, name);
+}
+
+/* Returns true if the listener's security protocol includes `layer`, which is "SSL" or "SASL". */
+static bool listener_uses(const struct node_check *n, const char *listener, const char *layer)
+{
+    char *map = node_value(n, "listener.security.protocol.map");
+    size_t size = strlen(listener);
+    for (const char *item; (item = next_item(&map)) != NULL;) {
+        if (strncasecmp(item, listener, size) == 0 && item[size] == ':') {
+            return strcasestr(item + size, layer) != NULL;
+        }
+    }
+    return false;
+}
+
+/* Java also reads a PKCS#12 file whose declared type is JKS, so the type proves nothing. */
+static void check_stores(const struct node_check *n, const char *listener)
+{
+    static const char *const stores[][2] = {{"ssl.keystore.location", "ssl.keystore.type"},
+                                            {"ssl.truststore.location", "ssl.truststore.type"}};
+    for (int i = 0; i < 2 && listener_uses(n, listener, "SSL"); i++) {
+        const char *path = listener_value(n, listener, stores[i][0]);
+        const char *type = listener_value(n, listener, stores[i][1]);
+        if (path[0] != '\0' && strcasecmp(type, "PEM") != 0 && strcasecmp(type, "PKCS12") != 0) {
+            migration_report_add(
+                n->report, MIGRATION_UNCHECKED, n->object,
+                "Unless `keytool -list -keystore FILE` shows PKCS12, convert it with `keytool "
+                "-importkeystore -srckeystore FILE -destkeystore NEW -deststoretype PKCS12`. Then "
+                "set the store's type to PKCS12.",
+                "%s is declared as %s, but only PKCS#12 and PEM files can be read.", path, type);
+        }
+    }
+}
+
+static void check_mechanisms(const struct node_check *n, const char *listener)
+{
+    char *names = listener_value(n, listener, "sasl.enabled.mechanisms");
+    for (const char *name; (name = next_item(&names)) != NULL;) {
+        if (sasl_mechanism_of(name) == SASL_UNSUPPORTED) {
+            migration_report_add(n->report, MIGRATION_BLOCKER, n->object,
+                                 "Move its clients to " SASL_MECHANISM_NAMES
+                                 ", and remove it from sasl.enabled.mechanisms.",
+                                 "Listener %s offers the unsupported SASL mechanism %s.", listener,
+                                 name);
+        } else if (sasl_mechanism_of(name) == SASL_OAUTHBEARER &&
+                   *listener_value(n, listener, "sasl.oauthbearer.jwks.endpoint.url") == '\0' &&
+                   *listener_value(n, listener, "oauthbearer.sasl.oauthbearer.jwks.endpoint.url") ==
+                       '\0') {
+            migration_report_add(n->report, MIGRATION_UNCHECKED, n->object,
+                                 "Use signed tokens, and set sasl.oauthbearer.jwks.endpoint.url.",
+                                 "Listener %s shows no signing keys for OAUTHBEARER, and unsigned "
+                                 "tokens are not supported.",
+                                 listener);
+        }
+    }
+}
+
+static void check_outbound(const struct node_check *n, const char *listener, const char *setting)
+{
+    const char *name = listener_value(n, listener, setting);
+    enum sasl_mechanism mechanism = sasl_mechanism_of(name);
+    check_stores(n, listener);
+    if (listener_uses(n, listener, "SASL") &&
+        (mechanism == SASL_UNSUPPORTED || mechanism == SASL_OAUTHBEARER)) {
+        migration_report_add(n->report, MIGRATION_BLOCKER, n->object,
+                             "Switch the traffic between nodes to SCRAM, PLAIN or mutual TLS.",
+                             "%s is %s, which is not supported between nodes.", setting, name);
+    }
+}
+
+static void check_listeners(const struct node_check *n)
+{
+    char *listeners = node_value(n, "listeners");
+    for (char *listener; (listener = next_item(&listeners)) != NULL;) {
+        listener[strcspn(listener, ":")] = '\0';
+        check_stores(n, listener);
+        if (listener_uses(n, listener, "SASL")) {
+            check_mechanisms(n, listener);
+        }
+    }
+    char *controllers = node_value(n, "controller.listener.names");
+    const char *first = next_item(&controllers);
+    if (first != NULL) {
+        check_outbound(n, first, "sasl.mechanism.controller.protocol");
+    }
+    if (strcmp(node_value(n, "process.roles"), "controller") != 0) {
+        const char *name = node_value(n, "inter.broker.listener.name");
+        check_outbound(n, name[0] != '\0' ? name : node_value(n, "security.inter.broker.protocol"),
+                       "sasl.mechanism.inter.broker.protocol");
+    }
+}
+
+void migration_check_configs(struct migration_report *report, const char *object,
+                             const struct describe_configs_response_result *configs)
+{
+    bool of_node = configs->resource_type == MIGRATION_NODE;
+    struct arena scratch = {0};
+    for (int32_t i = 0; i < configs->configs.count; i++) {
+        const struct describe_configs_response_config *config = &configs->configs.items[i];
+        int8_t source = config->config_source;
+        if (of_node ? source == SOURCE_DEFAULT : source != SOURCE_TOPIC && source != SOURCE_GROUP) {
+            continue;
+        }
+        const char *name = wire_str_dup(&scratch, config->name);
+        const struct limitation *found = find_limitation(&scratch, name, config);
+        if (found != NULL) {
+            migration_report_add(report, found->severity, object, found->remedy,
+                                 "%s is set, but %s.", name, found->cause);
+        }
+    }
+    arena_free(&scratch);
+    if (of_node) {
+        check_listeners(&(struct node_check){report, object, configs});
+    }
+}

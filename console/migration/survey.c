@@ -1,0 +1,355 @@
+/* Happy path: features -> each broker's configs and groups -> the other controllers -> topics ->
+ * group configs -> quotas -> ACLs.
+ *
+ * Failure modes: Kafka filters some lists by the user's permissions without reporting an error, so
+ * the survey also establishes that each such list is complete. */
+#include "console/migration/survey.h"
+
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <string.h>
+#include <uv.h>
+
+#include "common/acl/acl.h"
+#include "console/migration/survey_internal.h"
+
+enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, QUOTA_MATCH_ANY = 2 };
+
+static bool open_client(struct survey *s, const char *object, const char *addresses)
+{
+    struct err_text text;
+    if (admin_client_new(s->loop, addresses, s->connection, &s->client, &text) != ERR_NONE) {
+        migration_report_add(s->report, MIGRATION_UNCHECKED, object,
+                             "Give the address with -b HOST:PORT.", "Cannot connect: %s.",
+                             text.text);
+        return false;
+    }
+    admin_client_set_read_only(s->client);
+    return true;
+}
+
+static bool offers(const struct api_versions_response *versions, int16_t api_key, int16_t version)
+{
+    FOR_EACH_ITEM(api, versions->api_keys) {
+        if (api->api_key == api_key) {
+            return api->max_version >= version;
+        }
+    }
+    return false;
+}
+
+static void check_features(const struct survey *s, const struct api_versions_response *versions)
+{
+    FOR_EACH_ITEM(feature, versions->finalized_features) {
+        migration_check_feature(s->report, wire_str_dup(s->arena, feature->name),
+                                feature->max_version_level);
+    }
+    if (versions->finalized_features.count <= 0) {
+        migration_report_add(s->report, MIGRATION_UNCHECKED, "cluster",
+                             "Upgrade to Kafka 3.7 or later, and wait until the node has started.",
+                             "The node reports no feature levels.");
+    }
+}
+
+static void report_zookeeper(const struct survey *s, const char *object)
+{
+    migration_report_add(
+        s->report, MIGRATION_BLOCKER, object,
+        "Upgrade to Kafka 3.9, and finalize its migration from ZooKeeper to KRaft.",
+        "ZooKeeper mode is not supported.");
+}
+
+/* Checks a node's configs, and returns its controller.quorum.voters or NULL. */
+static char *check_node(const struct survey *s, int32_t id)
+{
+    struct describe_configs_request_resource resource = {
+        .resource_type = MIGRATION_NODE,
+        .resource_name = wire_str(arena_printf(s->arena, "%d", id)),
+        .configuration_keys.count = -1};
+    struct describe_configs_request body = {.resources = {.items = &resource, .count = 1}};
+    struct describe_configs_response response;
+    struct survey_request r = {survey_node_name(s, id), "configs", id,
+                               API(DESCRIBE_CONFIGS, describe_configs, &body)};
+    if (!survey_call(s, &r, &response) ||
+        !survey_succeeded(s, &r,
+                          response.results.count == 1 ? response.results.items->error_code
+                                                      : KAFKA_UNKNOWN_SERVER_ERROR)) {
+        return NULL;
+    }
+    const struct describe_configs_response_result *configs = response.results.items;
+    migration_check_configs(s->report, r.object, configs);
+    if (strcmp(migration_config_value(s->report, configs, "zookeeper.metadata.migration.enable"),
+               "true") == 0) {
+        report_zookeeper(s, r.object);
+    }
+    return migration_config_value(s->report, configs, "controller.quorum.voters");
+}
+
+static void check_groups(const struct survey *s, int32_t broker)
+{
+    struct list_groups_request body = {0};
+    struct list_groups_response response;
+    struct survey_request r = {survey_node_name(s, broker), "groups", broker,
+                               API(LIST_GROUPS, list_groups, &body)};
+    if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
+        return;
+    }
+    FOR_EACH_ITEM(group, response.groups) {
+        bool is_share = wire_str_is(group->protocol_type, "share");
+        bool is_empty = wire_str_is(group->group_state, "Empty");
+        if (is_share || wire_str_is(group->protocol_type, "streams")) {
+            migration_report_add(
+                s->report, is_empty ? MIGRATION_WARNING : MIGRATION_BLOCKER,
+                survey_name(s, "group", group->group_id),
+                is_share ? "Move the application to a consumer group with another id. The share "
+                           "group's state is kept for a return to Kafka."
+                         : "Stop every instance of the application, and restart it with "
+                           "group.protocol=classic. Its offsets are kept.",
+                "%s groups are not supported, and these %s.", is_share ? "Share" : "Streams",
+                is_empty ? "empty ones cannot be used" : "have members");
+        }
+    }
+}
+
+static const char *voter_address(const struct survey *s,
+                                 const struct describe_quorum_response *quorum,
+                                 const char *static_voters, int32_t id)
+{
+    FOR_EACH_ITEM(node, quorum->nodes) {
+        if (node->node_id == id && node->listeners.count > 0) {
+            const char *host = wire_str_dup(s->arena, node->listeners.items->host);
+            return arena_printf(s->arena, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host,
+                                node->listeners.items->port);
+        }
+    }
+    for (char *rest = arena_strdup(s->arena, static_voters); rest != NULL;) {
+        char *end = NULL;
+        if (strtol(strsep(&rest, ","), &end, 10) == id && *end == '@') {
+            return end + 1;
+        }
+    }
+    return "";
+}
+
+/* Checks the voters that are not brokers, through their controller listeners (KIP-919). */
+static void check_controllers(const struct survey *s,
+                              const struct describe_cluster_response *cluster,
+                              const char *static_voters)
+{
+    struct describe_quorum_request_partition partition = {0};
+    struct describe_quorum_request_topic topic = {.topic_name = wire_str("__cluster_metadata"),
+                                                  .partitions = {.items = &partition, .count = 1}};
+    struct describe_quorum_request body = {.topics = {.items = &topic, .count = 1}};
+    struct describe_quorum_response response;
+    struct survey_request r = {"cluster", "list of controllers", -1,
+                               API(DESCRIBE_QUORUM, describe_quorum, &body)};
+    if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
+        return;
+    }
+    if (response.topics.count != 1 || response.topics.items->partitions.count != 1) {
+        survey_succeeded(s, &r, KAFKA_UNKNOWN_SERVER_ERROR);
+        return;
+    }
+    const struct describe_quorum_response_partition *log = response.topics.items->partitions.items;
+    survey_succeeded(s, &r, log->error_code);
+    FOR_EACH_ITEM(voter, log->current_voters) {
+        int32_t id = voter->replica_id;
+        bool is_broker = false;
+        FOR_EACH_ITEM(broker, cluster->brokers) {
+            is_broker |= broker->broker_id == id;
+        }
+        struct survey direct = *s;
+        direct.remedy = "Repeat the check with -b set to a controller, and with the "
+                        "--command-config that its listener needs.";
+        if (!is_broker && open_client(&direct, survey_node_name(s, id),
+                                      voter_address(s, &response, static_voters, id))) {
+            check_node(&direct, id);
+            admin_client_free(direct.client);
+        }
+    }
+}
+
+/* Checks client metrics subscriptions and, from Kafka 4.1 on, group configs (KIP-1142). */
+static void check_config_resources(const struct survey *s)
+{
+    struct list_config_resources_request body = {0};
+    struct list_config_resources_response response;
+    struct survey_request r = {"cluster", "group and client metrics configs", -1,
+                               API(LIST_CONFIG_RESOURCES, list_config_resources, &body)};
+    if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
+        return;
+    }
+    struct describe_configs_request_resource *groups =
+        arena_array(s->arena, (size_t)response.config_resources.count, sizeof *groups);
+    int32_t count = 0;
+    FOR_EACH_ITEM(resource, response.config_resources) {
+        if (resource->resource_type == MIGRATION_GROUP) {
+            groups[count++] =
+                (struct describe_configs_request_resource){.resource_type = MIGRATION_GROUP,
+                                                           .resource_name = resource->resource_name,
+                                                           .configuration_keys.count = -1};
+        } else if (resource->resource_type == MIGRATION_CLIENT_METRICS) {
+            migration_report_add(s->report, MIGRATION_WARNING,
+                                 survey_name(s, "subscription", resource->resource_name),
+                                 "Collect the metrics from the clients themselves.",
+                                 "Client metrics (KIP-714) will not be collected.");
+        }
+    }
+    survey_configs(s, "group", groups, count);
+}
+
+static bool is_canonical_address(const char *name)
+{
+    char canonical[INET6_ADDRSTRLEN];
+    struct acl_network address = acl_network_parse(name);
+    return address.size > 0 &&
+           inet_ntop(address.size == 4 ? AF_INET : AF_INET6, address.bytes, canonical,
+                     sizeof canonical) != NULL &&
+           strcmp(name, canonical) == 0;
+}
+
+static void check_quotas(const struct survey *s)
+{
+    struct describe_client_quotas_request_component filter = {
+        .entity_type = wire_str("ip"), .match_type = QUOTA_MATCH_ANY, .match = WIRE_STR_NULL};
+    struct describe_client_quotas_request body = {.components = {.items = &filter, .count = 1}};
+    struct describe_client_quotas_response response;
+    struct survey_request r = {"cluster", "quotas", -1,
+                               API(DESCRIBE_CLIENT_QUOTAS, describe_client_quotas, &body)};
+    if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
+        return;
+    }
+    FOR_EACH_ITEM(entry, response.entries) {
+        FOR_EACH_ITEM(entity, entry->entity) {
+            if (entity->entity_name.size > 0 &&
+                !is_canonical_address(wire_str_dup(s->arena, entity->entity_name))) {
+                migration_report_add(
+                    s->report, MIGRATION_BLOCKER, survey_name(s, "ip", entity->entity_name),
+                    "Set the quota for the address, and delete this one, with `kafka-configs.sh "
+                    "--alter --entity-type ips`.",
+                    "An IP quota is enforced only for a numeric address in its shortest form.");
+            }
+        }
+    }
+}
+
+static void check_acls(const struct survey *s)
+{
+    struct describe_acls_request body = {.resource_type_filter = ACL_ANY,
+                                         .resource_name_filter = WIRE_STR_NULL,
+                                         .pattern_type_filter = ACL_ANY,
+                                         .principal_filter = WIRE_STR_NULL,
+                                         .host_filter = WIRE_STR_NULL,
+                                         .operation = ACL_ANY,
+                                         .permission_type = ACL_ANY};
+    struct describe_acls_response response;
+    struct survey_request r = {"cluster", "ACLs", -1, API(DESCRIBE_ACLS, describe_acls, &body)};
+    if (!survey_call(s, &r, &response) || response.error_code == KAFKA_SECURITY_DISABLED ||
+        !survey_succeeded(s, &r, response.error_code)) {
+        return;
+    }
+    FOR_EACH_ITEM(resource, response.resources) {
+        FOR_EACH_ITEM(acl, resource->acls) {
+            const char *host = wire_str_dup(s->arena, acl->host);
+            if (strchr(host, '/') != NULL && acl_network_parse(host).size == 0) {
+                migration_report_add(
+                    s->report, MIGRATION_BLOCKER, survey_name(s, "principal", acl->principal),
+                    "Create the ACL again without leading zeros in its range, and delete this one.",
+                    "An ACL for the range %s would deny every host and allow none.", host);
+            }
+        }
+    }
+}
+
+static void check_brokers(const struct survey *s, const struct describe_cluster_response *cluster)
+{
+    const char *static_voters = "";
+    FOR_EACH_ITEM(broker, cluster->brokers) {
+        if (broker->is_fenced) {
+            migration_report_add(s->report, MIGRATION_UNCHECKED,
+                                 survey_node_name(s, broker->broker_id),
+                                 "Start the broker, or remove it with `barnabas unregister`.",
+                                 "A fenced broker cannot be read.");
+            continue;
+        }
+        const char *voters = check_node(s, broker->broker_id);
+        static_voters = voters != NULL ? voters : static_voters;
+        check_groups(s, broker->broker_id);
+    }
+    if (!((uint32_t)cluster->cluster_authorized_operations & 1u << ACL_DESCRIBE)) {
+        struct survey_request groups = {.object = "cluster", .subject = "complete list of groups"};
+        survey_succeeded(s, &groups, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+    }
+    check_controllers(s, cluster, static_voters);
+    struct metadata_request body = {.topics.count = -1};
+    struct metadata_response metadata;
+    struct survey_request r = {"cluster", "topics", -1, API(METADATA, metadata, &body)};
+    if (survey_call(s, &r, &metadata) && survey_succeeded(s, &r, metadata.error_code)) {
+        survey_topics(s, &metadata);
+    }
+    check_quotas(s);
+    check_acls(s);
+}
+
+static void check_cluster(const struct survey *s)
+{
+    struct api_versions_request hello;
+    struct api_versions_response versions;
+    wire_defaults(&wire_api_versions_request, &hello);
+    hello.client_software_name = wire_str("barnabas");
+    hello.client_software_version = wire_str(BARNABAS_VERSION);
+    struct survey_request r = {"cluster", "feature levels", -1,
+                               API(API_VERSIONS, api_versions, &hello)};
+    if (!survey_call(s, &r, &versions) || !survey_succeeded(s, &r, versions.error_code)) {
+        return;
+    }
+    if (!offers(&versions, WIRE_DESCRIBE_QUORUM, 0)) {
+        report_zookeeper(s, "cluster");
+        return;
+    }
+    check_features(s, &versions);
+    bool of_brokers = offers(&versions, WIRE_METADATA, 0);
+    struct describe_cluster_request body = {
+        .include_cluster_authorized_operations = true,
+        .endpoint_type = of_brokers ? ENDPOINT_BROKERS : ENDPOINT_CONTROLLERS,
+        .include_fenced_brokers = of_brokers && offers(&versions, WIRE_DESCRIBE_CLUSTER, 2)};
+    struct describe_cluster_response cluster;
+    r = (struct survey_request){"cluster", "list of nodes", -1,
+                                API(DESCRIBE_CLUSTER, describe_cluster, &body)};
+    if (!survey_call(s, &r, &cluster) || !survey_succeeded(s, &r, cluster.error_code)) {
+        return;
+    }
+    if (of_brokers) {
+        check_brokers(s, &cluster);
+    } else {
+        FOR_EACH_ITEM(controller, cluster.brokers) {
+            check_node(s, controller->broker_id);
+        }
+        migration_report_add(s->report, MIGRATION_UNCHECKED, "cluster",
+                             "Also run the check with -b set to a broker.",
+                             "Brokers, topics and groups cannot be read through a controller.");
+    }
+    if (offers(&versions, WIRE_LIST_CONFIG_RESOURCES, 0)) {
+        check_config_resources(s);
+    }
+}
+
+void migration_survey(const char *bootstrap, struct connection_options *connection,
+                      int64_t timeout_ms, void (*progress)(const char *object),
+                      struct migration_report *report)
+{
+    uv_loop_t loop;
+    uv_loop_init(&loop);
+    struct survey s = {.loop = &loop,
+                       .connection = connection,
+                       .timeout_ms = timeout_ms,
+                       .progress = progress,
+                       .report = report,
+                       .arena = &report->arena};
+    if (open_client(&s, "cluster", bootstrap)) {
+        check_cluster(&s);
+        admin_client_free(s.client);
+    }
+    uv_run(&loop, UV_RUN_DEFAULT);
+    uv_loop_close(&loop);
+}

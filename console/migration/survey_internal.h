@@ -1,0 +1,54 @@
+/* A survey sends one request at a time and waits for the response. */
+#ifndef CONSOLE_MIGRATION_SURVEY_INTERNAL_H
+#define CONSOLE_MIGRATION_SURVEY_INTERNAL_H
+
+#include "common/wire/kafka_error.h"
+#include "console/cluster/admin_client.h"
+#include "console/migration/rules.h"
+
+#define FOR_EACH_ITEM(item, array)                                                                 \
+    for (__typeof__(*(array).items) *item = (array).items;                                         \
+         (array).count > 0 && (item) < (array).items + (array).count; (item)++)
+
+struct survey {
+    struct uv_loop_s *loop;
+    struct admin_client *client;
+    struct connection_options *connection;
+    int64_t timeout_ms;
+    void (*progress)(const char *object);
+    struct migration_report *report;
+    struct arena *arena; /* Holds names and responses. */
+    const char *remedy;  /* Replaces the usual remedy for a failed request, unless it is NULL. */
+};
+
+struct survey_request {
+    const char *object;  /* Such as "node 1". */
+    const char *subject; /* What is being read, such as "configs". */
+    int32_t node;        /* The destination, or -1 for any node. */
+    int16_t api_key;
+    const void *body;
+    const struct wire_message *response_schema;
+    int16_t max_version; /* 0 for no limit. */
+};
+
+/* Initializes a survey_request, as in {"node 1", "groups", 1, API(LIST_GROUPS, list_groups, &b)}.
+ */
+#define API(KEY, name, body_)                                                                      \
+    .api_key = WIRE_##KEY, .body = (body_), .response_schema = &wire_##name##_response
+
+/* Sends a request and decodes its response into s->arena. If there is none, reports the object as
+ * unchecked and returns false. */
+bool survey_call(const struct survey *s, const struct survey_request *request, void *response);
+/* Returns true if a Kafka error code is NONE, and otherwise reports the object as unchecked. */
+bool survey_succeeded(const struct survey *s, const struct survey_request *request, int16_t error);
+/* Returns a name such as "topic orders" or "node 1", in s->arena. */
+const char *survey_name(const struct survey *s, const char *kind, struct wire_str name);
+const char *survey_node_name(const struct survey *s, int32_t id);
+
+/* Checks the configs of topics or groups, as `kind` says. */
+void survey_configs(const struct survey *s, const char *kind,
+                    struct describe_configs_request_resource *resources, int32_t count);
+/* Checks the topics' configs, visibility and message formats. Sorts metadata->topics. */
+void survey_topics(const struct survey *s, struct metadata_response *metadata);
+
+#endif
