@@ -113,6 +113,19 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
     return code;
 }
 
+static int recover_quorum(struct os *os, const struct broker_settings *settings,
+                          const struct options *options)
+{
+    struct bytes report = {0};
+    struct err_text text = {""};
+    enum err error = quorum_recover(os_fs(os), settings, &options->recovery,
+                                    env_wall_ms(os_env(os)), &report, &text);
+    fputs(report.size > 0 ? (const char *)report.data : "", stdout);
+    fflush(stdout);
+    bytes_free(&report);
+    return error == ERR_NONE ? BROKER_EXIT_OK : report_error(BROKER_EXIT_REFUSED, text.text);
+}
+
 static void print_line(void *ctx, const char *line)
 {
     (void)ctx;
@@ -161,6 +174,8 @@ static int with_settings(struct os *os, struct logger *logger, const struct opti
         print_config(settings);
     } else if (options->check_config) {
         print_settings(settings);
+    } else if (options->recover_quorum) {
+        code = recover_quorum(os, settings, options);
     } else {
         code = run(os, logger, settings, options);
     }

@@ -7,61 +7,81 @@
 #include "common/base/manpage_generator.h"
 
 enum option_id {
-    OPT_FORMAT,
-    OPT_CLUSTER_ID,
+    OPT_STORE, /* Stores the argument, or true if there is none, at field_offset in the options. */
     OPT_STANDALONE,
     OPT_INITIAL_CONTROLLERS,
     OPT_NO_INITIAL_CONTROLLERS,
     OPT_ADD_SCRAM,
-    OPT_CONFIG,
-    OPT_DATA_DIR,
     OPT_SET,
-    OPT_CHECK,
-    OPT_PRINT_CONFIG,
-    OPT_VERBOSE,
-    OPT_VERSION,
     OPT_HELP
 };
+
+#define STORE(field) OPT_STORE, offsetof(struct options, field)
 
 static const struct option_row {
     const char *name;
     const char *argument; /* NULL if the option takes no argument. */
     enum option_id id;
+    size_t field_offset;
     const char *help;
 } rows[] = {
-    {"format", NULL, OPT_FORMAT,
-     "format empty log directories and exit (a normal start also formats them)"},
-    {"--cluster-id", "ID", OPT_CLUSTER_ID,
-     "use this cluster id when formatting empty log directories; short for --set cluster.id=ID"},
+    {"format", NULL, STORE(format),
+     .help = "format empty log directories and exit (a normal start also formats them)"},
+    {"recover-quorum", NULL, STORE(recover_quorum),
+     .help = "after the permanent loss of most controllers, show a plan that makes this stopped "
+             "controller "
+             "the only voter"},
+    {"--lost", "IDS", STORE(recovery.lost),
+     .help = "when recovering, the nodes whose disks are gone, such as 2,3"},
+    {"--survivors", "DIR", STORE(recovery.survivors),
+     .help = "when recovering, a directory with one subdirectory for each other node, holding a "
+             "copy of "
+             "its meta.properties and __cluster_metadata-0"},
+    {"--execute", NULL, STORE(recovery.execute),
+     .help = "when recovering, carry out the plan; requires --backup"},
+    {"--backup", "DIR", STORE(recovery.backup),
+     .help =
+         "when recovering, first copy the metadata log to this new directory, outside log.dirs"},
+    {"--cluster-id", "ID", STORE(cluster_id),
+     .help = "use this cluster id when formatting empty log directories; short for --set "
+             "cluster.id=ID"},
     {"--standalone", NULL, OPT_STANDALONE,
-     "when formatting, make this controller the only initial voter of the metadata quorum"},
+     .help = "when formatting, make this controller the only initial voter of the metadata quorum"},
     {"--initial-controllers", "LIST", OPT_INITIAL_CONTROLLERS,
-     "when formatting, set the initial quorum voters, as ID@HOST:PORT:DIRECTORY-ID,...; use the "
-     "same list on every node"},
+     .help = "when formatting, set the initial quorum voters, as ID@HOST:PORT:DIRECTORY-ID,...; "
+             "use the "
+             "same list on every node"},
     {"--no-initial-controllers", NULL, OPT_NO_INITIAL_CONTROLLERS,
-     "when formatting, prepare this node to join an existing quorum; it can be added as a voter "
-     "later"},
+     .help = "when formatting, prepare this node to join an existing quorum; it can be added as a "
+             "voter "
+             "later"},
     {"--add-scram", "CREDENTIAL", OPT_ADD_SCRAM,
-     "when formatting, create a user, as 'SCRAM-SHA-256=[name=NAME,password=PASSWORD]'; may be "
-     "repeated; use the same users on every controller. @FILE reads the credential from a file or "
-     "pipe, which hides the password from the process list"},
-    {"--config", "FILE", OPT_CONFIG,
-     "read settings from an INI file, or from an Apache Kafka file whose name ends in .properties"},
-    {"--data-dir", "DIR", OPT_DATA_DIR,
-     "store data in DIR (default ./barnabas-data); short for --set log.dirs=DIR"},
+     .help =
+         "when formatting, create a user, as 'SCRAM-SHA-256=[name=NAME,password=PASSWORD]'; may be "
+         "repeated; use the same users on every controller. @FILE reads the credential from a file "
+         "or "
+         "pipe, which hides the password from the process list"},
+    {"--config", "FILE", STORE(config),
+     .help = "read settings from an INI file, or from an Apache Kafka file whose name ends in "
+             ".properties"},
+    {"--data-dir", "DIR", STORE(data_dir),
+     .help = "store data in DIR (default ./barnabas-data); short for --set log.dirs=DIR"},
     {"--set", "KEY=VALUE", OPT_SET,
-     "set the value of a setting, overriding the file and the KAFKA_* environment variables; may "
-     "be repeated"},
-    {"--check-config", NULL, OPT_CHECK, "report every mistake in the settings and exit"},
-    {"--print-config", NULL, OPT_PRINT_CONFIG,
-     "print the effective settings and their sources, with secrets hidden, and exit"},
-    {"--verbose", NULL, OPT_VERBOSE, "log DEBUG messages"},
-    {"--version", NULL, OPT_VERSION, "print the version and exit"},
+     .help = "set the value of a setting, overriding the file and the KAFKA_* environment "
+             "variables; may "
+             "be repeated"},
+    {"--check-config", NULL, STORE(check_config),
+     .help = "report every mistake in the settings and exit"},
+    {"--print-config", NULL, STORE(print_config),
+     .help = "print the effective settings and their sources, with secrets hidden, and exit"},
+    {"--verbose", NULL, STORE(verbose), .help = "log DEBUG messages"},
+    {"--version", NULL, STORE(version), .help = "print the version and exit"},
     {"--help", "settings|man", OPT_HELP,
-     "print this help, the list of settings or the manual page, and exit"},
+     .help = "print this help, the list of settings or the manual page, and exit"},
 };
 
-enum { ROWS = sizeof rows / sizeof rows[0] };
+/* The first COMMANDS rows are commands, and the others are options. */
+enum { COMMANDS = 2, ROWS = sizeof rows / sizeof rows[0] };
 
 static enum err choose_voters(struct options *out, enum broker_format_voters voters,
                               struct err_text *text)
@@ -78,12 +98,14 @@ static enum err choose_voters(struct options *out, enum broker_format_voters vot
 static enum err apply(const struct option_row *row, const char *value, struct options *out,
                       struct err_text *text)
 {
+    void *field = (char *)out + row->field_offset;
     switch (row->id) {
-    case OPT_FORMAT:
-        out->format = true;
-        break;
-    case OPT_CLUSTER_ID:
-        out->cluster_id = value;
+    case OPT_STORE:
+        if (row->argument != NULL) {
+            *(const char **)field = value;
+        } else {
+            *(bool *)field = true;
+        }
         break;
     case OPT_STANDALONE:
         return choose_voters(out, BROKER_FORMAT_STANDALONE, text);
@@ -100,12 +122,6 @@ static enum err apply(const struct option_row *row, const char *value, struct op
         }
         out->scram[out->scram_count++] = value;
         break;
-    case OPT_CONFIG:
-        out->config = value;
-        break;
-    case OPT_DATA_DIR:
-        out->data_dir = value;
-        break;
     case OPT_SET:
         if (out->set_count == OPTIONS_SETS_MAX) {
             err_set(text,
@@ -115,18 +131,6 @@ static enum err apply(const struct option_row *row, const char *value, struct op
             return ERR_INVALID;
         }
         out->sets[out->set_count++] = value;
-        break;
-    case OPT_CHECK:
-        out->check_config = true;
-        break;
-    case OPT_PRINT_CONFIG:
-        out->print_config = true;
-        break;
-    case OPT_VERBOSE:
-        out->verbose = true;
-        break;
-    case OPT_VERSION:
-        out->version = true;
         break;
     case OPT_HELP:
         out->help = true;
@@ -142,24 +146,41 @@ static enum err apply(const struct option_row *row, const char *value, struct op
     return ERR_NONE;
 }
 
+static enum err check_recovery(const struct options *options, struct err_text *text)
+{
+    const struct quorum_recovery_options *r = &options->recovery;
+    if (!options->recover_quorum &&
+        (r->lost != NULL || r->survivors != NULL || r->execute || r->backup != NULL)) {
+        err_set(text,
+                "--lost, --survivors, --execute and --backup require the recover-quorum command");
+    } else if (options->recover_quorum && options->format) {
+        err_set(text, "format and recover-quorum are mutually exclusive");
+    } else if (r->execute && r->backup == NULL) {
+        err_set(text, "--execute requires --backup DIR");
+    } else {
+        return ERR_NONE;
+    }
+    return ERR_INVALID;
+}
+
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text)
 {
     /* getopt_long returns POSITIONAL for a non-option, and FIRST_ROW + i for rows[i]. */
     enum { POSITIONAL = 1, FIRST_ROW = 256 };
     struct option long_options[ROWS] = {{0}};
-    /* Skip rows[0], which is the `format` command and not an option. */
-    for (int i = 1; i < ROWS; i++) {
+    for (int i = COMMANDS; i < ROWS; i++) {
         int has_arg = rows[i].id == OPT_HELP     ? optional_argument
                       : rows[i].argument != NULL ? required_argument
                                                  : no_argument;
-        long_options[i - 1] = (struct option){rows[i].name + 2, has_arg, NULL, FIRST_ROW + i};
+        long_options[i - COMMANDS] =
+            (struct option){rows[i].name + 2, has_arg, NULL, FIRST_ROW + i};
     }
     *out = (struct options){0};
     for (optind = 1; optind < argc;) {
         const char *argument = argv[optind];
         int code = getopt_long(argc, argv, "-:", long_options, NULL);
-        if (code == POSITIONAL && strcmp(argument, rows[0].name) == 0) {
-            code = FIRST_ROW;
+        for (int i = 0; code == POSITIONAL && i < COMMANDS; i++) {
+            code = strcmp(argument, rows[i].name) == 0 ? FIRST_ROW + i : code;
         }
         if (code == ':') {
             err_set(text, "option %s requires a value (%s)", argument,
@@ -186,7 +207,7 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
                       "the format command");
         return ERR_INVALID;
     }
-    return ERR_NONE;
+    return check_recovery(out, text);
 }
 
 static const struct exit_row {
@@ -201,8 +222,7 @@ static const struct exit_row {
 };
 
 static const char summary[] = "a message broker that speaks the Apache Kafka protocol";
-static const char usage[] =
-    "barnabasd [format] [--config FILE] [--data-dir DIR] [--set KEY=VALUE]...";
+static const char usage[] = "barnabasd [format|recover-quorum] [--config FILE] [OPTION]...";
 
 static void option_text(const struct option_row *row, char out[60])
 {

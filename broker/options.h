@@ -5,12 +5,15 @@
 #include <stdbool.h>
 
 #include "broker/server/broker.h"
+#include "broker/server/quorum_recovery.h"
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
 enum { OPTIONS_SETS_MAX = 64, OPTIONS_SCRAM_MAX = 64 };
 
 struct options {
+    bool recover_quorum;
+    struct quorum_recovery_options recovery;
     bool format;
     enum broker_format_voters format_voters;
     const char *initial_controllers; /* Set only for BROKER_FORMAT_INITIAL. */

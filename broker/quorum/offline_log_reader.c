@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "broker/quorum/offline.h"
 #include "broker/quorum/snapshot.h"
 
 struct inspection {
@@ -12,6 +13,7 @@ struct inspection {
     struct snapshot_path dir;
     char snapshot_name[64]; /* file name of the newest snapshot; "" if there is none */
     int64_t snapshot_end;
+    struct quorum_log_position end;
     bool in_snapshot;
     enum err error; /* the first error found while decoding the records */
     struct err_text text;
@@ -27,6 +29,7 @@ static void find_snapshot(void *ctx, const char *name, bool is_dir)
     if (!is_dir && snapshot_name_parse(name, &id, &partial) && !partial) {
         snprintf(inspection->snapshot_name, sizeof inspection->snapshot_name, "%s", name);
         inspection->snapshot_end = id.end_offset;
+        inspection->end = (struct quorum_log_position){id.end_offset, id.epoch};
     }
 }
 
@@ -41,6 +44,10 @@ static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *dat
     }
     if (inspection->error != ERR_NONE) {
         return;
+    }
+    if (!inspection->in_snapshot) {
+        inspection->end =
+            (struct quorum_log_position){batch_next_offset(batch), batch->partition_leader_epoch};
     }
     while (inspection->error == ERR_NONE && record_iterator_next(&walk, &record)) {
         int64_t offset = inspection->in_snapshot ? inspection->snapshot_end - 1 : record.offset;
@@ -57,7 +64,7 @@ static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *dat
 }
 
 enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,
-                        struct err_text *text)
+                        struct quorum_log_position *end, struct err_text *text)
 {
     struct inspection inspection = {.visit = visit, .ctx = ctx};
     snprintf(inspection.dir.path, sizeof inspection.dir.path, "%s/%s-0", dir, QUORUM_TOPIC);
@@ -79,6 +86,9 @@ enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *v
     if (error == ERR_NONE && inspection.error != ERR_NONE) {
         err_set(text, "%s", inspection.text.text);
         error = inspection.error;
+    }
+    if (end != NULL) {
+        *end = inspection.end;
     }
     return error;
 }

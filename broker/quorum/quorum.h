@@ -219,19 +219,6 @@ void quorum_close(struct quorum *quorum, void (*done)(void *ctx), void *ctx);
  * a simulated crash. Accepts NULL. */
 void quorum_free(struct quorum *quorum);
 
-/* The callback that quorum_inspect() invokes for each serialised metadata record. `record` is valid
- * only during the callback. For a record from a snapshot, `offset` is the last log offset that the
- * snapshot covers. */
-typedef void quorum_inspect_fn(void *ctx, const void *record, size_t size_bytes, int64_t offset);
-/* Reads the metadata in log directory `dir` without modifying it. Calls `visit` for each record of
- * the newest snapshot (except the bootstrap snapshot at offset 0), then for each later log record,
- * committed or not. Call it on a worker thread, before quorum_open().
- *
- * Returns ERR_NOT_FOUND if there is no metadata log, ERR_UNSUPPORTED if its kraft.version is not
- * supported, ERR_CORRUPT if the snapshot is corrupt, or a file system error. */
-enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,
-                        struct err_text *text);
-
 struct quorum_record {
     const void *data; /* the record value: a framed metadata record */
     size_t size_bytes;

@@ -9,6 +9,7 @@
  * may be stale, so unsupported feature levels are accepted if another controller reports newer,
  * supported ones; metadata_publisher.c checks again once the node has caught up. */
 #include "broker/metadata/record_serde.h"
+#include "broker/quorum/offline.h"
 #include "broker/server/bootstrap_checkpoint.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
@@ -70,7 +71,7 @@ static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64
 static void read_directory(struct env_job *job, struct env_fs *fs)
 {
     struct node_preflight *check = CONTAINER_OF(job, struct node_preflight, job);
-    check->error = quorum_inspect(fs, check->dir, inspect_record, check, &check->text);
+    check->error = quorum_inspect(fs, check->dir, inspect_record, check, NULL, &check->text);
     bootstrap_read(fs, check->dir, &check->bootstrap);
 }
 

@@ -1,0 +1,25 @@
+/* Implements `barnabasd recover-quorum`, which restarts a metadata quorum whose majority is
+ * permanently lost. Apache Kafka has no equivalent. */
+#ifndef BROKER_SERVER_QUORUM_RECOVERY_H
+#define BROKER_SERVER_QUORUM_RECOVERY_H
+
+#include "broker/config/broker_config.h"
+#include "broker/env/env.h"
+
+struct quorum_recovery_options {
+    const char *lost; /* The comma-separated ids of the lost nodes, or NULL. */
+    /* A directory with one subdirectory for each other surviving node, which holds a copy of its
+     * meta.properties and __cluster_metadata-0. NULL if this node is the only survivor. */
+    const char *survivors;
+    const char *backup; /* A directory to create. It is required if `execute` is set. */
+    bool execute;       /* If false, the plan is only described. */
+};
+
+/* Makes the stopped controller with these settings the only voter, with the newest metadata of any
+ * survivor. Blocks until it is done. Appends the plan and the result to `report`, also on failure.
+ * The change is one atomic rename, so an interrupted recovery can be repeated. */
+enum err quorum_recover(struct env_fs *fs, const struct broker_settings *settings,
+                        const struct quorum_recovery_options *options, int64_t wall_ms,
+                        struct bytes *report, struct err_text *text);
+
+#endif
