@@ -32,7 +32,7 @@ try() {
     local name=$1 start=$SECONDS
     shift
     # The timeout command cannot run shell functions, so tests that are functions set their own time limits.
-    if [ "$(type -t "$1")" != function ]; then set -- timeout 300 "$@"; fi
+    if [ "$(type -t "$1")" != function ]; then set -- timeout "${TIME_LIMIT:-300}" "$@"; fi
     if "$@" >"$WORK/$name.out" 2>&1; then
         PASSED=$((PASSED + 1))
         printf 'ok      %-28s %3d s\n' "$name" "$((SECONDS - start))"
@@ -126,7 +126,7 @@ HAVE_JAVA=
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas barnabas-joins-kafka console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
+        for name in java-client kafka-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas migration console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
         return
     fi
     download_kafka_jars || { FAILED=$((FAILED + 1)); return; }
@@ -169,7 +169,9 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || clients+=(java)
     try client-failover python3 -B $HERE/three_broker_compatibility.py failover "${clients[@]}"
     [ -z "$HAVE_JAVA" ] || try kafka-joins-barnabas python3 -B $HERE/three_broker_compatibility.py apache
-    [ -z "$HAVE_JAVA" ] || try barnabas-joins-kafka python3 -B $HERE/three_broker_compatibility.py joins
+    [ -z "$HAVE_JAVA" ] || TIME_LIMIT=600 try migration "$CACHE/python/bin/python" -B $HERE/migration.py dynamic
+    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || TIME_LIMIT=600 try migration-static "$CACHE/python/bin/python" -B $HERE/migration.py static
+    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try migration-check python3 -B $HERE/migration_check.py
     [ -z "$HAVE_JAVA" ] || try exactly-once "$CACHE/python/bin/python" -B $HERE/exactly_once.py
     [ -z "$HAVE_JAVA" ] || try transactions-tool "$CACHE/python/bin/python" -B $HERE/transactions_tool.py
     [ -z "$HAVE_JAVA" ] || try mixed-transactions "$CACHE/python/bin/python" -B $HERE/mixed_transactions.py

@@ -1,0 +1,221 @@
+"""Follows broker/docs/operations.md, with the settings and commands that it reads from that page.
+
+ALL_VARIANTS=1 adds less common cases.
+"""
+import os
+import re
+import shutil
+import subprocess
+import unittest
+from pathlib import Path
+
+import guide_steps
+from cluster_fixture import BARNABASD, Broker, Cluster, need
+from test_failover import PARTITIONS, Load
+
+PAGE, CREATE, RECOVER = 'operations.md', 'A three-node cluster', 'Recovering from a lost quorum'
+METADATA = '__cluster_metadata-0'
+SHORT_TIMEOUTS = {'broker.session.timeout.ms': '4000', 'broker.heartbeat.interval.ms': '300', 'controller.quorum.fetch.timeout.ms': '1000'}
+variant = unittest.skipUnless(os.environ.get('ALL_VARIANTS'), 'needs ALL_VARIANTS=1')
+
+
+class Host(Broker):
+    def arguments(self):
+        return [BARNABASD, '--config', self.root + '/broker.ini']
+
+
+class Hosts(Cluster):
+    broker_type = Host
+
+
+def files_of(directory):
+    return {path.name: path.read_bytes() for path in Path(directory).iterdir()}
+
+
+class Guide(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Hosts(4)
+        self.addCleanup(self.cluster.close)
+        self.nodes = self.cluster.brokers
+        self.cluster.bootstrap = self.nodes[0].address
+        self.cluster_id = '5L6g3nShT-eMCtK--X86sw'
+
+    def configure(self, static=False):
+        for node in self.nodes:
+            text = guide_steps.block(PAGE, CREATE, 1)
+            if node.node_id == 4:
+                text = re.sub('.*auto.join.*', '', text) + guide_steps.block(PAGE, 'Adding a broker', 1)
+            if static:
+                text = re.sub('controller.quorum.*', '', text) + 'cluster.id = %s\n' % self.cluster_id
+                text += 'controller.quorum.voters = 1@host1:9093,2@host2:9093,3@host3:9093\n'
+            text = re.sub('//(host1)?:', '//host%d:' % node.node_id, text)
+            for other in self.nodes:
+                text = text.replace('host%d:9092' % other.node_id, other.address).replace('host%d:9093' % other.node_id, other.controller_address)
+            settings = {**dict(re.findall('(.*) = (.*)', text)), 'node.id': node.node_id, 'log.dirs': node.data, **SHORT_TIMEOUTS}
+            Path(node.root, 'broker.ini').write_text('[broker]\n' + ''.join('%s = %s\n' % item for item in settings.items()))
+
+    def step(self, heading, number, node, changes=(), status=0, start=True):
+        """Runs a step on a node, and returns the output."""
+        output = ''
+        for program, *args in guide_steps.commands(PAGE, heading, number, {
+                **dict(changes), '/var/tmp': self.cluster.root, '/etc/barnabas': node.root, '$CLUSTER_ID': self.cluster_id,
+                '--broker 1': '--broker %d' % node.node_id}):
+            if program == 'install':
+                os.makedirs(node.data)
+            elif program == 'systemctl':
+                if args[0] in ('stop', 'disable', 'restart'):
+                    self.assertEqual(node.stop(), 0, node.log())
+                if args[0] in ('start', 'enable', 'restart') and start:
+                    node.start()
+            elif program == 'barnabasd':
+                done = subprocess.run([BARNABASD, *args], capture_output=True, text=True, timeout=60)
+                output += done.stdout + done.stderr
+                self.assertEqual(done.returncode, status, output)
+            else:
+                self.assertEqual(program, 'barnabas')
+                output += self.cluster.command(*args, '--interval', '0.5')
+        return output
+
+    def wait_for_voters(self):
+        def complete():
+            quorum = self.cluster.console('quorum')
+            return quorum and len(quorum['voters']) == 3 and all(observer['node'] == 4 for observer in quorum['observers'])
+        self.cluster.until('nodes 1 to 3 are voters', complete)
+
+    def create_cluster(self):
+        self.configure()
+        self.cluster_id = re.search(r'formatted for cluster (\S+):', self.step(CREATE, 2, self.nodes[0]))[1]
+        for node in self.nodes[1:3]:
+            self.step(CREATE, 3, node)
+        self.wait_for_voters()
+        self.step(CREATE, 4, self.nodes[0])
+
+    def brokers_of(self, topic):
+        return {replica['broker'] for row in self.cluster.partitions(topic).values() for replica in row['replicas']}
+
+    def test_routine_procedures(self):
+        first, second, _, added = self.nodes
+        self.create_cluster()
+        self.cluster.command('topic', 'create', 'orders', str(PARTITIONS))
+        load = Load(self.cluster, 'orders', self.cluster.root)
+        self.addCleanup(load.close)
+        self.step(CREATE, 3, added)
+        self.step('Adding a broker', 3, added)
+        self.assertIn(4, self.brokers_of('orders'))
+        self.step('Removing a broker', 1, added)
+        self.step('Removing a broker', 2, first)
+        self.assertEqual(self.brokers_of('orders'), {1, 2, 3})
+
+        self.step('Replacing a disk', 1, second)
+        shutil.rmtree(second.data)
+        self.step(CREATE, 3, second)
+        self.step('Replacing a disk', 4, second)
+        self.wait_for_voters()
+        for node in self.nodes[:3]:
+            self.step('Restarts and upgrades', 2, node)
+            load.wait_more()
+        self.step('Restarts and upgrades', 3, first)
+        load.verify()
+        self.assertIn('ready to migrate', self.cluster.command('migration-check'))
+
+    def produce(self, topic, data):
+        self.cluster.kcat('-P', '-t', topic, '-X', 'enable.idempotence=true', data=data)
+
+    def create_replicated_topic(self):
+        self.create_cluster()
+        self.step(CREATE, 3, self.nodes[3])
+        self.cluster.command('topic', 'create', 'orders', '1', '4')
+        self.produce('orders', b'before\n')
+
+    def lose_nodes(self, lost):
+        """Ends with all nodes stopped, and with a copy of broker 4's metadata."""
+        for node in self.nodes:
+            node.process.kill()
+        for node in self.nodes:
+            node.process.wait()
+        for node in lost:
+            shutil.rmtree(node.data)
+        copy = Path(self.cluster.root, 'survivors/4')
+        shutil.copytree(Path(self.nodes[3].data, METADATA), copy / METADATA)
+        shutil.copy(Path(self.nodes[3].data, 'meta.properties'), copy)
+
+    def restart_and_verify(self, replicas):
+        first, second, third, broker = self.nodes
+        for node in first, broker, second, third:
+            self.step(*((RECOVER, 6) if os.path.exists(node.data) else (CREATE, 3)), node)
+        self.wait_for_voters()
+        for topic, count in replicas.items():
+            self.cluster.wait_in_sync(topic, 1, count)
+        first.kill9()  # The new voters must be able to take over.
+        self.cluster.bootstrap = broker.address
+        for topic in replicas:
+            self.produce(topic, b'after\n')
+            self.assertEqual(self.cluster.kcat('-C', '-t', topic, '-e', '-q'), b'before\nafter\n')
+
+    def test_recovery_when_a_broker_has_the_newest_metadata(self):
+        first, second, third, broker = self.nodes
+        self.configure(static=True)
+        self.cluster.start()
+        self.cluster.command('topic', 'create', 'early', '1', '4')
+        self.produce('early', b'before\n')
+        self.assertIn('replace controller.quorum.voters', self.step(RECOVER, 4, first, status=3))
+        self.configure()
+        self.assertIn('stop every node', self.step(RECOVER, 4, first, status=3))
+        self.step(RECOVER, 1, first)
+        self.cluster.bootstrap = broker.address
+        self.cluster.command('topic', 'create', 'late', '1', '3')
+        self.cluster.command('topic', 'create', 'unreplicated', '3', '1')
+        self.cluster.wait_in_sync('unreplicated', 3, 1)
+        self.produce('late', b'before\n')
+        self.lose_nodes([second, third])
+
+        before = files_of(Path(first.data, METADATA))
+        self.assertIn('node 4 may have newer', self.step(RECOVER, 5, first, {'--survivors /var/tmp/survivors': ''}, status=3))
+        self.assertIn('remove it from --lost', self.step(RECOVER, 5, first, {'2,3': '2,3,4'}, status=3))
+        self.assertIn('must name a new directory', self.step(RECOVER, 5, first, {'/metadata-backup': ''}, status=3))
+        preview = self.step(RECOVER, 4, first)
+        self.assertIn('with the metadata of node 4', preview)
+        self.assertEqual(re.findall(r'Partition (\w+)-', preview), ['unreplicated'] * 2)
+        self.assertEqual(files_of(Path(first.data, METADATA)), before)
+        self.step(RECOVER, 5, first)
+        self.assertEqual(files_of(Path(self.cluster.root, 'metadata-backup')), before)
+        self.restart_and_verify({'early': 4, 'late': 3})
+
+    @variant
+    def test_replacing_one_of_two_disks(self):
+        self.create_cluster()
+        node = self.nodes[1]
+        disks = [node.data, node.data + '2']
+        config = Path(node.root, 'broker.ini')
+        config.write_text(config.read_text().replace(node.data, ','.join(disks)))
+        node.stop()
+        node.start()
+        self.cluster.command('topic', 'create', 'orders', '4')
+        self.cluster.wait_in_sync('orders', 4, 3)
+        for disk in disks:
+            self.step('Replacing a disk', 1, node)
+            shutil.rmtree(disk)
+            node.start()
+            self.step('Replacing a disk', 4, node)
+            self.wait_for_voters()
+
+    @variant
+    def test_recovery_with_another_surviving_voter(self):
+        self.create_replicated_topic()
+        self.lose_nodes(self.nodes[2:3])
+        os.symlink(self.nodes[1].data, Path(self.cluster.root, 'survivors/2'))
+        self.step(RECOVER, 5, self.nodes[0], {'2,3': '3'})
+        self.restart_and_verify({'orders': 4})
+
+    @variant
+    def test_recovery_without_any_controller(self):
+        self.create_replicated_topic()
+        self.lose_nodes(self.nodes[:3])
+        self.step(CREATE, 3, self.nodes[0], start=False)
+        self.step(RECOVER, 5, self.nodes[0], {'2,3': '1,2,3'})
+        self.restart_and_verify({'orders': 4})
+
+
+if __name__ == '__main__':
+    need('kcat')
+    unittest.main()

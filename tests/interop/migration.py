@@ -1,0 +1,305 @@
+#!/usr/bin/env python3
+"""Follows broker/docs/migration.md: replaces three Apache Kafka 4.4.0 nodes with barnabasd and back, under traffic.
+
+    migration.py [dynamic|static]    the kind of quorum (default: dynamic)
+
+The cluster has Kafka's default feature levels, TLS, SCRAM and ACLs. run.sh sets the environment.
+"""
+import itertools
+import json
+import os
+import re
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
+
+from three_broker_compatibility import Tools, java_command
+import guide_steps
+from certificates import Authority
+from cluster_fixture import BARNABAS, BARNABASD, Broker, Cluster, wait_for
+from secure_cluster_fixture import AUTHORIZER, MECHANISM, PASSWORD, jaas, log_in
+
+PREPARE, REPLACE, RETURN = 'Prepare the cluster', 'Replace a node', 'Return a node to Kafka'
+PARTITIONS = 3
+TIMEOUT_S = 300
+STARTED = time.monotonic()
+
+
+def log(message):
+    print('%4d s  %s' % (time.monotonic() - STARTED, message), flush=True)
+
+
+class Node(Broker):
+    """Runs either service on the same server.properties."""
+    service = 'kafka'
+
+    @property
+    def properties(self):
+        return self.root + '/server.properties'
+
+    def arguments(self):
+        return [*(java_command('info') + ['kafka.Kafka'] if self.service == 'kafka' else [BARNABASD, '--config']), self.properties]
+
+    def wait_ready(self, seconds=TIMEOUT_S):
+        def started():
+            assert self.process.poll() is None, self.log()[-5000:]
+            time.sleep(0.2)
+            return 'Kafka Server started' in self.log() or 'address' in self.out()
+        wait_for('node %d starts' % self.node_id, started, seconds)
+
+    def check_log(self):
+        fatal = r'Encountered.* fault|Failed to load metadata|Replaying record.*failed' if self.service == 'kafka' else r'\bERROR\b|runtime error'
+        errors = [line for line in self.log().splitlines() if re.search(fatal, line)]
+        assert not errors, errors[:10]
+
+
+class Nodes(Cluster):
+    broker_type = Node
+
+
+class Traffic:
+    """A producer writes each number to every partition in one transaction, and aborts every fifth. A KIP-848 group reads them."""
+
+    def __init__(self, config):
+        self.config, self.committed, self.stopping = config, [], False
+        self.consumed = [[] for _ in range(PARTITIONS)]
+        self.producer = Producer({**config, 'transactional.id': 'shop', 'transaction.timeout.ms': TIMEOUT_S * 1000})
+        self.consumer = self.join('billing')
+        self.thread = threading.Thread(target=self.run, daemon=True)
+        self.thread.start()
+
+    def join(self, group, topic='orders', protocol='consumer'):
+        consumer = Consumer({**self.config, 'group.id': group, 'group.protocol': protocol, 'auto.offset.reset': 'earliest',
+                             'auto.commit.interval.ms': 500})
+        consumer.subscribe([topic])
+        return consumer
+
+    def transact(self, number):
+        self.producer.begin_transaction()
+        try:
+            for partition in range(PARTITIONS):
+                self.producer.produce('orders', str(number), partition=partition)
+            self.producer.flush(TIMEOUT_S)
+            self.read(self.consumer, self.consumed)  # The wait keeps a transaction open at most times.
+            if number % 5 != 0:
+                self.producer.commit_transaction(TIMEOUT_S)
+                self.committed.append(number)
+                return
+        except KafkaException as error:
+            if not error.args[0].txn_requires_abort():
+                raise
+            log('Aborting transaction %d: %s' % (number, error))
+        self.producer.abort_transaction(TIMEOUT_S)
+
+    @staticmethod
+    def read(consumer, into):
+        for message in consumer.consume(1000, 0.2):
+            assert not message.error(), message.error()
+            into[message.partition()].append(int(message.value()))
+
+    def run(self):
+        self.producer.init_transactions(TIMEOUT_S)
+        for number in itertools.takewhile(lambda _: not self.stopping, itertools.count()):
+            self.transact(number)
+
+    def wait_for_progress(self):
+        target = len(self.committed) + 2
+        wait_for('new transactions are consumed', lambda: min(map(len, self.consumed)) >= target or not self.thread.is_alive(), TIMEOUT_S)
+        assert self.thread.is_alive()
+
+    def verify(self):
+        """Compares both what the group received and what is stored now with the committed transactions."""
+        self.wait_for_progress()
+        self.stopping = True
+        self.thread.join(TIMEOUT_S)
+        for consumer, numbers in (self.consumer, self.consumed), (self.join('audit'), [[] for _ in range(PARTITIONS)]):
+            wait_for('the last transaction is read', lambda: self.read(consumer, numbers) or all(self.committed[-1] in n for n in numbers), TIMEOUT_S)
+            assert numbers == [self.committed] * PARTITIONS, (numbers, self.committed)
+            consumer.close()
+
+
+class Migration:
+    def __init__(self, quorum):
+        self.tools, self.cluster, authority = Tools(), Nodes(3), Authority()
+        self.nodes, self.mixed_controllers = self.cluster.brokers, set()
+        log_in(self.cluster, authority, 'app')
+        self.admin = self.cluster.console_options[1]
+        with open(self.admin, 'a') as file:
+            file.write('\nbootstrap.servers=%s\n' % self.cluster.bootstrap)
+        self.at = ['--bootstrap-server', self.cluster.bootstrap, '--command-config', self.admin]
+        self.client = {'bootstrap.servers': self.cluster.bootstrap, 'log_level': 0, 'reconnect.backoff.max.ms': 500,
+                       **dict(setting.split('=', 1) for setting in self.cluster.client_settings)}
+        for node in self.nodes:
+            self.format(node, quorum, authority)
+
+    def format(self, node, quorum, authority):
+        settings = [setting.replace('PLAINTEXT', 'SASL_SSL') for setting in node.settings] + [
+            'log.dirs=' + node.data, 'listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL', 'inter.broker.listener.name=SASL_SSL',
+            *authority.settings(authority.issue('/CN=node')), 'listener.name.controller.ssl.client.auth=required',
+            'sasl.enabled.mechanisms=' + MECHANISM, 'sasl.mechanism.inter.broker.protocol=' + MECHANISM,
+            'listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=\\\n    ' + jaas('node'),
+            AUTHORIZER, 'super.users=User:CN=node;User:node;User:admin', 'default.replication.factor=3', 'min.insync.replicas=2',
+            # The remaining settings save time and memory, and tolerate a busy machine.
+            'offsets.topic.num.partitions=3', 'transaction.state.log.num.partitions=1', 'share.coordinator.state.topic.num.partitions=1',
+            'log.cleaner.dedupe.buffer.size=2097152', 'group.initial.rebalance.delay.ms=0', 'group.streams.initial.rebalance.delay.ms=0',
+            *('group.%s.%sheartbeat.interval.ms=500' % (kind, bound) for kind in ('consumer', 'share', 'streams') for bound in ('', 'min.')),
+            'broker.heartbeat.interval.ms=500', 'initial.broker.registration.timeout.ms=300000', 'controller.quorum.fetch.timeout.ms=8000',
+            'controller.quorum.request.timeout.ms=8000', 'metadata.log.max.record.bytes.between.snapshots=5000']
+        options = ['--add-scram=%s=[name=%s,password=%s]' % (MECHANISM, user, PASSWORD) for user in ('node', 'admin', 'app')]
+        if quorum == 'dynamic':
+            settings = [re.sub(r'\d@', '', setting).replace('quorum.voters', 'quorum.bootstrap.servers') for setting in settings]
+            options += ['--initial-controllers', ','.join('%d@%s:%sA' % (n.node_id, n.controller_address, str(n.node_id) * 21) for n in self.nodes)]
+        Path(node.properties).write_text('\n'.join(settings) + '\n')
+        self.tools('Formatting', 'kafka.tools.StorageTool', 'format', '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', node.properties, *options)
+
+    def run(self, *args, status=0):
+        done = subprocess.run(args, capture_output=True, text=True, timeout=TIMEOUT_S, env=dict(os.environ, XDG_STATE_HOME=self.cluster.root))
+        assert status in (None, done.returncode), '%s: exit %d\n%s%s' % (' '.join(args), done.returncode, done.stdout, done.stderr)
+        return done.stdout + done.stderr
+
+    def console(self, line):
+        return self.cluster.command('--timeout', '60', *line.split())
+
+    def step(self, heading, number, node, status=0):
+        for program, *args in guide_steps.commands('migration.md', heading, number, {
+                'host1:9092': '%s --command-config %s' % (node.address, self.admin), '/etc/kafka': node.root, '--broker 1': '--broker %d' % node.node_id}):
+            if program == 'kafka-features.sh':
+                self.tools('share.version was', 'FeatureCommand', *args)
+            elif program != 'systemctl':
+                self.run(*{'barnabas': [BARNABAS, '--timeout', '60', '--interval', '0.5'], 'barnabasd': [BARNABASD]}[program], *args, status=status)
+            elif args[0] == 'disable':
+                assert node.service == args[-1] and node.stop(TIMEOUT_S) in (0, 143), node.log()[-3000:]
+                node.check_log()
+            else:
+                node.service = args[-1]
+                node.start()
+
+    def findings(self, *options):
+        """Returns the findings of migration-check as lines of text."""
+        report = json.loads(self.run(BARNABAS, '-b', self.cluster.bootstrap, '--timeout', '60', 'migration-check', '--format', 'json',
+                                     *(options or self.cluster.console_options), status=None))
+        return ['%s %s: %s' % (finding['severity'], ', '.join(sorted(finding['objects'])), finding['problem']) for finding in report['findings']]
+
+    def expect_findings(self, *patterns):
+        deadline = time.monotonic() + 60
+        while not (len(lines := self.findings()) == len(patterns) and all(any(re.match(p, line) for line in lines) for p in patterns)):
+            assert time.monotonic() < deadline, lines
+            time.sleep(0.5)
+
+    def alter(self, *args):
+        self.tools('Completed', 'ConfigCommand', *self.at, '--alter', *args)
+
+    def receive(self, kind, group, value):
+        self.tools(r'^received %s\s*$' % value, 'MigrationClients', kind, self.admin, group)
+
+    def populate(self):
+        for line in ('topic create orders 3', 'topic create secrets 3', 'topic create jobs 1', 'acl allow app read,write topic:*',
+                     'acl allow app read group:*', 'acl allow app write transactional-id:shop', 'acl deny app write topic:secrets',
+                     'topic produce jobs first'):
+            self.console(line)
+        for group in 'share-kept', 'share-deleted':
+            self.alter('--group', group, '--add-config', 'share.auto.offset.reset=earliest')
+            self.receive('share', group, 'first')
+        for group in 'streams-kept', 'streams-reused':
+            self.receive('streams', group, 'first')
+        self.console('topic produce jobs second')
+        self.traffic = Traffic(self.client)
+        self.traffic.wait_for_progress()
+
+    def prepare(self):
+        node = self.nodes[0]
+        warnings = ('warning group share-deleted, group share-kept: Share', 'warning group streams-kept, group streams-reused: Streams',
+                    'warning .*share.auto.offset.reset')
+        self.alter('--ip', 'localhost', '--add-config', 'connection_creation_rate=1000')
+        self.expect_findings('blocker.*share.version=2', 'blocker.*streams.version=1', 'blocker ip localhost', *warnings)
+        self.step(PREPARE, 1, node, status=2)
+        output = self.run(BARNABASD, '--config', node.properties, status=3)
+        assert 'disable --feature share.version' in output and 'disable --feature streams.version' in output, output
+        self.step(PREPARE, 2, node)
+        self.alter('--ip', 'localhost', '--delete-config', 'connection_creation_rate')
+        self.expect_findings(*warnings)
+        self.step(PREPARE, 1, node, status=1)
+        assert 'another process uses' in self.run(BARNABASD, '--config', node.properties, status=3)
+        unprivileged = Path(self.cluster.root, 'app.properties')
+        unprivileged.touch(0o600)
+        unprivileged.write_text(Path(self.admin).read_text().replace('"admin"', '"app"'))
+        lines = self.findings('--command-config', str(unprivileged))
+        for subject in 'configs', 'list of groups', 'list of topics', 'list of controllers', 'quotas', 'ACLs':
+            assert any(line.startswith('unchecked') and subject in line for line in lines), (subject, lines)
+        self.console('topic create hidden 1')
+        self.console('acl deny app describe topic:hidden')
+        self.console('acl allow app describe cluster --confirm cluster')
+        wait_for('the hidden topic is noticed', lambda: any(
+            'list of topics: TOPIC_AUTHORIZATION_FAILED' in line for line in self.findings('--command-config', str(unprivileged))))
+
+    def check_acls(self):
+        errors = []
+        for partition in range(PARTITIONS):  # Each node leads one partition.
+            producer = Producer(self.client)  # After one denial, librdkafka fails the topic's other records itself.
+            producer.produce('secrets', 'x', partition=partition, on_delivery=lambda error, _: errors.append(error and error.code()))
+            producer.flush(TIMEOUT_S)
+        assert errors == [KafkaError.TOPIC_AUTHORIZATION_FAILED] * PARTITIONS, errors
+
+    def roll(self, service, heading, stop_steps, start_steps):
+        """Replaces the active controller last, so that the old implementation leads the mixed cluster."""
+        while remaining := [node for node in self.nodes if node.service != service]:
+            active = self.cluster.active_controller()
+            node = min(remaining, key=lambda candidate: candidate is active)
+            for steps in stop_steps, start_steps:
+                for number in steps:
+                    self.step(heading, number, node)
+                self.traffic.wait_for_progress()
+            self.check_acls()
+            active = self.cluster.active_controller()
+            if len(remaining) > 1:
+                self.mixed_controllers.add(active.service)
+            log('Node %d runs %s; the active controller is node %d (%s)' % (node.node_id, service, active.node_id, active.service))
+
+    def reuse_group_ids(self):
+        """Kafka must still be able to load __consumer_offsets after consumer groups have taken over these ids."""
+        def first_message(group, protocol='consumer'):
+            consumer = self.traffic.join(group, 'jobs', protocol)
+            message = consumer.poll(TIMEOUT_S)
+            consumer.close()
+            return message.error().code() if message.error() else message.value()
+        assert first_message('share-kept', 'classic') == KafkaError.INCONSISTENT_GROUP_PROTOCOL
+        assert first_message('streams-reused') == b'second'
+        self.console('group delete share-deleted --confirm share-deleted')
+        assert first_message('share-deleted') == b'first'
+
+    def check_groups_resume(self):
+        self.step(RETURN, 4, self.nodes[0])
+        self.expect_findings('blocker.*share.version', 'blocker.*streams.version', 'warning group share-kept: Share',
+                             'warning group streams-kept: Streams', 'warning .*share.auto.offset.reset')
+        self.receive('share', 'share-kept', 'second')
+        self.receive('streams', 'streams-kept', 'second')
+
+
+def main(quorum='dynamic'):
+    if quorum not in ('dynamic', 'static'):
+        sys.exit(__doc__)
+    migration = Migration(quorum)
+    migration.cluster.start()
+    log('Kafka is running with a %s quorum' % quorum)
+    migration.populate()
+    migration.prepare()
+    log('The cluster is prepared')
+    migration.roll('barnabasd', REPLACE, (2, 3), (4, 5))
+    migration.reuse_group_ids()
+    migration.roll('kafka', RETURN, (1,), (2, 3))
+    migration.traffic.verify()
+    migration.check_groups_resume()
+    assert migration.mixed_controllers == {'kafka', 'barnabasd'}, migration.mixed_controllers
+    for node in migration.nodes:
+        node.check_log()
+    migration.tools.close()
+    migration.cluster.close()
+    log('Each of %d committed transactions was read exactly once' % len(migration.traffic.committed))
+
+
+if __name__ == '__main__':
+    main(*sys.argv[1:])

@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+"""Runs `barnabas migration-check` against an Apache Kafka 4.4.0 broker and a separate controller that have many obstacles.
+
+migration.py covers features, groups and permissions. run.sh sets the environment.
+"""
+import re
+import struct
+import subprocess
+import zlib
+from pathlib import Path
+
+from three_broker_compatibility import Apache, Tools
+from certificates import PASSWORD, Authority
+from cluster_fixture import BARNABAS, free_ports, wait_for
+
+CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
+
+
+def check(address, status, *patterns):
+    done = subprocess.run([BARNABAS, '-b', address, 'migration-check', '--timeout', '30'], capture_output=True, text=True, timeout=200)
+    print(done.stdout, done.stderr)
+    assert done.returncode == status
+    for pattern in patterns:
+        assert any(re.match(pattern, ' '.join(finding.split())) for finding in done.stdout.split('\n\n')), pattern
+
+
+def write_format_1_log(segment):
+    """Gives a partition one message in the format of Kafka 0.10 (KIP-32), which had no leader epochs."""
+    message = struct.pack('>bbqii', 1, 0, 1, -1, 3) + b'old'
+    segment.write_bytes(struct.pack('>qiI', 0, 4 + len(message), zlib.crc32(message)) + message)
+    segment.with_name('leader-epoch-checkpoint').unlink(missing_ok=True)
+
+
+def main():
+    tools = Tools()
+    quorum, internal, unused = ('127.0.0.1:%d' % port for port in free_ports(3))
+    voters = 'controller.quorum.voters=1@' + quorum
+    controller = Apache(1, CLUSTER_ID, tools, 'process.roles=controller', 'listeners=CONTROLLER://' + quorum, voters, 'delegation.token.secret.key=secret')
+    authority = Authority()
+    broker = Apache(2, CLUSTER_ID, tools, 'process.roles=broker', 'listeners=LISTENER,NODES://' + internal, voters,
+                    'listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,NODES:SASL_SSL', 'inter.broker.listener.name=NODES',
+                    'sasl.mechanism.inter.broker.protocol=OAUTHBEARER', 'listener.name.nodes.sasl.enabled.mechanisms=OAUTHBEARER',
+                    'listener.name.nodes.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule '
+                    'required unsecuredLoginStringClaim_sub="node";',
+                    'listener.name.nodes.oauthbearer.sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer.internals.'
+                    'unsecured.OAuthBearerUnsecuredLoginCallbackHandler', *authority.settings(),
+                    'listener.name.nodes.ssl.keystore.location=' + authority.issue().pkcs12(), 'ssl.keystore.password=' + PASSWORD)
+    controller.start()
+    broker.start()
+    at = ['--bootstrap-server', broker.address]
+    for topic in 'old', 'new':
+        tools('Created', 'TopicCommand', *at, '--create', '--topic', topic, '--config', 'retention.ms=-1')
+    tools('Completed', 'ConfigCommand', *at, '--alter', '--broker', '2', '--add-config', 'max.connections.per.ip.overrides=localhost:99,custom.setting=1')
+    segment, = wait_for('the log exists', lambda: list(Path(broker.root).glob('*/old-0/*.log')))
+    broker.stop()
+    write_format_1_log(segment)
+    broker.start()
+    tools.until('old:0:1', 'GetOffsetShell', *at, '--topic', 'old')
+    tokens = 'BLOCKER delegation.token.secret.key .* Affects node 1 Remedy'
+    check(broker.address, 2, tokens, 'BLOCKER sasl.mechanism.inter.broker.protocol is OAUTHBEARER', r'BLOCKER \S+ ?\S+ is set, but Java plug-ins',
+          'BLOCKER max.connections.per.ip.overrides', 'BLOCKER Records in .* Affects topic old Remedy', 'UNCHECKED .* declared as JKS',
+          'UNCHECKED Listener NODES shows no signing keys', 'WARNING custom.setting')
+    check(quorum, 2, tokens, 'UNCHECKED Brokers, topics and groups')
+    check(unused, 3, 'UNCHECKED Cannot read')
+    tools.close()
+
+
+if __name__ == '__main__':
+    main()
