@@ -126,6 +126,10 @@ static void choose_config(struct simulation *run)
     config->session_ms = 1000 + random_below(run, 4000);
     config->lag_ms = run->full_follower ? 30000 : 1000 + random_below(run, 5000);
     config->min_insync = random_chance(run, 75) ? 2 : 1;
+    if (run->full_follower && run->seed % 4 == 0) {
+        /* The high watermark then stops at the full follower, so it appears to be caught up. */
+        config->min_insync = run->replicas;
+    }
     choose_snapshots(run);
     run->racks = random_chance(run, 50) ? 0 : 1 + (int)random_below(run, 3);
 }
