@@ -25,28 +25,49 @@ struct decompressor {
     z_stream gzip;
     LZ4F_dctx *lz4;
     ZSTD_DCtx *zstd;
+    _Atomic(ZSTD_DCtx *) *zstd_spare; /* Receives the context after use. May be NULL. */
 };
 
-/* Creating a zstd context costs more than decompressing a small batch, so one is kept for reuse. */
-static _Atomic(ZSTD_DCtx *) spare_zstd;
-
-static ZSTD_DCtx *acquire_zstd(void)
+/* Creating a zstd context costs more than decompressing a small batch, so contexts are reused. A
+ * context keeps its largest buffer, and would then accept matches beyond a smaller window, which
+ * consumers reject. Each window size therefore has its own spare context.
+ *
+ * Returns NULL unless the data is one frame with a common window size (RFC 8878, 3.1.1.1). */
+static _Atomic(ZSTD_DCtx *) *find_zstd_spare(const uint8_t *data, size_t size)
 {
-    ZSTD_DCtx *zstd = atomic_exchange(&spare_zstd, NULL);
-    if (zstd == NULL) {
-        zstd = ZSTD_createDCtx();
-        ASSERT(zstd != NULL);
-        ZSTD_DCtx_setParameter(zstd, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_LIMIT);
+    enum { FLAGS_AT = 4, WINDOW_AT = 5, SINGLE_SEGMENT = 0x20, MANTISSAS = 8, EXPONENTS = 12 };
+    static const uint8_t magic[] = {0x28, 0xB5, 0x2F, 0xFD};
+    static _Atomic(ZSTD_DCtx *) without_window, by_exponent[EXPONENTS];
+    if (size <= WINDOW_AT || memcmp(data, magic, sizeof magic) != 0 ||
+        ZSTD_findFrameCompressedSize(data, size) != size) {
+        return NULL;
     }
-    return zstd;
+    if (data[FLAGS_AT] & SINGLE_SEGMENT) {
+        return &without_window;
+    }
+    int exponent = data[WINDOW_AT] / MANTISSAS;
+    return data[WINDOW_AT] % MANTISSAS == 0 && exponent < EXPONENTS ? &by_exponent[exponent] : NULL;
 }
 
-static void release_zstd(ZSTD_DCtx *zstd)
+static void acquire_zstd(struct decompressor *d)
+{
+    d->zstd_spare = find_zstd_spare(d->in.at, wire_in_left(&d->in));
+    d->zstd = d->zstd_spare != NULL ? atomic_exchange(d->zstd_spare, NULL) : NULL;
+    if (d->zstd == NULL) {
+        d->zstd = ZSTD_createDCtx();
+        ASSERT(d->zstd != NULL);
+        ZSTD_DCtx_setParameter(d->zstd, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_LIMIT);
+    }
+}
+
+static void release_zstd(struct decompressor *d)
 {
     enum { SPARE_BYTES_MAX = 4 << 20 };
-    ZSTD_DCtx_reset(zstd, ZSTD_reset_session_only);
-    ZSTD_freeDCtx(ZSTD_sizeof_DCtx(zstd) <= SPARE_BYTES_MAX ? atomic_exchange(&spare_zstd, zstd)
-                                                            : zstd);
+    if (d->zstd_spare != NULL && ZSTD_sizeof_DCtx(d->zstd) <= SPARE_BYTES_MAX) {
+        ZSTD_DCtx_reset(d->zstd, ZSTD_reset_session_only);
+        d->zstd = atomic_exchange(d->zstd_spare, d->zstd);
+    }
+    ZSTD_freeDCtx(d->zstd);
 }
 
 /* Each codec has a *_step function that decompresses one chunk into `out` and sets d->ended at the
@@ -161,7 +182,7 @@ struct decompressor *decompressor_new(enum batch_codec codec, const void *data, 
         size_t result = LZ4F_createDecompressionContext(&d->lz4, LZ4F_VERSION);
         ASSERT(!LZ4F_isError(result));
     } else if (codec == BATCH_ZSTD) {
-        d->zstd = acquire_zstd();
+        acquire_zstd(d);
     }
     return d;
 }
@@ -206,7 +227,7 @@ void decompressor_free(struct decompressor *d)
     if (d->codec == BATCH_GZIP) {
         inflateEnd(&d->gzip);
     } else if (d->codec == BATCH_ZSTD) {
-        release_zstd(d->zstd);
+        release_zstd(d);
     }
     LZ4F_freeDecompressionContext(d->lz4);
     mem_free(d);

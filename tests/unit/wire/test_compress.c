@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <zstd.h>
 
 #include "common/base/mem.h"
 #include "tests/support/rng.h"
@@ -333,6 +334,56 @@ static void test_unknown_codecs(void **state)
     assert_int_equal(out.size, 0);
 }
 
+static struct bytes compress_with_window(const struct bytes *plain, int window_log)
+{
+    struct bytes out = {0};
+    size_t capacity = ZSTD_compressBound(plain->size);
+    ZSTD_CCtx *zstd = ZSTD_createCCtx();
+    ZSTD_CCtx_setParameter(zstd, ZSTD_c_contentSizeFlag, 0);
+    ZSTD_CCtx_setParameter(zstd, ZSTD_c_windowLog, window_log);
+    uint8_t *to = bytes_extend(&out, capacity);
+    out.size = ZSTD_compress2(zstd, to, capacity, plain->data, plain->size);
+    assert_false(ZSTD_isError(out.size));
+    ZSTD_freeCCtx(zstd);
+    return out;
+}
+
+static enum err check_zstd(const struct bytes *compressed)
+{
+    struct bytes out = {0};
+    enum err error =
+        batch_decompress(BATCH_ZSTD, compressed->data, compressed->size, SIZE_MAX, &out, NULL);
+    bytes_free(&out);
+    return error;
+}
+
+/* A frame must declare a window that covers its matches (RFC 8878, 3.1.1.1.2). A consumer with a
+ * new libzstd 1.5.4 context reports an error for this one, so the broker must always reject it. */
+static void test_zstd_result_does_not_depend_on_earlier_batches(void **state)
+{
+    (void)state;
+    enum { REPEATED_BYTES = 1000, GAP_BYTES = 900000, WINDOW_AT = 5 };
+    struct bytes plain = make_plain(REPEATED_BYTES, 256);
+    memset(bytes_extend(&plain, GAP_BYTES), 0, GAP_BYTES);
+    uint8_t *repetition = bytes_extend(&plain, REPEATED_BYTES);
+    memcpy(repetition, plain.data, REPEATED_BYTES);
+    struct bytes narrow = compress_with_window(&plain, 17);
+    struct bytes wide = compress_with_window(&plain, 20);
+    struct bytes malformed = compress_with_window(&plain, 20);
+    malformed.data[WINDOW_AT] = narrow.data[WINDOW_AT];
+    struct bytes two_frames = compress_with_window(&plain, 17);
+    bytes_append(&two_frames, wide.data, wide.size);
+
+    struct bytes *earlier[] = {&narrow, &wide, &two_frames};
+    for (size_t i = 0; i < sizeof earlier / sizeof earlier[0]; i++) {
+        assert_int_equal(check_zstd(earlier[i]), ERR_NONE);
+        assert_int_equal(check_zstd(&malformed), ERR_CORRUPT);
+        bytes_free(earlier[i]);
+    }
+    bytes_free(&malformed);
+    bytes_free(&plain);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -348,6 +399,7 @@ int main(void)
         cmocka_unit_test(test_failure_appends_nothing),
         cmocka_unit_test(test_declared_lengths),
         cmocka_unit_test(test_unknown_codecs),
+        cmocka_unit_test(test_zstd_result_does_not_depend_on_earlier_batches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
