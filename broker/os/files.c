@@ -240,11 +240,16 @@ static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct 
 
 /* ext4 reserves space for a write one block at a time, which takes up to a quarter of the write's
  * CPU time. Other file systems are left alone: XFS preallocates by itself, and Btrfs would stop
- * compressing. An error is ignored, because the write reports it if it matters. */
+ * compressing. An error is ignored, because the write reports it if it matters.
+ *
+ * The free space is checked on each call, because many files can preallocate at the same moment.
+ * Together they could otherwise fill the disk, including the space kept for the metadata log. */
 static void fs_will_write(struct env_file *file, int64_t at, int64_t size)
 {
+    enum { FREE_BYTES_MIN = 1 << 30 };
     struct statfs volume;
-    if (fstatfs(os_file_fd(file), &volume) == 0 && volume.f_type == EXT4_SUPER_MAGIC) {
+    if (fstatfs(os_file_fd(file), &volume) == 0 && volume.f_type == EXT4_SUPER_MAGIC &&
+        (int64_t)volume.f_bavail * volume.f_bsize - size >= FREE_BYTES_MIN) {
         (void)fallocate(os_file_fd(file), FALLOC_FL_KEEP_SIZE, at, size);
     }
 }

@@ -13,11 +13,10 @@
 
 enum {
     BATCHES_PER_CALL = 256,
-    /* Only large segments on a disk with ample space are preallocated, because a segment that is
+    /* Only large segments are preallocated, because a segment that is
      * rolled before it is full keeps the rest of its last step. */
     PREALLOCATE_STEP_BYTES = 2 << 20,
-    PREALLOCATE_MIN_POSITION = 16 << 20,
-    PREALLOCATE_MIN_FREE_BYTES = 1 << 30
+    PREALLOCATE_MIN_POSITION = 16 << 20
 };
 
 /* A write that enters a new step of the file preallocates up to the end of that step. */
@@ -27,8 +26,7 @@ static int64_t bytes_to_preallocate(const struct log *log, const struct segment_
     int64_t end = (step + 1) * PREALLOCATE_STEP_BYTES;
     end = end < log->config->segment_bytes ? end : log->config->segment_bytes;
     bool due = step > write->position / PREALLOCATE_STEP_BYTES && end > write->position &&
-               write->position >= PREALLOCATE_MIN_POSITION &&
-               log->dir->space.free_bytes >= PREALLOCATE_MIN_FREE_BYTES;
+               write->position >= PREALLOCATE_MIN_POSITION;
     return due ? end - write->position : 0;
 }
 

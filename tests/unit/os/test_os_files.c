@@ -8,12 +8,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
@@ -99,6 +101,37 @@ static void modes_are_private(void **state)
     assert_int_equal(env_fs_mkdir(fs, path("inner"), NULL), ERR_NONE);
     assert_int_equal(stat(path("inner"), &st), 0);
     assert_int_equal(st.st_mode & 0777, 0700);
+}
+
+/* fstatfs() and fallocate() below simulate the free space of an ext4 file system. */
+static int64_t ext4_free_bytes = INT64_MAX;
+
+int fstatfs(int fd, struct statfs *volume)
+{
+    (void)fd;
+    *volume = (struct statfs){.f_type = EXT4_SUPER_MAGIC,
+                              .f_bsize = 4096,
+                              .f_bavail = (fsblkcnt_t)ext4_free_bytes / 4096};
+    return 0;
+}
+
+int fallocate(int fd, int mode, off_t at, off_t size)
+{
+    ext4_free_bytes -= size;
+    return (int)syscall(SYS_fallocate, fd, mode, at, size);
+}
+
+static void preallocation_does_not_fill_the_disk(void **state)
+{
+    (void)state;
+    struct env_file *file = create("nearly-full");
+    ext4_free_bytes = (1 << 30) + (10 << 20);
+    for (int i = 0; i < 600; i++) {
+        env_fs_will_write(fs, file, 0, 2 << 20);
+    }
+    assert_int_equal(ext4_free_bytes, 1 << 30);
+    ext4_free_bytes = INT64_MAX;
+    env_file_unref(file);
 }
 
 /* Apache Kafka and recovery take the end of a segment from the size of its file. */
@@ -315,6 +348,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(modes_are_private),
         cmocka_unit_test(preallocation_keeps_the_size),
+        cmocka_unit_test(preallocation_does_not_fill_the_disk),
         cmocka_unit_test(errors_name_path_and_cause),
         cmocka_unit_test(a_full_device_is_reported),
         cmocka_unit_test(vectored_writes_keep_their_order),
