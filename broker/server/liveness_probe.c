@@ -20,7 +20,8 @@
 enum {
     /* The probe only opens a connection and expects no data, so the limit is small. */
     PROBE_MAX_FRAME_BYTES = 1024,
-    PROBE_ALIVE_MS = 200,
+    /* On a busy host, a killed process can take hundreds of milliseconds to close its sockets. */
+    PROBE_ALIVE_MS = 2000,
     /* The retry delay after a connection reset, which a dying broker can cause. */
     PROBE_RETRY_MS = 20,
     PROBE_ATTEMPTS_MAX = 3

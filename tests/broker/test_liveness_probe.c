@@ -212,6 +212,7 @@ static void a_lost_connection_alone_does_not_fence(void **state)
     struct fixture *f = fixture_new(2, &c);
     listen(f);
     sim_reset(f->server->node, f->server->client);
+    one_broker_run(f->server, 2000);
     assert_false(fenced_soon(f));
     assert_int_equal(f->accepted, 1);
     assert_true(f->lost); /* The controller closed the probe connection. */
@@ -328,6 +329,7 @@ static void a_probe_closed_after_accept_is_retried(void **state)
     listen(f);
     sim_reset(f->server->node, f->server->client);
     assert_true(sim_run_until(f->server->sim, has_accepted, f, 1000, 0));
+    one_broker_run(f->server, 1000); /* The dying process waits for a CPU. */
     unlisten(f);
     env_close(peer_env(f), f->conn, false);
     assert_true(fenced_soon(f));
