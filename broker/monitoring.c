@@ -1,12 +1,14 @@
 #include "broker/monitoring.h"
 
 #include "broker/server/scrape/scrape.h"
+#include "broker/server/status.h"
 
 enum { STALL_LIMIT_MS = 10000 };
 
-static const char *unready_reason(void *ctx)
+static void unready_reason(void *ctx, struct err_text *out)
 {
-    return broker_unready_reason(*(struct broker **)ctx);
+    struct broker_status status = broker_status(*(struct broker **)ctx);
+    err_set(out, "%s", status.is_ready ? "" : status.text);
 }
 
 static void scrape(void *ctx, struct samples *samples, struct env_post *done)

@@ -45,7 +45,9 @@ static void on_tick(struct env_timer *timer)
     histogram_record(&endpoint->loop_delay, now_us - endpoint->tick_due_ms * 1000);
     endpoint->tick_due_ms = now_us / 1000 + TICK_MS;
     env_timer_set(env, timer, endpoint->tick_due_ms);
-    metrics_http_set_status(endpoint->http, config->unready_reason(config->ctx));
+    struct err_text reason = {""};
+    config->unready_reason(config->ctx, &reason);
+    metrics_http_set_status(endpoint->http, reason.text);
     struct samples *samples = metrics_http_begin_scrape(endpoint->http);
     if (samples != NULL) {
         add_os_samples(endpoint, samples);

@@ -14,8 +14,8 @@ struct metrics_endpoint_config {
     const char *host; /* "" means all interfaces. */
     uint16_t port;
     int64_t stall_limit_ms; /* The node is unhealthy once its event loop has stalled this long. */
-    /* Returns NULL if the node is ready, or else the reason as a static string. */
-    const char *(*unready_reason)(void *ctx);
+    /* Writes the reason why the node is not ready, or "" if it is ready. */
+    void (*unready_reason)(void *ctx, struct err_text *out);
     /* Adds the node's samples and then posts `done`. Calls do not overlap. */
     void (*scrape)(void *ctx, struct samples *samples, struct env_post *done);
     void *ctx;

@@ -59,7 +59,8 @@ struct metrics_http {
     int wake_fd;
     _Atomic bool stopping;
     _Atomic int64_t last_tick_ms;
-    const char *_Atomic unready_reason;
+    pthread_mutex_t reason_lock;
+    struct err_text unready_reason;
     _Atomic enum scrape_state scrape_state;
     struct snapshot *collecting;
     /* Only the HTTP thread uses the remaining fields. The lists are ordered oldest first. */
@@ -110,7 +111,7 @@ static enum MHD_Result respond_text(struct MHD_Connection *connection, unsigned 
                                     const char *text)
 {
     char line[256];
-    snprintf(line, sizeof line, "%s\n", text);
+    snprintf(line, sizeof line, "%.250s\n", text);
     return respond(connection, status, "text/plain",
                    MHD_create_response_from_buffer(strlen(line), line, MHD_RESPMEM_MUST_COPY));
 }
@@ -169,13 +170,19 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *connection, 
         *body_size = 0;
         return MHD_YES;
     }
+    struct err_text reason;
     const char *problem = loop_is_stuck(http) ? "the event loop is not responding" : NULL;
     if (strcmp(path, "/metrics") == 0) {
         if (problem == NULL) {
             return handle_metrics(http, connection);
         }
     } else if (strcmp(path, "/readyz") == 0) {
-        problem = problem != NULL ? problem : http->unready_reason;
+        pthread_mutex_lock(&http->reason_lock);
+        reason = http->unready_reason;
+        pthread_mutex_unlock(&http->reason_lock);
+        if (problem == NULL && reason.text[0] != '\0') {
+            problem = reason.text;
+        }
     } else if (strcmp(path, "/healthz") != 0) {
         return respond_text(connection, MHD_HTTP_NOT_FOUND,
                             "the paths are /metrics, /healthz and /readyz");
@@ -344,6 +351,7 @@ static void free_http(struct metrics_http *http)
         close(http->wake_fd);
     }
     release_snapshot(http, http->collecting);
+    pthread_mutex_destroy(&http->reason_lock);
     mem_free(http);
 }
 
@@ -362,6 +370,7 @@ struct metrics_http *metrics_http_start(struct env *env,
     struct metrics_http *http = mem_zalloc(sizeof *http);
     http->env = env;
     http->stall_limit_ms = config->stall_limit_ms;
+    pthread_mutex_init(&http->reason_lock, NULL);
     list_init(&http->clients);
     list_init(&http->snapshots);
     metrics_http_set_status(http, "the node is starting");
@@ -389,7 +398,9 @@ void metrics_http_stop(struct metrics_http *http)
 
 void metrics_http_set_status(struct metrics_http *http, const char *unready_reason)
 {
-    http->unready_reason = unready_reason;
+    pthread_mutex_lock(&http->reason_lock);
+    err_set(&http->unready_reason, "%s", unready_reason);
+    pthread_mutex_unlock(&http->reason_lock);
     http->last_tick_ms = now_ms(http);
 }
 

@@ -9,7 +9,8 @@ struct metrics_http *metrics_http_start(struct env *env,
                                         const struct metrics_endpoint_config *config,
                                         struct err_text *text);
 void metrics_http_stop(struct metrics_http *http);
-/* Records that the event loop is running. `unready_reason` is static, or NULL for a ready node. */
+/* Records that the event loop is running. `unready_reason` is copied, and is "" for a ready node.
+ */
 void metrics_http_set_status(struct metrics_http *http, const char *unready_reason);
 /* Returns NULL unless a client is waiting for a scrape. The caller then fills in the result, and
  * returns it with metrics_http_end_scrape(). */

@@ -65,16 +65,25 @@ static struct broker_status describe_shutdown(const struct broker *broker)
                          : in_progress("stopping: syncing the log directories");
 }
 
-static const char *describe_running(const struct broker *broker)
+/* Returns NULL if a node that has started can serve requests, or else the reason. */
+static const char *describe_outage(const struct broker *broker)
 {
+    /* A broker stays ready without a quorum, because it still serves its partitions. */
+    if (!(broker->settings->roles & BROKER_ROLE_BROKER)) {
+        return quorum_leader(broker->quorum) < 0 ? "the metadata quorum has no leader" : NULL;
+    }
     const struct image_broker *registered = image_broker(broker->image, broker->node_id);
-    if (broker->registration.phase == REGISTRATION_LOST) {
+    if (registered == NULL || broker->registration.phase == REGISTRATION_LOST) {
         return "no longer registered with the controller; see the log";
     }
-    if ((broker->settings->roles & BROKER_ROLE_BROKER) && registered != NULL &&
-        registered->fenced) {
-        return "fenced by the controller";
+    if (broker->registration.metadata_stalled) {
+        return "unable to store new metadata; see the log";
     }
+    return registered->fenced ? "fenced by the controller" : NULL;
+}
+
+static const char *describe_running(const struct broker *broker)
+{
     if (quorum_leader(broker->quorum) < 0) {
         return "serving; the metadata quorum has no leader";
     }
@@ -94,18 +103,23 @@ struct broker_status broker_status(const struct broker *broker)
     if (broker->phase > BROKER_RUNNING) {
         return describe_shutdown(broker);
     }
+    const char *outage = broker->phase == BROKER_RUNNING ? describe_outage(broker) : NULL;
+    struct broker_status status = {0};
     /* During a long recovery, the broker already serves the partitions that have loaded. */
     struct log_load_progress loads = sum_load_progress(broker);
-    if (loads.finished < loads.started) {
-        return in_progress("%s loading partition logs, %zu of %zu done, %" PRId64 " MiB recovered",
-                           broker->phase == BROKER_STARTING ? "starting:" : "serving;",
-                           loads.finished, loads.started, loads.recovered_bytes / MIB);
+    if (outage != NULL) {
+        snprintf(status.text, sizeof status.text, "%s", outage);
+    } else if (loads.finished < loads.started) {
+        status =
+            in_progress("%s loading partition logs, %zu of %zu done, %" PRId64 " MiB recovered",
+                        broker->phase == BROKER_STARTING ? "starting:" : "serving;", loads.finished,
+                        loads.started, loads.recovered_bytes / MIB);
+    } else if (broker->phase == BROKER_STARTING) {
+        status = describe_startup(broker);
+    } else {
+        snprintf(status.text, sizeof status.text, "%s", describe_running(broker));
     }
-    if (broker->phase == BROKER_STARTING) {
-        return describe_startup(broker);
-    }
-    struct broker_status status = {0};
-    snprintf(status.text, sizeof status.text, "%s", describe_running(broker));
+    status.is_ready = broker->phase == BROKER_RUNNING && outage == NULL;
     return status;
 }
 

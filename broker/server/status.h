@@ -1,4 +1,4 @@
-/* Describes what a node is doing, for `systemctl status` and the log. Event-loop thread only. */
+/* Describes what a node is doing, for `systemctl status`, /readyz and the log. Event loop only. */
 #ifndef BROKER_SERVER_STATUS_H
 #define BROKER_SERVER_STATUS_H
 
@@ -7,6 +7,7 @@
 struct broker;
 
 struct broker_status {
+    bool is_ready;    /* The node can serve requests. Otherwise `text` gives the reason. */
     bool in_progress; /* The node is starting, loading logs or shutting down. */
     /* One line. It contains no clock time, so it changes only when the node's state does. */
     char text[200];

@@ -102,6 +102,7 @@ class MetricsEndpoint(unittest.TestCase):
         wait_for('a healthy node', lambda: self.endpoint.get('/healthz') == (200, 'ok\n'))
         self.expect({'barnabas_ready': 0, 'kafka_server_kafkaserver_brokerstate': 1})
         self.assertEqual(self.endpoint.get('/readyz')[0], 503)
+        wait_for('the status line', lambda: self.endpoint.get('/readyz')[1].startswith('starting: waiting for'))
         cluster.broker(3).settings += ['process.roles=controller', 'listeners=CONTROLLER://' + address]
         cluster.broker(3).start()
         wait_for('ready nodes', lambda: all(endpoint.get('/readyz')[0] == 200 for endpoint in endpoints.values()))

@@ -1,33 +1,9 @@
-/* The metrics whose number does not grow with topics or groups, and the node's readiness. */
+/* The metrics whose number does not grow with topics or groups. */
 #include "broker/log/batch_cache.h"
 #include "broker/server/scrape/scrape_internal.h"
+#include "broker/server/status.h"
 
 _Static_assert((int)QUOTA_KINDS <= (int)COUNTED_QUOTAS, "every quota needs a counter");
-
-const char *broker_unready_reason(const struct broker *broker)
-{
-    if (broker->phase > BROKER_RUNNING) {
-        return "the node is shutting down";
-    }
-    if (broker->quorum == NULL) {
-        return "the node is opening its log directories or waiting for the cluster id";
-    }
-    bool is_broker = broker->settings->roles & BROKER_ROLE_BROKER;
-    /* A running broker stays ready without a quorum, because it still serves its partitions. */
-    if (quorum_leader(broker->quorum) < 0 && (!is_broker || broker->phase == BROKER_STARTING)) {
-        return "the metadata quorum has no leader";
-    }
-    if (broker->phase == BROKER_STARTING) {
-        return broker->publishing ? "the broker is recovering its logs"
-                                  : "the node is loading the metadata and registering";
-    }
-    const struct image_broker *self = image_broker(broker->image, broker->node_id);
-    if (is_broker && (self == NULL || self->fenced || broker->registration.metadata_stalled ||
-                      broker->registration.phase == REGISTRATION_LOST)) {
-        return "the controller has fenced or unregistered this broker";
-    }
-    return NULL;
-}
 
 /* Returns the value of Kafka's BrokerState. */
 static int broker_state(const struct broker *broker)
@@ -160,7 +136,7 @@ bool scrape_node(struct scrape *scrape)
         samples_label(out, labels, "node_id", arena_printf(&out->arena, "%d", broker->node_id));
     samples_add(out, METRIC_BUILD_INFO,
                 samples_label(out, labels, "cluster_id", broker->cluster_id), 1);
-    samples_add(out, METRIC_READY, NULL, broker_unready_reason(broker) == NULL);
+    samples_add(out, METRIC_READY, NULL, broker_status(broker).is_ready);
     add_clients(broker, out);
     bool is_open = broker->quorum != NULL && broker->phase < BROKER_STOPPING;
     if (is_open) {

@@ -12,7 +12,4 @@ void scrape_start(struct broker *broker, struct samples *samples, struct env_pos
 /* Ends the scrape in progress, if there is one, with the samples that it has so far. */
 void scrape_finish(struct broker *broker);
 
-/* Returns NULL if the node is ready to serve, or else the reason as a static string. */
-const char *broker_unready_reason(const struct broker *broker);
-
 #endif
