@@ -106,6 +106,7 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
                                      : broker_start(os_env(os), settings, &callbacks);
     program.service = service_new(os, program.broker);
     os_on_signal(os, on_signal, &program);
+    os_block_sighup(false);
     int code = os_run(os);
     service_free(program.service);
     broker_free(program.broker);
@@ -218,6 +219,7 @@ int main(int argc, char **argv)
         options_help();
         return BROKER_EXIT_OK;
     }
+    os_block_sighup(true);
     struct logger logger = os_logger(options.verbose ? LOGGER_DEBUG : LOGGER_INFO);
     struct os *os = os_open(&logger, &text);
     if (os == NULL) {
@@ -226,6 +228,7 @@ int main(int argc, char **argv)
     hash_set_key(env_random(os_env(os)), env_random(os_env(os)));
     int code = with_settings(os, &logger, &options);
     os_free(os);
+    signal(SIGHUP, SIG_IGN); /* The log may take seconds to drain. */
     log_output_close();
     return code;
 }

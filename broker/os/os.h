@@ -33,6 +33,9 @@ struct env_fs *os_fs(struct os *os);
 /* Delivers SIGTERM, SIGINT and SIGHUP to `signalled` on the event loop.
  * Call this at most once; without it, signals keep their default actions. */
 void os_on_signal(struct os *os, void (*signalled)(void *ctx, int signum), void *ctx);
+/* Blocks or unblocks SIGHUP in the calling thread. Without a handler, the signal would end the
+ * process, which systemd counts as a clean exit and does not restart. */
+void os_block_sighup(bool is_blocked);
 
 /* Runs the event loop until os_stop() has been called and all submitted jobs have completed,
  * including their `done` callbacks. Returns the code passed to os_stop(). */

@@ -60,6 +60,14 @@ static void on_signal(uv_signal_t *handle, int signum)
     }
 }
 
+void os_block_sighup(bool is_blocked)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGHUP);
+    pthread_sigmask(is_blocked ? SIG_BLOCK : SIG_UNBLOCK, &set, NULL);
+}
+
 void os_on_signal(struct os *os, void (*signalled)(void *ctx, int signum), void *ctx)
 {
     static const int wanted[OS_SIGNALS] = {SIGTERM, SIGINT, SIGHUP};

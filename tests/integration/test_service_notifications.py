@@ -4,6 +4,7 @@ import os
 import signal
 import socket
 import struct
+import subprocess
 import unittest
 from pathlib import Path
 from unittest import mock
@@ -50,6 +51,20 @@ class Notifications(unittest.TestCase):
         self.expect('STOPPING')
         self.expect('STATUS', 'stopped')
         self.assertEqual(broker.process.wait(60), 0)
+
+    def test_reload_signal_outside_the_event_loop(self):
+        broker = Broker()
+        self.addCleanup(broker.close)
+        # The broker blocks while it writes the result of the check to a full pipe.
+        read_end, write_end = os.pipe()
+        os.write(write_end, bytes(fcntl.fcntl(write_end, fcntl.F_GETPIPE_SZ)))
+        with subprocess.Popen(broker.arguments() + ['--check-config', '--set', 'background.threads=3'],
+                              stdout=write_end, stderr=subprocess.PIPE) as process, open(read_end, 'rb') as output:
+            os.close(write_end)
+            self.assertIn(b'background.threads', process.stderr.readline())
+            process.send_signal(signal.SIGHUP)
+            output.read()
+        self.assertEqual(process.returncode, 0)
 
     def test_reload(self):
         broker = Broker()
