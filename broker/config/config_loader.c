@@ -117,6 +117,17 @@ static enum err add_file_entry(void *ctx, int line, const char *key, const char 
 
 static enum err add_ini_entry(void *ctx, const struct ini_entry *entry, struct err_text *text)
 {
+    struct config_loader *loader = ctx;
+    /* The last line of a pasted private key looks like a name, because its padding is "=" or "==".
+     */
+    if (strchr(entry->key, '.') == NULL && entry->value[strspn(entry->value, "=")] == '\0' &&
+        settings_table_resolve(loader->settings->broker_table, entry->key) == NULL) {
+        config_report_add(loader->report, CONFIG_ERROR,
+                          "%s:%d: the line is not a known setting; if it continues the previous "
+                          "line, indent it and end that line with a backslash",
+                          loader->sources->file, entry->line);
+        return ERR_NONE;
+    }
     return add_file_entry(ctx, entry->line, entry->key, entry->value, text);
 }
 

@@ -115,13 +115,31 @@ static void find_controller_names(struct broker_settings *bs)
         (struct setting_list){.items = DEFAULT_CONTROLLER_NAMES, .count = named ? 1 : 0};
 }
 
+/* Returns true if an item, NAME or NAME://HOST:PORT, is named after a protocol with TLS or SASL. */
+static bool names_secure_protocol(struct setting_list list)
+{
+    static const char *const SECURE[] = {"SSL", "SASL_SSL", "SASL_PLAINTEXT"};
+    for (size_t i = 0; i < list.count; i++) {
+        size_t size = strcspn(list.items[i], ":");
+        for (size_t k = 0; k < sizeof SECURE / sizeof SECURE[0]; k++) {
+            if (size == strlen(SECURE[k]) && strncasecmp(list.items[i], SECURE[k], size) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* Writes the effective listener.security.protocol.map to `map`. If that setting is not set,
- * controller listeners default to PLAINTEXT, as in Kafka. */
+ * controller listeners default to PLAINTEXT unless another listener is secured, as in Kafka. A
+ * forgotten or misspelt map therefore cannot leave the controller of a secured cluster open. */
 static void protocol_map(const struct broker_settings *bs, struct bytes *map)
 {
     const char *given = settings_string(bs->values, "listener.security.protocol.map");
     bytes_printf(map, "%s", given);
-    if (!settings_is_set(bs->values, "listener.security.protocol.map")) {
+    if (!settings_is_set(bs->values, "listener.security.protocol.map") &&
+        !names_secure_protocol(bs->controller_listeners) &&
+        !names_secure_protocol(settings_list(bs->values, "listeners"))) {
         for (size_t i = 0; i < bs->controller_listeners.count; i++) {
             bytes_printf(map, ",%s:PLAINTEXT", bs->controller_listeners.items[i]);
         }
@@ -143,9 +161,16 @@ static enum err check_controller_protocol(struct broker_settings *bs, const char
         return ERR_NONE;
     }
     const char *name = bs->controller_listeners.items[0];
-    /* Assume PLAINTEXT if listener.security.protocol.map has no entry for the listener. */
     enum security_protocol protocol = SECURITY_PLAINTEXT;
-    if (listener_protocol_find(map, name, &protocol, text) == ERR_INVALID) {
+    enum err error = listener_protocol_find(map, name, &protocol, text);
+    if (error == ERR_NOT_FOUND) {
+        err_set(text,
+                "listener %.100s has no protocol: add the controllers' protocol to "
+                "listener.security.protocol.map",
+                name);
+        return at(bs, "controller.listener.names", text);
+    }
+    if (error != ERR_NONE) {
         return at(bs, "listener.security.protocol.map", text);
     }
     bs->controller_channel = channel_config_of(bs, name, protocol);

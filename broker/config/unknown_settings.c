@@ -33,7 +33,8 @@ static const char *find_intended(const struct settings_table *table, const char 
     }
     /* The name lacks its last word or has a longer one, as in authorizer.class. */
     const char *nearest = settings_table_nearest(table, name);
-    if (starts_with(name, "ssl.client.auth")) {
+    if (starts_with(name, "ssl.client.auth") ||
+        (starts_with(name, "tls.") && ends_with(name, ".client.auth"))) {
         return "ssl.client.auth";
     }
     return nearest != NULL && starts_with(nearest, name) ? nearest : NULL;
@@ -43,7 +44,11 @@ void loader_report_unknown(struct config_loader *loader, const struct config_ent
 {
     const char *intended = find_intended(loader->settings->broker_table, entry->name);
     if (intended != NULL && is_security_setting(intended)) {
-        config_report_add(loader->report, CONFIG_INSECURE,
+        /* Kafka ignores the same line of a file. A container image, however, may have acted on a
+         * variable, as Bitnami's does on KAFKA_TLS_CLIENT_AUTH. */
+        config_report_add(loader->report,
+                          entry->source == SETTING_FROM_ENVIRONMENT ? CONFIG_ERROR
+                                                                    : CONFIG_INSECURE,
                           "%s: SECURITY SETTING NOT APPLIED: '%.150s' is unknown, so this node may "
                           "be less protected than intended: did you mean '%s%s'?",
                           entry->origin, entry->name,
@@ -51,6 +56,12 @@ void loader_report_unknown(struct config_loader *loader, const struct config_ent
                               ? "listener.name.NAME."
                               : "",
                           intended);
+    } else if (intended != NULL && strcmp(intended, "listeners") == 0 &&
+               loader_find(loader, "listeners") == NULL) {
+        config_report_add(loader->report, CONFIG_ERROR,
+                          "%s: '%.150s' is unknown, and the default listeners have no encryption "
+                          "or authentication: did you mean 'listeners'?",
+                          entry->origin, entry->name);
     } else if (intended != NULL) {
         config_report_add(loader->report, CONFIG_WARNING,
                           "%s: ignoring the unknown setting '%.150s': did you mean '%s'?",

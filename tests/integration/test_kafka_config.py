@@ -72,6 +72,32 @@ class KafkaConfig(unittest.TestCase):
         self.assertEqual(self.broker.run('--check-config').returncode, 2)
         self.assertRegex(self.broker.start().log(), 'ERROR .*SECURITY SETTING NOT APPLIED')
 
+    def test_unknown_security_variable_prevents_the_start(self):
+        for variable in ('KAFKA_TLS_CLIENT_AUTH', 'KAFKA_TLS_EXTERNAL_CLIENT_AUTH'):
+            done = self.broker.run(**{variable: 'required'})
+            self.assertEqual(done.returncode, 2)
+            self.assertIn("did you mean 'ssl.client.auth'", done.stderr)
+
+    def rejection_of(self, name, contents):
+        with open(os.path.join(self.broker.root, name), 'w') as file:
+            file.write(contents)
+        done = subprocess.run([BARNABASD, '--config', file.name, '--data-dir', self.broker.data, '--print-config'],
+                              capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.returncode, 2)
+        return done.stderr
+
+    def test_misspelt_listeners_do_not_fall_back_to_plaintext(self):
+        self.assertIn("did you mean 'listeners'", self.rejection_of('a.properties', 'listners=SSL://:9092'))
+
+    def test_secured_node_has_no_default_protocol_for_the_controller(self):
+        """The rule is that of AbstractKafkaConfig.effectiveListenerSecurityProtocolMap in Apache Kafka 4.3.1."""
+        common = 'node.id=1\ncontroller.listener.names=CONTROLLER\ninter.broker.listener.name=SSL\nlisteners=SSL://a:1'
+        for rest in (',CONTROLLER://a:2\ncontroller.quorum.voters=1@a:2', '\nprocess.roles=broker\ncontroller.quorum.voters=2@b:2'):
+            self.assertRegex(self.rejection_of('a.properties', common + rest), 'CONTROLLER.*listener.security.protocol.map')
+
+    def test_pasted_key_is_not_logged(self):
+        self.assertNotIn('hush', self.rejection_of('a.ini', 'ssl.keystore.key = hush\nhush\nhushA=\nhushB==\n'))
+
     def test_print_config(self):
         lines = self.broker.run('--print-config', KAFKA_SSL_KEY_PASSWORD='hush', KAFKA_ADVERTISED_LISTENERS='PLAINTEXT://:1').stdout
         self.assertIn('ssl.key.password=(hidden)  # $KAFKA_SSL_KEY_PASSWORD\n', lines)

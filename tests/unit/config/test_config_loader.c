@@ -96,8 +96,8 @@ static void misspelt_security_settings_stand_out(void **state)
         load(LIST("s.properties",
                   BASE "authoriser.class.name=a\nauthorizer.class=a\nssl.client.authentication=a\n"
                        "listener.name.a.ssl.cleint.auth=a\nlisteners.name.a.ssl.client.auth=a\n"),
-             LIST("KAFKA_SUPER_USER=a"), NULL));
-    assert_int_equal(report.totals[CONFIG_INSECURE], 6);
+             NULL, NULL));
+    assert_int_equal(report.totals[CONFIG_INSECURE], 5);
 }
 
 static void all_errors_are_reported(void **state)
