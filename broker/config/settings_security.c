@@ -223,8 +223,8 @@ const struct setting_def table_security[] = {
     TEXT("ssl.keystore.password", PASSWORD, NULL, IMPLEMENTED, PER_BROKER | LISTENER,
          "The password of the TLS key store file."),
     TEXT("ssl.keystore.type", STRING, "JKS", IGNORED, PER_BROKER | LISTENER,
-         "The file format of the TLS key store. Barnabas recognizes PEM and PKCS12 files by their "
-         "contents, and cannot read JKS."),
+         "The file format of the TLS key store. Barnabas recognizes PEM, PKCS12 and JKS files by "
+         "their contents."),
     TEXT("ssl.principal.mapping.rules", STRING, "DEFAULT", IMPLEMENTED, LISTENER,
          "The rules that map the distinguished name in a client's TLS certificate to a principal "
          "name."),
@@ -245,8 +245,8 @@ const struct setting_def table_security[] = {
     TEXT("ssl.truststore.password", PASSWORD, NULL, IMPLEMENTED, PER_BROKER | LISTENER,
          "The password of the TLS trust store file."),
     TEXT("ssl.truststore.type", STRING, "JKS", IGNORED, PER_BROKER | LISTENER,
-         "The file format of the TLS trust store. Barnabas recognizes PEM and PKCS12 files by "
-         "their contents, and cannot read JKS."),
+         "The file format of the TLS trust store. Barnabas recognizes PEM, PKCS12 and JKS files by "
+         "their contents."),
     TEXT("super.users", STRING, NULL, IMPLEMENTED, UNLISTED,
          "The principals that may perform every operation, regardless of ACLs, separated by "
          "semicolons. Include the principals of the nodes."),

@@ -20,7 +20,7 @@ struct env_tls_config {
     const char *listener;
     struct env_tls_store keystore;
     struct env_tls_store truststore;
-    const char *key_password;  /* The password of a PEM key, or NULL. */
+    const char *key_password;  /* The password of a PEM or JKS key, or NULL. */
     const char *cipher_suites; /* Comma-separated IANA names, or "" for the defaults. */
     bool enable_tls12;
     bool enable_tls13;

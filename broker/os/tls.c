@@ -39,11 +39,11 @@ static enum err read_store(struct env_fs *fs, const struct env_tls_store *store,
                            struct net_tls_store *out, struct err_text *text)
 {
     if (store->pem != NULL) {
-        *out = (struct net_tls_store){inline_name, store->pem, strlen(store->pem), NULL};
+        *out = (struct net_tls_store){inline_name, store->pem, strlen(store->pem), NULL, NULL};
     } else if (store->path != NULL) {
         enum err error = env_fs_read_file(fs, store->path, STORE_MAX_BYTES, contents, text);
         const void *data = contents->data != NULL ? (const void *)contents->data : "";
-        *out = (struct net_tls_store){store->path, data, contents->size, store->password};
+        *out = (struct net_tls_store){store->path, data, contents->size, store->password, NULL};
         return error;
     }
     return ERR_NONE;
@@ -69,9 +69,7 @@ static enum err build_tls(struct env_fs *fs, const struct env_tls_config *config
                            &options.truststore, text);
     }
     if (error == ERR_NONE) {
-        if (options.keystore.name != NULL && net_tls_store_is_pem(&options.keystore)) {
-            options.keystore.password = config->key_password;
-        }
+        options.keystore.key_password = config->key_password;
         error = net_tls_new(&options, out, text);
     }
     if (keys.data != NULL) {

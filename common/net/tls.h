@@ -15,15 +15,14 @@
 
 struct net_tls;
 
-/* The contents of a keystore or truststore, in PEM or PKCS 12 format. */
+/* The contents of a keystore or truststore, in PEM, PKCS 12 or JKS format. */
 struct net_tls_store {
     const char *name; /* the store's name for error messages; NULL if none is configured */
     const void *data;
     size_t size;
-    const char *password; /* password of the PKCS 12 store or PEM key, or NULL */
+    const char *password;     /* the password of a PKCS 12 or JKS store, or NULL */
+    const char *key_password; /* the password of the private key, or NULL */
 };
-
-bool net_tls_store_is_pem(const struct net_tls_store *store);
 
 struct net_tls_options {
     struct net_tls_store truststore; /* trusted CAs; defaults to the system's */

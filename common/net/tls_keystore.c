@@ -1,10 +1,9 @@
-/* Loads certificates and keys in PEM or PKCS 12 format into an SSL_CTX. */
+/* Loads certificates and keys in PEM, PKCS 12 or JKS format into an SSL_CTX. */
 #include <string.h>
 
 #include "common/base/assert.h"
 #include "common/net/tls_internal.h"
-
-static const uint8_t jks_magic[] = {0xfe, 0xed, 0xfe, 0xed};
+#include "common/net/tls_jks.h"
 
 /* A pem_password_cb that never prompts on the terminal, even if no password is configured. */
 static int password_callback(char *to, int size, int writing, void *ctx)
@@ -99,12 +98,12 @@ static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool is_ke
     }
     bio = bio_of(s);
     EVP_PKEY *key =
-        PEM_read_bio_PrivateKey(bio, NULL, password_callback, (void *)(uintptr_t)s->password);
+        PEM_read_bio_PrivateKey(bio, NULL, password_callback, (void *)(uintptr_t)s->key_password);
     BIO_free(bio);
     if (key == NULL) {
         return invalid_store(
             s,
-            s->password == NULL
+            s->key_password == NULL
                 ? "cannot read the private key: it is missing, or encrypted and ssl.key.password "
                   "is not set"
                 : "cannot read the private key: it is missing, or ssl.key.password is wrong",
@@ -124,9 +123,10 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool is
     X509 *certificate = NULL;
     STACK_OF(X509) *others = NULL;
     if (store == NULL) {
-        return invalid_store(s, "the format is neither PEM nor PKCS 12", text);
+        return invalid_store(s, "the format is not PEM, PKCS 12 or JKS", text);
     }
-    bool read = PKCS12_parse(store, s->password, &key, &certificate, &others) == 1;
+    const char *password = s->password != NULL ? s->password : s->key_password;
+    bool read = PKCS12_parse(store, password, &key, &certificate, &others) == 1;
     PKCS12_free(store);
     if (!read && ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED) {
         return invalid_store(s,
@@ -163,7 +163,29 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool is
     return e;
 }
 
-bool net_tls_store_is_pem(const struct net_tls_store *s)
+static enum err load_jks(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keystore,
+                         struct err_text *text)
+{
+    STACK_OF(X509) *certificates = sk_X509_new_null();
+    EVP_PKEY *key = NULL;
+    const char *problem = jks_read(s, certificates, is_keystore ? &key : NULL);
+    enum err e = problem != NULL ? invalid_store(s, problem, text) : ERR_NONE;
+    for (int i = 0; e == ERR_NONE && i < sk_X509_num(certificates); i++) {
+        X509 *certificate = sk_X509_value(certificates, i);
+        if ((is_keystore ? add_own_certificate(ctx, certificate, i == 0)
+                         : add_trusted_certificate(ctx, certificate)) != ERR_NONE) {
+            e = invalid_certificate(s, text);
+        }
+    }
+    if (e == ERR_NONE && is_keystore) {
+        e = use_key(ctx, s, key, text);
+    }
+    EVP_PKEY_free(key);
+    sk_X509_pop_free(certificates, X509_free);
+    return e;
+}
+
+static bool is_pem(const struct net_tls_store *s)
 {
     return memmem(s->data, s->size, "-----BEGIN ", 11) != NULL;
 }
@@ -175,13 +197,8 @@ enum err net_tls_load(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keyst
     if (s->size > TLS_MAX_STORE_BYTES) {
         return invalid_store(s, "the store is larger than 16 MB", text);
     }
-    if (s->size >= sizeof jks_magic && memcmp(s->data, jks_magic, sizeof jks_magic) == 0) {
-        err_set(text,
-                "%s: Java keystores (JKS) are not supported; convert the file with `keytool "
-                "-importkeystore -srckeystore %s -destkeystore NEW.p12 -deststoretype PKCS12`",
-                s->name, s->name);
-        return ERR_INVALID;
+    if (jks_has_magic(s)) {
+        return load_jks(ctx, s, is_keystore, text);
     }
-    return net_tls_store_is_pem(s) ? load_pem(ctx, s, is_keystore, text)
-                                   : load_pkcs12(ctx, s, is_keystore, text);
+    return is_pem(s) ? load_pem(ctx, s, is_keystore, text) : load_pkcs12(ctx, s, is_keystore, text);
 }

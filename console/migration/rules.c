@@ -279,7 +279,6 @@ static bool listener_uses(const struct node_check *n, const char *listener, cons
     return false;
 }
 
-/* Java also reads a PKCS#12 file whose declared type is JKS, so the type proves nothing. */
 static void check_stores(const struct node_check *n, const char *listener)
 {
     static const char *const stores[][2] = {{"ssl.keystore.location", "ssl.keystore.type"},
@@ -287,13 +286,15 @@ static void check_stores(const struct node_check *n, const char *listener)
     for (int i = 0; i < 2 && listener_uses(n, listener, "SSL"); i++) {
         const char *path = listener_value(n, listener, stores[i][0]);
         const char *type = listener_value(n, listener, stores[i][1]);
-        if (path[0] != '\0' && strcasecmp(type, "PEM") != 0 && strcasecmp(type, "PKCS12") != 0) {
+        if (path[0] != '\0' && strcasecmp(type, "PEM") != 0 && strcasecmp(type, "PKCS12") != 0 &&
+            strcasecmp(type, "JKS") != 0) {
             migration_report_add(
                 n->report, MIGRATION_UNCHECKED, n->object,
-                "Unless `keytool -list -keystore FILE` shows PKCS12, convert it with `keytool "
-                "-importkeystore -srckeystore FILE -destkeystore NEW -deststoretype PKCS12`. Then "
-                "set the store's type to PKCS12.",
-                "%s is declared as %s, but only PKCS#12 and PEM files can be read.", path, type);
+                "Unless `keytool -list -keystore FILE` shows JKS or PKCS12, convert it with "
+                "`keytool -importkeystore -srckeystore FILE -destkeystore NEW -deststoretype "
+                "PKCS12`. Then set the store's type to PKCS12.",
+                "%s is declared as %s, but only JKS, PKCS#12 and PEM files can be read.", path,
+                type);
         }
     }
 }

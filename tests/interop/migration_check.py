@@ -58,7 +58,7 @@ def main():
     tools.until('old:0:1', 'GetOffsetShell', *at, '--topic', 'old')
     tokens = 'BLOCKER delegation.token.secret.key .* Affects node 1 Remedy'
     check(broker.address, 2, tokens, 'BLOCKER sasl.mechanism.inter.broker.protocol is OAUTHBEARER', r'BLOCKER \S+ ?\S+ is set, but Java plug-ins',
-          'BLOCKER max.connections.per.ip.overrides', 'BLOCKER Records in .* Affects topic old Remedy', 'UNCHECKED .* declared as JKS',
+          'BLOCKER max.connections.per.ip.overrides', 'BLOCKER Records in .* Affects topic old Remedy',
           'UNCHECKED Listener NODES shows no signing keys', 'WARNING custom.setting')
     check(quorum, 2, tokens, 'UNCHECKED Brokers, topics and groups')
     check(unused, 3, 'UNCHECKED Cannot read')

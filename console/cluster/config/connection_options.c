@@ -76,18 +76,8 @@ static enum err read_store(const struct settings *s, const char *location, const
         err_wrap(text, "%s", location);
         return e;
     }
-    *out = (struct net_tls_store){path, *data, size, settings_string(s, password)};
+    *out = (struct net_tls_store){path, *data, size, settings_string(s, password), NULL};
     return ERR_NONE;
-}
-
-/* Selects the password: PEM encrypts only the private key, while PKCS12 encrypts the whole
- * store. */
-static const char *keystore_password(const struct settings *s, const struct net_tls_store *keystore)
-{
-    const char *key_password = settings_string(s, "ssl.key.password");
-    bool pem =
-        keystore->data != NULL && memmem(keystore->data, keystore->size, "-----BEGIN ", 11) != NULL;
-    return pem || keystore->password == NULL ? key_password : keystore->password;
 }
 
 static bool list_contains(struct setting_list list, const char *item)
@@ -121,7 +111,7 @@ static enum err read_tls(struct connection_options *c, const struct settings *s,
                        text);
     }
     if (e == ERR_NONE) {
-        o.keystore.password = keystore_password(s, &o.keystore);
+        o.keystore.key_password = settings_string(s, "ssl.key.password");
         e = net_tls_new(&o, &c->tls, text);
     }
     struct bytes subject = {0};

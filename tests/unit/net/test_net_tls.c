@@ -39,7 +39,7 @@ static int teardown(void **state)
 
 static struct net_tls_store store_of(const char *name, const char *pem, const char *password)
 {
-    return (struct net_tls_store){name, pem, strlen(pem), password};
+    return (struct net_tls_store){name, pem, strlen(pem), NULL, password};
 }
 
 static struct net_tls *create_context(const struct tls_fixture *s, const char *keystore)
@@ -261,10 +261,10 @@ static void test_stores(void **state)
     char both[8192];
     snprintf(both, sizeof both, "%s%s", keyless, other_pem);
     struct net_tls_options o = {.truststore = store_of("t", "nothing", NULL)};
-    assert_bad_store(&o, "t: the format is neither PEM nor PKCS 12");
+    assert_bad_store(&o, "t: the format is not PEM, PKCS 12 or JKS");
     o.truststore = store_of("t", "-----BEGIN PRIVATE KEY-----", NULL);
     assert_bad_store(&o, "t: no certificate found");
-    o.truststore = (struct net_tls_store){"t", "\xfe\xed\xfe\xed\0\0\0\2", 8, NULL};
+    o.truststore = (struct net_tls_store){"t", "\xce\xce\xce\xce\0\0\0\2", 8, NULL, NULL};
     assert_bad_store(&o, "keytool -importkeystore");
     o.truststore = store_of("t", s->ca_pem, NULL);
     o.keystore = store_of("k", keyless, NULL);
@@ -290,8 +290,8 @@ static void test_pkcs12(void **state)
     uint8_t *trusted = NULL;
     size_t keystore_size = cert_pkcs12(&s->good, true, "secret", &keystore);
     size_t trusted_size = cert_pkcs12(&s->ca, false, "open", &trusted);
-    struct net_tls_options o = {.truststore = {"t", trusted, trusted_size, "wrong"},
-                                .keystore = {"k", keystore, keystore_size, "secret"}};
+    struct net_tls_options o = {.truststore = {"t", trusted, trusted_size, "wrong", NULL},
+                                .keystore = {"k", keystore, keystore_size, "secret", NULL}};
     assert_bad_store(&o, "t: cannot open the store: the password is wrong or missing");
     o.truststore.password = "open";
     struct net_tls *tls = NULL;
