@@ -126,7 +126,7 @@ HAVE_JAVA=
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas migration console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
+        for name in java-client kafka-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas barnabas-joins-kafka migration console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
         return
     fi
     download_kafka_jars || { FAILED=$((FAILED + 1)); return; }
@@ -169,6 +169,7 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || clients+=(java)
     try client-failover python3 -B $HERE/three_broker_compatibility.py failover "${clients[@]}"
     [ -z "$HAVE_JAVA" ] || try kafka-joins-barnabas python3 -B $HERE/three_broker_compatibility.py apache
+    [ -z "$HAVE_JAVA" ] || try barnabas-joins-kafka python3 -B $HERE/three_broker_compatibility.py joins
     [ -z "$HAVE_JAVA" ] || TIME_LIMIT=600 try migration "$CACHE/python/bin/python" -B $HERE/migration.py dynamic
     [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || TIME_LIMIT=600 try migration-static "$CACHE/python/bin/python" -B $HERE/migration.py static
     [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try migration-check python3 -B $HERE/migration_check.py

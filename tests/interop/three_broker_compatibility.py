@@ -4,6 +4,7 @@
     three_broker_compatibility.py tools                 run Kafka's tools against each broker and controller
     three_broker_compatibility.py failover CLIENT...    kill a broker under clients (java, python, go, node)
     three_broker_compatibility.py apache                add a Kafka broker to a Barnabas cluster
+    three_broker_compatibility.py joins                 add a Barnabas broker to a Kafka cluster
 
 run.sh sets the environment: BARNABASD, SEQUENCE_PRODUCER, LOG_IMPORT, JARS (Kafka's jar directory), CLASSES
 (compiled Java tests) and CACHE (installed clients).
@@ -24,7 +25,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, '..', 'integration'))
 
 import cluster_fixture  # noqa: E402
-from cluster_fixture import Cluster  # noqa: E402
+from cluster_fixture import Broker, Cluster  # noqa: E402
 from test_multi_node_cluster import create  # noqa: E402
 
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/asan/tests/integration/sequence_producer')
@@ -469,6 +470,48 @@ def check_log_import(apache, topic, partitions, count):
     assert found == count, '%d records of %d' % (found, count)
 
 
+def test_barnabas_joins_kafka():
+    """Adds a Barnabas broker to a cluster with an Apache Kafka controller."""
+    tools = Tools()
+    controller = '127.0.0.1:%d' % cluster_fixture.free_ports(1)[0]
+    cluster_id = 'MkU3OEVBNTcwNTJENDM2Qg'
+    lowered = ['share.version', 'streams.version']
+    apache = Apache(1, cluster_id, tools, 'process.roles=broker,controller', 'listeners=LISTENER,CONTROLLER://' + controller,
+                    'controller.quorum.voters=1@' + controller, 'offsets.topic.replication.factor=2', 'broker.session.timeout.ms=4000',
+                    features=['metadata.version=33'] + [name + '=0' for name in lowered])
+    apache.start()
+    ours = Broker('node.id=2', 'process.roles=broker', 'controller.listener.names=CONTROLLER', 'cluster.id=' + cluster_id,
+                  'controller.quorum.voters=1@' + controller, 'group.initial.rebalance.delay.ms=200', 'offsets.topic.num.partitions=4').start()
+    at = ['--bootstrap-server', ours.address]
+    tools('Created topic', 'TopicCommand', *at, '--create', '--topic', 'mixed', '--replica-assignment', '1:2,2:1')
+    isr = r'(?s)Partition: 0\s+Leader: %s\s.*Isr: (1,2|2,1)\s.*Partition: 1\s+Leader: %s\s.*Isr: (1,2|2,1)\s'
+    describe = ['TopicCommand', '--bootstrap-server', apache.address, '--describe', '--topic', 'mixed']
+    tools.until(isr % (1, 2), *describe)
+    rows = replicas_of_quorum(tools('Leader', 'MetadataQuorumCommand', *at, 'describe', '--replication'))
+    assert rows[2]['status'] == 'Observer' and int(rows[2]['lag']) in range(50), rows
+    load = Load(apache.address + ',' + ours.address, 'mixed')
+    time.sleep(2)
+    assert ours.stop() == 0
+    tools.until(r'(?s)Partition: 0\s+Leader: 1\s.*Isr: 1\s.*Partition: 1\s+Leader: 1\s.*Isr: 1\s', *describe)
+    ours.start()
+    tools.until(isr % (1, 1), *describe)
+    tools('mixed-1', 'LeaderElectionCommand', *at, '--election-type', 'preferred', '--all-topic-partitions')
+    tools.until(isr % (1, 2), *describe)
+    ours.kill9()
+    ours.start()
+    tools.until(isr % (1, '[12]'), *describe)
+    count = load.end()
+    for partition in range(2):
+        check_same([apache.segment('mixed', partition), first_segment(ours.data, 'mixed', partition)])
+    check_groups(tools, ours.address, 'mixed', count, '2')
+    assert not apache.errors(), apache.errors()[:10]
+    # Registration is rejected until the killed broker's session expires. The retries must back off.
+    assert 0 < ours.log().count('DUPLICATE_BROKER_REGISTRATION') < 30, ours.log()
+    tools.close()
+    stop_and_check(ours)
+    assert apache.stop() in (0, 143), apache.log()[-3000:]
+
+
 def logs_of(broker):
     """Returns the broker's log output, as one string for each time that it was started."""
     return [cluster_fixture.read(os.path.join(broker.root, 'log.%d' % start)) for start in range(1, broker.starts + 1)]
@@ -488,7 +531,7 @@ def stop_all(servers):
     servers.close()
 
 
-TESTS = {'tools': test_tools, 'failover': test_failover, 'apache': test_kafka_joins_barnabas}
+TESTS = {'tools': test_tools, 'failover': test_failover, 'apache': test_kafka_joins_barnabas, 'joins': test_barnabas_joins_kafka}
 
 if __name__ == '__main__':
     if len(sys.argv) < 2 or sys.argv[1] not in TESTS:
