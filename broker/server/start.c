@@ -154,21 +154,32 @@ static void log_unclean_dirs(const struct broker *broker)
     }
 }
 
+static void find_metadata_log(void *ctx, const char *topic, int32_t partition,
+                              const struct uuid *topic_id)
+{
+    bool *found = ctx;
+    (void)topic_id; /* A newly formatted metadata log has no topic ID yet. */
+    *found = *found || (partition == 0 && strcmp(topic, QUORUM_TOPIC) == 0);
+}
+
 /* Rejects a metadata.log.dir that points to the wrong place. The node would otherwise forget its
  * votes, and a sole voter would create an empty cluster in which every partition is a stray. */
 static bool check_metadata_location(struct broker *broker)
 {
     const struct broker_settings *settings = broker->settings;
     const struct uuid topic_id = quorum_topic_id();
-    bool creates_cluster =
-        !broker->format_only && !broker->found[settings->metadata_dir_index].formatted &&
-        settings->voters.count == 1 && (settings->roles & BROKER_ROLE_CONTROLLER);
+    bool has_metadata_log = broker->is_restart;
+    log_dir_each_unopened(node_metadata_dir(broker), find_metadata_log, &has_metadata_log);
+    bool creates_cluster = !broker->format_only && !has_metadata_log &&
+                           settings->voters.count == 1 &&
+                           (settings->roles & BROKER_ROLE_CONTROLLER);
     for (int i = 0; i < broker->dir_count; i++) {
         const struct log_dir *dir = broker->dirs[i];
-        if (i == settings->metadata_dir_index || broker->found[i].error != ERR_NONE) {
+        if (broker->found[i].error != ERR_NONE) {
             continue;
         }
-        if (log_dir_has_partition(dir, QUORUM_TOPIC, 0, &topic_id)) {
+        if (i != settings->metadata_dir_index &&
+            log_dir_has_partition(dir, QUORUM_TOPIC, 0, &topic_id)) {
             node_fail(broker, BROKER_EXIT_REFUSED,
                       "%s holds " QUORUM_TOPIC "-0, but the metadata directory is %s: correct "
                       "metadata.log.dir, or move the metadata log",
@@ -176,10 +187,11 @@ static bool check_metadata_location(struct broker *broker)
             return false;
         }
         if (creates_cluster && log_dir_partition_count(dir) > 0) {
-            node_fail(broker, BROKER_EXIT_REFUSED,
-                      "%s holds partitions, but the metadata directory %s is not formatted: mount "
-                      "its disk, or correct metadata.log.dir",
-                      log_dir_path(dir), settings->metadata_dir);
+            node_fail(
+                broker, BROKER_EXIT_REFUSED,
+                "%s holds partitions, but the metadata directory %s has no metadata log: mount its "
+                "disk, or set metadata.log.dir to the directory that holds " QUORUM_TOPIC "-0",
+                log_dir_path(dir), settings->metadata_dir);
             return false;
         }
     }

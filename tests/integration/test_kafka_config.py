@@ -38,7 +38,8 @@ class KafkaConfig(unittest.TestCase):
         self.assertEqual(broker.start().kcat('-C', '-t', 't', '-e', '-q'), b'x\n' * 4)
         self.assertEqual(broker.stop(), 0)
         self.assertEqual(glob.glob('*-[0-9]', root_dir=self.metadata), ['__cluster_metadata-0'])
-        for settings, message in ((['metadata.log.dir=' + broker.root + '/unmounted'], 'is not formatted'),
+        for settings, message in ((['metadata.log.dir=' + broker.root + '/unmounted'], 'has no metadata log'),
+                                  (['metadata.log.dir='], 'has no metadata log'),
                                   (['metadata.log.dir=', f'log.dirs={broker.data},{self.metadata}'], 'holds __cluster_metadata-0')):
             broker.settings = settings
             done = broker.run()
