@@ -127,11 +127,14 @@ static void apply_response(struct broker *broker,
                     accepted);
     }
     if (rejected > 0 && self->failures == 0) {
-        logger_warn(env_logger(broker->env),
-                    "the controller rejected the log directory assignment of %" PRId32
-                    " partition(s) (%s): their previous directory is missing and no other replica "
-                    "has their data; retrying",
-                    rejected, kafka_error_name(error));
+        logger_warn(
+            env_logger(broker->env),
+            "the controller rejected the log directory assignment of %" PRId32
+            " partition(s) (%s)%s; retrying",
+            rejected, kafka_error_name(error),
+            error == KAFKA_KAFKA_STORAGE_ERROR
+                ? ": their previous directory is missing and no other replica has their data"
+                : "");
     }
     if (rejected > 0 || accepted == 0) {
         schedule_retry(broker);
