@@ -57,9 +57,12 @@ enum err log_inspect_segments(struct env_fs *fs, const char *dir, int64_t from_o
     for (size_t i = 0; i < segments.count; i++) {
         if (error == ERR_NONE && i >= segments.first) {
             error = log_inspect_file(fs, segments.paths[i], from_offset, visit, ctx, text);
+            if (error == ERR_CORRUPT) {
+                err_wrap(text, "%s", segments.paths[i]);
+            }
         }
         mem_free(segments.paths[i]);
     }
     mem_free(segments.paths);
-    return error == ERR_CORRUPT ? ERR_NONE : error;
+    return error == ERR_CORRUPT ? ERR_TRUNCATED : error;
 }

@@ -16,8 +16,7 @@ enum err log_inspect_file(struct env_fs *fs, const char *path, int64_t from_offs
                           log_inspect_fn *visit, void *ctx, struct err_text *text);
 
 /* Calls `visit` for the batches of all segments in a partition directory, starting at
- * `from_offset`. An invalid batch ends the log without an error, as a torn write does in
- * recovery. */
+ * `from_offset`. Returns ERR_TRUNCATED at the first invalid batch, which may be a torn write. */
 enum err log_inspect_segments(struct env_fs *fs, const char *dir, int64_t from_offset,
                               log_inspect_fn *visit, void *ctx, struct err_text *text);
 

@@ -17,7 +17,8 @@ typedef void quorum_inspect_fn(void *ctx, const void *record, size_t size_bytes,
  * committed or not. Stores the end of the log in `end`, which may be NULL.
  *
  * Returns ERR_NOT_FOUND if there is no metadata log, ERR_UNSUPPORTED if its kraft.version is not
- * supported, ERR_CORRUPT if the snapshot is corrupt, or a file system error. */
+ * supported, ERR_CORRUPT if the snapshot is corrupt, ERR_TRUNCATED if an invalid or missing batch
+ * ends the log early, or a file system error. */
 enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,
                         struct quorum_log_position *end, struct err_text *text);
 

@@ -38,6 +38,12 @@ static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *dat
     struct inspection *inspection = ctx;
     struct record_iterator walk;
     struct record record;
+    if (inspection->error == ERR_NONE && !inspection->in_snapshot &&
+        batch->base_offset > inspection->end.end_offset) {
+        err_set(&inspection->text, "no snapshot or segment has the offsets %lld to %lld",
+                (long long)inspection->end.end_offset, (long long)batch->base_offset - 1);
+        inspection->error = ERR_TRUNCATED;
+    }
     if (inspection->error == ERR_NONE) {
         inspection->error =
             record_iterator_init(&walk, data, batch->size, batch->size, &inspection->text);
@@ -83,7 +89,7 @@ enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *v
         error = log_inspect_segments(fs, inspection.dir.path, inspection.snapshot_end, visit_batch,
                                      &inspection, text);
     }
-    if (error == ERR_NONE && inspection.error != ERR_NONE) {
+    if ((error == ERR_NONE || error == ERR_TRUNCATED) && inspection.error != ERR_NONE) {
         err_set(text, "%s", inspection.text.text);
         error = inspection.error;
     }

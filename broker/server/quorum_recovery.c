@@ -4,7 +4,7 @@
  *
  * Failure modes: a broker can have newer metadata than the surviving controllers, and going back
  * would make it discard replicas. Every registered node must therefore be either compared or
- * declared lost. */
+ * declared lost, and a damaged log is rejected because it would look older than it is. */
 #include "broker/server/quorum_recovery.h"
 
 #include <inttypes.h>
@@ -129,7 +129,13 @@ static void read_survivor(struct recovery *r, const char *dir)
         return;
     }
     load_image(r, dir, &end);
-    if (r->error != ERR_NONE) {
+    if (r->error == ERR_TRUNCATED) {
+        err_wrap(r->text,
+                 "the metadata log of node %d is incomplete. Copy it again. If the original is "
+                 "damaged too, save it and truncate the log at the damage, which discards the "
+                 "later changes. Cause",
+                 meta.node_id);
+    } else if (r->error != ERR_NONE) {
         err_wrap(r->text, "cannot read the metadata log in %s", dir);
     } else if (end.end_offset > 0 && contains(&r->lost, meta.node_id)) {
         REJECT(r, "node %d has a metadata log in %s: remove it from --lost", meta.node_id, dir);
@@ -381,7 +387,11 @@ static void execute(struct recovery *r, const struct endpoint_list *listeners, i
         r->error = quorum_create_snapshot(r->fs, r->dir, end, &voters, &source, r->text);
     }
     if (r->error == ERR_NONE) {
-        bytes_printf(r->report, "The quorum is recovered. Start this node, and then the others.\n");
+        bytes_printf(
+            r->report,
+            "The quorum is recovered. Start this node, and then the others.\n"
+            "Use barnabas unclean-elect on offline partitions before you replace the lost\n"
+            "nodes, because a later election could choose an empty replica.\n");
     }
 }
 

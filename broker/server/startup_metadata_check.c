@@ -72,6 +72,9 @@ static void read_directory(struct env_job *job, struct env_fs *fs)
 {
     struct node_preflight *check = CONTAINER_OF(job, struct node_preflight, job);
     check->error = quorum_inspect(fs, check->dir, inspect_record, check, NULL, &check->text);
+    if (check->error == ERR_TRUNCATED) {
+        check->error = ERR_NONE; /* Log recovery distinguishes a torn write from corruption. */
+    }
     bootstrap_read(fs, check->dir, &check->bootstrap);
 }
 

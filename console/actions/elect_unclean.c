@@ -53,6 +53,11 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
         text_add(plan->notice, "Cannot elect: all replicas are down. Start one of their brokers.");
     } else {
         plan->possible = true;
+        if (up > 1) {
+            text_add(action_add_detail(plan, "leader"),
+                     "The controller does not compare the logs, and may choose an empty one. First "
+                     "stop any broker that must not lead.");
+        }
         text_add(plan->notice, "Records that the new leader lacks will be lost permanently. If "
                                "possible, restart an in-sync replica instead.");
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s-%d", spec->topic,

@@ -173,12 +173,23 @@ class Guide(unittest.TestCase):
         self.assertIn('node 4 may have newer', self.step(RECOVER, 5, first, {'--survivors /var/tmp/survivors': ''}, status=3))
         self.assertIn('remove it from --lost', self.step(RECOVER, 5, first, {'2,3': '2,3,4'}, status=3))
         self.assertIn('must name a new directory', self.step(RECOVER, 5, first, {'/metadata-backup': ''}, status=3))
+        segment, = Path(self.cluster.root, 'survivors/4', METADATA).glob('*.log')
+        intact = segment.read_bytes()
+        first_batch_size = 12 + int.from_bytes(intact[8:12], 'big')
+        for damaged in intact[:-1], intact.replace(b'late', b'lost'), intact[first_batch_size:]:
+            segment.write_bytes(damaged)
+            self.assertIn('log of node 4 is incomplete', self.step(RECOVER, 5, first, status=3))
+        segment.write_bytes(intact)
         preview = self.step(RECOVER, 4, first)
         self.assertIn('with the metadata of node 4', preview)
         self.assertEqual(re.findall(r'Partition (\w+)-', preview), ['unreplicated'] * 2)
         self.assertEqual(files_of(Path(first.data, METADATA)), before)
         self.step(RECOVER, 5, first)
         self.assertEqual(files_of(Path(self.cluster.root, 'metadata-backup')), before)
+        shutil.rmtree(Path(first.data, METADATA))
+        shutil.move(Path(self.cluster.root, 'metadata-backup'), Path(first.data, METADATA))
+        self.assertEqual(self.step(RECOVER, 4, first), preview)
+        self.step(RECOVER, 5, first)
         self.restart_and_verify({'early': 4, 'late': 3})
 
     @variant
@@ -206,6 +217,24 @@ class Guide(unittest.TestCase):
         os.symlink(self.nodes[1].data, Path(self.cluster.root, 'survivors/2'))
         self.step(RECOVER, 5, self.nodes[0], {'2,3': '3'})
         self.restart_and_verify({'orders': 4})
+
+    @variant
+    def test_recovery_with_only_an_out_of_sync_replica(self):
+        first, second, third, broker = self.nodes
+        self.create_replicated_topic()
+        self.cluster.command('reassign', 'orders-0', '2,3,4')
+        broker.stop()
+        self.produce('orders', b'lost\n')
+        self.lose_nodes([second, third])
+        self.assertIn('orders-0 has only out-of-sync replicas', self.step(RECOVER, 5, first))
+        for node in first, broker:
+            self.step(RECOVER, 6, node)
+        self.cluster.until('the partition is offline', lambda: self.cluster.partitions('orders')[0]['leader'] in (None, -1))
+        self.step(RECOVER, 7, first)
+        for node in second, third:
+            self.step(CREATE, 3, node)
+        self.cluster.wait_in_sync('orders', 1, 3)
+        self.assertEqual(self.cluster.kcat('-C', '-t', 'orders', '-e', '-q'), b'before\n')
 
     @variant
     def test_recovery_without_any_controller(self):
