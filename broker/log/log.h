@@ -196,7 +196,7 @@ struct log_open_result {
  * copied. `opened` is called once; after an error the caller must call log_free.
  *
  * Errors: ERR_STALE if the directory has another topic ID, ERR_CORRUPT, ERR_NO_SPACE, ERR_CANCELLED
- * during shutdown, or an I/O error that takes the log directory offline. */
+ * during shutdown, ERR_UNSUPPORTED for old message formats, or an I/O error of the directory. */
 struct log *
 log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct uuid *topic_id,
          const struct log_config *config, enum env_worker append, enum env_worker commit,

@@ -69,7 +69,7 @@ static void apply_load(struct log *log, struct load *load)
 static bool is_partition_error(enum err error)
 {
     return error == ERR_NONE || error == ERR_CORRUPT || error == ERR_STALE ||
-           error == ERR_NO_SPACE || error == ERR_CANCELLED;
+           error == ERR_NO_SPACE || error == ERR_CANCELLED || error == ERR_UNSUPPORTED;
 }
 
 static void load_finished(struct task *task)

@@ -9,7 +9,8 @@
  *
  * Failure modes: an invalid batch at or above both the recovery point and the checkpointed high
  * watermark is an incomplete write, and the log is truncated there. Below either offset it is
- * corruption: the segment is left unchanged and the log does not open. */
+ * corruption: the segment is left unchanged and the log does not open. The same applies to an
+ * intact message in format v0 or v1 at any offset. */
 #include <string.h>
 
 #include "broker/log/load.h"
@@ -197,6 +198,13 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
     load->opened.recovered_bytes += summary->size;
     load->task.dir->loads.recovered_bytes += load->counted ? summary->size : 0;
     *intact = e == ERR_NONE;
+    if (e == ERR_CORRUPT && summary->found_legacy) {
+        err_set(&load->task.text,
+                "cannot read %s/%020lld.log at offset %lld; nothing was changed: %s",
+                load->task.path, (long long)summary->base_offset, (long long)summary->end_offset,
+                reason.text);
+        return ERR_UNSUPPORTED;
+    }
     if (e == ERR_CORRUPT) {
         if (summary->end_offset < checkpointed_end(load)) {
             err_set(&load->task.text,

@@ -285,7 +285,9 @@ static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
         replica->failure == FAILURE_MOVED_AWAY ||
         (replica->failure == FAILURE_NO_DIRECTORY && is_unassigned(&replica->assigned_dir));
     *directory = hidden ? offline_dir_id(replica->manager) : uuid_from_number(DIRECTORY_LOST);
-    return replica->state == REPLICA_FAILED && (hidden || replica->failure == FAILURE_UNREADABLE);
+    bool unreadable =
+        replica->failure == FAILURE_UNREADABLE || replica->failure == FAILURE_UNSUPPORTED;
+    return replica->state == REPLICA_FAILED && (hidden || unreadable);
 }
 
 void dir_assignment_update(struct replica *replica)
@@ -376,6 +378,9 @@ enum replica_failure replica_classify_failure(const struct replica *replica, enu
     ASSERT(error != ERR_NONE && replica->dir != NULL);
     if (log_dir_failed(replica->dir)) {
         return FAILURE_DIRECTORY;
+    }
+    if (error == ERR_UNSUPPORTED) {
+        return FAILURE_UNSUPPORTED;
     }
     return error == ERR_NO_SPACE || error == ERR_BUSY ? FAILURE_NO_RESOURCES : FAILURE_UNREADABLE;
 }

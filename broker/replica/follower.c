@@ -15,6 +15,7 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/legacy_message.h"
 
 enum { LATEST = -1, EARLIEST = -2 }; /* Special ListOffsets timestamps. */
 enum { PAUSE_MS = 500 };             /* The fetch delay while throttled or out of disk space. */
@@ -287,7 +288,9 @@ static bool append_records(struct replica *replica, const struct wire_records *r
     enum err error = log_append_as_follower(replica->log, buf, offset, size, &next, &text);
     buf_unref(buf);
     counters_add(replica->manager->env->counters, COUNTER_REPLICATION_BYTES_IN, (int64_t)size);
-    if (error != ERR_NONE || next == before) {
+    if (size == 0 && legacy_message_is_valid(records->data, (size_t)records->size)) {
+        back_off(replica, LEGACY_MESSAGE_ERROR);
+    } else if (error != ERR_NONE || next == before) {
         back_off(
             replica,
             error != ERR_NONE

@@ -25,6 +25,7 @@ enum replica_failure {
     FAILURE_NONE,
     FAILURE_DIRECTORY,    /* The log directory has failed. */
     FAILURE_UNREADABLE,   /* The partition's files are corrupt or unreadable. */
+    FAILURE_UNSUPPORTED,  /* The log has an old message format, and is kept for Apache Kafka. */
     FAILURE_NO_DIRECTORY, /* The replica may be in an offline or missing log directory. */
     FAILURE_MOVED_AWAY,   /* A move has left the log in an offline or missing log directory. */
     FAILURE_NO_RESOURCES  /* Out of disk space or file descriptors; the open is retried. */

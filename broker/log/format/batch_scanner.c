@@ -3,6 +3,7 @@
 
 #include "broker/log/format/segment_file.h"
 #include "common/base/assert.h"
+#include "common/wire/legacy_message.h"
 
 enum { CHUNK_BYTES = 64 << 10 };
 
@@ -46,17 +47,37 @@ static enum err fill(struct batch_scanner *s, size_t want, struct err_text *text
     return e;
 }
 
+/* Returns the error for bytes that are not a batch header. Replaces `text` if they are an intact
+ * message in an older format. */
+static enum err reject_header(struct batch_scanner *s, struct err_text *text)
+{
+    size_t left = (size_t)(s->size - s->at);
+    size_t size = left < BATCH_HEADER_BYTES ? left : BATCH_HEADER_BYTES;
+    enum err e = fill(s, size, text);
+    size = e == ERR_NONE ? legacy_message_size(s->chunk + (s->at - s->chunk_at), size) : 0;
+    if (size > 0 && size <= left) {
+        e = fill(s, size, text);
+        s->found_legacy =
+            e == ERR_NONE && legacy_message_is_valid(s->chunk + (s->at - s->chunk_at), size);
+    }
+    if (s->found_legacy) {
+        err_set(text, LEGACY_MESSAGE_ERROR);
+    }
+    return e == ERR_NONE ? ERR_CORRUPT : e;
+}
+
 enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_batch *out,
                             struct err_text *text)
 {
     int64_t left = s->size - s->at;
+    s->found_legacy = false;
     if (left <= 0) {
         return ERR_NOT_FOUND;
     }
     if (left < BATCH_HEADER_BYTES) {
         err_set(text, "incomplete batch header: only %lld bytes remain at file position %lld",
                 (long long)left, (long long)s->at);
-        return ERR_CORRUPT;
+        return reject_header(s, text);
     }
     enum err e = fill(s, BATCH_HEADER_BYTES, text);
     if (e != ERR_NONE) {
@@ -73,7 +94,7 @@ enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_
     }
     if (e != ERR_NONE) {
         err_set(text, "invalid batch at position %lld: %s", (long long)s->at, reason.text);
-        return ERR_CORRUPT;
+        return reject_header(s, text);
     }
     bool derive = s->exact_timestamps && batch_max_timestamp_is_unset(&out->batch);
     if (whole || derive) {

@@ -87,6 +87,7 @@ enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size, in
             each(ctx, &found.batch);
         }
     }
+    summary->found_legacy = scan.found_legacy;
     batch_scanner_free(&scan);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }

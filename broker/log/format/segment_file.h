@@ -13,6 +13,7 @@ struct batch_scanner {
     int64_t at;            /* file position of the next batch */
     int64_t size;          /* file size in bytes */
     bool exact_timestamps; /* if a header has no maximum timestamp, compute it from the records */
+    bool found_legacy;     /* an intact message in format v0 or v1 caused the last ERR_CORRUPT */
     uint8_t *chunk;
     size_t chunk_capacity;
     int64_t chunk_at;
@@ -46,7 +47,8 @@ struct segment_summary {
     int64_t first_timestamp;
     int64_t modified_ms; /* the file's modification time, or 0 if it was not read */
     int32_t unindexed_bytes;
-    bool flushed; /* the indexes are on disk, and `index` is empty */
+    bool found_legacy; /* the scan ended at an intact message in format v0 or v1 */
+    bool flushed;      /* the indexes are on disk, and `index` is empty */
     struct segment_index index;
 };
 
