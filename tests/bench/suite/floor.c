@@ -5,9 +5,11 @@
  *
  * Each connection has a blocking thread. The requests that one read returns are passed on to the
  * followers, which are copies of this program, and then written and synced together. Every topic
- * name means the same topic, and only one client may run at a time. Any error aborts the program.
+ * name means the same topic, and only one client may run at a time. With `sync`, the client must
+ * write to all partitions in each round. Any error aborts the program.
  */
 #include <fcntl.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
@@ -16,6 +18,7 @@
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "common/base/assert.h"
@@ -37,6 +40,7 @@ struct position {
 struct partition {
     int fd;
     struct position end;
+    int64_t allocated_bytes;
     struct position *batch_ends;
     size_t batch_count, batch_capacity;
 };
@@ -44,7 +48,10 @@ struct partition {
 struct connection {
     int fd;
     struct wire_out out;
-    uint64_t written_partitions; /* A bit set of the partitions that need a sync. */
+    uint64_t written_partitions;     /* A bit set of the partitions that need a sync. */
+    struct iovec unwritten[IOV_MAX]; /* Batches of unwritten_partition. */
+    int unwritten_count;
+    struct partition *unwritten_partition;
     uint8_t input[INPUT_BYTES];
 };
 
@@ -130,6 +137,26 @@ static int32_t echo_partition(struct connection *c, struct wire_in *in)
     return index;
 }
 
+/* Gathers writes and preallocates large files, as the broker does. */
+static void write_batches(struct connection *c)
+{
+    enum { STEP_BYTES = 16 << 20 };
+    struct partition *p = c->unwritten_partition;
+    if (c->unwritten_count == 0) {
+        return;
+    }
+    if (p->end.byte > STEP_BYTES && p->end.byte > p->allocated_bytes) {
+        (void)fallocate(p->fd, FALLOC_FL_KEEP_SIZE, p->end.byte, STEP_BYTES);
+        p->allocated_bytes = p->end.byte + STEP_BYTES;
+    }
+    ssize_t size = 0;
+    for (int i = 0; i < c->unwritten_count; i++) {
+        size += (ssize_t)c->unwritten[i].iov_len;
+    }
+    require(writev(p->fd, c->unwritten, c->unwritten_count) == size);
+    c->unwritten_count = 0;
+}
+
 static void handle_produce(struct connection *c, struct wire_in *in)
 {
     wire_get_raw(in, 8); /* null transactional id, acks and timeout */
@@ -141,7 +168,11 @@ static void handle_produce(struct connection *c, struct wire_in *in)
     require(batch_parse(data, (size_t)size, &batch, NULL) == ERR_NONE &&
             batch_crc_ok(data, &batch));
     batch_set_base_offset(data, p->end.offset);
-    require(pwrite(p->fd, data, (size_t)size, p->end.byte) == size);
+    if (p != c->unwritten_partition || c->unwritten_count == IOV_MAX) {
+        write_batches(c);
+    }
+    c->unwritten_partition = p;
+    c->unwritten[c->unwritten_count++] = (struct iovec){data, (size_t)size};
     wire_put_i64(&c->out, p->end.offset);
     wire_put_i64(&c->out, -1); /* log append time */
     wire_put_i32(&c->out, 0);  /* throttle time */
@@ -247,7 +278,15 @@ static void *serve_connection(void *ctx)
             size_t frame_bytes = wire_get_u32(&in);
             handle_request(c, wire_in_of(wire_get_raw(&in, frame_bytes), frame_bytes));
         }
-        if (server.syncs && c->written_partitions != 0) {
+        write_batches(c);
+        /* The client sends one request per partition, so one sync can cover a whole round. */
+        bool needs_sync = server.syncs && c->written_partitions != 0;
+        if (needs_sync && __builtin_popcountll(c->written_partitions) < server.partition_count) {
+            ASSERT(server.follower_count == 0);
+            pthread_mutex_unlock(&lock);
+            continue;
+        }
+        if (needs_sync) {
             sync_partitions(c->written_partitions);
         }
         /* A follower's responses have the same size as the leader's. */

@@ -14,7 +14,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from report import alternate, curve_row, progress, ratio_row
-from systems import NEVER, Barnabas, Conn, batch, read, run_client, thread_cpu_s, wait_for
+from systems import ALWAYS, NEVER, Barnabas, Conn, batch, read, run_client, thread_cpu_s, wait_for
 from workloads import NO_LINGER, percentile
 
 RECORD = batch(1, 1000)
@@ -98,16 +98,19 @@ def memory(options):
     def anonymous_bytes(system):
         return int(read('/proc/%d/status' % system.nodes[0].process.pid).split('RssAnon:')[1].split()[0]) * 1024
 
-    def bytes_per_partition(binary):
-        with Barnabas(binary, 1, NO_FLUSH) as system:
-            topics, empty = [], anonymous_bytes(system)
-            add_partitions(system, topics, 10_000 * options.scale)
-            restart(system, topics)
-            time.sleep(3 * options.scale)
-            return [(anonymous_bytes(system) - empty) / len(topics) / PARTITIONS_PER_TOPIC]
+    def bytes_per_partition(idle_s):
+        time.sleep(idle_s * min(options.scale, 1))  # An idle broker returns free memory to the kernel once a minute.
+        return [[(anonymous_bytes(system) - empty[system]) / len(topics[system]) / PARTITIONS_PER_TOPIC] for system in topics]
 
-    yield ratio_row('An idle partition after a restart, against the baseline', 'bytes', 0.5,
-                    bytes_per_partition(options.barnabasd), bytes_per_partition(options.baseline))
+    with Barnabas(options.barnabasd) as current, Barnabas(options.baseline) as baseline:
+        topics = {current: [], baseline: []}
+        empty = {system: anonymous_bytes(system) for system in topics}
+        for system in topics:
+            add_partitions(system, topics[system], 20_000 * options.scale)
+        yield ratio_row('An idle partition after one record, against the baseline', 'bytes', 0.5, *bytes_per_partition(62))
+        for system in topics:
+            restart(system, topics[system])
+        yield ratio_row('An idle partition after a restart, against the baseline', 'bytes', 0.5, *bytes_per_partition(6))
 
 
 def connections(options):
@@ -183,11 +186,13 @@ def cold(options):
             return percentile(producer.result(), 99)
 
     records = int(2_000_000 * options.scale)
-    with Barnabas(options.barnabasd) as system, system.topic(1, NEVER) as history, system.topic(1, NEVER) as live:
+    with Barnabas(options.barnabasd) as system, system.topic(1, NEVER) as history:
         run_client(system.address, 'produce', history, 1, records, 1000)
         os.sync()
-        yield ratio_row('Producing beside a consumer of cold data, against producing alone', 'p99 µs', 2,
-                        *alternate(producer_p99_us, [True, False], options.pairs))
+        for flush, name in ((NEVER, 'Producing'), (ALWAYS, 'Producing with fsync')):
+            with system.topic(1, flush) as live:
+                yield ratio_row(name + ' beside a consumer of cold data, against alone', 'p99 µs', 2,
+                                *alternate(producer_p99_us, [True, False], options.pairs))
 
 
 def event_loop(options):

@@ -3,6 +3,7 @@ import contextlib
 import glob
 import itertools
 import os
+import struct
 import subprocess
 import sys
 import tempfile
@@ -12,7 +13,7 @@ sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '
 import apache_kafka_fixture  # noqa: E402
 import cluster_fixture  # noqa: E402
 from cluster_fixture import read, wait_for  # noqa: E402
-from kafka_client import Conn  # noqa: E402
+from kafka_client import Conn, text  # noqa: E402
 from record_batch_builder import batch  # noqa: E402
 
 PROGRAMS = 'build/release/tests/bench/suite'
@@ -56,16 +57,24 @@ class BrokerCluster:
     def directories(self, topic):
         return [path for node in self.nodes for path in glob.glob('%s/%s-*' % (node.data, topic))]
 
+    def create_topic(self, conn, name, partitions, flush):
+        """Returns the Kafka error code. Node 1 is always the leader, so that each JVM stays warm for its role."""
+        replicas = struct.pack('>%di' % (1 + len(self.nodes)), len(self.nodes), *(node.node_id for node in self.nodes))
+        body = struct.pack('>i', 1) + text(name) + struct.pack('>ihi', -1, -1, partitions)
+        body += b''.join(struct.pack('>i', index) + replicas for index in range(partitions))
+        body += struct.pack('>i', 1) + text('flush.messages') + text(flush) if flush else struct.pack('>i', 0)
+        response = conn.request(19, 4, body + struct.pack('>i?', 30000, False))
+        response.take('ii'), response.text()
+        return response.take('h')
+
     @contextlib.contextmanager
     def topic(self, partitions, flush):
         """Yields the name of a temporary topic, once each of its partitions has committed a record."""
         name, record = 't%d' % next(TOPIC_NUMBERS), batch(1, 10)
         with Conn(self.address) as conn:
-            wait_for('topic creation', lambda: conn.create_topic(
-                name, partitions, len(self.nodes), [('flush.messages', flush)] if flush else []) == 0)
-            for (_, index), leader in wait_for('the leaders', lambda: conn.leaders(name)).items():
-                with Conn(self.cluster.broker(leader).address) as producer:
-                    wait_for('the first record', lambda: producer.produce(name, {index: record})[index][0] == 0)
+            wait_for('topic creation', lambda: self.create_topic(conn, name, partitions, flush) == 0)
+            for index in range(partitions):
+                wait_for('the first record', lambda: conn.produce(name, {index: record})[index][0] == 0)
             yield name
             assert conn.delete_topic(name) == 0
         wait_for('topic deletion', lambda: not self.directories(name))

@@ -71,5 +71,5 @@ WORKLOADS = {
                         nodes=3, flush=OWN_DEFAULT),
     'rf3-1kb': Workload('Three replicas, produce 1 KB records', CPU_PER_GB, 4, 'produce', 300_000, nodes=3),
 }
-# The JIT compiler optimizes a method after about 15,000 calls. Each node of a cluster must lead a partition to warm up.
-JVM_WARM_UP = Workload('', P50, None, 'rounds', 20_000, settings=NO_LINGER, partitions=3)
+# The JIT compiler optimizes a method after about 15,000 calls.
+JVM_WARM_UP = Workload('', P50, None, 'rounds', 20_000, settings=NO_LINGER)
