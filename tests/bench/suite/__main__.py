@@ -49,6 +49,7 @@ def compare(options, workloads, nodes):
             running['Baseline'] = stack.enter_context(systems.Barnabas(options.baseline, nodes))
         running['Barnabas'] = stack.enter_context(systems.Barnabas(options.barnabasd, nodes, *options.set))
         running['Floor'] = stack.enter_context(systems.Floor(nodes))
+        stack.enter_context(systems.warm_free_memory(int(4e9 * min(options.scale, 1))))
         for workload in workloads:
             report.progress(workload.title)
             for name in ('Kafka', 'Kafka', 'Baseline', 'Barnabas'):
@@ -69,7 +70,8 @@ def run(options):
             report.progress('skipping %s, which needs --baseline' % name)
         else:
             report.progress(name)
-            yield from scaling.BENCHMARKS[name](options)
+            with systems.warm_free_memory(int(4e9 * min(options.scale, 1))):
+                yield from scaling.BENCHMARKS[name](options)
 
 
 def main():

@@ -2,6 +2,7 @@
 import contextlib
 import glob
 import itertools
+import mmap
 import os
 import struct
 import subprocess
@@ -29,6 +30,21 @@ def process_cpu_s(pid):
 
 def thread_cpu_s(task_directory):
     return int(read(task_directory + '/schedstat').split()[0]) / 1e9
+
+
+def warm_free_memory(size):
+    """Touches and frees `size` bytes, except for one page in every 2 MiB. The result holds those pages until it is closed.
+
+    A virtual machine may return free 2 MiB blocks to its host. Their next use then costs up to three times as much as
+    the work being measured, in some runs and not in others.
+    """
+    block, page = 2 << 20, mmap.PAGESIZE
+    memory = mmap.mmap(-1, (size // block + 1) * block, flags=mmap.MAP_PRIVATE)
+    memory.madvise(mmap.MADV_NOHUGEPAGE)
+    memory[::page] = bytes(len(memory) // page)
+    for start in range(0, len(memory), block):
+        memory.madvise(mmap.MADV_DONTNEED, start + page, block - page)
+    return memory
 
 
 def run_client(address, mode, topic, partitions, count, record_bytes, *settings):

@@ -1,6 +1,5 @@
 """The workloads that run on Barnabas, Apache Kafka and the floor, with librdkafka as the client."""
 import dataclasses
-import mmap
 import os
 
 from systems import ALWAYS, NEVER, OWN_DEFAULT, run_client
@@ -12,12 +11,6 @@ NO_LINGER = ('linger.ms=0',)
 
 def percentile(ordered, percent):
     return ordered[int(len(ordered) * percent / 100)]
-
-
-def touch_free_memory(size):
-    """A hypervisor provides a page on its first use, which would add the same large cost to every system."""
-    with mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE) as memory:
-        memory[::mmap.PAGESIZE] = bytes(len(range(0, size, mmap.PAGESIZE)))
 
 
 @dataclasses.dataclass
@@ -41,7 +34,6 @@ class Workload:
             os.sync()  # Otherwise this run would pay for writing back the previous one.
             if self.mode == 'consume':
                 run_client(system.address, 'produce', *arguments)
-            touch_free_memory(count * self.record_bytes * self.nodes)
             before = system.cpu_s()
             latencies = run_client(system.address, self.mode, *arguments, *self.settings)
             cpu_s = system.cpu_s() - before
