@@ -114,6 +114,33 @@ static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool is_ke
     return e;
 }
 
+/* Returns the certificates that keytool has marked as trusted entries. */
+static STACK_OF(X509) * trusted_entries(const PKCS12 *store, const char *password)
+{
+    ASN1_OBJECT *trusted_key_usage = OBJ_txt2obj("2.16.840.1.113894.746875.1.1", 1);
+    STACK_OF(X509) *trusted = sk_X509_new_null();
+    STACK_OF(PKCS7) *safes = PKCS12_unpack_authsafes(store);
+    for (int i = 0; i < sk_PKCS7_num(safes); i++) {
+        PKCS7 *safe = sk_PKCS7_value(safes, i);
+        STACK_OF(PKCS12_SAFEBAG) *bags = PKCS7_type_is_encrypted(safe)
+                                             ? PKCS12_unpack_p7encdata(safe, password, -1)
+                                             : PKCS12_unpack_p7data(safe);
+        for (int j = 0; j < sk_PKCS12_SAFEBAG_num(bags); j++) {
+            const PKCS12_SAFEBAG *bag = sk_PKCS12_SAFEBAG_value(bags, j);
+            bool is_marked =
+                X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), trusted_key_usage, -1) >= 0;
+            X509 *certificate = is_marked ? PKCS12_SAFEBAG_get1_cert(bag) : NULL;
+            if (certificate != NULL) {
+                sk_X509_push(trusted, certificate);
+            }
+        }
+        sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
+    }
+    sk_PKCS7_pop_free(safes, PKCS7_free);
+    ASN1_OBJECT_free(trusted_key_usage);
+    return trusted;
+}
+
 static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keystore,
                             struct err_text *text)
 {
@@ -127,6 +154,12 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool is
     }
     const char *password = s->password != NULL ? s->password : s->key_password;
     bool read = PKCS12_parse(store, password, &key, &certificate, &others) == 1;
+    if (read && !is_keystore && key != NULL) {
+        /* As in Java, the issuers in a private key's chain are not trusted merely for being there.
+         */
+        sk_X509_pop_free(others, X509_free);
+        others = trusted_entries(store, password);
+    }
     PKCS12_free(store);
     if (!read && ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED) {
         return invalid_store(s,

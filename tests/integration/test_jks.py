@@ -13,9 +13,9 @@ from kafka_client import Conn
 KEY_PASSWORD = 'key-secret'
 
 
-def keytool(store, *args):
+def keytool(store, *args, store_type='JKS'):
     done = subprocess.run(('keytool', '-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', *args, '-noprompt', '-keystore', store,
-                           '-storetype', 'JKS', '-storepass', PASSWORD), capture_output=True, text=True, timeout=120)
+                           '-storetype', store_type, '-storepass', PASSWORD), capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr
     return store
 
@@ -69,6 +69,16 @@ class Jks(unittest.TestCase):
             file.write(read(self.client.key) + read(self.client.certificate))
         self.connect(broker, self.client)
         self.assertRaises(OSError, self.connect, broker, self.ca.issue('/CN=other'))
+
+    def test_a_pkcs12_truststore_with_a_key_entry(self):
+        """OpenJDK 17's TrustManagerFactory accepts the entry's issuer only if it is also a trusted entry."""
+        owner, other = self.ca.issue('/CN=owner'), self.ca.issue('/CN=other')
+        with open(owner.keystore, 'a') as file:
+            file.write(read(self.ca.certificate))
+        store = owner.pkcs12()
+        self.assertRaises(OSError, self.connect, self.broker('ssl.truststore.location=' + store).start(), other)
+        keytool(store, '-importcert', '-file', self.ca.certificate, store_type='PKCS12')
+        self.connect(self.broker('ssl.truststore.location=' + store).start(), other)
 
     def test_unusable_stores(self):
         truncated = shutil.copy(self.keystore, self.keystore + '.truncated')
