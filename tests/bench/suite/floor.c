@@ -340,7 +340,8 @@ int main(int argc, char **argv)
         struct connection *c = mem_zalloc(sizeof *c);
         pthread_t thread;
         c->fd = accept(listener, NULL, NULL);
-        require(c->fd >= 0 && pthread_create(&thread, NULL, serve_connection, c) == 0);
+        require(c->fd >= 0);
+        require(pthread_create(&thread, NULL, serve_connection, c) == 0);
         pthread_detach(thread);
     }
 }

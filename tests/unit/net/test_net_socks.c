@@ -203,7 +203,7 @@ static void test_tls_over_socks(void **state)
     struct cert cert = cert_new("x", "DNS:kafka-1.internal", -60, 60, &ca);
     struct tls_server *server = tls_server_new(&(struct tls_server_options){.cert = &cert});
     char *pem = cert_pem(&ca, false, NULL);
-    struct net_tls_options o = {.truststore = {"ca", pem, strlen(pem), NULL}};
+    struct net_tls_options o = {.truststore = {.name = "ca", .data = pem, .size = strlen(pem)}};
     struct net_tls *tls = NULL;
     struct proxy p = {.fd = -1};
     assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
