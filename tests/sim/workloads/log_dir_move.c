@@ -5,11 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/simulation.h"
 
 enum { TIMEOUT_MS = 1000, THINK_MS = 800, MOVES_MAX = 8, MOVE_PERCENT = 30, CANCEL_PERCENT = 15 };
+enum { RECOVERY_BYTES_PER_SECOND = 500000 };
 
 struct dir_move_workload {
     struct actor actor;
@@ -120,6 +122,8 @@ static void step(struct actor *actor)
         w->server = &run->servers[i];
         sim_disk_walk(w->server->node, "/data", check_file, w);
         if (is_serving(w->server)) {
+            /* At the lowest rates, correct moves can outlast the liveness deadline. */
+            w->server->broker->replicas->moves.throttle.rate = RECOVERY_BYTES_PER_SECOND;
             replicas_each(w->server->broker->replicas, check_replica, w);
         }
     }
