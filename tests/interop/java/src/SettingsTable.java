@@ -7,6 +7,7 @@ import kafka.server.KafkaConfig;
 import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.config.ConfigDef.ConfigKey;
 import org.apache.kafka.common.config.ConfigException;
+import org.apache.kafka.coordinator.group.GroupConfig;
 import org.apache.kafka.server.config.DynamicBrokerConfig;
 import org.apache.kafka.server.config.DynamicConfig;
 import org.apache.kafka.storage.internals.log.LogConfig;
@@ -24,6 +25,8 @@ public class SettingsTable {
     static {
         // Kafka does not declare these settings: its format tool takes the first, and its authorizer reads the others.
         intend("extra", "cluster.id", "super.users", "allow.everyone.if.no.acl.found");
+        // Kafka takes these from Log4j's configuration and from a Java system property.
+        intend("extra", "logger.format", "logger.level", "java.security.auth.login.config");
         // Kafka publishes its metrics through JMX.
         intend("extra", "metrics.listener");
         // These defaults differ so that Barnabas can start without a configuration file, listening on loopback.
@@ -120,12 +123,16 @@ public class SettingsTable {
 
     public static void main(String[] args) throws Exception {
         Process process = new ProcessBuilder(args[0], "--help=settings").redirectErrorStream(true).start();
-        String[] help = new String(process.getInputStream().readAllBytes()).split("\nTOPIC SETTINGS\n");
-        if (process.waitFor() != 0 || help.length != 2) throw new AssertionError("unexpected output: " + help[0]);
+        String[] help = new String(process.getInputStream().readAllBytes()).split("\n(TOPIC|GROUP) SETTINGS\n");
+        if (process.waitFor() != 0 || help.length != 3) throw new AssertionError("unexpected output: " + help[0]);
         Map<String, ConfigKey> broker = new HashMap<>(KafkaConfig.configDef().configKeys());
         broker.putAll(DynamicConfig.Broker.configKeys());
         compareTable(help[0], broker, true);
         compareTable(help[1], LogConfig.configKeys(), false);
+        // The help lists only the group settings that Barnabas implements.
+        Map<String, ConfigKey> group = new HashMap<>(GroupConfig.CONFIG_DEF.configKeys());
+        group.keySet().removeIf(name -> !help[2].contains("\n" + name + " = "));
+        compareTable(help[2], group, false);
         for (String difference : intended) {
             if (found.remove(difference) == null) found.put(difference, "listed as intended, but not found");
         }
