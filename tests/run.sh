@@ -13,8 +13,9 @@ cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
 
 # Each stage is a script under tests/ that exits with 0, or with 77 if it cannot run on this machine.
-STAGES='lint/compiler_warnings lint/clang_tidy lint/console_only_build sim/run_seeds service/systemd_container integration/tsan
-    integration/check_memory_leaks integration/check_demo_script interop/run'
+STAGES='service/systemd_container integration/tsan integration/check_memory_leaks integration/check_demo_script lint/console_only_build'
+# These stages only compute, so they run at low priority beside the interoperability tests, which mostly wait.
+COMPUTE_STAGES='lint/compiler_warnings lint/clang_tidy sim/run_seeds'
 WERROR=${BARNABAS_WERROR:-OFF}
 [ "${CI:-}" != true ] || WERROR=ON
 PASSED=0
@@ -56,6 +57,22 @@ run_stage() {
     esac
 }
 
+run_interop_and_compute_stages() {
+    local stage pid
+    (
+        renice -n 19 -p "$BASHPID" >/dev/null
+        FAILED=() SKIPPED=()
+        for stage in $COMPUTE_STAGES; do
+            run_stage "tests/$stage.sh"
+        done
+        [ -z "${FAILED[*]}${SKIPPED[*]}" ] || { printf 'Failed: %s\n' "${FAILED[@]}" "${SKIPPED[@]}"; exit 1; }
+    ) >"$LOG" 2>&1 &
+    pid=$!
+    run_stage tests/interop/run.sh
+    if wait "$pid"; then PASSED=$((PASSED + 1)); else FAILED+=("at least one of $COMPUTE_STAGES"); fi
+    cat "$LOG"
+}
+
 case ${1:-} in
 -h | --help)
     sed -n '2,/^set/s/^# \?//p' tests/run.sh
@@ -65,6 +82,7 @@ case ${1:-} in
     packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
     build asan
     run_ctest asan 2
+    run_interop_and_compute_stages
     for stage in $STAGES; do
         run_stage "tests/$stage.sh"
     done
