@@ -143,6 +143,7 @@ def partitions(options):
             add_partitions(large, topics, total * options.scale)
             count = len(topics) * PARTITIONS_PER_TOPIC
             previous = list(restart_us.values())[-1:]
+            restart(large, topics)  # This makes the page cache equally warm at every size.
             restart_us[count] = restart(large, topics) / count * 1e6
             with large.topic(10, NEVER) as large_topic, small.topic(10, NEVER) as small_topic:
                 active = {large: large_topic, small: small_topic}

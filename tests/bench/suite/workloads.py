@@ -58,7 +58,8 @@ WORKLOADS = {
     'consume': Workload('Consume from the page cache', CPU_PER_GB, 4, 'consume', 500_000,
                         settings=('queued.min.messages=10000000', 'queued.max.messages.kbytes=2000000')),
     'rate': Workload('2,000 records/s, neither fsyncs', PERCENTILES, None, 'rate=2000', 3000, settings=NO_LINGER),
-    'rate-durable': Workload('2,000 records/s, both fsync', PERCENTILES, None, 'rate=2000', 3000, settings=NO_LINGER, flush=ALWAYS),
+    # At a higher rate, Kafka's queue may grow for as long as the run lasts.
+    'rate-durable': Workload('500 records/s, both fsync', PERCENTILES, None, 'rate=500', 2000, settings=NO_LINGER, flush=ALWAYS),
     'rf3-one': Workload('Three replicas, one record, only Barnabas fsyncs', P50, 1.5, 'rounds', 3000, settings=NO_LINGER,
                         nodes=3, flush=OWN_DEFAULT),
     'rf3-1kb': Workload('Three replicas, produce 1 KB records', CPU_PER_GB, 4, 'produce', 300_000, nodes=3),
