@@ -130,6 +130,17 @@ static void test_failover_after_downgrade_still_rebalances(void **state)
     group_fixture_free(f);
 }
 
+static void test_departed_member_returns_after_failover(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    form_mixed_group(f);
+    EXPECT(heartbeat(f, "a", -1, NO_LIST), -1, NO_LIST);
+    reload(f);
+    EXPECT(JOIN(f, "a", .assignor = "uniform"), 3, 0xc);
+    group_fixture_free(f);
+}
+
 static void test_upgrade_during_cooperative_rebalance(void **state)
 {
     (void)state;
@@ -197,6 +208,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip),
         cmocka_unit_test(test_failover_after_downgrade_still_rebalances),
+        cmocka_unit_test(test_departed_member_returns_after_failover),
         cmocka_unit_test(test_upgrade_during_cooperative_rebalance),
         cmocka_unit_test(test_static_member_changes_protocol),
         cmocka_unit_test(test_refused_upgrades),

@@ -123,6 +123,18 @@ static const char *write_upgrade(const struct classic_group *group, struct consu
     return NULL;
 }
 
+/* A group that was loaded during the rebalance after a downgrade is stable only in name. It still
+ * has the member from add_departed_member(), which has no assignment. */
+static bool has_complete_assignment(const struct classic_group *group)
+{
+    LIST_FOREACH(node, &group->members) {
+        if (CONTAINER_OF(node, struct member, node)->assignment_size <= 0) {
+            return false;
+        }
+    }
+    return group->state == GROUP_STABLE;
+}
+
 int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_id,
                                const char **message)
 {
@@ -135,7 +147,7 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
         }
         return error;
     }
-    bool was_stable = classic->state == GROUP_STABLE;
+    bool was_stable = has_complete_assignment(classic);
     struct consumer_batch batch = {coordinator_batch_of(&shard->base), group_id};
     group_add_metadata_tombstone(classic->base, &batch.records);
     *message = classic->member_count > 0 ? write_upgrade(classic, &batch) : NULL;
