@@ -211,33 +211,47 @@ static bool struct_is_default(const struct wire_struct *type, const uint8_t *at)
     return true;
 }
 
+/* Returns the tagged field with the lowest tag above `after`, or NULL. Private tags are large
+ * numbers, so the encoder cannot try every tag in turn. */
+static const struct wire_field *next_tagged_field(const struct wire_struct *type, int16_t version,
+                                                  int16_t after)
+{
+    const struct wire_field *next = NULL;
+    for (int i = 0; i < type->count; i++) {
+        const struct wire_field *f = &type->fields[i];
+        if (wire_field_is_tagged(f, version) && f->tag > after &&
+            (next == NULL || f->tag < next->tag)) {
+            next = f;
+        }
+    }
+    return next;
+}
+
 static void put_tags(struct encoder *e, const struct wire_struct *type, const uint8_t *from)
 {
     uint64_t count = 0;
-    int16_t last = -1;
     for (int i = 0; i < type->count; i++) {
         const struct wire_field *f = &type->fields[i];
         count += wire_field_is_tagged(f, e->version) && !is_default(f, from + f->offset);
-        last = f->tag > last ? f->tag : last;
     }
     wire_put_uvarint(e->out, count);
-    for (int16_t tag = 0; count > 0 && tag <= last; tag++) {
-        for (int i = 0; i < type->count; i++) {
-            const struct wire_field *f = &type->fields[i];
-            if (f->tag != tag || !wire_field_is_tagged(f, e->version) ||
-                is_default(f, from + f->offset)) {
-                continue;
-            }
-            struct wire_out inner = {0};
-            struct encoder sub = {&inner, e->version, e->flexible, ERR_NONE};
-            put_field(&sub, f, from + f->offset);
-            ASSERT(inner.splice_count == 0); /* tagged fields never hold zero-copy record data */
-            wire_put_uvarint(e->out, (uint64_t)tag);
-            wire_put_uvarint(e->out, inner.bytes.size);
-            wire_put_raw(e->out, inner.bytes.data, inner.bytes.size);
-            wire_out_free(&inner);
-            e->error = e->error == ERR_NONE ? sub.error : e->error;
+    for (int16_t tag = -1; count > 0;) {
+        const struct wire_field *f = next_tagged_field(type, e->version, tag);
+        ASSERT(f != NULL);
+        tag = f->tag;
+        if (is_default(f, from + f->offset)) {
+            continue;
         }
+        struct wire_out inner = {0};
+        struct encoder sub = {&inner, e->version, e->flexible, ERR_NONE};
+        put_field(&sub, f, from + f->offset);
+        ASSERT(inner.splice_count == 0); /* tagged fields never hold zero-copy record data */
+        wire_put_uvarint(e->out, (uint64_t)tag);
+        wire_put_uvarint(e->out, inner.bytes.size);
+        wire_put_raw(e->out, inner.bytes.data, inner.bytes.size);
+        wire_out_free(&inner);
+        e->error = e->error == ERR_NONE ? sub.error : e->error;
+        count--;
     }
 }
 

@@ -5,6 +5,8 @@ PRIMITIVES = ('bool', 'int8', 'int16', 'uint16', 'int32', 'uint32', 'int64', 'fl
 KINDS = ('request', 'response', 'metadata', 'data', 'coordinator-key', 'coordinator-value')
 LAST = 32767  # the upper bound of an open-ended version range
 NONE = (1, 0)
+FIRST_PRIVATE_TAG = 10000  # see schema/README.md
+FIRST_PRIVATE_KEY = 20000
 
 
 class SchemaError(Exception):

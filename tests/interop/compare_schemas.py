@@ -98,6 +98,7 @@ class Compare:
         self.struct(where, ours, ours.fields, theirs['fields'], common)
 
     def struct(self, where, message, ours, theirs, common):
+        ours = [f for f in ours if f.tag < schema.FIRST_PRIVATE_TAG]
         self.check(where, 'the order of fields', [f.kafka for f in ours],
                    [field_name(f) for f in theirs])
         by_name = {field_name(f): f for f in theirs}
@@ -147,7 +148,7 @@ def main():
         sys.exit(2)
     compare = Compare()
     ours = [m for path in sorted(glob.glob(os.path.join(WIRE, 'schema', '*.msg')))
-            for m in schema.parse(path)]
+            for m in schema.parse(path) if m.key < schema.FIRST_PRIVATE_KEY]
     for message in ours:
         if message.kafka in theirs:
             compare.message(message, theirs[message.kafka])
