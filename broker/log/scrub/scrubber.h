@@ -1,0 +1,26 @@
+/* The scrubber of a log directory rereads the stored data from the disk at a bounded rate, so that
+ * damage is found and repaired while other replicas still have an intact copy. It reports damage
+ * to the affected log (broker/log/damage.h). Event-loop thread only. */
+#ifndef BROKER_LOG_SCRUB_SCRUBBER_H
+#define BROKER_LOG_SCRUB_SCRUBBER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct log_dir;
+
+struct log_scrub_progress {
+    bool enabled;
+    bool running; /* A pass is in progress. False during the pause between two passes. */
+    /* The bytes of .log files that the current pass has checked, and an estimate of its size that
+     * is never lower. During the pause, both describe the last pass. */
+    int64_t checked_bytes;
+    int64_t total_bytes;
+    int64_t passes_completed;  /* Includes the passes of earlier processes. */
+    int64_t last_completed_ms; /* Unix time at which the last pass ended, or -1 if none has. */
+};
+
+/* Takes constant time. */
+struct log_scrub_progress log_dir_scrub_progress(const struct log_dir *dir);
+
+#endif
