@@ -62,4 +62,32 @@ enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_
 /* Loads the segments, producer state and leader epochs. Leftover files must have been removed. */
 enum err load_segments(struct load *load, struct env_fs *fs);
 
+/* The remaining functions are the steps of load_segments that load_derived.c implements. */
+
+/* Reads the indexes of a segment of `size` bytes. ERR_CORRUPT and ERR_NOT_FOUND mean that they must
+ * be rebuilt. */
+enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t size,
+                    struct segment_index *index);
+/* Builds a segment's summary from its indexes and the batch headers after their last entries.
+ * Returns ERR_CORRUPT if they disagree. For example, a timestamp above the last time index entry
+ * shows that the index is incomplete. */
+enum err load_summary_from_index(struct load *load, struct env_fs *fs, struct env_file *file,
+                                 int64_t size, struct segment_summary *summary);
+/* Returns true if the segment files match the manifest in names and sizes, and all have indexes. */
+bool load_files_match_manifest(const struct load *load, struct env_fs *fs);
+/* Fills load->segments from the manifest. Returns false if the segments must be read instead. */
+bool load_from_manifest(struct load *load, struct env_fs *fs);
+enum err load_epochs(struct load *load, struct env_fs *fs);
+/* Rebuilds the producer state: loads the newest valid producer snapshot and replays the batches
+ * after it. A snapshot from before the first segment is not used, because some batches after it
+ * have been deleted.
+ *
+ * Also deletes the snapshots above the log end offset, and old ones that are not at a segment
+ * boundary. */
+enum err load_producers(struct load *load, struct env_fs *fs, int64_t end_offset);
+/* Writes a new producer snapshot if the newest one predates the active segment. Otherwise retention
+ * could delete batches that are needed to rebuild the producer state. Sets *disk_full if there is
+ * no space. */
+enum err load_renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_full);
+
 #endif
