@@ -3,7 +3,7 @@
 #
 #   tests/run.sh              unit, broker, integration, console and short simulator tests, from one build
 #   tests/run.sh CTEST_ARG... a selection of tests, such as "-R quorum" or "-L unit" (labels are folder names)
-#   tests/run.sh --all        every test under sanitizers, then the stages listed below; needs root
+#   tests/run.sh --all        every test under sanitizers, then the stages listed below; needs root and Debian 12
 #   tests/run.sh --coverage   the quick tests, then line coverage; the report is build/coverage/report/index.html
 #
 # Exit status: 0 if all passed, 1 if a test failed, 2 if packages cannot be installed.

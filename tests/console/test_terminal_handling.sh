@@ -19,6 +19,8 @@ mux() { tmux -L "$socket" -f /dev/null "$@"; }
 cleanup() { mux kill-server 2>/dev/null; rm -rf "$scratch"; }
 trap cleanup EXIT
 
+# Given several words, tmux runs the command itself, so the user's login shell plays no part.
+open_shell() { mux new-session -d -s test -x 80 -y 24 env PS1='$ ' LC_ALL=C.UTF-8 bash --norc --noprofile -i; }
 screen() { mux capture-pane -p -t test; }
 fail() {
     echo "FAILED: $1"
@@ -54,7 +56,7 @@ flags() { # Saves the terminal modes and file descriptor flags to the file $1.
 }
 same_flags() { cmp -s "$scratch/before" "$scratch/after" || fail "terminal flags differ after $1"; }
 
-mux new-session -d -s test -x 80 -y 24 "env PS1='$ ' LC_ALL=C.UTF-8 bash --norc --noprofile -i"
+open_shell
 mux set -s escape-time 0
 expect '\$'
 flags before
@@ -201,7 +203,7 @@ console_pid=$(pid)
 mux kill-session -t test
 gone "$console_pid" || { echo "FAILED: the console outlived its terminal"; failures=$((failures + 1)); }
 
-mux new-session -d -s test -x 80 -y 24 "env PS1='$ ' LC_ALL=C.UTF-8 bash --norc --noprofile -i"
+open_shell
 expect '\$'
 keys "trap '' HUP" Enter
 start "" ""

@@ -16,7 +16,9 @@ class Terminal:
     def __init__(self, command, columns=100, rows=30):
         self.socket = 'barnabas-%d-%x' % (os.getpid(), id(self))
         atexit.register(self.close)
-        self.tmux('new-session', '-d', '-s', 'test', '-x', str(columns), '-y', str(rows), 'env LC_ALL=C.UTF-8 XDG_STATE_HOME=%s XDG_CONFIG_HOME=%s/config %s' % (STATE.name, STATE.name, command))
+        # The command is the pane's own process, whatever the user's login shell is.
+        self.tmux('new-session', '-d', '-s', 'test', '-x', str(columns), '-y', str(rows), 'sh', '-c',
+                  'exec env LC_ALL=C.UTF-8 XDG_STATE_HOME=%s XDG_CONFIG_HOME=%s/config %s' % (STATE.name, STATE.name, command))
         self.tmux('set', '-s', 'escape-time', '0')
 
     def tmux(self, *args, check=True):

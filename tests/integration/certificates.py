@@ -5,11 +5,28 @@ import shutil
 import ssl
 import subprocess
 import tempfile
+import time
+from pathlib import Path
 
 from cluster_fixture import read
 
 PASSWORD = 'store-secret'
 NEW_KEY = {'ec': ('-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'), 'rsa': ('-newkey', 'rsa:2048')}
+CA_CONFIG = '''[ca]
+default_ca = authority
+[authority]
+database = {folder}/index
+new_certs_dir = {folder}
+serial = {folder}/serial
+default_md = sha256
+policy = any_subject
+copy_extensions = copy
+x509_extensions = extensions
+[any_subject]
+[extensions]
+subjectKeyIdentifier = hash
+authorityKeyIdentifier = keyid
+'''
 
 
 def openssl(*args):
@@ -46,11 +63,19 @@ class Authority:
         request = identity.key + '.csr'
         openssl('req', '-new', *NEW_KEY[key_type], '-noenc', '-utf8', '-subj', subject, '-addext', 'subjectAltName=' + names,
                 '-keyout', identity.key, '-out', request)
-        openssl('x509', '-req', '-in', request, '-copy_extensions', 'copy', '-CA', self.certificate, '-CAkey', self.key,
-                '-days', str(days), '-out', identity.certificate)
+        self.sign(request, identity.certificate, days)
         with open(identity.keystore, 'w') as file:
             file.write(read(identity.key) + read(identity.certificate))
         return identity
+
+    def sign(self, request, certificate, days):
+        """Uses `openssl ca`, the only command that can set dates in the past in every OpenSSL 3 release."""
+        folder = os.path.dirname(certificate)
+        Path(folder, 'index').touch()
+        Path(folder, 'ca.cnf').write_text(CA_CONFIG.format(folder=folder))
+        start, end = (time.strftime('%y%m%d%H%M%SZ', time.gmtime(time.time() + offset * 86400)) for offset in (min(days - 1, 0), days))
+        openssl('ca', '-batch', '-notext', '-preserveDN', '-rand_serial', '-config', os.path.join(folder, 'ca.cnf'), '-cert', self.certificate,
+                '-keyfile', self.key, '-startdate', start, '-enddate', end, '-in', request, '-out', certificate)
 
     def settings(self, identity=None, prefix=''):
         """Returns KEY=VALUE settings for Barnabas, Kafka or a Java client that trusts this authority."""

@@ -234,7 +234,17 @@ static void draining_sends_what_is_queued(void **state)
     fixture_free(f);
 }
 
-enum { MANY = 1000 };
+/* Returns the number of connections to open: 1,000, or fewer if the limit on open files is too low
+ * for both ends of each. */
+static int connection_count(void)
+{
+    enum { WANTED = 1000, SPARE_FILES = 64 };
+    struct rlimit limit;
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    assert_true(limit.rlim_cur >= 2 * (rlim_t)SPARE_FILES);
+    rlim_t possible = (limit.rlim_cur - SPARE_FILES) / 2;
+    return possible < WANTED ? (int)possible : WANTED;
+}
 
 struct echo_pool {
     struct side *sides;
@@ -258,30 +268,31 @@ static void *accept_echo(struct fixture *f, struct net_conn *conn)
     return side;
 }
 
-static int echoed(const struct side *clients)
+static int echoed(const struct side *clients, int count)
 {
     int n = 0;
-    for (int i = 0; i < MANY; i++) {
+    for (int i = 0; i < count; i++) {
         n += clients[i].frames;
     }
     return n;
 }
 
-static void a_thousand_connections_echo(void **state)
+static void many_connections_echo(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
-    struct side *clients = mem_array(MANY, sizeof *clients);
-    echo_pool = (struct echo_pool){.sides = mem_array(MANY, sizeof *clients)};
+    int count = connection_count();
+    struct side *clients = mem_array(count, sizeof *clients);
+    echo_pool = (struct echo_pool){.sides = mem_array(count, sizeof *clients)};
     f->on_accept = accept_echo;
-    for (int i = 0; i < MANY; i++) {
+    for (int i = 0; i < count; i++) {
         clients[i].f = f;
         side_connect(&clients[i], "127.0.0.1", net_listener_port(f->listener));
         side_send(&clients[i], 100, (uint8_t)i);
     }
-    UNTIL(f, echoed(clients) == MANY);
-    assert_int_equal(f->accepted, MANY);
-    for (int i = 0; i < MANY; i++) {
+    UNTIL(f, echoed(clients, count) == count);
+    assert_int_equal(f->accepted, count);
+    for (int i = 0; i < count; i++) {
         assert_int_equal(clients[i].frames, 1);
         assert_pattern(clients[i].kept[0]->data, 100, 0, (uint8_t)i);
         buf_unref(clients[i].kept[0]);
@@ -421,7 +432,7 @@ int main(void)
         cmocka_unit_test(a_plain_close_drops_the_queue),
         cmocka_unit_test(no_event_follows_a_close_from_inside_an_event),
         cmocka_unit_test(draining_sends_what_is_queued),
-        cmocka_unit_test(a_thousand_connections_echo),
+        cmocka_unit_test(many_connections_echo),
         cmocka_unit_test(accept_pauses_at_fd_limit_and_recovers),
         cmocka_unit_test(accepted_may_close),
         cmocka_unit_test(accepted_may_unlisten),
