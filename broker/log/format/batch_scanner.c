@@ -1,7 +1,8 @@
 /* Iterates over the record batches of a file. */
+#include "broker/log/format/batch_scanner.h"
+
 #include <string.h>
 
-#include "broker/log/format/segment_file.h"
 #include "common/base/assert.h"
 #include "common/wire/legacy_message.h"
 
@@ -39,6 +40,11 @@ static enum err fill(struct batch_scanner *s, size_t want, struct err_text *text
     s->chunk_at = s->at;
     s->chunk_size = 0;
     enum err e = env_fs_read(s->fs, s->file, s->chunk, size, s->at, &s->chunk_size, text);
+    if (e == ERR_IO && size > want) {
+        /* The unreadable sector may lie in the bytes that were only read ahead. */
+        e = env_fs_read(s->fs, s->file, s->chunk, want, s->at, &s->chunk_size, text);
+    }
+    s->chunk_size = e == ERR_NONE ? s->chunk_size : 0;
     if (e == ERR_NONE && s->chunk_size < want) {
         err_set(text, "the file has only %lld bytes, expected %lld",
                 (long long)(s->chunk_at + (int64_t)s->chunk_size), (long long)s->size);

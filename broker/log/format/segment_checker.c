@@ -1,0 +1,362 @@
+/* Finds the intact batches and the damaged ranges of a segment file.
+ *
+ * Happy path: a batch begins where the previous one ended, has the expected leader epoch and
+ * matches its CRC.
+ *
+ * Failure modes: the end of a damaged range is taken from the most reliable evidence, because a
+ * record's value may itself contain bytes that look like a batch. First comes a length at which the
+ * CRC matches, then the chain of stored lengths, and last a search for a batch header. */
+#include "broker/log/format/segment_checker.h"
+
+#include <inttypes.h>
+
+#include "common/base/assert.h"
+#include "common/base/crc32c.h"
+
+enum {
+    MAGIC_AT = 16,
+    PAGE_BYTES = 4096,
+    CRC_BLOCK_BYTES = 64 << 10,
+    /* A larger batch is read into memory only after its CRC has confirmed its length. */
+    UNCONFIRMED_BATCH_MAX_BYTES = 16 << 20
+};
+
+void segment_checker_init(struct segment_checker *checker, struct env_fs *fs, struct env_file *file,
+                          int64_t at, int64_t size, const struct segment_context *context)
+{
+    *checker = (struct segment_checker){.context = *context,
+                                        .next_offset = at == 0 ? context->base_offset : -1};
+    batch_scanner_init(&checker->scan, fs, file, at, size);
+    checker->scan.exact_timestamps = true;
+}
+
+void segment_checker_free(struct segment_checker *checker)
+{
+    batch_scanner_free(&checker->scan);
+}
+
+/* Reads exactly `size` bytes, without disturbing the scanner's buffer. */
+static bool read_at(const struct segment_checker *c, int64_t position, void *out, size_t size)
+{
+    size_t got = 0;
+    return position + (int64_t)size <= c->scan.size &&
+           env_fs_read(c->scan.fs, c->scan.file, out, size, position, &got, NULL) == ERR_NONE &&
+           got == size;
+}
+
+/* Returns true if a batch header is at `position`, and its batch lies within the file. */
+static bool peek_header(const struct segment_checker *c, int64_t position, struct batch *out)
+{
+    const struct batch_scanner *scan = &c->scan;
+    uint8_t copy[BATCH_HEADER_BYTES];
+    bool buffered = position >= scan->chunk_at &&
+                    position + BATCH_HEADER_BYTES <= scan->chunk_at + (int64_t)scan->chunk_size;
+    if (!buffered && !read_at(c, position, copy, sizeof copy)) {
+        return false;
+    }
+    const uint8_t *header = buffered ? scan->chunk + (position - scan->chunk_at) : copy;
+    return batch_parse_header(header, BATCH_HEADER_BYTES, out, NULL) == ERR_NONE &&
+           position + (int64_t)out->size <= scan->size;
+}
+
+/* Computes the stored CRC XOR the actual CRC of a batch of `size` bytes, which is 0 for a match.
+ * Returns false if the bytes cannot be read. */
+static bool crc_difference(const struct segment_checker *c, int64_t position, int64_t size,
+                           uint32_t *difference)
+{
+    uint8_t *block = mem_alloc(CRC_BLOCK_BYTES);
+    bool readable = read_at(c, position + MAGIC_AT + 1, block, sizeof(uint32_t));
+    struct wire_in in = wire_in_of(block, sizeof(uint32_t));
+    uint32_t stored = readable ? wire_get_u32(&in) : 0;
+    uint32_t actual = 0;
+    for (int64_t at = BATCH_CRC_START; readable && at < size; at += CRC_BLOCK_BYTES) {
+        size_t count = size - at < CRC_BLOCK_BYTES ? (size_t)(size - at) : CRC_BLOCK_BYTES;
+        readable = read_at(c, position + at, block, count);
+        actual = readable ? crc32c_extend(actual, block, count) : actual;
+    }
+    mem_free(block);
+    *difference = stored ^ actual;
+    return readable;
+}
+
+static bool crc_matches(const struct segment_checker *c, int64_t position, int64_t size)
+{
+    uint32_t difference = 0;
+    return crc_difference(c, position, size, &difference) && difference == 0;
+}
+
+static int64_t lowest_offset(const struct segment_checker *c)
+{
+    return c->next_offset >= 0 ? c->next_offset : c->context.base_offset;
+}
+
+static int64_t offset_count(const struct batch *batch)
+{
+    return (int64_t)batch->last_offset_delta + 1;
+}
+
+/* Checks a batch that follows a gap in the offsets. A base offset that is too high looks like a gap
+ * left by compaction, unless it makes the batch overlap the next one. Either base offset can then
+ * be the wrong one, so this determines which of the two batches fits elsewhere. */
+static bool gap_is_plausible(struct segment_checker *c, const struct scanned_batch *found)
+{
+    struct batch second;
+    struct batch third;
+    int64_t second_position = found->position + (int64_t)found->batch.size;
+    if (!peek_header(c, second_position, &second) ||
+        second.base_offset >= batch_next_offset(&found->batch) ||
+        second.base_offset < lowest_offset(c) + offset_count(&found->batch)) {
+        return true;
+    }
+    int64_t third_position = second_position + (int64_t)second.size;
+    int64_t limit =
+        peek_header(c, third_position, &third) ? third.base_offset : c->context.end_offset;
+    if (offset_count(&second) <= limit - batch_next_offset(&found->batch)) {
+        c->suspect_end = third_position;
+    }
+    return false;
+}
+
+static enum err check_offsets(struct segment_checker *c, const struct scanned_batch *found,
+                              struct err_text *text)
+{
+    const struct batch *batch = &found->batch;
+    if (batch->base_offset >= lowest_offset(c) &&
+        batch_next_offset(batch) <= c->context.end_offset &&
+        batch_last_offset(batch) - c->context.base_offset <= INT32_MAX &&
+        (batch->base_offset == c->next_offset || gap_is_plausible(c, found))) {
+        return ERR_NONE;
+    }
+    err_set(text,
+            "the batch at position %" PRId64 " has offsets %" PRId64 " to %" PRId64
+            ", which are out of order",
+            found->position, batch->base_offset, batch_last_offset(batch));
+    return ERR_CORRUPT;
+}
+
+/* Returns the leader epoch that the cache has for the batch, or -1. */
+static int32_t cached_epoch(const struct segment_checker *c, const struct batch *batch)
+{
+    bool known = c->context.epochs != NULL && batch->base_offset < c->context.epochs_end_offset;
+    return known ? epochs_at(c->context.epochs, batch->base_offset) : -1;
+}
+
+/* The cache has no entry for an epoch that a lower one followed, as can happen in a log that Kafka
+ * wrote. Two neighbours that contradict the cache in the same way are therefore intact. */
+static bool confirms_epoch(const struct segment_checker *c, const struct batch *neighbour,
+                           int32_t epoch)
+{
+    return neighbour->size > 0 && neighbour->partition_leader_epoch == epoch &&
+           cached_epoch(c, neighbour) != epoch;
+}
+
+static bool epoch_is_plausible(const struct segment_checker *c, const struct scanned_batch *found)
+{
+    int32_t epoch = found->batch.partition_leader_epoch;
+    int32_t cached = cached_epoch(c, &found->batch);
+    struct batch next = {0};
+    if (epoch == cached || epoch == -1 || confirms_epoch(c, &c->previous, epoch)) {
+        return true;
+    }
+    if (!peek_header(c, found->position + (int64_t)found->batch.size, &next)) {
+        next.size = 0;
+    }
+    if (confirms_epoch(c, &next, epoch) || cached >= 0) {
+        return confirms_epoch(c, &next, epoch);
+    }
+    int32_t before = c->previous.size > 0 ? c->previous.partition_leader_epoch : -1;
+    bool above_next = c->previous.size > 0 && next.size > 0 &&
+                      before <= next.partition_leader_epoch && epoch > next.partition_leader_epoch;
+    return epoch >= before && !above_next;
+}
+
+static enum err read_batch(struct segment_checker *c, struct scanned_batch *found,
+                           struct err_text *text)
+{
+    int64_t position = c->scan.at;
+    c->scan.exact_timestamps = false;
+    enum err e = batch_scanner_next(&c->scan, false, found, text);
+    c->scan.exact_timestamps = true;
+    c->scan.at = position;
+    uint32_t difference = 0;
+    if (e == ERR_NONE && found->batch.size > UNCONFIRMED_BATCH_MAX_BYTES &&
+        crc_difference(c, position, found->batch.size, &difference) && difference != 0) {
+        err_set(text, "the batch at position %" PRId64 " does not match its CRC", position);
+        return ERR_CORRUPT;
+    }
+    e = e == ERR_NONE ? batch_scanner_next(&c->scan, true, found, text) : e;
+    return c->scan.found_legacy ? ERR_UNSUPPORTED : e;
+}
+
+enum err segment_checker_next_intact(struct segment_checker *c, struct scanned_batch *found,
+                                     struct err_text *text)
+{
+    int64_t position = c->scan.at;
+    enum err e = read_batch(c, found, text);
+    e = e == ERR_NONE ? check_offsets(c, found, text) : e;
+    if (e == ERR_NONE && !epoch_is_plausible(c, found)) {
+        err_set(text,
+                "the batch at position %" PRId64 " (offset %" PRId64
+                ") has the unexpected leader epoch %" PRId32,
+                position, found->batch.base_offset, found->batch.partition_leader_epoch);
+        e = ERR_CORRUPT;
+    }
+    if (e != ERR_NONE) {
+        c->scan.at = position;
+        return e;
+    }
+    c->next_offset = batch_next_offset(&found->batch);
+    c->previous = found->batch;
+    return ERR_NONE;
+}
+
+/* Ends the damaged range at `position` if the file ends there or an intact batch begins there. */
+static bool try_end(struct segment_checker *c, int64_t position)
+{
+    struct scanned_batch found;
+    struct batch previous = c->previous;
+    int64_t next_offset = c->next_offset;
+    bool ends = position == c->scan.size;
+    c->damage.next_offset = c->context.end_offset;
+    if (!ends && position >= c->suspect_end) {
+        c->scan.at = position;
+        c->next_offset = lowest_offset(c) + 1; /* The damaged bytes held at least one offset. */
+        ends = segment_checker_next_intact(c, &found, NULL) == ERR_NONE;
+        c->damage.next_offset = ends ? found.batch.base_offset : c->damage.next_offset;
+    }
+    c->previous = previous;
+    c->next_offset = next_offset;
+    c->damage.size = position - c->damage.position;
+    return ends;
+}
+
+/* Returns the size of the damaged batch, by its stored length or by one that differs in one bit and
+ * matches the CRC. Returns 0 if neither leads to another header or to the end of the file. */
+static int64_t find_batch_size(struct segment_checker *c, bool *crc_is_valid)
+{
+    uint8_t prefix[BATCH_PREFIX_BYTES];
+    int64_t position = c->damage.position;
+    int64_t stored_size = 0;
+    if (!read_at(c, position, prefix, sizeof prefix)) {
+        return 0;
+    }
+    struct wire_in in = wire_in_of(prefix + sizeof(int64_t), sizeof(uint32_t));
+    uint32_t length = wire_get_u32(&in);
+    for (int bit = -1; bit < 32; bit++) {
+        struct batch next;
+        int64_t size = (int64_t)(bit < 0 ? length : length ^ (UINT32_C(1) << bit));
+        size += BATCH_PREFIX_BYTES;
+        if (size < BATCH_HEADER_BYTES ||
+            (position + size != c->scan.size && !peek_header(c, position + size, &next))) {
+            continue;
+        }
+        *crc_is_valid = crc_matches(c, position, size);
+        if (*crc_is_valid) {
+            return size;
+        }
+        stored_size = bit < 0 ? size : stored_size;
+    }
+    return stored_size;
+}
+
+/* Returns true if a batch header at `position` is followed by another, or by the end of the file.
+ * The header of a batch that is embedded in a record is followed by the rest of that record. */
+static bool is_candidate(const struct segment_checker *c, int64_t position, const uint8_t *header)
+{
+    struct batch batch;
+    struct batch next;
+    if (header[MAGIC_AT] != 2 ||
+        batch_parse_header(header, BATCH_HEADER_BYTES, &batch, NULL) != ERR_NONE ||
+        batch.base_offset <= lowest_offset(c) || batch.base_offset >= c->context.end_offset) {
+        return false;
+    }
+    int64_t end = position + (int64_t)batch.size;
+    return end == c->scan.size ||
+           (peek_header(c, end, &next) && next.base_offset > batch.base_offset);
+}
+
+/* Ends the damaged range at the first intact batch from position `from` on. The search reads one
+ * page at a time, so that it passes unreadable ones. */
+static void search_for_end(struct segment_checker *c, int64_t from)
+{
+    uint8_t block[PAGE_BYTES + BATCH_HEADER_BYTES];
+    for (int64_t at = from; at + BATCH_HEADER_BYTES <= c->scan.size;
+         at += PAGE_BYTES - at % PAGE_BYTES) {
+        size_t starts = (size_t)(PAGE_BYTES - at % PAGE_BYTES);
+        size_t size = starts + BATCH_HEADER_BYTES - 1;
+        size = (int64_t)size < c->scan.size - at ? size : (size_t)(c->scan.size - at);
+        if (!read_at(c, at, block, size)) {
+            continue;
+        }
+        for (size_t i = 0; i + BATCH_HEADER_BYTES <= size; i++) {
+            if (is_candidate(c, at + (int64_t)i, block + i) && try_end(c, at + (int64_t)i)) {
+                return;
+            }
+        }
+    }
+    bool ended = try_end(c, c->scan.size);
+    ASSERT(ended);
+}
+
+static void find_end_of_damage(struct segment_checker *c)
+{
+    bool crc_is_valid = false;
+    struct batch batch;
+    int64_t size = find_batch_size(c, &crc_is_valid);
+    int64_t at = c->damage.position + size;
+    if (size > 0 && try_end(c, at)) {
+        c->damage.single_batch = true;
+        c->damage.header_only = crc_is_valid;
+        return;
+    }
+    /* Several batches are damaged. A stored length counts only if it leads to another header. */
+    while (size > 0 && peek_header(c, at, &batch)) {
+        struct batch next;
+        if (!peek_header(c, at + (int64_t)batch.size, &next)) {
+            break;
+        }
+        at += (int64_t)batch.size;
+        if (try_end(c, at)) {
+            return;
+        }
+    }
+    search_for_end(c, at + 1);
+}
+
+enum err segment_checker_next(struct segment_checker *c, struct scanned_batch *found,
+                              struct err_text *text)
+{
+    enum err e = segment_checker_next_intact(c, found, text);
+    if (e != ERR_CORRUPT && (e != ERR_IO || !c->context.read_errors_are_damage)) {
+        return e;
+    }
+    c->damage = (struct damaged_range){
+        .first_offset = c->next_offset, .position = c->scan.at, .unreadable = e == ERR_IO};
+    find_end_of_damage(c);
+    ASSERT(c->damage.size > 0);
+    c->scan.at = c->damage.position + c->damage.size;
+    c->next_offset = c->damage.next_offset;
+    return ERR_CORRUPT;
+}
+
+bool segment_checker_found_bit_flip(struct segment_checker *c)
+{
+    static const uint32_t reflected_polynomial = 0x82f63b78;
+    uint32_t difference = 0;
+    if (!c->damage.single_batch ||
+        !crc_difference(c, c->damage.position, c->damage.size, &difference)) {
+        return false;
+    }
+    if ((difference & (difference - 1)) == 0) {
+        return true; /* The records match the CRC, or one bit of the CRC itself has changed. */
+    }
+    /* The effect of one bit on a CRC depends only on the number of bits that follow it. */
+    uint32_t effect = reflected_polynomial;
+    for (int64_t bits = 8 * (c->damage.size - BATCH_CRC_START); bits > 0; bits--) {
+        if (effect == difference) {
+            return true;
+        }
+        effect = (effect >> 1) ^ ((effect & 1) != 0 ? reflected_polynomial : 0);
+    }
+    return false;
+}
