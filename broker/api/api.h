@@ -198,6 +198,7 @@ struct api_range {
     struct buf *bytes; /* Holds the records if `file` is NULL. */
     int64_t at;
     uint32_t size;
+    struct env_validation validation;
 };
 
 /* A broker forwards an API_FORWARDED request to the active controller in an Envelope (KIP-590). */

@@ -14,6 +14,7 @@
 #include "broker/api/throttling.h"
 #include "broker/log/batch_cache.h"
 #include "broker/api/request_metrics.h"
+#include "broker/log/range_check.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -54,6 +55,7 @@ struct fetch {
     bool changed;
     struct log_read read;
     struct log *log; /* The log that `read` refers to. */
+    int64_t read_started_ms;
     bool reading;
     /* `timer` fires when max_wait_ms expires. `wake` checks the partitions again after one of them
      * has changed. */
@@ -396,7 +398,8 @@ static void apply_read_result(struct fetch *fetch)
     struct log_read *read = &fetch->read;
     if (read->error == ERR_NONE) {
         ASSERT((read->size > 0) == (read->file != NULL || read->bytes != NULL));
-        part->range = (struct api_range){read->file, read->bytes, read->at, read->size};
+        part->range = (struct api_range){read->file, read->bytes, read->at, read->size,
+                                         log_read_validation(read, fetch->read_started_ms)};
         fetch->bytes += read->size;
         fetch->copied += read->bytes != NULL ? read->size : 0;
         bool hit_limit = fetch->bytes > 0 && read->next_offset < read->limit_offset &&
@@ -466,6 +469,7 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
     read->done = on_read;
     read->ctx = fetch;
     fetch->log = log;
+    fetch->read_started_ms = env_now_ms(fetch->request->api->env);
     if (log_read(log, read)) {
         return true;
     }

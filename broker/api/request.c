@@ -48,6 +48,7 @@ static void make_pieces(struct request *request, struct wire_out *out)
         }
         request->pieces[n].file = range->file;
         request->pieces[n].at = range->at;
+        request->pieces[n].validation = range->validation;
         request->pieces[n++].size = range->size;
     }
     if (bytes->size > at) {

@@ -248,6 +248,13 @@ env_conn env_connect(struct env *env, const char *host, uint16_t port, uint32_t 
     return env->ops->connect(env, host, port, max_frame_bytes, events, ctx);
 }
 
+bool env_file_stayed_cached(const struct env *env, const struct env_file *file, int64_t at,
+                            size_t size, int64_t since_ms)
+{
+    ASSERT(at >= 0 && size > 0);
+    return env->ops->file_stayed_cached(file, at, size, since_ms);
+}
+
 void env_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count)
 {
     ASSERT(count >= 0);

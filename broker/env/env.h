@@ -139,7 +139,11 @@ enum env_open_flags {
     ENV_OPEN_CREATE = 1 << 1,
     ENV_OPEN_TRUNCATE = 1 << 2, /* Empties an existing file. Requires ENV_OPEN_WRITE. */
     /* Makes ENV_OPEN_CREATE fail with ERR_EXISTS if the file already exists. */
-    ENV_OPEN_EXCLUSIVE = 1 << 3
+    ENV_OPEN_EXCLUSIVE = 1 << 3,
+    /* Reads come from the disk and leave the page cache as it is (O_DIRECT). They need no
+     * alignment. A file system without O_DIRECT returns cached pages where it has them. The handle
+     * is read-only, may repeat bytes of its previous read, and serves one job at a time. */
+    ENV_OPEN_DIRECT = 1 << 4
 };
 
 struct env_iov {
@@ -165,6 +169,9 @@ enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env
 /* Advises that the range will be written soon. The file's size and content do not change, but the
  * range may occupy disk space until the file is truncated or deleted. */
 void env_fs_will_write(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size);
+/* Evicts the pages around the range from the page cache, so that the next read comes from the disk.
+ * The kernel keeps pages that are unsynced or in use. */
+void env_fs_evict(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size);
 /* Makes earlier writes to the file durable (fdatasync). Some handle must have stayed open since
  * those writes: the kernel may forget the write-back error of a closed file.
  *
@@ -212,6 +219,16 @@ void env_file_unref(struct env_file *file); /* NULL is allowed */
 /* Returns true if the file has more than one reference. Other threads can change that at any
  * time. */
 bool env_file_shared(const struct env_file *file);
+
+/* The time for which validated pages are trusted. It is short because the broker cannot tell if
+ * another process, such as a backup, has read evicted pages back from the disk. */
+enum { ENV_CACHE_TRUST_MS = 2000 };
+
+/* Returns true if the range can be trusted to have stayed in the page cache since the monotonic
+ * time since_ms: it is cached, this process has loaded no page of the file from the disk since
+ * then, and less than ENV_CACHE_TRUST_MS has passed. Does not block. */
+bool env_file_stayed_cached(const struct env *env, const struct env_file *file, int64_t at,
+                            size_t size, int64_t since_ms);
 
 /* Appends the whole file to `out`. Returns ERR_TOO_LARGE if the file exceeds `limit` bytes. */
 enum err env_fs_read_file(struct env_fs *fs, const char *path, size_t limit, struct bytes *out,
@@ -310,17 +327,32 @@ void env_unlisten(struct env *env, struct env_listener *listener);
 env_conn env_connect(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
                      const struct env_conn_events *events, void *ctx);
 
+struct env_send_part;
+
+/* Lets env check a file range again if it has not stayed in the page cache until it is sent. */
+struct env_validation {
+    /* Reads and checks the file positions [from, until) of the part, on a worker thread. It may
+     * remove bytes before `from` from the part. NULL if the range needs no check. */
+    enum err (*recheck)(struct env_fs *fs, struct env_send_part *part, int64_t from, int64_t until,
+                        struct err_text *text);
+    int64_t time_ms; /* a monotonic time at or before the range's validation */
+    int64_t offset;  /* The two offsets are for `recheck`. */
+    int64_t next_offset;
+};
+
 /* One part of an outgoing message: bytes in memory, or a file range for zero-copy transfer. */
 struct env_send_part {
     struct slice bytes;    /* used when file is NULL */
     struct env_file *file; /* if set, `size` bytes are sent from file position `at` */
     int64_t at;
     uint32_t size;
+    struct env_validation validation;
 };
 
 /* Queues `count` message parts for sending, in order. Takes ownership of one reference to each
  * part's buffer or file, even if the connection is closed. The caller supplies the frame's size
- * prefix. If a file ends before the range to be sent does, the connection is closed. */
+ * prefix. If a file ends before the range to be sent does, or if the range fails its recheck, the
+ * connection is closed. */
 void env_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count);
 /* Returns the number of queued bytes that have not been written to the socket. */
 size_t env_conn_queued(const struct env *env, env_conn conn);
@@ -352,6 +384,8 @@ struct env_ops {
     void (*conn_pause)(struct env *env, env_conn conn, bool paused);
     void (*conn_set_max_frame)(struct env *env, env_conn conn, uint32_t max_frame_bytes);
     void (*close)(struct env *env, env_conn conn, bool flush_first);
+    bool (*file_stayed_cached)(const struct env_file *file, int64_t at, size_t size,
+                               int64_t since_ms);
     const struct env_tls_ops *tls;         /* See tls.h. NULL if TLS is not available. */
     const struct env_offload_ops *offload; /* See offload.h. NULL without network threads. */
 };
@@ -390,6 +424,7 @@ struct env_fs_ops {
     enum err (*write)(struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
                       int iov_count, int64_t at, struct err_text *text);
     void (*will_write)(struct env_file *file, int64_t at, int64_t size); /* may be NULL */
+    void (*evict)(struct env_file *file, int64_t at, int64_t size);
     enum err (*sync_data)(struct env_fs *fs, struct env_file *file, struct err_text *text);
     enum err (*truncate)(struct env_fs *fs, struct env_file *file, int64_t size,
                          struct err_text *text);

@@ -11,6 +11,7 @@ enum err env_fs_open(struct env_fs *fs, const char *path, int flags, struct env_
                      struct err_text *text)
 {
     ASSERT(!(flags & (ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE)) || (flags & ENV_OPEN_WRITE));
+    ASSERT(!(flags & ENV_OPEN_DIRECT) || !(flags & ENV_OPEN_WRITE));
     return fs->ops->open(fs, path, flags, out, text);
 }
 
@@ -34,6 +35,12 @@ void env_fs_will_write(struct env_fs *fs, struct env_file *file, int64_t at, int
     if (fs->ops->will_write != NULL) {
         fs->ops->will_write(file, at, size);
     }
+}
+
+void env_fs_evict(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size)
+{
+    ASSERT(at >= 0 && size > 0);
+    fs->ops->evict(file, at, size);
 }
 
 enum err env_fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text)

@@ -73,6 +73,10 @@ void position_cache_push(struct position_cache *cache, const struct batch_positi
         add_to_spans(&cache->spans, ring_at(&cache->batches, 0));
         ring_drop_first(&cache->batches);
     }
+    while (cache->spans.count > 0 &&
+           batch->appended_ms - ring_at(&cache->spans, 0)->appended_ms >= ENV_CACHE_TRUST_MS) {
+        ring_drop_first(&cache->spans);
+    }
     ring_push(&cache->batches, batch);
 }
 

@@ -2,7 +2,8 @@
  * locate its data without a disk job.
  *
  * Each of the newest batches has its own entry. Older neighbours in a segment are merged into
- * spans. That is enough for a sequential reader, whose reads begin and end between spans. The
+ * spans for as long as their pages may be trusted (ENV_CACHE_TRUST_MS). That is enough for a
+ * sequential reader, whose reads begin and end between spans. The
  * entries are sorted by offset, and omit no batch between the first and the last one. */
 #ifndef BROKER_LOG_BATCH_POSITION_CACHE_H
 #define BROKER_LOG_BATCH_POSITION_CACHE_H
@@ -15,8 +16,7 @@ enum {
     POSITION_CACHE_BATCHES_MAX = 1024,
     POSITION_CACHE_SPANS_MAX = 32768,
     POSITION_CACHE_SPAN_BYTES = 128 << 10,
-    /* Entries expire after one to two times this interval. That frees the memory of an idle log,
-     * and makes reads check the CRC of data that has probably left the page cache. */
+    /* Entries expire after one to two times this interval. That frees the memory of an idle log. */
     POSITION_CACHE_EXPIRY_MS = 15 * 60 * 1000
 };
 
@@ -26,6 +26,7 @@ struct batch_position {
     int64_t last_offset;
     int64_t segment_base;
     int64_t cache_address; /* the address in the batch cache, or BATCH_NOT_CACHED */
+    int64_t appended_ms;   /* the monotonic time at which the first batch was appended */
     int32_t position;
     uint32_t size : 31;
     bool merged : 1; /* The entry covers more than one batch. */

@@ -1,5 +1,6 @@
 /* The part of a read that needs no disk job: locating batches in the log's position cache, and
- * copying them from the broker's batch cache. */
+ * either copying them from the broker's batch cache or confirming that their pages have stayed in
+ * memory since the append. Bytes that may have come from the disk are left to a job to check. */
 #include "broker/log/batch_cache.h"
 #include "broker/log/log_internal.h"
 
@@ -19,6 +20,7 @@ void log_remember_batch(struct log *log, const struct pending_batch *pending)
                                    .last_offset = batch_last_offset(batch),
                                    .segment_base = pending->segment->base_offset,
                                    .cache_address = BATCH_NOT_CACHED,
+                                   .appended_ms = env_now_ms(log->env),
                                    .position = (int32_t)pending->position,
                                    .size = batch->size & INT32_MAX};
     if (log->cache_credit_bytes > 0) {
@@ -29,8 +31,8 @@ void log_remember_batch(struct log *log, const struct pending_batch *pending)
     position_cache_push(&log->positions, &entry);
 }
 
-/* Sets read->bytes if the batch cache holds all of the entries [first, end). */
-static void copy_from_batch_cache(struct log *log, struct log_read *read, size_t first, size_t end)
+/* Returns NULL unless the batch cache holds all of the entries [first, end). */
+static struct buf *copy_from_batch_cache(struct log *log, size_t first, size_t end, size_t size)
 {
     struct batch_cache *cache = log->dir->batch_cache;
     int64_t oldest = INT64_MAX;
@@ -40,19 +42,19 @@ static void copy_from_batch_cache(struct log *log, struct log_read *read, size_t
         oldest = address < oldest ? address : oldest;
     }
     if (!batch_cache_lookup(cache, oldest)) {
-        return;
+        return NULL;
     }
-    struct buf *bytes = buf_new(read->size);
+    struct buf *bytes = buf_new(size);
     for (size_t slot = first; slot < end; slot++) {
         const struct batch_position *batch = position_cache_at(&log->positions, slot);
         batch_cache_copy(cache, batch->cache_address, batch->size, bytes->data + bytes->size);
         bytes->size += batch->size;
     }
-    read->bytes = bytes;
+    return bytes;
 }
 
 bool log_read_cached(struct log *log, struct log_read *read, const struct segment *segment,
-                     int64_t *limit_offset)
+                     bool may_send_file, int64_t *limit_offset)
 {
     size_t first = 0;
     const struct batch_position *start = position_cache_find(&log->positions, read->offset, &first);
@@ -77,12 +79,17 @@ bool log_read_cached(struct log *log, struct log_read *read, const struct segmen
         *limit_offset = size > 0 ? next_offset : *limit_offset;
         return false;
     }
+    if (size > 0 && size <= read->copy_max_bytes && !read->skip_batch_cache &&
+        log->dir->batch_cache != NULL) {
+        read->bytes = copy_from_batch_cache(log, first, end, size);
+    }
+    if (size > 0 && read->bytes == NULL &&
+        !(may_send_file && env_file_stayed_cached(log->env, segment->file, start->position, size,
+                                                  start->appended_ms))) {
+        return false;
+    }
     read->at = start->position;
     read->size = (uint32_t)size;
     read->next_offset = next_offset;
-    if (size > 0 && size <= read->copy_max_bytes && !read->skip_batch_cache &&
-        log->dir->batch_cache != NULL) {
-        copy_from_batch_cache(log, read, first, end);
-    }
     return true;
 }

@@ -302,10 +302,11 @@ void pending_batches_free_spare(struct log_dir *dir);
  * reader. Reads stop at the log end offset, so they cannot see the batch until it is written. */
 void log_remember_batch(struct log *log, const struct pending_batch *pending);
 /* Locates a read of `segment` from memory. Sets read->at, size and next_offset, and read->bytes on
- * a hit in the batch cache. Returns false if a job must scan the file. It may then lower
- * *limit_offset to the end of a span, so that the reader's next read needs no job. */
+ * a hit in the batch cache. Otherwise the result is a range of segment->file, if `may_send_file`
+ * allows that. Returns false if a job must scan and check the file. It may then lower *limit_offset
+ * to the end of a span, so that the reader's next read needs no job. */
 bool log_read_cached(struct log *log, struct log_read *read, const struct segment *segment,
-                     int64_t *limit_offset);
+                     bool may_send_file, int64_t *limit_offset);
 
 /* Queues the batch at byte `at` of `buf` and advances the assigned end offset. */
 void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch);

@@ -1,12 +1,13 @@
 /* Reads a range of whole batches from one segment.
  *
  * Happy path: the batch position cache covers the offset, and the batches are in the batch cache or
- * the file is open, so the read completes immediately. Otherwise a job seeks with the offset index
- * and checks each batch, which also loads the range into the page cache.
+ * have stayed in the page cache, so the read completes immediately. Otherwise a job seeks with the
+ * offset index and checks each batch, which also loads the range into the page cache.
  *
  * Failure modes: a read that races with truncation, compaction or deletion starts again. A corrupt
  * batch takes the log offline. */
 #include "broker/log/log_internal.h"
+#include "broker/log/range_check.h"
 #include "common/base/assert.h"
 
 /* The maximum number of concurrent reads per log directory that have to open a segment file. */
@@ -20,7 +21,6 @@ struct read_task {
     struct env_file *file; /* if NULL, the job opens the file */
     bool opening;          /* the read has to open its file, and counts toward OPENING_MAX */
     bool opened;
-    bool located; /* the byte range to read is already known from the batch position cache */
     bool index_on_disk;
     int64_t from; /* file position at which the scan starts */
     int64_t file_size;
@@ -136,11 +136,10 @@ static void read_run(struct task *task, struct env_fs *fs)
                               &task->text);
         t->opened = e == ERR_NONE;
     }
-    if (e == ERR_NONE && !t->located) {
+    if (e == ERR_NONE) {
         e = locate(t, fs);
     }
-    bool copies =
-        t->want_bytes || ((t->opened || !t->located) && t->size <= (int64_t)t->copy_max_bytes);
+    bool copies = t->want_bytes || t->size <= (int64_t)t->copy_max_bytes;
     if (e == ERR_NONE && copies && t->size > 0) {
         t->bytes = buf_new((size_t)t->size);
         e = env_fs_read(fs, t->file, t->bytes->data, (size_t)t->size, t->at, &t->bytes->size,
@@ -150,6 +149,7 @@ static void read_run(struct task *task, struct env_fs *fs)
                     (long long)t->base_offset);
             e = ERR_CORRUPT;
         }
+        e = e == ERR_NONE ? log_check_copy(t->bytes, t->offset, t->next_offset, &task->text) : e;
     }
     if (e == ERR_CORRUPT) {
         err_wrap(&task->text, "%s/%020lld.log is corrupt at or shortly after offset %lld",
@@ -323,20 +323,15 @@ static bool read_segment(struct log *log, struct log_read *read, struct segment 
     if (copies && read->copy_max_bytes > 0 && wanted > read->copy_max_bytes) {
         read->max_bytes = read->copy_max_bytes;
     }
-    bool located = log_read_cached(log, read, segment, &limit);
-    bool needs_file = read->size > 0 && read->bytes == NULL;
-    bool completed = located && (!needs_file || (segment->file != NULL && !copies));
-    if (completed && needs_file) {
+    bool completed = log_read_cached(log, read, segment, segment->file != NULL && !copies, &limit);
+    if (completed && read->size > 0 && read->bytes == NULL) {
         bool pinned = read->copy_max_bytes == 0 || file_pins_add(log, segment);
         ASSERT(pinned);
         read->file = env_file_ref(segment->file);
     }
     if (!completed) {
         struct read_task *task = read_task_new(log, read, segment);
-        task->located = located;
         task->want_bytes = copies;
-        task->at = read->at;
-        task->size = located ? read->size : 0;
         task->next_offset = read->next_offset;
         task->limit_offset = limit;
         submit_read(log, task, segment);

@@ -34,6 +34,8 @@ struct os_file {
     struct os *os;
     struct env_job close; /* Closes a deleted file on a worker thread. */
     int fd;
+    struct os_page_loads *loads;
+    struct os_direct_reader *direct; /* NULL without ENV_OPEN_DIRECT */
     char path[];
 };
 
@@ -55,6 +57,11 @@ const char *os_file_path(const struct env_file *file)
 struct os *os_of_file(const struct env_file *file)
 {
     return ((const struct os_file *)file)->os;
+}
+
+struct os_page_loads *os_file_page_loads(const struct env_file *file)
+{
+    return ((const struct os_file *)file)->loads;
 }
 
 /* Returns advice for the errors that a systemd unit's sandbox or user can cause, or else "". */
@@ -90,6 +97,7 @@ static void close_done(struct env_job *job)
     struct os_file *f = CONTAINER_OF(job, struct os_file, close);
     size_t before = atomic_fetch_sub(&f->os->open_files, 1);
     ASSERT(before > 0);
+    mem_free(f->direct);
     mem_free(f);
 }
 
@@ -150,7 +158,12 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
         return errno_error(text, flags & ENV_OPEN_CREATE ? "create" : "open", path);
     }
     struct stat st;
-    if ((flags & (ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE)) && fstat(fd, &st) == 0 && st.st_size == 0) {
+    if (fstat(fd, &st) != 0) {
+        enum err e = errno_error(text, "stat", path);
+        close(fd);
+        return e;
+    }
+    if ((flags & (ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE)) && st.st_size == 0) {
         os_sync_forget(fs, &st);
     }
     size_t size = strlen(path) + 1;
@@ -160,19 +173,22 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
     f->os = os;
     atomic_fetch_add(&os->open_files, 1);
     f->fd = fd;
+    f->loads = &os->page_loads[st.st_ino % OS_PAGE_LOAD_SLOTS];
+    f->direct = flags & ENV_OPEN_DIRECT ? os_direct_reader_new(fd) : NULL;
     memcpy(f->path, path, size);
     *out = &f->file;
     return ERR_NONE;
 }
 
-static enum err fs_read(struct env_fs *fs, struct env_file *file, void *to, size_t size, int64_t at,
-                        size_t *got, struct err_text *text)
+static enum err read_all(const struct os_file *f, uint8_t *to, size_t size, int64_t at, size_t *got,
+                         struct err_text *text)
 {
-    (void)fs;
-    const struct os_file *f = os_file(file);
     *got = 0;
     while (*got < size) {
-        ssize_t n = pread(f->fd, (uint8_t *)to + *got, size - *got, at + (int64_t)*got);
+        int64_t from = at + (int64_t)*got;
+        ssize_t n = f->direct != NULL
+                        ? os_direct_read(f->direct, &f->file, to + *got, size - *got, from)
+                        : pread(f->fd, to + *got, size - *got, from);
         if (n < 0 && errno == EINTR) {
             continue;
         }
@@ -185,6 +201,17 @@ static enum err fs_read(struct env_fs *fs, struct env_file *file, void *to, size
         *got += (size_t)n;
     }
     return ERR_NONE;
+}
+
+static enum err fs_read(struct env_fs *fs, struct env_file *file, void *to, size_t size, int64_t at,
+                        size_t *got, struct err_text *text)
+{
+    (void)fs;
+    const struct os_file *f = os_file(file);
+    struct os_page_loads *loads = f->direct == NULL ? os_page_load_begin(file, at, size) : NULL;
+    enum err e = read_all(f, to, size, at, got, text);
+    os_page_load_end(loads);
+    return e;
 }
 
 static enum err write_all(const struct os_file *f, struct iovec *iov, int count, int64_t *at,
@@ -220,8 +247,11 @@ static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct 
 {
     (void)fs;
     const struct os_file *f = os_file(file);
+    /* A write that starts inside an evicted page reads the rest of that page from the disk. */
+    struct os_page_loads *loads = at > 0 ? os_page_load_begin(file, at - 1, 1) : NULL;
+    enum err e = ERR_NONE;
     int i = 0;
-    while (i < iov_count) {
+    while (e == ERR_NONE && i < iov_count) {
         struct iovec chunk[IOVS];
         int count = 0;
         for (; i < iov_count && count < IOVS; i++) {
@@ -230,12 +260,10 @@ static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct 
                                                 .iov_len = iov[i].size};
             }
         }
-        enum err e = write_all(f, chunk, count, &at, text);
-        if (e != ERR_NONE) {
-            return e;
-        }
+        e = write_all(f, chunk, count, &at, text);
     }
-    return ERR_NONE;
+    os_page_load_end(loads);
+    return e;
 }
 
 /* ext4 reserves space for a write one block at a time, which takes up to a quarter of the write's
@@ -254,6 +282,15 @@ static void fs_will_write(struct env_file *file, int64_t at, int64_t size)
     }
 }
 
+/* The kernel keeps a large folio that the range covers only in part, so the range is widened. */
+static void fs_evict(struct env_file *file, int64_t at, int64_t size)
+{
+    enum { FOLIO_MAX_BYTES = 2 << 20 };
+    int64_t from = at - at % FOLIO_MAX_BYTES;
+    int64_t end = (at + size + FOLIO_MAX_BYTES - 1) / FOLIO_MAX_BYTES * FOLIO_MAX_BYTES;
+    (void)posix_fadvise(os_file_fd(file), from, end - from, POSIX_FADV_DONTNEED);
+}
+
 static enum err fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
     const struct os_file *f = os_file(file);
@@ -265,11 +302,15 @@ static enum err fs_truncate(struct env_fs *fs, struct env_file *file, int64_t si
 {
     (void)fs;
     const struct os_file *f = os_file(file);
+    /* The kernel reads the new last page in order to clear its end. */
+    struct os_page_loads *loads = size > 0 ? os_page_load_begin(file, size - 1, 1) : NULL;
     int rc;
     do {
         rc = ftruncate(f->fd, size);
     } while (rc != 0 && errno == EINTR);
-    return rc == 0 ? ERR_NONE : errno_error(text, "truncate", f->path);
+    enum err e = rc == 0 ? ERR_NONE : errno_error(text, "truncate", f->path);
+    os_page_load_end(loads);
+    return e;
 }
 
 static enum err fs_size(struct env_fs *fs, struct env_file *file, int64_t *size,
@@ -444,6 +485,7 @@ const struct env_fs_ops os_fs_ops = {
     .read = fs_read,
     .write = fs_write,
     .will_write = fs_will_write,
+    .evict = fs_evict,
     .sync_data = fs_sync_data,
     .truncate = fs_truncate,
     .size = fs_size,

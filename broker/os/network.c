@@ -230,29 +230,6 @@ env_conn os_connect(struct env *env, const char *host, uint16_t port, uint32_t m
     return conn->handle;
 }
 
-static void file_release(void *owner)
-{
-    env_file_unref(owner);
-}
-
-static bool file_prefetch(void *owner, int64_t at, size_t size, struct net_wait *wait)
-{
-    return os_file_prefetch(os_of_file(owner), owner, at, size, wait);
-}
-
-struct net_piece os_net_piece(const struct env_send_part *p)
-{
-    if (p->file == NULL) {
-        return (struct net_piece){.bytes = p->bytes, .fd = -1};
-    }
-    return (struct net_piece){.fd = os_file_fd(p->file),
-                              .size = p->size,
-                              .at = p->at,
-                              .release = file_release,
-                              .owner = p->file,
-                              .prefetch = file_prefetch};
-}
-
 void os_send(struct env *env, env_conn handle, const struct env_send_part *pieces, int count)
 {
     struct os *os = (struct os *)env;

@@ -174,17 +174,13 @@ static const struct net_conn_events net_events = {.frame = on_frame,
                                                   .closed = on_closed};
 
 /* Only the event loop can submit the job that loads uncached data. */
-static bool request_prefetch(void *file, int64_t at, size_t size, struct net_wait *wait)
+static bool request_prefetch(void *range, int64_t at, size_t size, struct net_wait *wait)
 {
-    if (os_file_resident(file, at, size)) {
+    if (!os_file_range_needs_job(range, at, size, wait)) {
         return false;
     }
     struct network_thread *thread = CONTAINER_OF(net_wait_loop(wait), struct network_thread, loop);
-    struct network_event *event = add_event(thread, EVENT_PREFETCH, NULL);
-    event->prefetch.file = env_file_ref(file);
-    event->prefetch.at = at;
-    event->prefetch.size = size;
-    event->prefetch.wait = wait;
+    add_event(thread, EVENT_PREFETCH, NULL)->range = range;
     return true;
 }
 

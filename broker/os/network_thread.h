@@ -135,12 +135,7 @@ struct network_event {
             enum err reason;
             char *why;
         } ended;
-        struct {
-            struct env_file *file; /* The event holds a reference. */
-            int64_t at;
-            size_t size;
-            struct net_wait *wait;
-        } prefetch;
+        struct os_file_range *range; /* EVENT_PREFETCH */
     };
 };
 

@@ -131,11 +131,7 @@ static void on_event(void *ctx, struct list *node)
         mem_free(event->conn);
         break;
     case EVENT_PREFETCH:
-        if (!os_file_prefetch(all->os, event->prefetch.file, event->prefetch.at,
-                              event->prefetch.size, event->prefetch.wait)) {
-            os_prefetch_done(all->os, event->prefetch.wait);
-        }
-        env_file_unref(event->prefetch.file);
+        os_file_range_submit_job(event->range);
         break;
     case EVENT_THREAD_DRAINED:
         all->drained_count++;

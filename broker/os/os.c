@@ -85,6 +85,7 @@ static const struct env_ops os_ops = {
     .conn_pause = os_conn_pause,
     .conn_set_max_frame = os_conn_set_max_frame,
     .close = os_close,
+    .file_stayed_cached = os_file_stayed_cached,
     .tls = &os_tls_ops,
     .offload = &os_offload_ops,
 };

@@ -21,6 +21,7 @@ enum {
     OS_TRIM_EVERY_MS = 60 * 1000,
     OS_KEPT_BYTES = 64 * 1024 * 1024, /* Free memory that malloc keeps before it trims the heap. */
     OS_THREADS_MAX = 8,
+    OS_PAGE_LOAD_SLOTS = 1021, /* a prime, because inode numbers are often evenly spaced */
     OS_POOL_TLS =
         ENV_WORKERS, /* The thread pool for handshakes, which is private to this module. */
     OS_POOLS
@@ -92,6 +93,12 @@ struct os_syncs {
     struct histogram durations;
 };
 
+/* The reads from the disk into the page cache, for the files whose inode number selects this. */
+struct os_page_loads {
+    _Atomic int running;
+    _Atomic int64_t last_ms; /* the monotonic time at which the latest one ended */
+};
+
 struct os {
     struct env env; /* Must be the first member, so that an env pointer can be cast to struct os. */
     struct env_fs fs;
@@ -127,6 +134,7 @@ struct os {
     size_t outstanding; /* The number of submitted jobs whose `done` has not run yet. */
     _Atomic pthread_t loop_thread;
     _Atomic size_t open_files;
+    struct os_page_loads page_loads[OS_PAGE_LOAD_SLOTS];
 
     struct net *net;
     struct network_threads *network_threads;
@@ -169,6 +177,7 @@ extern const struct env_fs_ops os_fs_ops;
 const char *os_file_path(const struct env_file *file);
 int os_file_fd(const struct env_file *file);
 struct os *os_of_file(const struct env_file *file);
+struct os_page_loads *os_file_page_loads(const struct env_file *file);
 
 void os_syncs_init(struct os *os);
 void os_syncs_fini(struct os *os);
@@ -179,13 +188,27 @@ enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *pat
  * new directory. */
 void os_sync_forget(struct env_fs *fs, const struct stat *st);
 
-/* Returns true if the range is in the page cache, or if that cannot be determined. The range may
- * span at most 1024 pages. */
+/* Returns true if the range is known to be in the page cache. These four are thread-safe. */
 bool os_file_resident(const struct env_file *file, int64_t at, size_t size);
-/* Starts loading a range into the page cache and returns true, or returns false if it is already
- * cached. `wait` is notified on completion. */
-bool os_file_prefetch(struct os *os, struct env_file *file, int64_t at, size_t size,
-                      struct net_wait *wait);
+bool os_file_stayed_cached(const struct env_file *file, int64_t at, size_t size, int64_t since_ms);
+/* Call these around a system call that reads the range through the page cache. The first returns
+ * NULL if the range is cached, and the second accepts NULL. */
+struct os_page_loads *os_page_load_begin(const struct env_file *file, int64_t at, size_t size);
+void os_page_load_end(struct os_page_loads *loads);
+
+/* Switches `fd` to O_DIRECT if possible. Free the result with mem_free(). */
+struct os_direct_reader *os_direct_reader_new(int fd);
+/* Like pread(), with no alignment requirements. */
+ssize_t os_direct_read(struct os_direct_reader *reader, const struct env_file *file, void *to,
+                       size_t size, int64_t at);
+
+/* The owner of a net_piece that is a file range. */
+struct os_file_range;
+/* Returns false if the window may be sent now. Otherwise the event loop must call
+ * os_file_range_submit_job(), whose job notifies `wait`. */
+bool os_file_range_needs_job(struct os_file_range *range, int64_t at, size_t size,
+                             struct net_wait *wait);
+void os_file_range_submit_job(struct os_file_range *range);
 
 enum err os_listen(struct env *env, struct env_listener *listener, const char *host, uint16_t port,
                    struct err_text *text);

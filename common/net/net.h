@@ -62,6 +62,8 @@ enum { NET_QUEUE_HIGH = 1 << 20 };
 struct net_wait;
 /* Returns the loop on which net_prefetch_done must be called. Any thread may call this. */
 struct uv_loop_s *net_wait_loop(const struct net_wait *wait);
+/* Makes net_prefetch_done fail the connection instead. The thread that holds `wait` calls this. */
+void net_wait_set_error(struct net_wait *wait, enum err reason, const char *why);
 
 /* A unit of output: either bytes in memory, or `size` bytes of file `fd` from offset `at`. */
 struct net_piece {
@@ -73,7 +75,8 @@ struct net_piece {
     void *owner;
     /* An optional callback that runs before a file range is sent, because sendfile would block the
      * event loop on data that is not in the page cache. It returns true if it has started a
-     * prefetch, and must then call net_prefetch_done later. */
+     * prefetch, and must then call net_prefetch_done later. It runs again for the unsent bytes
+     * after the peer has been slow to read. */
     bool (*prefetch)(void *owner, int64_t at, size_t size, struct net_wait *wait);
 };
 

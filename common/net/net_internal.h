@@ -19,6 +19,7 @@ enum {
     NET_ROUND_FRAMES = 64,
     NET_ROUND_OUT_BYTES = 1024 * 1024,
     NET_PREFETCH_BYTES = 1024 * 1024, /* bytes loaded into the page cache ahead of sendfile */
+    NET_PREFETCH_VALID_MS = 10,       /* after this long, those bytes may have been evicted */
     NET_ROUND_ACCEPTS = 64,
     NET_BACKLOG = 4096,
     /* A larger frame never arrives whole in the scratch buffer, so `partial_frame` can delay it. */
@@ -112,7 +113,8 @@ struct net_conn {
     bool paused;
     bool input_ended; /* EOF or a read error was seen */
     bool was_high;
-    bool blocked; /* output is waiting for the socket to become writable */
+    bool blocked;           /* output is waiting for the socket to become writable */
+    bool prefetch_finished; /* nothing has been sent since net_prefetch_done */
     struct framer framer;
     struct bytes leftover; /* input that has been read but not yet split into frames */
     struct net_piece *out; /* ring buffer of queued output */
@@ -122,6 +124,7 @@ struct net_conn {
     size_t queued;
     struct net_wait *wait;    /* set while sending waits for file data to reach the page cache */
     int64_t prefetched_until; /* the file being sent is in the page cache up to this position */
+    uint64_t prefetched_ms;   /* the loop's time when that was last confirmed */
     struct net_deadline deadline;
     int low_water_bytes; /* the socket's SO_RCVLOWAT */
     struct net_deadline low_water_deadline;
@@ -132,6 +135,8 @@ struct net_conn {
 struct net_wait {
     uv_loop_t *loop;
     struct net_conn *conn; /* NULL once the connection has been closed */
+    enum err error;
+    char *why; /* NULL unless `error` is set */
 };
 
 /* Schedules the connection to be serviced before the event loop next blocks. */

@@ -132,13 +132,23 @@ static ssize_t send_bytes(struct net_conn *c, size_t budget)
 static bool start_prefetch(struct net_conn *c)
 {
     const struct net_piece *p = piece_at(c, 0);
-    if (p->prefetch == NULL || p->at < c->prefetched_until) {
+    uint64_t now_ms = uv_now(c->net->loop);
+    if (c->prefetch_finished) {
+        /* Counting from now guarantees progress, however slow the event loop is. */
+        c->prefetch_finished = false;
+        c->prefetched_ms = now_ms;
+    }
+    bool in_window = p->at < c->prefetched_until;
+    if (p->prefetch == NULL || (in_window && now_ms - c->prefetched_ms < NET_PREFETCH_VALID_MS)) {
         return false;
     }
-    size_t window = p->size < NET_PREFETCH_BYTES ? p->size : NET_PREFETCH_BYTES;
+    if (!in_window) {
+        c->prefetched_until = p->at + (p->size < NET_PREFETCH_BYTES ? p->size : NET_PREFETCH_BYTES);
+    }
+    c->prefetched_ms = now_ms;
+    size_t window = (size_t)(c->prefetched_until - p->at);
     struct net_wait *wait = mem_alloc(sizeof *wait);
-    *wait = (struct net_wait){c->net->loop, c};
-    c->prefetched_until = p->at + (int64_t)window;
+    *wait = (struct net_wait){.loop = c->net->loop, .conn = c};
     if (!p->prefetch(p->owner, p->at, window, wait)) {
         mem_free(wait);
         return false;
@@ -152,14 +162,27 @@ uv_loop_t *net_wait_loop(const struct net_wait *wait)
     return wait->loop;
 }
 
+void net_wait_set_error(struct net_wait *wait, enum err reason, const char *why)
+{
+    ASSERT(reason != ERR_NONE && wait->why == NULL);
+    wait->error = reason;
+    wait->why = mem_strdup(why);
+}
+
 void net_prefetch_done(struct net_wait *wait)
 {
     struct net_conn *c = wait->conn;
     if (c != NULL) {
         ASSERT(c->wait == wait);
         c->wait = NULL;
-        net_schedule(c);
+        c->prefetch_finished = true;
+        if (wait->error != ERR_NONE) {
+            net_conn_fail(c, wait->error, wait->why);
+        } else {
+            net_schedule(c);
+        }
     }
+    mem_free(wait->why);
     mem_free(wait);
 }
 

@@ -382,6 +382,7 @@ static const struct env_ops ops = {
     .conn_pause = sim_conn_pause,
     .conn_set_max_frame = sim_conn_set_max_frame,
     .close = sim_close,
+    .file_stayed_cached = sim_file_stayed_cached,
 };
 
 static void logger_sink(void *ctx, const struct logger_record *record)

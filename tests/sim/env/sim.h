@@ -172,6 +172,18 @@ bool sim_disk_exists(const struct sim_node *node, const char *path);
 /* XORs `mask` into the byte at position `at`, in the cache and on disk. Returns false if the byte
  * does not exist. */
 bool sim_disk_flip(struct sim_node *node, const char *path, int64_t at, uint8_t mask);
+/* XORs `mask` into a synced byte on the disk only, as failing hardware does. With `evict`, the file
+ * then leaves the page cache. Without it, a cached copy stays intact until it is evicted, and only
+ * ENV_OPEN_DIRECT sees the damage. Returns false if that byte or an earlier one is not synced. */
+bool sim_disk_flip_bit(struct sim_node *node, const char *path, int64_t at, uint8_t mask,
+                       bool evict);
+/* Returns the byte that the disk holds, whatever is cached, or -1 if there is none. */
+int sim_disk_stored_byte(const struct sim_node *node, const char *path, int64_t at);
+/* Evicts the synced part of a file from the page cache. Returns false if there is no such file. */
+bool sim_disk_evict(struct sim_node *node, const char *path);
+/* Makes reads of a synced range fail with ERR_IO, like bad sectors, until the range is overwritten
+ * or truncated. A file has at most one such range. */
+void sim_disk_make_unreadable(struct sim_node *node, const char *path, int64_t at, int64_t size);
 /* Durably removes a file or directory tree. */
 void sim_disk_remove(struct sim_node *node, const char *path);
 /* Calls `each` with the full path of every file under `path`, depth first and sorted by name. */

@@ -333,9 +333,12 @@ void sim_disk_crash(struct sim_disk *disk, bool power)
         struct sim_inode *inode = CONTAINER_OF(all, struct sim_inode, all);
         inode->locked_by = NULL;
         inode->open_count = 0;
+        inode->loaded_ms = 0;
         inode->errors = inode->fs_errors = (struct sim_errors){0};
         if (power && !inode->is_dir) {
             sim_inode_power_fail(inode);
+            inode->evicted_end = 0;
+            sim_inode_evict(inode);
         }
     }
     if (power) {

@@ -177,6 +177,7 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
                               .inode = inode,
                               .generation = disk->generation,
                               .writable = (flags & ENV_OPEN_WRITE) != 0,
+                              .direct = (flags & ENV_OPEN_DIRECT) != 0,
                               .path = mem_strdup(path),
                               .mount = sim_inode_ref(dir),
                               .error_cursor = sim_errors_sample(&inode->errors),
@@ -206,6 +207,11 @@ size_t sim_file_peek(struct env_file *base, void *to, size_t size, int64_t at)
     size_t left = (size_t)(seen->size - at);
     size_t got = left < size ? left : size;
     memcpy(to, seen->data + at, got);
+    if (file_of(base)->direct) {
+        sim_inode_bypass_cache(file_of(base)->inode, to, got, at);
+    } else {
+        sim_inode_load(file_of(base)->inode, at);
+    }
     return got;
 }
 
@@ -215,6 +221,9 @@ static enum err fs_read(struct env_fs *fs, struct env_file *base, void *to, size
     struct sim_file *file = file_of(base);
     *got = 0;
     enum err e = begin(fs, SIM_READ, file->path, at, (int64_t)size, text);
+    if (e == ERR_NONE) {
+        e = sim_file_check_sectors(base, at, size, text);
+    }
     if (e == ERR_NONE) {
         size_t length = strlen(file->path);
         (void)inode_of(fs, file);
@@ -280,6 +289,13 @@ static enum err fs_write(struct env_fs *fs, struct env_file *base, const struct 
     }
     write_some(inode, iov, iov_count, at, size);
     return ERR_NONE;
+}
+
+static void fs_evict(struct env_file *base, int64_t at, int64_t size)
+{
+    (void)at;
+    (void)size;
+    sim_inode_evict(file_of(base)->inode);
 }
 
 static enum err fs_truncate(struct env_fs *fs, struct env_file *base, int64_t size,
@@ -525,6 +541,7 @@ const struct env_fs_ops sim_fs_ops = {
     .open = fs_open,
     .read = fs_read,
     .write = fs_write,
+    .evict = fs_evict,
     .sync_data = sim_sync_data,
     .truncate = fs_truncate,
     .size = fs_size,

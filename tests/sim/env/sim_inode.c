@@ -60,6 +60,11 @@ void sim_inode_write(struct sim_inode *inode, const uint8_t *data, int64_t size,
     if (size == 0) {
         return;
     }
+    sim_inode_load(inode, at - at % BLOCK_BYTES);
+    if (at <= inode->unreadable_at && at + size > inode->unreadable_at) {
+        inode->unreadable_at = at + size;
+        inode->unreadable_end = at + size < inode->unreadable_end ? inode->unreadable_end : 0;
+    }
     inode->modified_ms = now_ms(inode);
     struct sim_change *change = add_change(inode);
     change->at = at;
@@ -72,6 +77,8 @@ void sim_inode_write(struct sim_inode *inode, const uint8_t *data, int64_t size,
 
 void sim_inode_truncate(struct sim_inode *inode, int64_t size)
 {
+    sim_inode_load(inode, size);
+    inode->unreadable_end = size > inode->unreadable_at ? inode->unreadable_end : 0;
     inode->modified_ms = now_ms(inode);
     struct sim_change *change = add_change(inode);
     change->truncate = true;

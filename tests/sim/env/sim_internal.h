@@ -86,8 +86,12 @@ struct sim_inode {
     size_t change_count;
     size_t change_capacity;
     int64_t modified_ms;
-    bool in_syncfs; /* The syncfs call in progress covers this inode. */
-    bool dropped;   /* A write-back failed, so some cached data will never reach the disk. */
+    int64_t evicted_end; /* The bytes before this position are not in the page cache. */
+    int64_t loaded_ms;   /* The node's time when it last read evicted bytes of the file. */
+    int64_t unreadable_at;
+    int64_t unreadable_end; /* 0 if the whole file is readable. */
+    bool in_syncfs;         /* The syncfs call in progress covers this inode. */
+    bool dropped; /* A write-back failed, so some cached data will never reach the disk. */
     const struct env_file *locked_by;
     uint64_t number; /* Inode number, never reused. */
     int open_count;  /* Open handles in the running process. */
@@ -147,6 +151,7 @@ struct sim_file {
     struct sim_inode *inode;
     uint64_t generation;
     bool writable;
+    bool direct;
     char *path;
     /* The file's parent directory, which a simulated syncfs treats as the mount point. */
     struct sim_inode *mount;
@@ -208,6 +213,18 @@ void sim_inode_power_fail(struct sim_inode *inode);
 /* Leaves the unsynced changes readable but prevents them from ever becoming durable. */
 void sim_inode_drop(struct sim_inode *inode);
 void sim_inode_clear(struct sim_inode *inode); /* Frees the contents and unsynced changes. */
+
+void sim_inode_evict(struct sim_inode *inode);
+/* Records an access through the page cache that starts at position `at`. */
+void sim_inode_load(struct sim_inode *inode, int64_t at);
+/* Replaces the synced bytes in `data`, which was read from the cache, with those on the disk. */
+void sim_inode_bypass_cache(const struct sim_inode *inode, uint8_t *data, size_t size, int64_t at);
+bool sim_file_stayed_cached(const struct env_file *file, int64_t at, size_t size, int64_t since_ms);
+/* Returns ERR_IO if the range includes unreadable bytes. */
+enum err sim_file_check_sectors(const struct env_file *file, int64_t at, size_t size,
+                                struct err_text *text);
+/* Rechecks bytes of a file range if they have not stayed cached. Returns false if that fails. */
+bool sim_part_may_be_sent(const struct env_send_part *part, int64_t at, size_t size);
 
 /* Reads without latency or faults, to simulate sendfile. Returns the number of bytes read. */
 size_t sim_file_peek(struct env_file *file, void *to, size_t size, int64_t at);

@@ -240,7 +240,7 @@ static size_t random_packet_size(struct sim *sim)
     }
 }
 
-/* Fills `to` from the send queue. Returns false if a file is shorter than its queued range. */
+/* Fills `to` from the send queue. Returns false if a file range is incomplete or damaged. */
 static bool take_output(struct sim_end *end, uint8_t *to, size_t wanted, size_t *got)
 {
     *got = 0;
@@ -252,7 +252,8 @@ static bool take_output(struct sim_end *end, uint8_t *to, size_t wanted, size_t 
         part = part < wanted - *got ? part : wanted - *got;
         if (piece->file == NULL) {
             memcpy(to + *got, piece->bytes.data + chunk->sent, part);
-        } else if (sim_file_peek(piece->file, to + *got, part, piece->at + chunk->sent) < part) {
+        } else if (!sim_part_may_be_sent(piece, piece->at + chunk->sent, part) ||
+                   sim_file_peek(piece->file, to + *got, part, piece->at + chunk->sent) < part) {
             return false;
         }
         *got += part;
@@ -304,7 +305,7 @@ static void send_fire(struct sim_event *event)
     if (!whole) {
         sim_end_drop_output(end);
         sim_end_queue(end, PACKET_RESET, NULL, 0);
-        sim_end_close(end, ERR_TRUNCATED, "a file is shorter than the range to be sent");
+        sim_end_close(end, ERR_TRUNCATED, "a file range is incomplete or damaged");
     } else if (list_empty(&end->out)) {
         output_done(end);
     } else {

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "broker/log/range_check.h"
 #include "tests/sim/env/sim_internal.h"
 #include "tests/unit/log/fixture.h"
 
@@ -150,6 +151,70 @@ static void test_positions_expire(void **state)
     fixture_free(fx);
 }
 
+#define FIRST_SEGMENT "/data/logs/topic-3/00000000000000000000.log"
+
+static enum source source_at(struct log_fixture *fx, int64_t offset)
+{
+    return read_next(fx, &offset, 2000);
+}
+
+static void test_only_pages_that_stayed_in_memory_are_trusted(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log();
+    append(fx, 10);
+    assert_int_equal(source_at(fx, 5), FROM_FILE);
+    assert_true(sim_disk_evict(fx->node, FIRST_SEGMENT));
+    assert_int_equal(source_at(fx, 0), FROM_JOB);
+    assert_int_equal(source_at(fx, 5), FROM_JOB); /* Readahead has reloaded this batch. */
+
+    /* Later appends are trusted again, but only for a short time. */
+    fixture_run(fx, 2);
+    fx->log->cache_credit_bytes = 0;
+    append(fx, 10);
+    assert_int_equal(source_at(fx, 15), FROM_FILE);
+    fixture_run(fx, ENV_CACHE_TRUST_MS);
+    assert_int_equal(source_at(fx, 15), FROM_JOB);
+    fixture_free(fx);
+}
+
+/* Damages each byte of a range between the read and the send. Nothing covers the leader epoch. */
+static void test_range_is_rechecked_before_it_is_sent(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log();
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(fixture_append(fx, 1, 10, -1), 0);
+    }
+    assert_true(fixture_wait_durable(fx));
+    struct log_read read = {.offset = 1, .limit_offset = 4, .max_bytes = 1000, .done = on_read};
+    assert_true(log_read(fx->log, &read));
+    struct env_send_part part = {.file = read.file,
+                                 .at = read.at,
+                                 .size = read.size,
+                                 .validation = log_read_validation(&read, env_now_ms(fx->env))};
+    struct buf *copy = buf_new(read.size);
+    size_t first_bytes = fx->model.items[1].bytes->size;
+    for (size_t i = 0, batch = 1, in_batch = 0; i < read.size; i++) {
+        bool is_epoch = in_batch >= 12 && in_batch < 16;
+        for (int damaged = 1; damaged >= 0 && !is_epoch; damaged--) {
+            assert_true(sim_disk_flip_bit(fx->node, FIRST_SEGMENT, read.at + (int64_t)i, 1, true));
+            assert_int_equal(sim_part_may_be_sent(&part, read.at, read.size), !damaged);
+            assert_false(damaged && batch == 1 &&
+                         sim_part_may_be_sent(&part, read.at, first_bytes));
+            copy->size = sim_file_peek(read.file, copy->data, read.size, read.at);
+            assert_int_equal(log_check_copy(copy, 1, 4, &fx->text) == ERR_NONE, !damaged);
+        }
+        if (++in_batch == fx->model.items[batch].bytes->size) {
+            batch++;
+            in_batch = 0;
+        }
+    }
+    buf_unref(copy);
+    env_file_unref(read.file);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +222,8 @@ int main(void)
         cmocka_unit_test(test_sequential_reader_needs_at_most_one_job),
         cmocka_unit_test(test_truncation_inside_a_span),
         cmocka_unit_test(test_positions_expire),
+        cmocka_unit_test(test_only_pages_that_stayed_in_memory_are_trusted),
+        cmocka_unit_test(test_range_is_rechecked_before_it_is_sent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

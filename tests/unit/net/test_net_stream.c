@@ -156,6 +156,9 @@ static bool prefetch_start(void *owner, int64_t at, size_t size, struct net_wait
 {
     struct prefetch *w = owner;
     assert_null(w->wait);
+    if (w->calls > 0 && at + (int64_t)size == w->at + (int64_t)w->size) {
+        return false; /* Sending this window took long, so the connection asks again. */
+    }
     w->calls++;
     w->at = at;
     w->size = size;

@@ -9,4 +9,4 @@ unit_test(test_os_usable_cores SOURCES test_os_usable_cores.c USES os net env ba
 unit_test(test_os_buf_pool SOURCES test_os_buf_pool.c USES os base)
 unit_test(test_os_slow_disk SOURCES test_os_slow_disk.c USES os env base)
 unit_test(test_os_env SOURCES test_os_env.c USES os env base)
-unit_test(test_os_page_cache_prefetch SOURCES test_os_page_cache_prefetch.c USES os net env base LINKS PkgConfig::LIBUV)
+unit_test(test_os_page_cache SOURCES test_os_page_cache.c USES os net env base LINKS PkgConfig::LIBUV)
