@@ -5,7 +5,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
-from schema import SchemaError, parse, pascal  # noqa: E402  (bytecode caching must be disabled first)
+from schema import FIRST_PRIVATE_KEY, SchemaError, parse, pascal  # noqa: E402  (bytecode caching must be disabled first)
 
 # For each type: the C type, the wire_kind, and the minimum encoded size in non-flexible and flexible versions.
 PRIMITIVES = {
@@ -128,7 +128,8 @@ def emit_header(messages, apis, records):
            '#ifndef COMMON_WIRE_MESSAGES_H', '#define COMMON_WIRE_MESSAGES_H\n',
            '#include "common/wire/wire.h"\n', '/* API keys. */', 'enum wire_key {']
     out += ['    WIRE_%s = %d,' % (strip_suffix(m.name, '_request').upper(), m.key) for m in apis]
-    out += ['};\n', '/* Metadata record types. */', 'enum wire_record {']
+    out += ['};', 'enum { WIRE_FIRST_PRIVATE_KEY = %d }; /* Kafka has no APIs from this key on. */\n' % FIRST_PRIVATE_KEY]
+    out += ['/* Metadata record types. */', 'enum wire_record {']
     out += ['    WIRE_RECORD_%s = %d,' % (strip_suffix(m.name, '_record').upper(), m.key)
             for m in records]
     out.append('};\n')
@@ -156,7 +157,7 @@ def emit_source(messages, apis):
             m.key, pascal(name), name, name, m.range[1] if m.unstable else -1))
     out += ['};', 'const size_t wire_api_count = %d;\n' % len(apis)]
     out.append('const struct wire_api *const wire_apis_by_key[] = {')
-    out += ['    [%d] = &wire_apis[%d],' % (m.key, i) for i, m in enumerate(apis)]
+    out += ['    [%d] = &wire_apis[%d],' % (m.key, i) for i, m in enumerate(apis) if m.key < FIRST_PRIVATE_KEY]
     return out + ['};', 'const size_t wire_key_count = sizeof wire_apis_by_key / '
                   'sizeof wire_apis_by_key[0];\n']
 

@@ -51,6 +51,12 @@ size_t wire_message_size(const struct wire_message *m)
 
 const struct wire_api *wire_api_of(int16_t key)
 {
+    /* The private APIs are the last few, and would make the table of keys very large. */
+    for (size_t i = wire_api_count; key >= WIRE_FIRST_PRIVATE_KEY && i > 0; i--) {
+        if (wire_apis[i - 1].key <= key) {
+            return wire_apis[i - 1].key == key ? &wire_apis[i - 1] : NULL;
+        }
+    }
     return key >= 0 && (size_t)key < wire_key_count ? wire_apis_by_key[key] : NULL;
 }
 
