@@ -47,6 +47,7 @@ const struct action_ops *action_ops_of(const struct action *a)
         [ACTION_UNCLEAN] = &action_unclean,
         [ACTION_MOVE_DIR] = &action_move_dir,
         [ACTION_THROTTLE] = &action_throttle,
+        [ACTION_SKIP_DAMAGE] = &action_skip_damage,
     };
     ASSERT(a->spec.id < sizeof table / sizeof *table && table[a->spec.id] != NULL);
     return table[a->spec.id];
@@ -273,6 +274,7 @@ bool action_is_running(const struct action *a)
 bool action_resumable(const struct action *a)
 {
     return a->entry_id[0] != '\0' && a->plan.needs_verification && !a->plan.unclean &&
+           !a->plan.irreversible &&
            (action_is_running(a) || a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN);
 }
 

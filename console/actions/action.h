@@ -55,6 +55,7 @@ enum {
 };
 
 struct broker_load;
+struct damaged_range;
 struct journal_entry;
 
 enum action_id {
@@ -80,7 +81,8 @@ enum action_id {
     ACTION_ABORT_TRANSACTION,
     ACTION_UNCLEAN,
     ACTION_MOVE_DIR,
-    ACTION_THROTTLE
+    ACTION_THROTTLE,
+    ACTION_SKIP_DAMAGE
 };
 
 enum action_reset_target {
@@ -108,7 +110,8 @@ struct action_spec {
     char transaction[ACTION_GROUP_BYTES]; /* The name of the transaction to abort. */
     enum action_reset_target reset_target;
     /* For an offset reset: the target offset, the shift, or a Unix time in milliseconds. For a
-     * throttle: bytes per second, or 0 to remove it. */
+     * throttle: bytes per second, or 0 to remove it. For ACTION_SKIP_DAMAGE: an offset in the
+     * damaged range, or MODEL_NONE if the partition has only one. */
     int64_t offset;
     int32_t replicas[ACTION_MAX_REPLICAS]; /* The new assignment, preferred leader first. */
     /* The length of `replicas`. A length of 0 cancels the ongoing reassignment. */
@@ -182,6 +185,9 @@ enum err action_spec_rebalance(struct action_spec *spec, const char *const words
                                struct err_text *text);
 /* Specifies the abort of a transaction. `name` is a transactional id or "producer:ID". */
 enum err action_spec_abort(struct action_spec *spec, const char *name, struct err_text *text);
+/* Parses the two or three arguments TOPIC PARTITION [OFFSET] of partition skip-damage. */
+enum err action_spec_skip_damage(struct action_spec *spec, const char *const args[], int count,
+                                 struct err_text *text);
 /* Parses a replication throttle: a rate per second such as "20MB", or "off". */
 enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text);
 /* Fills in `spec` to move all current and preferred leaderships off `broker`. */
@@ -281,7 +287,8 @@ struct action_row {
     struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
     bool cancel_first;                 /* An ongoing reassignment must be cancelled first. */
     bool copies_to_dir; /* The replica is copied from log directory from_text to to_text. */
-    const struct abort_step *abort; /* NULL in other actions. */
+    const struct abort_step *abort;     /* NULL in other actions. */
+    const struct damaged_range *damage; /* The range to skip; NULL in other actions. */
     enum action_row_state state;
 };
 
@@ -293,7 +300,7 @@ struct action_plan {
     /* The action can never be resumed or undone, because its partitions have since been deleted or
      * reassigned. */
     bool obsolete;
-    bool irreversible; /* This plan cannot be undone, although others of its type can. */
+    bool irreversible; /* This plan cannot be resumed or undone, whatever its type allows. */
     bool pending;      /* The plan needs cluster data that is still being fetched. */
     char title[TEXT_MAX];
     struct action_detail details[ACTION_MAX_DETAILS];

@@ -66,6 +66,7 @@ extern const struct action_ops action_abort_transaction;
 extern const struct action_ops action_unclean;
 extern const struct action_ops action_throttle;
 extern const struct action_ops action_move_dir;
+extern const struct action_ops action_skip_damage;
 
 const struct action_ops *action_ops_of(const struct action *a);
 /* Returns the name to display for the node that the action is waiting on, such as "the active

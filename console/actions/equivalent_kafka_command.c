@@ -340,6 +340,9 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
         text_add(out, "kafka-reassign-partitions.sh (--throttle sets a throttle, --verify removes "
                       "it), or kafka-configs.sh for each broker and topic");
         break;
+    case ACTION_SKIP_DAMAGE:
+        text_add(out, "(none)");
+        break;
     case ACTION_UNREGISTER:
         add_unregister(out, a);
         break;

@@ -467,7 +467,7 @@ void journal_write_outcome(struct journal *l, const struct action *a)
     case ACTION_UNKNOWN:
         /* Write a final status only if the action cannot be resumed. An entry without a status is
          * later offered to the operator for resuming. */
-        if (!a->plan.needs_verification) {
+        if (!a->plan.needs_verification || a->plan.irreversible) {
             write_end(l, a, a->result == ACTION_PARTIAL ? "done in part" : "unknown");
         }
         break;

@@ -103,6 +103,8 @@ enum err action_spec_parse(struct action_spec *spec, const struct command *c,
         return action_spec_security(spec, words, count, text);
     case COMMAND_ABORT:
         return action_spec_abort(spec, second, text);
+    case COMMAND_SKIP_DAMAGE:
+        return action_spec_skip_damage(spec, words + 2, count - 2, text);
     case COMMAND_THROTTLE:
         return action_spec_throttle(spec, first, text);
     case COMMAND_REBALANCE:

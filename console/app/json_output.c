@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/model/damage.h"
 #include "console/model/json_strings.h"
 #include "console/actions/broker_load.h"
 #include "console/actions/copy_progress.h"
@@ -494,6 +495,55 @@ static json_t *configs(const struct model *m, const struct view_target *target)
     return list;
 }
 
+static json_t *damaged_range_of(const struct model_dir *d, const struct damaged_range *r)
+{
+    json_t *o = json_object();
+    set(o, "topic", json_text_encode(r->topic));
+    set(o, "partition", json_integer(r->partition));
+    set(o, "broker", json_integer(r->broker));
+    set(o, "state", json_text_encode(damage_state_name(r->state)));
+    set(o, "first_offset", json_integer(r->first_offset));
+    set(o, "next_offset", json_integer(r->next_offset));
+    set(o, "directory", json_text_encode(d->path));
+    set(o, "segment_offset", json_integer(r->segment_offset));
+    set(o, "size_bytes", number_of(r->size_bytes));
+    set(o, "found_ms", number_of(r->found_ms));
+    return o;
+}
+
+static json_t *damage(const struct model *m, const struct view_target *target)
+{
+    (void)target;
+    json_t *list = json_array();
+    struct damage_cursor at = {0};
+    for (const struct damaged_range *r; (r = damage_next(m, &at)) != NULL;) {
+        json_array_append_new(list, damaged_range_of(damage_cursor_dir(m, &at), r));
+    }
+    return list;
+}
+
+static json_t *dir_damage_of(const struct dir_integrity *v)
+{
+    json_t *o = json_object();
+    set(o, "ranges", number_of(model_sum(v->range_count, v->unlisted_count)));
+    set(o, "found", number_of(v->found_count));
+    set(o, "repaired", number_of(v->repaired_count));
+    set(o, "skipped", number_of(v->skipped_count));
+    set(o, "repaired_bytes", number_of(v->repaired_bytes));
+    set(o, "rebuilt_files", number_of(v->rebuilt_files));
+    return o;
+}
+
+static json_t *dir_scrub_of(const struct dir_integrity *v)
+{
+    json_t *o = json_object();
+    set(o, "enabled", json_boolean(v->scrub_enabled));
+    set(o, "checked_bytes", number_of(v->scrub_checked_bytes));
+    set(o, "total_bytes", number_of(v->scrub_total_bytes));
+    set(o, "completed_ms", time_of(v->scrub_completed_ms));
+    return o;
+}
+
 static json_t *log_dirs(const struct model *m, const struct view_target *target)
 {
     (void)target;
@@ -511,6 +561,8 @@ static json_t *log_dirs(const struct model *m, const struct view_target *target)
             set(o, "size_bytes", number_of(d->size_bytes));
             set(o, "disk_total_bytes", number_of(d->total_bytes));
             set(o, "disk_usable_bytes", number_of(d->usable_bytes));
+            set(o, "damage", d->integrity == NULL ? json_null() : dir_damage_of(d->integrity));
+            set(o, "scrub", d->integrity == NULL ? json_null() : dir_scrub_of(d->integrity));
             json_array_append_new(list, o);
         }
     }
@@ -557,6 +609,7 @@ json_t *json_document(const struct model *m, const struct view_target *target)
         [VIEW_CONFIGS] = configs,
         [VIEW_LOG_DIRS] = log_dirs,
         [VIEW_DIR_REPLICAS] = dir_replicas,
+        [VIEW_DAMAGE] = damage,
         [VIEW_GROUP] = groups,
         [VIEW_TRANSACTIONS] = transactions,
         [VIEW_TRANSACTION] = transactions,

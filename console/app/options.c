@@ -26,7 +26,8 @@ static const char *parse_once(struct options *o, const char *value)
     return view_by_name(value, &o->view) || view_extra_by_name(value, &o->view)
                ? NULL
                : "overview, brokers, topics, partitions, groups, quorum, events, reassignments, "
-                 "configs, log-dirs, transactions, transaction, users, acls, quotas, certificates, "
+                 "configs, log-dirs, damage, transactions, transaction, users, acls, quotas, "
+                 "certificates, "
                  "group, messages or "
                  "contexts";
 }
@@ -143,7 +144,8 @@ static const struct option_row rows[] = {
     {"read-only", 0, NULL, "reject all changes to the cluster", FIELD(target.read_only)},
     {"once", 0, "VIEW",
      "print one view and exit: overview, brokers, topics, partitions [TOPIC], groups, quorum, "
-     "events, reassignments, configs [TOPIC|BROKER], log-dirs, users, acls, quotas, certificates, "
+     "events, reassignments, configs [TOPIC|BROKER], log-dirs, damage, users, acls, quotas, "
+     "certificates, "
      "contexts, group NAME, messages "
      "TOPIC[-PARTITION] [earliest|latest|OFFSET|-N|TIME]",
      .parse = parse_once},

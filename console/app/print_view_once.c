@@ -10,6 +10,7 @@
 #include "console/app/multi_cluster_monitor.h"
 #include "console/model/clock.h"
 #include "console/app/recording_playback.h"
+#include "console/model/damage.h"
 #include "console/model/text_format.h"
 #include "console/app/json_output.h"
 #include "console/model/freshness.h"
@@ -384,6 +385,11 @@ static int print_snapshot(const struct options *o, const struct model *m,
     }
     print_model(m, target, o, stdout);
     if (target->id == VIEW_TRANSACTIONS && m->parts[MODEL_TRANSACTIONS].state != MODEL_READ) {
+        return 3;
+    }
+    if (target->id == VIEW_DAMAGE && !damage_is_complete(m)) {
+        fprintf(stderr, "barnabas: the output is incomplete: a broker is down, runs Apache Kafka, "
+                        "or has more damaged ranges than it lists\n");
         return 3;
     }
     return fflush(stdout) != 0 ? 1 : security_is_view(target->id) ? security_status(m, target) : 0;

@@ -60,6 +60,10 @@ void poll_scope_add_log_dirs(const struct action_spec *spec, struct poll_scope *
     if (spec->id == ACTION_MOVE_DIR) {
         poll_scope_add_settings(scope, "", spec->broker);
     }
+    if (spec->id == ACTION_SKIP_DAMAGE) {
+        scope->parts |= 1u << MODEL_LOG_DIRS;
+        scope->current_damage = true;
+    }
 }
 
 /* Requests the configs, groups and offsets that the current admin action needs in the next poll,

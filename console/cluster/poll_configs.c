@@ -206,14 +206,15 @@ void poll_request_log_dirs(struct poll *p)
         bool maybe_down =
             b->unresponsive_since_ms != 0 || !admin_client_is_connected(p->client, id);
         enum { CONTENTS_EVERY_MS = 1000 };
-        bool watched =
-            wants_dir_contents(p, id) &&
-            (!dir_contents_known(b) || clock_ms() - b->dirs_read_ms >= CONTENTS_EVERY_MS);
+        bool is_old = clock_ms() - b->dirs_read_ms >= CONTENTS_EVERY_MS;
+        bool watched = (wants_dir_contents(p, id) && (!dir_contents_known(b) || is_old)) ||
+                       (p->scope.current_damage && is_old);
         if (b->alive && (due || maybe_down || watched) && !poll_has_overdue_call(p, id)) {
             struct call *c =
                 poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, on_log_dirs);
             struct describe_log_dirs_request *r = c->request;
             r->topics.count = -1; /* A null array requests all entries. */
+            r->include_integrity = true;
             poll_call_send(c, 1);
         }
     }

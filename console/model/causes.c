@@ -4,6 +4,7 @@
 #include "console/model/causes.h"
 
 #include "common/base/assert.h"
+#include "console/model/damage.h"
 #include "console/model/freshness.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"
@@ -304,6 +305,8 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
             add_group_causes(&d, r);
         } else if (r->id == MODEL_REASON_HANGING) {
             transactions_describe_hanging(m, add_cause(&d, r->id, r->severity, r->advice));
+        } else if (r->id == MODEL_REASON_UNREPAIRABLE || r->id == MODEL_REASON_REPAIRING) {
+            d.count += damage_causes(m, r, &out[d.count]);
         } else if (r->id == MODEL_REASON_CERTIFICATE) {
             add_certificate_cause(&d, r);
         } else if (is_hidden(m, r)) {

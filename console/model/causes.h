@@ -17,7 +17,11 @@ struct model_cause {
     char symptoms[TEXT_MAX];     /* For example "56 partitions under-replicated", or "". */
     char remedy[TEXT_MAX];       /* May be "". */
 };
-enum { MODEL_MAX_GROUP_CAUSES = 8, MODEL_MAX_CAUSES = MODEL_MAX_REASONS + MODEL_MAX_GROUP_CAUSES };
+enum {
+    MODEL_MAX_GROUP_CAUSES = 8,
+    MODEL_MAX_DAMAGE_CAUSES = 6, /* For each of the two conditions that damage raises. */
+    MODEL_MAX_CAUSES = MODEL_MAX_REASONS + MODEL_MAX_GROUP_CAUSES + 2 * MODEL_MAX_DAMAGE_CAUSES
+};
 
 /* Fills `out` with the causes in the frozen snapshot `m`, most severe first, and returns their
  * number. A healthy cluster has none. */

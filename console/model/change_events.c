@@ -8,6 +8,8 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "console/model/damage.h"
+#include "console/model/dir_contents.h"
 #include "console/model/rate_and_lag_trends.h"
 
 /* The maximum number of partition events of one kind (leader, ISR or replica change) to list per
@@ -80,6 +82,41 @@ static void compare_brokers(struct comparison *c)
         if (model_find_broker(c->after, previous->id) == NULL) {
             snprintf(name, sizeof name, "broker %d", (int)previous->id);
             add_event(c, MODEL_HEALTH_WARNING, name, "%s -> removed", broker_state(previous));
+        }
+    }
+}
+
+/* Most repairs end between two polls, so only the counters reveal them. */
+static void compare_damage(struct comparison *c, const struct model_broker *b)
+{
+    char name[32];
+    const struct model_broker *previous = model_find_broker(c->before, b->id);
+    snprintf(name, sizeof name, "broker %d", (int)b->id);
+    for (int i = 0; i < b->dir_count; i++) {
+        const struct model_dir *dir = model_find_dir(previous, b->dirs[i].path);
+        const struct dir_integrity *old = dir == NULL ? NULL : dir->integrity;
+        const struct dir_integrity *now = b->dirs[i].integrity;
+        if (old == NULL || now == NULL) {
+            continue;
+        }
+        const struct {
+            const char *label;
+            int64_t old_count;
+            int64_t new_count;
+            enum model_health severity;
+        } counters[] = {
+            {"damaged ranges found", old->found_count, now->found_count, MODEL_HEALTH_WARNING},
+            {"damaged ranges repaired", old->repaired_count, now->repaired_count, MODEL_HEALTH_OK},
+            {"damaged ranges skipped", old->skipped_count, now->skipped_count,
+             MODEL_HEALTH_WARNING},
+            {"derived files rebuilt", old->rebuilt_files, now->rebuilt_files,
+             MODEL_HEALTH_WARNING}};
+        for (size_t k = 0; k < sizeof counters / sizeof *counters; k++) {
+            if (model_known(counters[k].old_count) &&
+                counters[k].new_count > counters[k].old_count) {
+                add_event(c, counters[k].severity, name, "%s: %lld", counters[k].label,
+                          (long long)(counters[k].new_count - counters[k].old_count));
+            }
         }
     }
 }
@@ -301,6 +338,9 @@ void events_compare(const struct model *before, struct model *draft)
     }
     compare_brokers(&c); /* Broker events come first, since they usually cause the others. */
     compare_quorum(&c);
+    for (int i = 0; i < draft->broker_count; i++) {
+        compare_damage(&c, &draft->brokers[i]);
+    }
     compare_topics(&c);
     summarize_unlisted(&c);
     compare_groups(&c);

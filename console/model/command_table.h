@@ -27,6 +27,7 @@ enum command_id {
     COMMAND_EMPTY_DIR,
     COMMAND_CORDON,
     COMMAND_UNCORDON,
+    COMMAND_SKIP_DAMAGE,
     COMMAND_REBALANCE, /* The drain, spread and balance commands. */
     COMMAND_PLANS,     /* This and the following commands are not actions. */
     COMMAND_SHOW,      /* Prints a view, as --once does. */

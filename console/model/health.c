@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "console/model/damage.h"
 #include "console/model/model.h"
 #include "console/model/freshness.h"
 #include "console/model/transactions.h"
@@ -38,6 +39,10 @@ static const struct {
     [MODEL_REASON_NO_QUORUM] = {"", MODEL_HEALTH_CRITICAL, "no quorum leader",
                                 "too few controllers are running; metadata cannot change",
                                 "start controllers"},
+    [MODEL_REASON_UNREPAIRABLE] = {"unrepairable", MODEL_HEALTH_CRITICAL,
+                                   "ranges damaged beyond repair",
+                                   "no reachable replica has an intact copy; reads there fail",
+                                   "see: barnabas partition list-damage"},
     [MODEL_REASON_DIR_FAILED] = {"failed", MODEL_HEALTH_WARNING, "log dirs failed",
                                  "a disk has failed or is full", "check the broker's log"},
     [MODEL_REASON_MISSING] = {"missing", MODEL_HEALTH_WARNING, "brokers missing",
@@ -55,6 +60,9 @@ static const struct {
     [MODEL_REASON_OUT_OF_SYNC] = {"out of sync", MODEL_HEALTH_WARNING, "partitions out of sync",
                                   "a follower is down or cannot keep up with its leader",
                                   "check the follower lag"},
+    [MODEL_REASON_REPAIRING] = {"repairing", MODEL_HEALTH_WARNING, "ranges being repaired",
+                                "stored records failed their checksum",
+                                "check the disk for errors"},
     [MODEL_REASON_VOTER_UNRESPONSIVE] = {"unresponsive", MODEL_HEALTH_WARNING,
                                          "voters unresponsive",
                                          "a controller is down or stuck; the quorum is at risk",
@@ -269,6 +277,10 @@ static void count_all(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
         count_partitions(m, counts);
     }
     counts[MODEL_REASON_HANGING] = transactions_count(m, TRANSACTION_HANGING);
+    struct damage_cursor at = {0};
+    for (const struct damaged_range *r; (r = damage_next(m, &at)) != NULL;) {
+        counts[damage_reason(r)]++;
+    }
     for (int i = 0; i < m->security.certificate_count; i++) {
         counts[MODEL_REASON_CERTIFICATE] += m->security.certificates[i].expiring;
     }

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/model/damage.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"
 
@@ -230,6 +231,16 @@ static void copy_group(struct arena *a, struct model_group *g)
     }
 }
 
+static struct dir_integrity *copy_integrity(struct arena *a, const struct dir_integrity *from)
+{
+    struct dir_integrity *to = arena_dup(a, from, sizeof *from);
+    to->ranges = copy_array(a, from->ranges, from->range_count, sizeof *to->ranges);
+    for (int i = 0; i < to->range_count; i++) {
+        to->ranges[i].topic = copy_text(a, to->ranges[i].topic);
+    }
+    return to;
+}
+
 static void copy_dirs(struct arena *a, struct model_broker *b)
 {
     b->dirs = copy_array(a, b->dirs, b->dir_count, sizeof *b->dirs);
@@ -237,6 +248,7 @@ static void copy_dirs(struct arena *a, struct model_broker *b)
         b->dirs[i].path = copy_text(a, b->dirs[i].path);
         b->dirs[i].error = copy_text(a, b->dirs[i].error);
         struct model_dir *d = &b->dirs[i];
+        d->integrity = d->integrity == NULL ? NULL : copy_integrity(a, d->integrity);
         if (d->contents != NULL) {
             d->contents =
                 arena_dup(a, d->contents, ((size_t)d->content_count + 1) * sizeof *d->contents);

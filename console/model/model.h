@@ -94,12 +94,14 @@ enum model_reason_id {
     MODEL_REASON_OFFLINE,     /* Partitions have no leader. */
     MODEL_REASON_UNDER_MIN_ISR,
     MODEL_REASON_NO_QUORUM,
+    MODEL_REASON_UNREPAIRABLE, /* Damaged ranges have no intact copy within reach. */
     MODEL_REASON_DIR_FAILED,
     MODEL_REASON_MISSING, /* Brokers have replicas assigned but are not in the metadata. */
     MODEL_REASON_FENCED,
     MODEL_REASON_UNRESPONSIVE, /* Brokers are listed as up but do not respond. */
     MODEL_REASON_AT_MIN_ISR,   /* Under-replicated partitions are exactly at min ISR. */
     MODEL_REASON_OUT_OF_SYNC,
+    MODEL_REASON_REPAIRING, /* Damaged ranges are being copied from other replicas. */
     MODEL_REASON_VOTER_UNRESPONSIVE,
     MODEL_REASON_VOTER_BEHIND,
     MODEL_REASON_CERTIFICATE, /* TLS certificates are near their expiry. */
@@ -143,6 +145,7 @@ struct model_dir {
      * for them. They are not recorded. */
     struct model_dir_replica *contents;
     int content_count;
+    struct dir_integrity *integrity; /* See damage.h. NULL if the broker does not report it. */
 };
 
 struct model_broker {

@@ -109,6 +109,7 @@ static const struct key_binding table[] = {
      {'M'},
      4},
     {INPUT_CORDON, "cordon", "cordon or uncordon the log directory", {'C'}, 5},
+    {INPUT_DAMAGE, "damage", "list damaged ranges, or skip the selected one", {'X'}, 6},
     {INPUT_ADD, "add", "add a user, an ACL or a quota", {'+'}, 0},
     {INPUT_DELETE,
      "delete",

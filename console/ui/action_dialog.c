@@ -10,6 +10,7 @@
 #include "console/actions/copy_progress.h"
 #include "console/actions/replication_throttle.h"
 #include "console/ui/views/security.h"
+#include "console/model/damage.h"
 #include "console/model/dir_contents.h"
 
 /* Shows a warning and returns true if admin actions are disabled, because the console is read-only
@@ -568,6 +569,24 @@ static void start_dir_action(struct ui *ui, enum input input)
     }
 }
 
+static void list_or_skip_damage(struct ui *ui)
+{
+    const struct row *row = selected_row(ui);
+    if (ui_view(ui)->id != VIEW_DAMAGE) {
+        view_stack_open(ui, VIEW_DAMAGE);
+    } else if (row == NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "select one damaged range to skip");
+    } else {
+        const struct damaged_range *r = row->item;
+        struct action_spec spec = {.id = ACTION_SKIP_DAMAGE,
+                                   .partition = r->partition,
+                                   .broker = MODEL_NO_BROKER,
+                                   .offset = r->first_offset};
+        snprintf(spec.topic, sizeof spec.topic, "%s", r->topic);
+        open_action(ui, &spec);
+    }
+}
+
 void action_dialog_start(struct ui *ui, enum input input)
 {
     if (input == INPUT_MOVE_DIR || input == INPUT_CORDON ||
@@ -600,6 +619,9 @@ void action_dialog_start(struct ui *ui, enum input input)
         break;
     case INPUT_ABORT:
         abort_transaction(ui);
+        break;
+    case INPUT_DAMAGE:
+        list_or_skip_damage(ui);
         break;
     case INPUT_DELETE:
         prompt_delete(ui);

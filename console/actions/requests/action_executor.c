@@ -55,6 +55,11 @@ static void send(struct executor *executor)
         admin_send_dir_moves(&executor->request, executor->client, a, on_response, executor);
         return;
     }
+    if (a->spec.id == ACTION_SKIP_DAMAGE) {
+        admin_send_skip_damage(&executor->request, executor->client, &a->plan, on_response,
+                               executor);
+        return;
+    }
     switch (a->batch.phase) {
     case ACTION_PHASE_REPLICAS:
         admin_send_reassignments(&executor->request, executor->client, &a->plan, a->batch,

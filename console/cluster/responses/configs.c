@@ -5,6 +5,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/damage.h"
 #include "console/model/dir_contents.h"
 
 static int64_t parse_number(struct wire_str text)
@@ -229,6 +230,43 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
     }
 }
 
+static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
+                                            const struct describe_log_dirs_response_integrity *from)
+{
+    struct dir_integrity *to = arena_alloc(&draft->arena, sizeof *to);
+    *to = (struct dir_integrity){.unlisted_count = model_or_unknown(from->unlisted_count),
+                                 .found_count = model_or_unknown(from->found_count),
+                                 .repaired_count = model_or_unknown(from->repaired_count),
+                                 .skipped_count = model_or_unknown(from->skipped_count),
+                                 .repaired_bytes = model_or_unknown(from->repaired_bytes),
+                                 .rebuilt_files = model_or_unknown(from->rebuilt_files),
+                                 .scrub_enabled = from->scrub_enabled,
+                                 .scrub_checked_bytes = model_or_unknown(from->scrub_checked_bytes),
+                                 .scrub_total_bytes = model_or_unknown(from->scrub_total_bytes),
+                                 .scrub_completed_ms =
+                                     from->scrub_completed_ms < 0 ? 0 : from->scrub_completed_ms};
+    to->ranges =
+        arena_array(&draft->arena, (size_t)from->damaged_ranges.count + 1, sizeof *to->ranges);
+    for (int32_t i = 0; i < from->damaged_ranges.count; i++) {
+        const struct describe_log_dirs_response_damaged_range *r = &from->damaged_ranges.items[i];
+        const char *topic = wire_str_dup(&draft->arena, r->topic);
+        int64_t first_offset = r->first_offset < 0 ? 0 : r->first_offset;
+        /* A state from a newer broker must neither pass as harmless nor invite a skip. */
+        bool is_known_state = r->state >= 0 && r->state < DAMAGE_STATES;
+        to->ranges[to->range_count++] = (struct damaged_range){
+            .topic = topic == NULL ? "" : topic,
+            .partition = r->partition,
+            .broker = broker,
+            .state = is_known_state ? (enum damage_state)r->state : DAMAGE_SOURCE_UNAVAILABLE,
+            .first_offset = first_offset,
+            .next_offset = r->next_offset < first_offset ? first_offset : r->next_offset,
+            .segment_offset = r->segment_offset,
+            .size_bytes = model_or_unknown(r->size_bytes),
+            .found_ms = model_or_unknown(r->found_ms)};
+    }
+    return to;
+}
+
 static void read_log_dir(struct model *draft, struct model_broker *b,
                          const struct describe_log_dirs_response_result *dir, int64_t now_ms)
 {
@@ -272,7 +310,11 @@ void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_l
     b->dir_count = 0;
     b->dirs_read_ms = now_ms;
     for (int32_t i = 0; r->error_code == KAFKA_NONE && i < r->results.count; i++) {
-        summarize_dir(draft, &b->dirs[b->dir_count++], &r->results.items[i]);
+        struct model_dir *d = &b->dirs[b->dir_count++];
+        summarize_dir(draft, d, &r->results.items[i]);
+        if (r->results.items[i].integrity != NULL) {
+            d->integrity = read_integrity(draft, broker, r->results.items[i].integrity);
+        }
         if (r->results.items[i].error_code == KAFKA_NONE) {
             read_log_dir(draft, b, &r->results.items[i], now_ms);
         }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "console/model/damage.h"
 #include "console/model/transactions.h"
 
 struct codec {
@@ -426,6 +427,12 @@ static void visit_quorum(struct codec *c, struct model_quorum *q)
     }
 }
 
+/* The start times of these conditions are in the optional section of visit_integrity(). */
+static bool is_integrity_reason(int id)
+{
+    return id == MODEL_REASON_UNREPAIRABLE || id == MODEL_REASON_REPAIRING;
+}
+
 static void visit_trends(struct codec *c, struct model *m)
 {
     visit_int64(c, &m->rate_milli);
@@ -436,7 +443,9 @@ static void visit_trends(struct codec *c, struct model *m)
     }
     visit_time(c, &m->first_ms);
     for (int i = 0; i < MODEL_REASON_COUNT; i++) {
-        visit_time(c, &m->since_ms[i]);
+        if (!is_integrity_reason(i)) {
+            visit_time(c, &m->since_ms[i]);
+        }
     }
     m->event_count = visit_enum(c, m->event_count, MODEL_MAX_EVENTS + 1);
     m->events = visit_array(c, m->events, m->event_count, sizeof *m->events);
@@ -470,19 +479,84 @@ static void visit_security(struct codec *c, struct model_security *s)
     }
 }
 
-/* This section is present only if a directory is cordoned, so that older files stay readable. */
 static void visit_cordons(struct codec *c, struct model *m)
 {
-    bool present = is_decoding(c) && c->at != c->end;
     for (int i = 0; i < m->broker_count; i++) {
-        for (int k = 0; k < m->brokers[i].dir_count; k++) {
-            present = present || m->brokers[i].dirs[k].cordoned;
-        }
-    }
-    for (int i = 0; present && i < m->broker_count; i++) {
         for (int k = 0; k < m->brokers[i].dir_count; k++) {
             visit_bool(c, &m->brokers[i].dirs[k].cordoned);
         }
+    }
+}
+
+static void visit_damaged_range(struct codec *c, struct damaged_range *r)
+{
+    visit_name(c, &r->topic);
+    visit_int32(c, &r->partition);
+    visit_int32(c, &r->broker);
+    r->state = (enum damage_state)visit_enum(c, (int)r->state, DAMAGE_STATES);
+    visit_int64(c, &r->first_offset);
+    visit_int64(c, &r->next_offset);
+    visit_int64(c, &r->segment_offset);
+    visit_int64(c, &r->size_bytes);
+    visit_time_or_sentinel(c, &r->found_ms);
+    c->failed = c->failed || r->first_offset < 0 || r->next_offset < r->first_offset;
+}
+
+static void visit_dir_integrity(struct codec *c, struct model_dir *d)
+{
+    bool known = d->integrity != NULL;
+    visit_bool(c, &known);
+    if (!known) {
+        return;
+    }
+    struct dir_integrity *v = d->integrity = visit_array(c, d->integrity, 1, sizeof *v);
+    visit_int64(c, &v->unlisted_count);
+    visit_int64(c, &v->found_count);
+    visit_int64(c, &v->repaired_count);
+    visit_int64(c, &v->skipped_count);
+    visit_int64(c, &v->repaired_bytes);
+    visit_int64(c, &v->rebuilt_files);
+    visit_bool(c, &v->scrub_enabled);
+    visit_int64(c, &v->scrub_checked_bytes);
+    visit_int64(c, &v->scrub_total_bytes);
+    visit_time_or_sentinel(c, &v->scrub_completed_ms);
+    v->range_count = visit_count(c, v->range_count, 9);
+    v->ranges = visit_array(c, v->ranges, v->range_count, sizeof *v->ranges);
+    for (int i = 0; i < v->range_count && !c->failed; i++) {
+        visit_damaged_range(c, &v->ranges[i]);
+    }
+}
+
+static void visit_integrity(struct codec *c, struct model *m)
+{
+    for (int i = 0; i < MODEL_REASON_COUNT; i++) {
+        if (is_integrity_reason(i)) {
+            visit_time(c, &m->since_ms[i]);
+        }
+    }
+    for (int i = 0; i < m->broker_count; i++) {
+        for (int k = 0; k < m->brokers[i].dir_count && !c->failed; k++) {
+            visit_dir_integrity(c, &m->brokers[i].dirs[k]);
+        }
+    }
+}
+
+/* These sections are present only if they are needed, so that older files stay readable. */
+static void visit_optional_sections(struct codec *c, struct model *m)
+{
+    bool has_cordons = false;
+    bool has_integrity = false;
+    for (int i = 0; i < m->broker_count; i++) {
+        for (int k = 0; k < m->brokers[i].dir_count; k++) {
+            has_cordons = has_cordons || m->brokers[i].dirs[k].cordoned;
+            has_integrity = has_integrity || m->brokers[i].dirs[k].integrity != NULL;
+        }
+    }
+    if (is_decoding(c) ? c->at != c->end : has_cordons || has_integrity) {
+        visit_cordons(c, m);
+    }
+    if (is_decoding(c) ? c->at != c->end : has_integrity) {
+        visit_integrity(c, m);
     }
 }
 
@@ -524,7 +598,7 @@ static void visit_model(struct codec *c)
         visit_transactions(c, &m->transactions);
         visit_quorum(c, &m->quorum);
         visit_trends(c, m);
-        visit_cordons(c, m);
+        visit_optional_sections(c, m);
     }
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/buf.h"
+#include "console/model/damage.h"
 #include "console/model/transactions.h"
 
 struct redactor {
@@ -107,6 +108,9 @@ const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT
             redact_name(&r, "dir", &b->dirs[j].path);
             b->dirs[j].contents = NULL;
             b->dirs[j].content_count = 0;
+            for (int k = 0; k < damage_integrity_of(&b->dirs[j])->range_count; k++) {
+                redact_topic(&r, &b->dirs[j].integrity->ranges[k].topic);
+            }
         }
     }
     for (int i = 0; i < r.m->topic_count; i++) {

@@ -1,4 +1,8 @@
-/* The log-dirs view: size, free space and state of each broker's log directories. */
+/* The log-dirs view: size, free space, scrub progress, damage and state of each broker's log
+ * directories. */
+#include <stdio.h>
+
+#include "console/model/damage.h"
 #include "console/model/meter.h"
 #include "console/ui/views/view.h"
 
@@ -47,6 +51,51 @@ static void used_value(const struct row *row, struct cell *c)
     c->style = model_reason_of_dir(MODEL_REASON_DIR_FULL, d) ? STYLE_CRITICAL : STYLE_NORMAL;
 }
 
+static void scrubbed_value(const struct row *row, struct cell *c)
+{
+    const struct model_dir *d = row->item;
+    const struct dir_integrity *v = damage_integrity_of(d);
+    int64_t percent = damage_scrub_percent(v);
+    cell_number(c, percent);
+    if (model_known(percent)) {
+        text_add(c->text, "%%");
+    } else if (d->integrity != NULL && !v->scrub_enabled) {
+        snprintf(c->text, sizeof c->text, "off");
+    }
+}
+
+static void last_scrub_value(const struct row *row, struct cell *c)
+{
+    const struct model_dir *d = row->item;
+    const struct model_broker *b = row->owner;
+    int64_t completed_ms = damage_integrity_of(d)->scrub_completed_ms;
+    if (completed_ms <= 0) {
+        cell_number(c, d->integrity == NULL ? MODEL_UNKNOWN : MODEL_NONE);
+        return;
+    }
+    cell_number(c, b->dirs_read_ms > completed_ms ? b->dirs_read_ms - completed_ms : 0);
+    text_add(text_age(c->number, c->text), " ago");
+}
+
+static int64_t count_damaged(const struct model_dir *d)
+{
+    const struct dir_integrity *v = d->integrity;
+    return v == NULL ? MODEL_UNKNOWN : model_sum(v->range_count, v->unlisted_count);
+}
+
+static void damaged_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, count_damaged(row->item));
+    c->style = c->number > 0 ? STYLE_CRITICAL : STYLE_NORMAL;
+}
+
+static void repaired_value(const struct row *row, struct cell *c)
+{
+    const struct dir_integrity *v = damage_integrity_of(row->item);
+    cell_number(c, model_sum(v->repaired_count, v->rebuilt_files));
+    c->style = c->number > 0 ? STYLE_WARNING : STYLE_NORMAL;
+}
+
 static void state_value(const struct row *row, struct cell *c)
 {
     const struct model_dir *d = row->item;
@@ -57,11 +106,15 @@ static void state_value(const struct row *row, struct cell *c)
         c->style = STYLE_WARNING;
         return;
     }
+    bool damaged = count_damaged(d) > 0;
     cell_text(c, d->error != NULL ? d->error
                  : full           ? (d->cordoned ? "full, cordoned" : "full")
+                 : damaged        ? (d->cordoned ? "damaged, cordoned" : "damaged")
                  : d->cordoned    ? "cordoned"
                                   : "ok");
-    c->style = d->error != NULL || full ? STYLE_CRITICAL : d->cordoned ? STYLE_WARNING : STYLE_GOOD;
+    c->style = d->error != NULL || full || damaged ? STYLE_CRITICAL
+               : d->cordoned                       ? STYLE_WARNING
+                                                   : STYLE_GOOD;
 }
 
 static const struct column columns[] = {
@@ -72,6 +125,10 @@ static const struct column columns[] = {
     {"size", 9, 0, TEXT_RIGHT, 0, size_value},
     {"disk free", 9, 0, TEXT_RIGHT, 1, free_value},
     {"used", 5, 0, TEXT_RIGHT, 2, used_value},
+    {"scrubbed", 8, 0, TEXT_RIGHT, 3, scrubbed_value},
+    {"last scrub", 10, 0, TEXT_RIGHT, 7, last_scrub_value},
+    {"damaged", 7, 0, TEXT_RIGHT, 6, damaged_value},
+    {"repaired", 8, 0, TEXT_RIGHT, 4, repaired_value},
     {"state", 5, 24, TEXT_LEFT, 0, state_value},
 };
 
@@ -91,7 +148,8 @@ static void load(struct view *v)
 static bool has_problem(const struct row *row)
 {
     const struct model_dir *d = row->item;
-    return d->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, d);
+    return d->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, d) ||
+           count_damaged(d) > 0;
 }
 
 static bool open_replicas(const struct view *v, const struct row *row, struct view_target *to)

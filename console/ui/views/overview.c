@@ -150,6 +150,9 @@ static enum view_id detail_view(enum model_reason_id id)
     case MODEL_REASON_DIR_FAILED:
     case MODEL_REASON_DIR_FULL:
         return VIEW_LOG_DIRS;
+    case MODEL_REASON_UNREPAIRABLE:
+    case MODEL_REASON_REPAIRING:
+        return VIEW_DAMAGE;
     case MODEL_REASON_MISSING:
     case MODEL_REASON_FENCED:
     case MODEL_REASON_IDLE:

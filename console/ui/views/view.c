@@ -23,6 +23,7 @@ static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_CONTEXTS] = &view_contexts,
     [VIEW_DRAFT] = &view_draft,
     [VIEW_DIR_REPLICAS] = &view_dir_replicas,
+    [VIEW_DAMAGE] = &view_damage,
     [VIEW_HELP] = &view_help,
     [VIEW_TRANSACTIONS] = &view_transactions,
     [VIEW_TRANSACTION] = &view_transaction,
@@ -46,7 +47,7 @@ bool view_is_specific_key(enum input input)
            input == INPUT_DELETE || input == INPUT_CANCEL || input == INPUT_SEEK ||
            input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
            input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD ||
-           input == INPUT_MOVE_DIR || input == INPUT_CORDON;
+           input == INPUT_MOVE_DIR || input == INPUT_CORDON || input == INPUT_DAMAGE;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -68,6 +69,8 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops == &view_log_dirs || ops == &view_dir_replicas;
     case INPUT_CORDON:
         return ops == &view_log_dirs;
+    case INPUT_DAMAGE:
+        return ops == &view_log_dirs || ops == &view_damage;
     case INPUT_ABORT:
         return ops->rows_from == MODEL_TRANSACTIONS;
     case INPUT_RESET:
@@ -134,8 +137,8 @@ bool view_by_name(const char *name, enum view_id *id)
 
 bool view_extra_by_name(const char *name, enum view_id *id)
 {
-    static const enum view_id ids[] = {VIEW_GROUP, VIEW_TRANSACTION, VIEW_MESSAGES, VIEW_EXPLAIN,
-                                       VIEW_CONTEXTS};
+    static const enum view_id ids[] = {VIEW_GROUP,   VIEW_TRANSACTION, VIEW_MESSAGES,
+                                       VIEW_EXPLAIN, VIEW_DAMAGE,      VIEW_CONTEXTS};
     for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
         if (strcmp(views[ids[i]]->name, name) == 0) {
             *id = ids[i];

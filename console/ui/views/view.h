@@ -37,6 +37,7 @@ enum view_id {
     VIEW_EXPLAIN,      /* How the ACLs decide one request. */
     VIEW_TRANSACTION,  /* The partitions of one transaction. */
     VIEW_DIR_REPLICAS, /* The replicas in one log directory. */
+    VIEW_DAMAGE,       /* The damaged ranges of all replicas. */
     VIEW_HELP,
     VIEW_COUNT,
     VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
@@ -175,6 +176,7 @@ extern const struct view_ops view_reassignments;
 extern const struct view_ops view_configs;
 extern const struct view_ops view_log_dirs;
 extern const struct view_ops view_dir_replicas;
+extern const struct view_ops view_damage;
 extern const struct view_ops view_group;
 extern const struct view_ops view_messages;
 extern const struct view_ops view_message;
@@ -200,8 +202,8 @@ bool view_is_specific_key(enum input input);
 const char *view_required_acls(enum model_part_id part);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
-/* Looks up "group", "transaction", "messages", "explain" or "contexts" by name. --once accepts
- * these views in addition to the cluster-wide ones. */
+/* Looks up "group", "transaction", "messages", "explain", "damage" or "contexts" by name. --once
+ * accepts these views in addition to the cluster-wide ones. */
 bool view_extra_by_name(const char *name, enum view_id *id);
 
 /* Creates the view described by `to`, copying its strings. Free it with view_free. */

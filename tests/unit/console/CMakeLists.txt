@@ -49,9 +49,11 @@ foreach(test test_console_responses test_console_quorum test_console_configs)
     USES console_responses console_model wire base)
 endforeach()
 
-unit_test(test_console_transactions
-  SOURCES test_console_transactions.c
-  USES console_actions console_responses console_recording console_model wire base)
+foreach(test test_console_transactions test_console_damage)
+  unit_test(${test}
+    SOURCES ${test}.c
+    USES console_actions console_responses console_recording console_model wire base)
+endforeach()
 
 unit_test(test_console_poller
   SOURCES test_console_poller.c fake_cluster.c

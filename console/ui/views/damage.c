@@ -1,0 +1,135 @@
+/* The damage view: one row for each damaged range of each replica. */
+#include "console/model/damage.h"
+
+#include <stdio.h>
+
+#include "common/base/mem.h"
+#include "console/ui/views/view.h"
+
+static const struct damaged_range *range_of(const struct row *row)
+{
+    return row->item;
+}
+
+static void topic_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, range_of(row)->topic);
+}
+
+static void partition_value(const struct row *row, struct cell *c)
+{
+    cell_id(c, range_of(row)->partition);
+}
+
+static void broker_value(const struct row *row, struct cell *c)
+{
+    cell_id(c, range_of(row)->broker);
+}
+
+static void first_value(const struct row *row, struct cell *c)
+{
+    cell_id(c, range_of(row)->first_offset);
+}
+
+static void count_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, range_of(row)->next_offset - range_of(row)->first_offset);
+}
+
+static void size_value(const struct row *row, struct cell *c)
+{
+    cell_size(c, range_of(row)->size_bytes);
+}
+
+static void state_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, damage_state_name(range_of(row)->state));
+    c->style = range_of(row)->state == DAMAGE_REPAIRING ? STYLE_WARNING : STYLE_CRITICAL;
+}
+
+static void file_value(const struct row *row, struct cell *c)
+{
+    char path[TEXT_MAX] = "";
+    const struct damaged_range *r = range_of(row);
+    const struct model_dir *d = row->owner;
+    text_add(path, "%s/%s-%d/%020lld.log", d->path, r->topic, (int)r->partition,
+             (long long)r->segment_offset);
+    cell_text(c, path);
+}
+
+static const struct column columns[] = {
+    {"topic", 12, 60, TEXT_NAME, 0, topic_value},
+    {"partition", 9, 0, TEXT_RIGHT, 0, partition_value},
+    {"broker", 6, 0, TEXT_RIGHT, 0, broker_value},
+    {"from", 4, 0, TEXT_RIGHT, 0, first_value},
+    {"offsets", 7, 0, TEXT_RIGHT, 1, count_value},
+    {"size", 9, 0, TEXT_RIGHT, 2, size_value},
+    {"state", 9, 18, TEXT_LEFT, 0, state_value},
+    {"file", 24, 60, TEXT_NAME, 3, file_value},
+};
+
+static void load(struct view *v)
+{
+    /* With its first offset, the name of its replica identifies a range. */
+    struct replica_name {
+        char text[300];
+    };
+    size_t count = 0;
+    for (struct damage_cursor at = {0}; damage_next(v->model, &at) != NULL;) {
+        count++;
+    }
+    struct replica_name *name = v->extra = mem_zalloc((count + 1) * sizeof *name);
+    struct damage_cursor at = {0};
+    for (const struct damaged_range *r; (r = damage_next(v->model, &at)) != NULL; name++) {
+        snprintf(name->text, sizeof name->text, "%.249s-%d on broker %d", r->topic,
+                 (int)r->partition, (int)r->broker);
+        if (v->scope.reason == MODEL_REASON_NONE || v->scope.reason == damage_reason(r)) {
+            table_add(
+                &v->table,
+                (struct row){{name->text, r->first_offset}, r, damage_cursor_dir(v->model, &at)});
+        }
+    }
+}
+
+/* An empty table must not pass for an intact cluster if some brokers have not been heard. */
+static bool head(const struct view *v, int index, struct cell *line)
+{
+    char unknown[TEXT_MAX] = "";
+    char text[TEXT_MAX] = "";
+    if (index > 0 || v->model == NULL) {
+        return false;
+    }
+    for (int i = 0; i < v->model->broker_count; i++) {
+        const struct model_broker *b = &v->model->brokers[i];
+        if (!b->alive || !damage_is_reported_by(b)) {
+            text_add(unknown, "%s%d", unknown[0] == '\0' ? "" : ", ", (int)b->id);
+        }
+    }
+    if (damage_count_unlisted(v->model) > 0) {
+        text_add(text, "%lld more ranges are not listed. ",
+                 (long long)damage_count_unlisted(v->model));
+    }
+    if (unknown[0] != '\0') {
+        text_add(text, "No report from broker %s. Only a running barnabasd reports damage.",
+                 unknown);
+    }
+    cell_text(line, text);
+    line->style = STYLE_WARNING;
+    return text[0] != '\0';
+}
+
+static bool is_unrepairable(const struct row *row)
+{
+    return damage_reason(range_of(row)) == MODEL_REASON_UNREPAIRABLE;
+}
+
+const struct view_ops view_damage = {
+    .name = "damage",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
+    .rows_from = MODEL_LOG_DIRS,
+    .load = load,
+    .head = head,
+    .has_problem = is_unrepairable,
+};
