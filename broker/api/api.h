@@ -2,7 +2,7 @@
  * modules through struct api_context, and responds with request_respond().
  *
  * A handler either responds before it returns or delays the request: it sets `cancel` and responds
- * from a later callback. The server sends each connection's responses in request order. If the
+ * from a later callback. A connection's requests start in order (enum api_order). If the
  * connection closes first, the server calls `cancel` and frees the request; the handler must then
  * stop waiting and must not respond. */
 #ifndef BROKER_API_API_H
@@ -96,11 +96,11 @@ struct api_context {
     void (*auto_create)(void *ctx, const char *topic, const char *requester);
     /* A finished request is handed back to the network layer, which frees it, through one of these
      * two callbacks. send_response sends the encoded response, if there is one. drop_connection
-     * logs the reason `why` and closes the client's connection. */
+     * logs the reason `why`, and closes the client's connection after the earlier responses. */
     void (*send_response)(void *ctx, struct request *request);
     void (*drop_connection)(void *ctx, struct request *request, const char *why);
     /* Pauses (if `held` is true) or resumes the reading of further requests from this request's
-     * connection. */
+     * connection. An API_PIPELINED handler holds the connection until its changes are applied. */
     void (*hold_connection)(void *ctx, struct request *request, bool held);
     /* Sets whether a network thread may validate the connection's later batches before they are
      * authorized. */
@@ -154,7 +154,7 @@ struct request {
      * asynchronously must set this. */
     void (*cancel)(struct request *request);
     int64_t dispatched_us; /* On the clock of env_stopwatch_us(). */
-    int64_t arrived_ms;
+    int64_t arrived_ms;    /* When the earlier requests of the connection let this one start. */
     int64_t throttled_until_ms;   /* 0 unless the client has exceeded a quota. */
     const char *quota_client_id;  /* The client id as a C string, once a quota has needed it. */
     void *conn;                   /* The connection; private to the server. */
@@ -166,6 +166,7 @@ struct request {
     int16_t encode_version;
     bool unsupported_version; /* This is an ApiVersions request of an unknown version (KIP-511). */
     bool close_after_response;
+    bool ends_connection; /* The connection closes in place of a response; private to the server. */
     bool completed;
 };
 
@@ -204,9 +205,24 @@ struct api_range {
 /* A broker forwards an API_FORWARDED request to the active controller in an Envelope (KIP-590). */
 enum { API_IN_ENVELOPE = 4, API_FORWARDED = API_BROKER | API_CONTROLLER | API_IN_ENVELOPE };
 
+/* When a request may start while earlier requests of its connection are unfinished. Kafka handles
+ * a connection's requests one at a time, and clients rely on a request seeing everything that the
+ * responses before it report. Source: Kafka's SocketServer. */
+enum api_order {
+    /* The request waits until all earlier requests have finished. */
+    API_SERIAL,
+    /* The request does not wait for earlier requests of the same API, so that they share a sync.
+     * The handler must apply its changes in order, and then wait only for them to be committed. */
+    API_PIPELINED,
+    /* The request never waits. This is for APIs that only nodes send: their modules share a
+     * connection, and a heartbeat or a vote must not wait for an unrelated commit. */
+    API_INDEPENDENT
+};
+
 struct api_row {
     int16_t key;
     int listeners; /* The api_listener kinds that serve this API, as a mask, or API_FORWARDED. */
+    enum api_order order;
     void (*handle)(struct request *request);
     struct access_check access[ACCESS_CHECKS_MAX];
 };

@@ -2,6 +2,7 @@
  *
  * Happy path: each partition's batch is validated and appended, in request order. The response is
  * sent when every append is complete (acks=1: written locally; acks=all: below the high watermark).
+ * An acks=0 request has no response, but waits like acks=1, so that later requests see its records.
  *
  * A batch that a network thread has summarized needs only a comparison with the topic's config.
  * Others are validated on the event loop up to a small budget per request, and on a worker after
@@ -102,6 +103,16 @@ static bool failed_on_isolated_leader(const struct produce *produce)
     return false;
 }
 
+static int16_t first_error(const struct produce *produce)
+{
+    for (int32_t i = 0; i < produce->part_count; i++) {
+        if (produce->parts[i].out->error_code != KAFKA_NONE) {
+            return produce->parts[i].out->error_code;
+        }
+    }
+    return KAFKA_NONE;
+}
+
 static void finish(struct produce *produce)
 {
     struct request *request = produce->request;
@@ -115,14 +126,12 @@ static void finish(struct produce *produce)
         request_respond(request, produce->response);
         return;
     }
-    for (int32_t i = 0; i < produce->part_count; i++) {
-        if (produce->parts[i].out->error_code != KAFKA_NONE) {
-            char why[120];
-            snprintf(why, sizeof why, "produce with acks=0 failed: %s",
-                     kafka_error_name(produce->parts[i].out->error_code));
-            request_close_connection(request, why);
-            return;
-        }
+    if (first_error(produce) != KAFKA_NONE) {
+        char why[120];
+        snprintf(why, sizeof why, "produce with acks=0 failed: %s",
+                 kafka_error_name(first_error(produce)));
+        request_close_connection(request, why);
+        return;
     }
     request_finish(request);
 }
@@ -158,8 +167,14 @@ static void on_appended(struct replica_append *append)
 {
     struct produce_part *part = append->ctx;
     struct produce *produce = part->produce;
+    const struct produce_request *body = produce->request->body;
     ASSERT(part->waiting);
     part->waiting = false;
+    if (body->acks == 0) {
+        /* Kafka would have finished the request by now. Closing the connection would discard the
+         * producer's unread batches, so the error is left for its next batch to encounter. */
+        append->error = KAFKA_NONE;
+    }
     fill_result(part);
     if (--produce->waiting == 0 && produce->next_part == produce->part_count) {
         finish(produce);
@@ -307,6 +322,7 @@ static void append_validated(struct produce_part *part, struct replica *replica,
     struct produce *produce = part->produce;
     const struct produce_request *body = produce->request->body;
     struct buf *rewritten = result->rewritten;
+    int16_t acks = body->acks == 0 ? 1 : body->acks;
     if (result->error != KAFKA_NONE) {
         part->append.error = result->error;
         part->append.message = result->message;
@@ -314,10 +330,10 @@ static void append_validated(struct produce_part *part, struct replica *replica,
     } else if (rewritten != NULL) {
         produce->expansion_bytes += (int64_t)rewritten->size - part->in->records.size;
         part->waiting =
-            !replica_append(replica, rewritten, 0, rewritten->size, body->acks, &part->append);
+            !replica_append(replica, rewritten, 0, rewritten->size, acks, &part->append);
     } else {
         part->waiting = !replica_append(replica, produce->request->frame, frame_offset(part),
-                                        (size_t)part->in->records.size, body->acks, &part->append);
+                                        (size_t)part->in->records.size, acks, &part->append);
     }
 }
 
@@ -453,9 +469,12 @@ static void process_parts(struct produce *produce, size_t budget)
             return;
         }
     }
+    if (body->acks == 0 && first_error(produce) != KAFKA_NONE) {
+        cancel_appends(produce, KAFKA_NONE); /* No later request may start. */
+    }
     if (produce->waiting == 0) {
         finish(produce);
-    } else {
+    } else if (body->acks != 0) {
         env_timer_after(env, &produce->timeout, body->timeout_ms > 0 ? body->timeout_ms : 0);
     }
 }

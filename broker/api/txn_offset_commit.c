@@ -22,7 +22,6 @@ static void on_verified(struct txn_verification *verification)
         CONTAINER_OF(verification, struct txn_offset_commit, verification);
     struct request *request = commit->request;
     int16_t error = commit->partition.error;
-    request->api->hold_connection(request->api->ctx, request, false);
     submit(request, error == KAFKA_NOT_LEADER_OR_FOLLOWER || error == KAFKA_KAFKA_STORAGE_ERROR
                         ? KAFKA_NOT_COORDINATOR
                         : error);
@@ -80,8 +79,5 @@ void api_txn_offset_commit(struct request *request)
     request->cancel = on_cancel;
     if (txn_verify(api->transactions, &commit->verification)) {
         on_verified(&commit->verification);
-    } else {
-        api->hold_connection(api->ctx, request,
-                             true); /* Later commits must not overtake this one. */
     }
 }

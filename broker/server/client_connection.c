@@ -1,12 +1,13 @@
 /* Client connections: decodes requests, dispatches them and sends the responses in order.
  *
- * Happy path: read a frame -> decode the header -> look up the API -> decode the body -> run the
- * handler -> send the response once all earlier responses on the connection have been sent.
+ * Happy path: read a frame -> wait for its turn (enum api_order) -> decode the header -> look up
+ * the API -> decode the body -> run the handler -> send the response once all earlier responses on
+ * the connection have been sent.
  *
  * Failure modes: a malformed frame or an unsupported API or version is logged and closes the
  * connection. Only ApiVersions responds to an unknown version (KIP-511). Reading pauses while a
- * connection has CONN_REQUESTS_MAX pending requests, CONN_INPUT_MAX bytes of them, or more than
- * CONN_OUTPUT_MAX bytes of unsent responses. */
+ * request waits for its turn, or while a connection has CONN_REQUESTS_MAX pending requests,
+ * CONN_INPUT_MAX bytes of them, or more than CONN_OUTPUT_MAX bytes of unsent responses. */
 #include <string.h>
 
 #include "broker/api/frame_inspectors.h"
@@ -16,7 +17,15 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { CONN_REQUESTS_MAX = 64, CONN_INPUT_MAX = 128 << 20, CONN_OUTPUT_MAX = 16 << 20 };
+enum {
+    /* This many requests of an acks=0 producer, which has no limit of its own, can share a sync. */
+    CONN_REQUESTS_MAX = 1024,
+    CONN_INPUT_MAX = 128 << 20,
+    CONN_OUTPUT_MAX = 16 << 20,
+    /* The most output that is still sent after a request has ended the connection. A closed
+     * connection's memory counts towards no limit. */
+    CONN_FINAL_OUTPUT_MAX = 64 << 10
+};
 
 static void conn_free(struct conn *conn);
 
@@ -43,7 +52,7 @@ static void drop_request(struct request *request)
 }
 
 /* Cancels and frees all pending requests. If the connection closes while a handler is running, that
- * handler's request is left for on_frame() to free. */
+ * handler's request is left for decode_and_dispatch() to free. */
 static void drop_requests(struct conn *conn)
 {
     struct list *node;
@@ -51,10 +60,14 @@ static void drop_requests(struct conn *conn)
         struct request *request = CONTAINER_OF(node, struct request, node);
         if (request == conn->handling && !request->completed) {
             conn->orphaned = request;
+        } else if (request == conn->deferred) {
+            request_free(request);
         } else {
             drop_request(request);
         }
     }
+    conn->deferred = NULL;
+    env_post_cancel(conn->broker->env, &conn->start_deferred);
     conn->request_count = 0;
     conn->request_bytes = 0;
     conn->response_bytes = 0;
@@ -81,8 +94,27 @@ static void mark_used(struct conn *conn)
     list_push(&conn->broker->conns, &conn->node);
 }
 
+/* Returns true if the earlier requests of the connection let its latest request start. */
+static bool may_start(const struct conn *conn, const struct request *request)
+{
+    if (request->node.prev == &conn->requests) {
+        return true;
+    }
+    const struct request *previous = CONTAINER_OF(request->node.prev, struct request, node);
+    const struct api_row *row = api_row_of(request->header.api_key);
+    if (row == NULL || conn->closing) {
+        return false;
+    }
+    /* The previous request passed this test too, so it stands for all of the earlier ones. */
+    return row->order == API_INDEPENDENT || (row->order == API_PIPELINED && previous->row == row);
+}
+
 static void update_pause(struct conn *conn)
 {
+    if (conn->deferred != NULL && may_start(conn, conn->deferred) &&
+        !env_timer_armed(&conn->throttle)) {
+        env_post(conn->broker->env, &conn->start_deferred);
+    }
     /* Pause client connections until the broker is ready to serve. Controller listeners are exempt,
      * because startup depends on their Raft traffic. */
     bool early = !conn->broker->serving && conn->listener->kind == API_BROKER;
@@ -92,7 +124,7 @@ static void update_pause(struct conn *conn)
                  env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX;
     /* A request with reserved memory is read to its end, so that it does not block others. */
     pause = (pause && !request_memory_is_reserved(conn)) || request_memory_is_waiting(conn) ||
-            authentication_is_paused(conn);
+            authentication_is_paused(conn) || conn->deferred != NULL || conn->closing;
     if (pause != conn->paused) {
         conn->paused = pause;
         env_conn_pause(conn->broker->env, conn->id, pause);
@@ -139,7 +171,14 @@ static void flush_responses(struct conn *conn)
             mark_used(conn);
         }
         bool close_after_response = request->close_after_response;
+        bool ends_connection = request->ends_connection;
         request_free(request);
+        if (ends_connection) {
+            size_t queued = env_conn_queued(conn->broker->env, conn->id);
+            conn_close(conn, LOGGER_DEBUG, "a request failed",
+                       queued > 0 && queued <= CONN_FINAL_OUTPUT_MAX);
+            return;
+        }
         if (close_after_response && authentication_has_failed(conn)) {
             conn_close(conn, LOGGER_DEBUG, "authentication failed", true);
             return;
@@ -155,6 +194,16 @@ static void flush_responses(struct conn *conn)
     }
     request_memory_release_finished(conn);
     update_pause(conn);
+}
+
+static void close_after_earlier_responses(struct conn *conn, struct request *request)
+{
+    ASSERT(request->completed);
+    request->ends_connection = true;
+    conn->closing = true;
+    if (!conn->closed) {
+        flush_responses(conn);
+    }
 }
 
 void node_send_response(void *ctx, struct request *request)
@@ -220,7 +269,7 @@ void node_drop_connection(void *ctx, struct request *request, const char *why)
         logger_warn(env_logger(broker->env), "connection from %s:%u closed: %s",
                     request->context.peer.host, request->context.peer.port, why);
     }
-    conn_close(request->conn, LOGGER_DEBUG, why, false);
+    close_after_earlier_responses(request->conn, request);
 }
 
 static struct request *request_new(struct conn *conn, struct buf *frame)
@@ -228,12 +277,13 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
     /* Unlike calloc, malloc uses the thread's cache and takes no lock. */
     struct request *request = mem_alloc(sizeof *request);
     *request = (struct request){.api = &conn->broker->api};
-    request->context = (struct request_context){.principal = principal_ref(conn->principal),
-                                                .listener = conn->listener->kind,
+    request->context = (struct request_context){.listener = conn->listener->kind,
                                                 .listener_name = conn->listener->name,
                                                 .peer = conn->peer};
     request->frame = frame;
-    request->arrived_ms = env_now_ms(conn->broker->env);
+    /* The API decides when the request starts, and therefore when the rest is decoded. */
+    request->header.api_key =
+        frame->size >= sizeof(int16_t) ? (int16_t)(frame->data[0] << 8 | frame->data[1]) : -1;
     request->conn = conn;
     list_init(&request->node);
     return request;
@@ -281,48 +331,79 @@ static void track_heartbeat(struct conn *conn, const struct request *request)
     }
 }
 
+/* Accounts for the memory of the connection's latest request, which has not finished. */
+static void account_for_delay(struct conn *conn)
+{
+    request_memory_on_delay(conn);
+    client_backlog_add(conn, CONTAINER_OF(conn->requests.prev, struct request, node));
+}
+
+static void decode_and_dispatch(struct conn *conn, struct request *request)
+{
+    struct err_text why;
+    request->context.principal = principal_ref(conn->principal);
+    request->arrived_ms = env_now_ms(conn->broker->env);
+    if (!decode_request(conn, request, &why)) {
+        log_closed(conn, authentication_has_failed(conn) ? LOGGER_DEBUG : LOGGER_WARN, why.text);
+        request->completed = true;
+        close_after_earlier_responses(conn, request);
+        return;
+    }
+    conn->handling = request;
+    track_heartbeat(conn, request);
+    request_dispatch(request);
+    conn->handling = NULL;
+    if (conn->orphaned != NULL) {
+        drop_request(conn->orphaned);
+        conn->orphaned = NULL;
+    }
+}
+
+/* Starts the connection's latest request, or defers it. This may free the connection. */
+static void start_request(struct conn *conn, struct request *request)
+{
+    ASSERT(conn->deferred == NULL && conn->requests.prev == &request->node);
+    conn->depth++;
+    if (may_start(conn, request)) {
+        decode_and_dispatch(conn, request);
+    } else {
+        conn->deferred = request;
+    }
+    if (!list_empty(&conn->requests)) {
+        account_for_delay(conn);
+    }
+    client_backlog_enforce(conn->broker);
+    conn->depth--;
+    if (!conn->closed) {
+        update_pause(conn);
+    } else if (conn->depth == 0) {
+        conn_free(conn);
+    }
+}
+
+static void on_start_deferred(struct env_post *post)
+{
+    struct conn *conn = CONTAINER_OF(post, struct conn, start_deferred);
+    struct request *request = conn->deferred;
+    conn->deferred = NULL;
+    start_request(conn, request);
+}
+
 static void on_frame(void *ctx, env_conn id, struct buf *frame)
 {
     struct conn *conn = ctx;
     ASSERT(env_conn_equal(conn->id, id));
     struct request *request = request_new(conn, frame);
-    struct err_text why;
     request_memory_on_frame(conn, frame);
     if (!conn->thread_is_chosen && !authentication_is_incomplete(conn)) {
         conn->thread_is_chosen = true;
         network_offload_accepted(conn->listener, id);
     }
-    conn->depth++;
     mark_used(conn);
-    if (!decode_request(conn, request, &why)) {
-        request_free(request);
-        conn_close(conn, LOGGER_WARN, why.text, false);
-    } else {
-        list_push(&conn->requests, &request->node);
-        conn->request_count++;
-        conn->request_bytes += frame->size;
-        conn->handling = request;
-        track_heartbeat(conn, request);
-        request_dispatch(request);
-        conn->handling = NULL;
-        if (conn->orphaned != NULL) {
-            drop_request(conn->orphaned);
-            conn->orphaned = NULL;
-        }
-        if (!list_empty(&conn->requests)) {
-            request_memory_on_delay(conn);
-            client_backlog_add(conn, CONTAINER_OF(conn->requests.prev, struct request, node));
-        }
-        client_backlog_enforce(conn->broker);
-    }
-    conn->depth--;
-    if (conn->closed) {
-        if (conn->depth == 0) {
-            conn_free(conn);
-        }
-        return;
-    }
-    update_pause(conn);
+    list_push(&conn->requests, &request->node);
+    conn->request_count++;
+    conn->request_bytes += frame->size;
+    start_request(conn, request);
 }
 
 static bool on_partial_frame(void *ctx, env_conn id, const struct env_partial_frame *progress)
@@ -405,6 +486,7 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     conn->principal = principal_new_anonymous();
     conn->heartbeat_broker_id = -1;
     list_init(&conn->requests);
+    env_post_init(&conn->start_deferred, on_start_deferred);
     request_memory_attach(conn);
     connection_limits_count(listener, peer, 1);
     list_init(&conn->node);

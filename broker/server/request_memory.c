@@ -308,10 +308,10 @@ void request_memory_on_delay(struct conn *conn)
 {
     struct conn_memory *state = &conn->memory;
     ASSERT(state->charge_count > 0);
-    if (authentication_is_incomplete(conn) || waits_only_for_appends(conn)) {
+    struct memory_charge *charge = CONTAINER_OF(state->charges.prev, struct memory_charge, node);
+    if (charge->is_delayed || authentication_is_incomplete(conn) || waits_only_for_appends(conn)) {
         return;
     }
-    struct memory_charge *charge = CONTAINER_OF(state->charges.prev, struct memory_charge, node);
     charge->is_delayed = true;
     charge->blocked = NULL;
     state->overdraft = NULL;

@@ -53,7 +53,8 @@ void request_memory_detach(struct conn *conn);
 void request_memory_on_partial_frame(struct conn *conn, const struct env_partial_frame *progress);
 /* Charges a complete request until the last other reference to `frame` has been released. */
 void request_memory_on_frame(struct conn *conn, struct buf *frame);
-/* Call this if the latest request is still pending after its handler has returned. */
+/* Call this if the latest request must wait for its turn, or is still pending after its handler has
+ * returned. */
 void request_memory_on_delay(struct conn *conn);
 /* Releases the memory of requests that conn->request_count no longer includes. */
 void request_memory_release_finished(struct conn *conn);

@@ -71,13 +71,17 @@ struct conn {
     size_t request_bytes;     /* Total frame size of the pending requests. */
     size_t response_bytes;    /* Total size of the responses queued behind an unfinished request. */
     struct request *handling; /* The request whose handler is currently running. */
+    /* The last of `requests` if it waits for its turn, or NULL. It has not been decoded yet. */
+    struct request *deferred;
+    struct env_post start_deferred;
     /* The request whose handler was running when the connection closed. It is freed after the
      * handler returns. */
     struct request *orphaned;
     /* The id of the broker that sends heartbeats on this connection, or -1. */
     int32_t heartbeat_broker_id;
     int64_t heartbeat_epoch;
-    /* The nesting depth of on_frame(). The connection must not be freed while this is positive. */
+    /* The nesting depth of start_request(). The connection must not be freed while this is
+     * positive. */
     int depth;
     struct env_timer throttle; /* Armed while a quota keeps the connection paused. */
     int64_t throttled_until_ms;
@@ -85,6 +89,7 @@ struct conn {
     bool in_tls_handshake;
     bool thread_is_chosen; /* num.network.threads has been applied to the connection. */
     bool paused;
+    bool closing; /* One of `requests` has ends_connection set. */
     bool closed;
 };
 

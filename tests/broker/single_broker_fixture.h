@@ -82,7 +82,6 @@ void test_fetch_limit_overrides_min_bytes(void **state);
 void test_fetch_with_unknown_topic(void **state);
 void test_fetch_errors(void **state);
 void test_fetch_slow_read(void **state);
-void test_queued_response_limit(void **state);
 void test_oversized_array(void **state);
 void test_idle_connections(void **state);
 void test_disconnect_with_delayed_requests(void **state);

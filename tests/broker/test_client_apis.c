@@ -1,5 +1,5 @@
-/* Tests the client APIs of a single broker over the wire protocol, including response ordering and
- * backpressure. main() also runs the cases in the other test_client_apis files. */
+/* Tests the client APIs of a single broker over the wire protocol. main() also runs the cases in
+ * the other test_client_apis files. */
 #include "tests/broker/single_broker_fixture.h"
 
 /* Sends every version of every API twice: once empty and once with sample content. */
@@ -33,51 +33,6 @@ static void test_every_version(void **state)
             }
         }
     }
-    raw_conn_free(c);
-    one_broker_free(b);
-}
-
-/* Responses are sent in request order, even if a later request completes first. */
-static void test_response_order(void **state)
-{
-    (void)state;
-    struct one_broker *b = one_broker_new(2, NULL);
-    struct raw_conn *c = raw_conn_new(b);
-    struct arena arena = {0};
-    int32_t delayed = raw_conn_send(c, WIRE_FETCH, 12, new_fetch_request(&arena, 0, 3000, 1));
-    int32_t quick = raw_conn_send(c, WIRE_API_VERSIONS, 3, request_new(WIRE_API_VERSIONS, &arena));
-    one_broker_run(b, 1000);
-    assert_int_equal(c->received, 0);
-    raw_conn_receive(c, WIRE_FETCH, 12, delayed, &arena);
-    raw_conn_receive(c, WIRE_API_VERSIONS, 3, quick, &arena);
-    arena_free(&arena);
-    raw_conn_free(c);
-    one_broker_free(b);
-}
-
-/* The broker stops reading from a connection that has 64 requests in flight. */
-static void test_in_flight_limit(void **state)
-{
-    (void)state;
-    struct one_broker *b = one_broker_new(3, NULL);
-    struct raw_conn *c = raw_conn_new(b);
-    struct arena arena = {0};
-    int32_t first = raw_conn_send(c, WIRE_FETCH, 12, new_fetch_request(&arena, 0, 2000, 1));
-    for (int i = 1; i < 64; i++) {
-        raw_conn_send(c, WIRE_API_VERSIONS, 3, request_new(WIRE_API_VERSIONS, &arena));
-    }
-    /* The 65th request would append a record if the broker read it. */
-    int32_t last = raw_conn_send(c, WIRE_PRODUCE, 9, new_produce_request(&arena, 1, 5));
-    one_broker_run(b, 1000);
-    /* The fetch is still waiting, which shows that the broker has not read the Produce request. */
-    assert_int_equal(c->received, 0);
-    struct fetch_response *r = raw_conn_receive(c, WIRE_FETCH, 12, first, &arena);
-    assert_int_equal(r->responses.items[0].partitions.items[0].high_watermark, 0);
-    for (int i = 1; i < 64; i++) {
-        raw_conn_receive(c, WIRE_API_VERSIONS, 3, first + i, &arena);
-    }
-    raw_conn_receive(c, WIRE_PRODUCE, 9, last, &arena);
-    arena_free(&arena);
     raw_conn_free(c);
     one_broker_free(b);
 }
@@ -333,8 +288,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_version),
-        cmocka_unit_test(test_response_order),
-        cmocka_unit_test(test_in_flight_limit),
         cmocka_unit_test(test_metadata),
         cmocka_unit_test(test_auto_create),
         cmocka_unit_test(test_describe_configs),
@@ -348,7 +301,6 @@ int main(void)
         cmocka_unit_test(test_fetch_with_unknown_topic),
         cmocka_unit_test(test_fetch_errors),
         cmocka_unit_test(test_fetch_slow_read),
-        cmocka_unit_test(test_queued_response_limit),
         cmocka_unit_test(test_oversized_array),
         cmocka_unit_test(test_idle_connections),
         cmocka_unit_test(test_disconnect_with_delayed_requests),

@@ -350,35 +350,6 @@ static struct list_offsets_request *build_list_offsets(struct arena *arena, int6
     return r;
 }
 
-/* Responses are sent in order, so they pile up in memory behind a delayed fetch. The broker must
- * stop reading from the connection when their total size reaches a limit. */
-void test_queued_response_limit(void **state)
-{
-    (void)state;
-    enum { MANY = 50, SIZE = 1000000 };
-    struct one_broker *b = one_broker_new(29, NULL);
-    struct arena arena = {0};
-    struct raw_conn *c = raw_conn_new(b);
-    int32_t ids[MANY];
-    produce(c, SIZE, 0);
-    int32_t delayed = raw_conn_send(c, WIRE_FETCH, 12, new_fetch_request(&arena, 1, 5000, 1));
-    for (int i = 0; i < MANY; i++) {
-        ids[i] = raw_conn_send(c, WIRE_FETCH, 12, new_fetch_request(&arena, 0, 0, 1));
-    }
-    one_broker_run(b, 1000);
-    const struct conn *conn = CONTAINER_OF(b->broker->conns.next, struct conn, node);
-    assert_in_range(conn->request_count, 10, 20);
-    raw_conn_receive(c, WIRE_FETCH, 12, delayed, &arena);
-    for (int i = 0; i < MANY; i++) {
-        const struct fetch_response *r = raw_conn_receive(c, WIRE_FETCH, 12, ids[i], &arena);
-        assert_true(first_partition(r)->records.size > SIZE);
-    }
-    assert_int_equal(conn->response_bytes, 0);
-    arena_free(&arena);
-    raw_conn_free(c);
-    one_broker_free(b);
-}
-
 /* A request with millions of array elements closes the connection instead of exhausting memory. */
 void test_oversized_array(void **state)
 {

@@ -218,8 +218,8 @@ static void test_session_errors(void **state)
     fixture_free(s);
 }
 
-/* A consumer closes its session while a fetch is delayed. Both requests complete immediately and
- * without an error. */
+/* A consumer closes its session, on another connection, while a fetch is delayed. Both requests
+ * complete immediately and without an error. */
 static void test_close_with_delayed_fetch(void **state)
 {
     (void)state;
@@ -230,12 +230,16 @@ static void test_close_with_delayed_fetch(void **state)
     f->session_epoch = 1;
     int32_t delayed = raw_conn_send(s->conn, WIRE_FETCH, 13, f);
     f->session_epoch = -1;
-    int32_t last = raw_conn_send(s->conn, WIRE_FETCH, 13, f);
     one_broker_run(s->server, 100);
-    assert_int_equal(s->conn->received, s->conn->consumed + 2);
+    struct raw_conn *other = raw_conn_new(s->server);
+    int32_t last = raw_conn_send(other, WIRE_FETCH, 13, f);
+    one_broker_run(s->server, 100);
+    assert_int_equal(s->conn->received, s->conn->consumed + 1);
+    assert_int_equal(other->received, 1);
     const struct fetch_response *r = raw_conn_receive(s->conn, WIRE_FETCH, 13, delayed, &s->arena);
     assert_int_equal(r->error_code, KAFKA_NONE);
-    r = raw_conn_receive(s->conn, WIRE_FETCH, 13, last, &s->arena);
+    r = raw_conn_receive(other, WIRE_FETCH, 13, last, &s->arena);
+    raw_conn_free(other);
     assert_int_equal(r->error_code, KAFKA_NONE);
     assert_int_equal(r->session_id, 0);
     fixture_free(s);

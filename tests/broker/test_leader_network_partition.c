@@ -315,8 +315,8 @@ static int32_t send_session_fetch(struct fixture *s, int32_t id, int32_t epoch)
  * connection.
  *
  * A leader that is partitioned from the cluster disconnects a client after sending it Metadata. The
- * test queues a Metadata response behind a delayed Fetch, and then sends a second Fetch, which
- * releases both. */
+ * test queues a Metadata request behind a delayed Fetch, which a Fetch on another connection then
+ * ends. */
 static void test_connection_closes_inside_handler(void **state)
 {
     (void)state;
@@ -338,7 +338,11 @@ static void test_connection_closes_inside_handler(void **state)
     int32_t metadata_id = raw_conn_send(s->conn, WIRE_METADATA, 9, request);
     brokers_run(s->cluster, 50);
     assert_int_equal(s->conn->received, s->conn->consumed);
+    s->conn = raw_conn_new(brokers_get(s->cluster, s->leader));
     send_session_fetch(s, begun->session_id, 2);
+    brokers_run(s->cluster, 50);
+    raw_conn_free(s->conn);
+    s->conn = first;
     const struct fetch_response *ended =
         raw_conn_receive(s->conn, WIRE_FETCH, 12, delayed, &s->arena);
     assert_int_equal(ended->error_code, KAFKA_INVALID_FETCH_SESSION_EPOCH);

@@ -61,19 +61,19 @@ class ClientIsolation(unittest.TestCase):
             self.produce(conn)
             send(waiting, 1, 7, fetch_body('idle', 1, wait_ms=600000))
             send(waiting, 0, 3, pack('>hhii', -1, 1, 1000, 1) + text('t') + pack('>iii', 1, 1, len(batch)) + batch)
-            wait_for('the second batch', lambda: conn.fetch('t', 1, 1, 1))
-            self.produce(conn)
+            for _ in range(3):
+                self.produce(conn)
             self.assertEqual(broker.stop(), 0, broker.log())
 
     def test_the_largest_backlogs_are_disconnected(self):
         names = pack('>i', 30) + b''.join(text('%30000d' % i) for i in range(30)) + b'\0'  # The response repeats them.
-        for request in ((1, 7, fetch_body('idle', 2000, wait_ms=600000)), (3, 4, names)):
+        for count, *request in ((1, 1, 7, fetch_body('idle', 28000, wait_ms=600000)), (14, 3, 4, names)):
             broker, conn = self.start_with_topic()
             for _ in range(5):
                 slow = self.enterContext(Conn(broker.address))
                 slow.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
                 with contextlib.suppress(ConnectionError):
-                    for _ in range(14):
+                    for _ in range(count):
                         send(slow, *request)
             broker.wait_log('unread responses of User:ANONYMOUS')
             self.produce(conn)

@@ -64,6 +64,10 @@ class Connection:
         except ConnectionError:
             pass  # Ignore the error here; the following receive() reports the closed connection.
 
+    @property
+    def last_sent(self):
+        return self.api, self.version, self.correlation_id
+
     def is_readable(self):
         return bool(select.select([self.socket], [], [], 0)[0])
 
@@ -76,10 +80,13 @@ class Connection:
             data += part
         return data
 
-    def receive(self):
-        """Returns the response to the last request, or {'Failure': reason}, after which the connection is unusable."""
+    def receive(self, sent=None):
+        """Returns the response to the last request, or {'Failure': reason}, after which the connection is unusable.
+        For an earlier request, pass the value that `last_sent` had.
+        """
+        api, version, correlation_id = sent or self.last_sent
         try:
-            return self.api.decode_response(self.version, self.correlation_id, self._read(int.from_bytes(self._read(4), 'big')))
+            return api.decode_response(version, correlation_id, self._read(int.from_bytes(self._read(4), 'big')))
         except ConnectionError:
             return {'Failure': 'disconnected'}
         except TimeoutError:

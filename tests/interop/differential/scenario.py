@@ -59,6 +59,7 @@ class Exchange:
     def __init__(self, origin, api, version, body, case, is_probe):
         self.origin, self.api, self.version, self.body, self.case, self.is_probe = origin, api, version, body, case, is_probe
         self.connections, self.responses = [], []
+        self.sent = [None, None]  # Each connection's `last_sent`, if a later request shares the connections.
 
 
 class Scenario(random.Random):
@@ -134,6 +135,18 @@ class Scenario(random.Random):
             connection.send('ListConfigResources', 0, {})
         self._finish(exchange)
 
+    def send_pipelined(self, first, second, meanwhile=lambda: None):
+        """Sends two requests, each an (API, version, body), on one connection. Calls meanwhile(), and then compares
+        the responses. The first request may be a Produce with acks=0.
+        """
+        earlier = self._start(*first)
+        earlier.sent = [connection.last_sent for connection in earlier.connections]
+        later = self._start(*second, connections=earlier.connections)
+        meanwhile()
+        if earlier.body.get('Acks') != 0:
+            self._finish(earlier)
+        self._finish(later)
+
     def await_metadata(self):
         for node in self.nodes:
             node.await_metadata()
@@ -151,20 +164,21 @@ class Scenario(random.Random):
             self.delayed.remove((exchange, callback))
             callback(self._finish(exchange))
 
-    def _start(self, api, version, body, case=None, client_id='differential', is_probe=False):
+    def _start(self, api, version, body, case=None, client_id='differential', is_probe=False, connections=(None, None)):
         exchange = Exchange('%s  # step %d' % (self.name, self.step), api, version, body, case, is_probe)
-        for node, aliases in zip(self.nodes, self.aliases):
-            exchange.connections.append(node.take_connection())
+        for node, aliases, connection in zip(self.nodes, self.aliases, connections):
+            exchange.connections.append(connection or node.take_connection())
             exchange.connections[-1].send(api, version, aliases.resolve(body), client_id)
         return exchange
 
     def _finish(self, exchange):
-        for node, aliases, connection in zip(self.nodes, self.aliases, exchange.connections):
-            response = connection.receive()
+        for node, aliases, connection, sent in zip(self.nodes, self.aliases, exchange.connections, exchange.sent):
+            response = connection.receive(sent)
             if 'Failure' in response:
                 connection.socket.close()
             else:
-                node.idle.append(connection)
+                if not sent:
+                    node.idle.append(connection)
                 if exchange.api == 'ListGroups':  # Ignore the groups that previous scenarios left behind.
                     response['Groups'] = [group for group in response['Groups'] if group['GroupId'].startswith(self.prefix)]
                 if exchange.api == 'ListTransactions':

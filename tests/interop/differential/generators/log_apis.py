@@ -37,7 +37,24 @@ def logs(s):
     for suffix, partitions in ('a', 2), ('b', 1):
         create_topic(s, suffix, partitions, {name: s.choice(values) for name, values in options.items() if s.chance(0.3)})
     s.run_step('InitProducerId', s.pick_version('InitProducerId'))
+    if s.is_sweep or s.chance(0.2):
+        pipeline_requests(s)
     return s.state
+
+
+def pipeline_requests(s):
+    """A ListOffsets sees the record that ended the wait of the Fetch before it, and the record of an acks=0 Produce."""
+    def produce(acks):
+        batch = batch_codec.new_batch([dict(Timestamp=past_timestamp(s), Key=b'k', Value=b'v', Headers=[])], batch_codec.NONE)
+        return 'Produce', 9, dict(Acks=acks, TimeoutMs=TIMEOUT_MS, TopicData=[dict(Name=name, PartitionData=[dict(Records=[batch])])])
+
+    create_topic(s, 'pipelined', 1)
+    name = s.prefix + 'pipelined'
+    waiting_fetch = 'Fetch', 12, dict(MaxWaitMs=TIMEOUT_MS, MinBytes=1, Topics=[dict(Topic=name, Partitions=[dict(PartitionMaxBytes=1 << 20)])])
+    latest = 'ListOffsets', 7, dict(ReplicaId=-1, Topics=[dict(Name=name, Partitions=[dict(Timestamp=LATEST)])])
+    s.send_pipelined(waiting_fetch, latest, meanwhile=lambda: s.request(*produce(acks=1)))
+    s.send_pipelined(produce(acks=0), latest)
+    s.state.end_offsets[next(topic.id for topic in s.topics if topic.name == name), 0] = 2
 
 
 def pick_offset(s, topic, partition):
