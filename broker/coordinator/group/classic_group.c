@@ -3,12 +3,15 @@
 
 #include <string.h>
 
+#include "common/base/assert.h"
+
 static struct group_summary summarize(const struct group *base)
 {
     static const char *const names[] = {"Empty", "PreparingRebalance", "CompletingRebalance",
                                         "Stable", "Dead"};
     const struct classic_group *group = base->membership;
     bool empty = group->state == GROUP_EMPTY;
+    ASSERT(group->state != GROUP_DEAD && (!empty || group->member_count == 0));
     bool idle = empty && list_empty(&group->pending_members);
     return (struct group_summary){
         .state = names[group->state],
@@ -110,6 +113,8 @@ static void free_membership(struct group *base, int16_t error)
     LIST_FOREACH(node, &group->pending_members) {
         pending_free(CONTAINER_OF(node, struct pending_member, node));
     }
+    ASSERT(group->member_count == 0 && group->protocols == NULL);
+    ASSERT(group->members_by_id == NULL && group->members_by_instance == NULL);
     env_timer_cancel(group->shard->service->env, &group->rebalance);
     mem_free(group->protocol_type);
     mem_free(group->protocol_name);

@@ -29,8 +29,28 @@ static void set_text(char **slot, const char *text)
     *slot = copy;
 }
 
+/* Source: the valid previous states in Kafka's ClassicGroupState. */
+static bool is_valid_transition(enum group_state from, enum group_state to)
+{
+    switch (to) {
+    case GROUP_PREPARING_REBALANCE:
+        return from == GROUP_EMPTY || from == GROUP_COMPLETING_REBALANCE || from == GROUP_STABLE;
+    case GROUP_EMPTY:
+    case GROUP_COMPLETING_REBALANCE:
+        return from == GROUP_PREPARING_REBALANCE;
+    case GROUP_STABLE:
+        return from == GROUP_COMPLETING_REBALANCE;
+    default:
+        return false;
+    }
+}
+
 void group_set_state(struct classic_group *group, enum group_state state)
 {
+    ASSERT(is_valid_transition(group->state, state));
+    ASSERT(state == GROUP_PREPARING_REBALANCE ||
+           (state == GROUP_EMPTY) == (group->member_count == 0));
+    ASSERT(!group->storing_assignment && !group->delaying_first_join);
     group->state = state;
     group->state_timestamp_ms = env_wall_ms(group->shard->service->env);
 }
@@ -73,6 +93,7 @@ static void fill_members(const struct classic_group *group, struct coordinator_c
         response->members.items[i].metadata.size = chosen->metadata_size;
         i++;
     }
+    ASSERT(i == group->member_count);
 }
 
 static void fill_join(const struct member *member, struct coordinator_call *call)
@@ -80,6 +101,8 @@ static void fill_join(const struct member *member, struct coordinator_call *call
     const struct classic_group *group = member->group;
     struct join_group_response *response = call->response;
     wire_defaults(&wire_join_group_response, response);
+    ASSERT(group->state == GROUP_COMPLETING_REBALANCE || group->state == GROUP_STABLE);
+    ASSERT(group->leader_id != NULL && group->protocol_name != NULL);
     response->generation_id = group->generation;
     response->protocol_type = coordinator_call_str(call, group->protocol_type);
     response->protocol_name = coordinator_call_str(call, group->protocol_name);
@@ -224,6 +247,7 @@ static void on_metadata_stored(struct group_write *write, int16_t error)
 static void complete_join(struct classic_group *group)
 {
     struct groups *service = group->shard->service;
+    ASSERT(group->state == GROUP_PREPARING_REBALANCE);
     group->delaying_first_join = false;
     env_timer_cancel(service->env, &group->rebalance);
     remove_absent_members(group);
@@ -244,6 +268,7 @@ static void complete_join(struct classic_group *group)
         group_store_state(group, on_metadata_stored, NULL);
         return;
     }
+    ASSERT(leader != NULL && leader->joining);
     set_text(&group->leader_id, leader->id);
     set_text(&group->protocol_name, group_choose_protocol(group));
     group_set_state(group, GROUP_COMPLETING_REBALANCE);
@@ -252,6 +277,8 @@ static void complete_join(struct classic_group *group)
                 group->generation, group->member_count, group->protocol_name);
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
+        ASSERT(member->joining || member->instance_id != NULL);
+        ASSERT(member->sync == NULL);
         member->joining = false;
         member->synced = false;
         member->is_new = false;
@@ -291,6 +318,8 @@ static void on_rebalance_timer(struct env_timer *timer)
 {
     struct classic_group *group = CONTAINER_OF(timer, struct classic_group, rebalance);
     struct groups *service = group->shard->service;
+    ASSERT(!group->storing_assignment || group->state == GROUP_COMPLETING_REBALANCE);
+    ASSERT(!group->delaying_first_join || group->state == GROUP_PREPARING_REBALANCE);
     if (group->storing_assignment) {
         /* Do not expire members while the assignment is being written. */
         arm_rebalance(group, service->config.commit_timeout_ms);
@@ -370,6 +399,7 @@ static void add_member(struct classic_group *group, struct coordinator_call *cal
                        const char *member_id, const char *instance_id)
 {
     const struct join_group_request *request = call->request;
+    ASSERT(group->state != GROUP_EMPTY || group->member_count == 0);
     if (group->member_count == 0) {
         set_text(&group->protocol_type, wire_str_dup(call->arena, request->protocol_type));
     }
@@ -399,6 +429,7 @@ static void on_static_stored(struct group_write *write, int16_t error)
 static void replace_static(struct classic_group *group, struct member *member,
                            struct coordinator_call *call, const char *new_id)
 {
+    ASSERT(member->group == group && member->instance_id != NULL);
     group_respond_join(member, KAFKA_FENCED_INSTANCE_ID);
     group_respond_sync(member, KAFKA_FENCED_INSTANCE_ID);
     bool was_leader = group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0;

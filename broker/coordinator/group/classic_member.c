@@ -47,6 +47,7 @@ static void on_session_expired(struct env_timer *timer)
 {
     struct member *member = CONTAINER_OF(timer, struct member, session);
     struct classic_group *group = member->group;
+    ASSERT(group->state != GROUP_EMPTY && group->state != GROUP_DEAD);
     if ((member->join != NULL && !member->is_new) || member->sync != NULL) {
         /* Keep the member, because it cannot heartbeat while it waits for a JoinGroup or SyncGroup
          * response. */
@@ -76,6 +77,7 @@ struct member *member_add(struct classic_group *group, const char *id, const cha
     member->session.fire = on_session_expired;
     list_push(&group->members, &member->node);
     group->member_count++;
+    ASSERT(HASH_COUNT(group->members_by_id) == (unsigned)group->member_count);
     return member;
 }
 
@@ -117,6 +119,7 @@ static void count_protocols(struct member *member)
             HASH_ADD_KEYPTR(hh, group->protocols, count->name, (unsigned)strlen(name), count);
         }
         count->members++;
+        ASSERT(count->members <= group->member_count);
     }
 }
 
@@ -126,7 +129,11 @@ static void discount_protocols(const struct member *member)
     for (int32_t i = 0; i < member->protocol_count; i++) {
         const char *name = member->protocols[i].name;
         struct protocol_count *count = find_protocol_count(group, name, strlen(name));
-        if (is_first_occurrence(member, i) && --count->members == 0) {
+        if (!is_first_occurrence(member, i)) {
+            continue;
+        }
+        ASSERT(count != NULL && count->members > 0);
+        if (--count->members == 0) {
             HASH_DEL(group->protocols, count);
             mem_free(count->name);
             mem_free(count);
@@ -149,6 +156,7 @@ static void free_protocols(struct member *member)
 void member_free(struct member *member)
 {
     ASSERT(member->join == NULL && member->sync == NULL);
+    ASSERT(member->group->member_count > 0);
     list_remove(&member->node);
     member->group->member_count--;
     env_timer_cancel(member->group->shard->service->env, &member->session);
@@ -301,6 +309,7 @@ static struct protocol_count *vote_of(const struct classic_group *group,
     for (int32_t i = 0; i < member->protocol_count; i++) {
         const char *name = member->protocols[i].name;
         struct protocol_count *count = find_protocol_count(group, name, strlen(name));
+        ASSERT(count != NULL);
         if (count->members == group->member_count) {
             return count;
         }

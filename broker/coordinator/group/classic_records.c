@@ -1,5 +1,6 @@
 /* Writes and replays the GroupMetadata record of a classic group. */
 #include "broker/coordinator/group/classic_group.h"
+#include "common/base/assert.h"
 
 enum { GROUP_VALUE_VERSION = 3 };
 
@@ -43,6 +44,9 @@ static void add_group_record(const struct classic_group *group, struct coordinat
     LIST_FOREACH(node, &group->members) {
         fill_member(&value.members.items[i++], group, CONTAINER_OF(node, struct member, node));
     }
+    ASSERT(i == group->member_count);
+    /* The next coordinator would reject the record otherwise. */
+    ASSERT(i == 0 || (group->protocol_name != NULL && group->leader_id != NULL));
     classic_record_add(batch, wire_str(group->id), &value);
     mem_free(value.members.items);
 }
@@ -100,6 +104,7 @@ static void load_member(struct classic_group *group, const struct group_metadata
 static void load_group(struct classic_group *group, const struct group_metadata_value *from,
                        struct arena *arena)
 {
+    ASSERT(group->state == GROUP_EMPTY && group->member_count == 0);
     group->protocol_type =
         from->protocol_type.size > 0 ? coordinator_strdup(from->protocol_type) : NULL;
     group->protocol_name = from->protocol.size >= 0 ? coordinator_strdup(from->protocol) : NULL;

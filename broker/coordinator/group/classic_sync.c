@@ -41,6 +41,7 @@ void group_respond_sync(struct member *member, int16_t error)
         reject_sync(call, error);
         return;
     }
+    ASSERT(group->state == GROUP_STABLE && member->synced);
     struct sync_group_response *response = call->response;
     wire_defaults(&wire_sync_group_response, response);
     response->protocol_type = coordinator_call_str(call, group->protocol_type);
@@ -93,6 +94,7 @@ static void store_assignment(struct classic_group *group, const struct sync_grou
                                   request->assignments.items[i].assignment.size);
         }
     }
+    ASSERT(group->state == GROUP_COMPLETING_REBALANCE && !group->storing_assignment);
     group->storing_assignment = true;
     int32_t *generation = mem_dup(&group->generation, sizeof *generation);
     group_store_state(group, on_assignment_stored, generation);

@@ -1,5 +1,6 @@
 /* The groups of a shard, and the type of those that have no membership. */
 #include "broker/coordinator/group/group_internal.h"
+#include "common/base/assert.h"
 
 struct string_set_entry {
     UT_hash_handle hh;
@@ -91,6 +92,7 @@ struct group *group_find(struct group_shard *shard, struct wire_str id)
         HASH_FIND(hh, shard->groups, id.data, (unsigned)id.size, group);
         shard->last_found = group;
     }
+    ASSERT(group == NULL || group->shard == shard);
     return group;
 }
 
@@ -112,6 +114,7 @@ void group_set_membership(struct group *group, const struct group_type *type, vo
     if (group->type->free != NULL) {
         group->type->free(group, KAFKA_REBALANCE_IN_PROGRESS);
     }
+    ASSERT(type != &simple_group_type || membership == NULL);
     group->type = type;
     group->membership = membership;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/coordinator/runtime/coordinator.h"
+#include "common/base/assert.h"
 
 struct open_txn {
     int64_t producer_id;
@@ -27,6 +28,7 @@ struct pending_commit {
 static void *insert_at(void *array, int32_t *count, int32_t index, void *item)
 {
     void **items = array;
+    ASSERT(index >= 0 && index <= *count);
     if ((*count & (*count - 1)) == 0) {
         items = mem_realloc(items, (*count > 0 ? 2 * (size_t)*count : 1) * sizeof *items);
     }
@@ -39,6 +41,7 @@ static void *insert_at(void *array, int32_t *count, int32_t index, void *item)
 static void remove_at(void *array, int32_t *count, int32_t index)
 {
     void **items = array;
+    ASSERT(index >= 0 && index < *count);
     --*count;
     memmove(items + index, items + index + 1, (size_t)(*count - index) * sizeof *items);
 }
@@ -114,6 +117,7 @@ const struct committed_offset *offsets_after(const struct group_offsets *offsets
         return NULL;
     }
     found = offsets->topics[topic_index];
+    ASSERT(index < found->count);
     *topic = (struct wire_str){found->name, found->name_size};
     return found->partitions[index];
 }
@@ -199,6 +203,7 @@ void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *
                                       .log_offset = log_offset,
                                       .value = copy_value(value)};
     if (commit->older != NULL) {
+        ASSERT(commit->older->newer == NULL && commit->older->offset == offset);
         commit->older->newer = commit;
     }
     offset->pending = commit;
@@ -218,6 +223,8 @@ void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *
 
 static void free_commit(struct pending_commit *commit)
 {
+    ASSERT(commit->older == NULL || commit->older->newer == commit);
+    ASSERT(commit == (commit->newer != NULL ? commit->newer->older : commit->offset->pending));
     if (commit->older != NULL) {
         commit->older->newer = commit->newer;
     }
@@ -235,6 +242,7 @@ static void remove_offset(struct group_offsets *offsets, int32_t topic_index, in
         older = commit->older;
         free_commit(commit);
     }
+    ASSERT(offset->pending == NULL);
     mem_free(offset->value.metadata);
     mem_free(offset);
     remove_at(topic->partitions, &topic->count, index);
@@ -281,6 +289,7 @@ void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_i
                            commit->offset->partition);
         }
     }
+    ASSERT(committed || list_empty(&txn->commits));
     list_splice(&pending->replicating, &txn->commits);
     HASH_DEL(pending->open_txns, txn);
     mem_free(txn);
@@ -297,12 +306,14 @@ void pending_offsets_advance(struct pending_offsets *pending, int64_t high_water
             set_value(commit->offset, commit->value, commit->older);
             commit->value.metadata = NULL;
         }
+        ASSERT(commit->offset->has_value);
         free_commit(commit);
     }
 }
 
 void pending_offsets_free(struct pending_offsets *pending)
 {
+    ASSERT(list_empty(&pending->replicating));
     while (pending->open_txns != NULL) {
         pending_offsets_end_txn(pending, pending->open_txns->producer_id, false, 0);
     }

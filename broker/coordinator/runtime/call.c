@@ -54,6 +54,7 @@ void coordinator_call_done(struct coordinator_call *call)
 {
     clear_slot(call);
     call->cancel = NULL;
+    ASSERT(!call->response_ready);
     call->response_ready = true;
     complete_if_ready(call);
 }
@@ -66,6 +67,7 @@ static void on_wait_done(struct coordinator_wait *base, int16_t error)
     } else if (error != KAFKA_NONE) {
         wait->fail_part(wait->part, error);
     }
+    ASSERT(wait->call->pending_waits > 0);
     wait->call->pending_waits--;
     complete_if_ready(wait->call);
 }

@@ -50,6 +50,7 @@ static void on_timer(struct env_timer *base)
 {
     struct coordinator_timer *timer = CONTAINER_OF(base, struct coordinator_timer, timer);
     struct coordinator_shard *shard = timer->shard;
+    ASSERT(shard != NULL && shard->state == SHARD_ACTIVE);
     coordinator_timer_cancel(timer);
     if (!timer->fire(timer)) {
         coordinator_timer_after(shard, timer, TIMER_RETRY_MS);
@@ -67,6 +68,7 @@ void coordinator_timer_after(struct coordinator_shard *shard, struct coordinator
         timer->timer.fire = on_timer;
         list_push(&shard->timers, &timer->node);
     }
+    ASSERT(timer->shard == shard && timer->fire != NULL);
     env_timer_after(shard->coordinator->env, &timer->timer, delay_ms);
 }
 
@@ -82,6 +84,7 @@ void coordinator_timer_cancel(struct coordinator_timer *timer)
 static void unload_shard(struct coordinator *coordinator, struct coordinator_shard *shard,
                          int16_t error)
 {
+    ASSERT(shard->coordinator == coordinator && shard->state != SHARD_UNLOADING);
     HASH_DEL(coordinator->shards, shard);
     shard->state = SHARD_UNLOADING;
     shard_load_free(shard);
@@ -89,6 +92,7 @@ static void unload_shard(struct coordinator *coordinator, struct coordinator_sha
     while (!list_empty(&shard->timers)) {
         coordinator_timer_cancel(CONTAINER_OF(shard->timers.next, struct coordinator_timer, node));
     }
+    ASSERT(list_empty(&shard->waits) && shard->load == NULL);
     coordinator->machine->destroy(shard, error);
 }
 

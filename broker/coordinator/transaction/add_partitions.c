@@ -4,6 +4,7 @@
  * A partition is confirmed only once the record that adds it is committed. Otherwise the next
  * coordinator might not send it a marker. */
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "common/base/assert.h"
 
 enum { BROKER_VERSION = 4 };
 
@@ -39,6 +40,7 @@ static int16_t add_topics(struct transaction *txn,
     }
     struct txn_partitions all = {items, (int32_t)count};
     txn_partitions_sort(&all);
+    ASSERT(!txn_is_prepared(txn) && all.count >= txn->partitions.count);
     struct transaction_log_value state = txn->state;
     bool begins = state.transaction_status != TXN_ONGOING;
     if (begins) {

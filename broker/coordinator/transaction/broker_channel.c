@@ -1,5 +1,6 @@
 #include "broker/coordinator/transaction/broker_channel.h"
 
+#include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 
 enum { ENTRIES_PER_REQUEST_MAX = 256, REQUEST_TIMEOUT_MS = 10000 };
@@ -110,6 +111,7 @@ static void on_response(struct replica_call *call, const struct replica_call_res
 {
     struct broker_channel *channel = CONTAINER_OF(call, struct broker_channel, call);
     LIST_FOREACH(node, &channel->sent) {
+        ASSERT(entry_of(node)->in_flight);
         complete_entry(entry_of(node), result->error == ERR_NONE ? result->response : NULL,
                        result->reason);
     }
@@ -143,6 +145,7 @@ static void flush_remote(struct env_post *post)
     if (channel->call.request != NULL || list_empty(&channel->queued)) {
         return;
     }
+    ASSERT(list_empty(&channel->sent));
     int32_t count = 0;
     LIST_FOREACH(node, &channel->queued) {
         if (count < ENTRIES_PER_REQUEST_MAX && !has_same_key(&channel->sent, entry_of(node))) {
@@ -152,6 +155,7 @@ static void flush_remote(struct env_post *post)
             count++;
         }
     }
+    ASSERT(count > 0);
     channel->call.request = build_request(channel->sent.next, count, &channel->arena);
     transport->send(transport->ctx, &channel->call);
 }
@@ -186,6 +190,8 @@ static struct broker_channel *get_channel(struct broker_channels *channels, int3
 struct channel_entry *channel_enqueue(struct broker_channels *channels, int32_t broker_id,
                                       int16_t api_key, struct list *owner)
 {
+    ASSERT(broker_id >= 0);
+    ASSERT(api_key == WIRE_WRITE_TXN_MARKERS || api_key == WIRE_ADD_PARTITIONS_TO_TXN);
     struct broker_channel *channel = get_channel(channels, broker_id, api_key);
     struct arena arena = {0};
     struct channel_entry *entry = arena_alloc(&arena, sizeof *entry);

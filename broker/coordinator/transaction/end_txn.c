@@ -7,6 +7,7 @@
  * Failure modes: a retry succeeds if it agrees with the outcome, and otherwise gets
  * INVALID_TXN_STATE. Any other epoch is fenced. */
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "common/base/assert.h"
 
 /* Decides the transaction. `version` is the transaction protocol version. */
 static int16_t prepare(struct transaction *txn, bool commit, int16_t version, bool bump_epoch)
@@ -14,6 +15,10 @@ static int16_t prepare(struct transaction *txn, bool commit, int16_t version, bo
     struct transactions *service = txn->shard->service;
     struct transaction_log_value state = txn->state;
     int16_t epoch = state.producer_epoch;
+    ASSERT(!txn_is_prepared(txn) && txn->completion == NULL);
+    /* Only a version 2 abort can end a transaction that has not begun. */
+    ASSERT(state.transaction_status == TXN_ONGOING || (!commit && version >= TXN_VERSION_2));
+    ASSERT(bump_epoch || version < TXN_VERSION_2);
     if (version >= TXN_VERSION_2 && epoch >= TXN_LAST_EPOCH) {
         /* The markers use the reserved epoch of the old ID, and the producer gets a new ID. */
         state.next_producer_id = service->config.next_producer_id(service->config.ctx);
@@ -44,12 +49,14 @@ static int16_t prepare(struct transaction *txn, bool commit, int16_t version, bo
 
 int16_t txn_fence(struct transaction *txn)
 {
+    ASSERT(txn->state.transaction_status == TXN_ONGOING);
     bool v2 = txn->shard->service->transaction_version >= TXN_VERSION_2;
     return prepare(txn, false, v2 ? TXN_VERSION_2 : 0, true);
 }
 
 static int16_t check_retry(const struct transaction *txn, bool commit)
 {
+    ASSERT(txn->state.transaction_status != TXN_ONGOING && !txn_is_prepared(txn));
     return txn->state.transaction_status == (commit ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT)
                ? KAFKA_NONE
                : KAFKA_INVALID_TXN_STATE;

@@ -7,6 +7,7 @@
  * Failure modes: an ongoing transaction is aborted first, and the producer retries after
  * CONCURRENT_TRANSACTIONS. A producer that names an outdated ID or epoch is fenced. */
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "common/base/assert.h"
 
 /* Not a Kafka error code: the request must wait for producer IDs. */
 enum { NEEDS_PRODUCER_ID = INT16_MIN };
@@ -74,6 +75,8 @@ static int16_t init_transactional(struct txn_shard *shard, struct transaction *t
     if (error != KAFKA_NONE) {
         return error;
     }
+    ASSERT(response->producer_epoch <= TXN_LAST_EPOCH);
+    ASSERT(txn == NULL || txn->completion == NULL);
     struct transaction_log_value state = {.producer_id = response->producer_id,
                                           .producer_epoch = response->producer_epoch,
                                           .next_producer_id = -1,

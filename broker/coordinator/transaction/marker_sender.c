@@ -37,6 +37,7 @@ bool txn_await_completion(struct transaction *txn, struct coordinator_call *call
     if (txn == NULL || txn->completion == NULL || txn->completion->retried) {
         return false;
     }
+    ASSERT(txn_is_prepared(txn));
     list_push(&txn->completion->delayed_calls,
               &txn_retry_later(txn->shard->service, call, handle)->node);
     return true;
@@ -46,6 +47,7 @@ void txn_completion_free(struct transaction *txn)
 {
     struct txn_completion *completion = txn->completion;
     if (completion != NULL) {
+        ASSERT(completion->txn == txn);
         resume_calls(completion);
         channel_cancel_all(&completion->requests);
         coordinator_wait_cancel(&completion->decision);
@@ -57,6 +59,7 @@ void txn_completion_free(struct transaction *txn)
 
 static void complete_if_written(struct transaction *txn)
 {
+    ASSERT(txn->completion != NULL && txn_is_prepared(txn));
     for (int32_t i = 0; i < txn->partitions.count; i++) {
         if (!txn->partitions.items[i].marker_written) {
             return;
@@ -109,6 +112,8 @@ static void on_response(struct channel_entry *entry, const void *result, const c
 {
     struct transaction *txn = entry->ctx;
     const struct write_txn_markers_response_marker *marker = result;
+    ASSERT(txn->completion != NULL && entry->marker.producer_id == txn->state.producer_id);
+    ASSERT(entry->marker.producer_epoch == txn->state.producer_epoch);
     for (int32_t i = 0; i < entry->marker.topics.count; i++) {
         const struct write_txn_markers_request_topic *topic = &entry->marker.topics.items[i];
         for (int32_t j = 0; j < topic->partition_indexes.count; j++) {
@@ -171,6 +176,7 @@ static void send_to_broker(struct transaction *txn, int32_t broker_id, int32_t f
             due.items[due.count++] = txn->partitions.items[i];
         }
     }
+    ASSERT(due.count > 0 && txn_is_prepared(txn));
     entry->done = on_response;
     entry->ctx = txn;
     entry->marker = (struct write_txn_markers_request_marker){

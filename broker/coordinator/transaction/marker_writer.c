@@ -45,6 +45,7 @@ static void on_appended(struct replica_append *append)
 {
     struct marker_write *write = CONTAINER_OF(append, struct marker_write, append);
     struct marker_writes *writes = append->ctx;
+    ASSERT(!list_empty(&writes->pending));
     *write->error = append->error;
     list_remove(&write->node);
     if (list_empty(&writes->pending)) {
@@ -79,6 +80,7 @@ static struct buf *build_marker(const struct write_txn_markers_request_marker *m
     uint8_t key[4] = {0, 0, 0, marker->transaction_result ? CONTROL_COMMIT : CONTROL_ABORT};
     uint8_t value[6] = {0};
     wire_store_be(value + 2, (uint32_t)marker->coordinator_epoch, 4);
+    ASSERT(marker->producer_id >= 0 && marker->producer_epoch >= 0);
     struct batch_builder builder;
     batch_builder_init(&builder);
     builder.flags = BATCH_TRANSACTIONAL | BATCH_CONTROL;

@@ -49,6 +49,7 @@ int32_t txn_partitions_by_topic(struct txn_partitions partitions, struct arena *
     struct txn_topic *out = arena_array(arena, (size_t)partitions.count, sizeof *out);
     int32_t count = 0;
     for (int32_t i = 0; i < partitions.count; i++) {
+        ASSERT(i == 0 || compare_partitions(&partitions.items[i - 1], &partitions.items[i]) < 0);
         struct wire_str name = partitions.items[i].topic;
         if (count == 0 || !wire_str_equal(out[count - 1].name, name)) {
             out[count++] =
@@ -87,6 +88,7 @@ static struct txn_partitions copy_partitions(const struct transaction_log_value 
         }
         name += topics[i].topic.size;
     }
+    ASSERT((size_t)out.count == count);
     txn_partitions_sort(&out);
     return out;
 }
@@ -137,6 +139,7 @@ bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record
     }
     struct wire_str id = key.transactional_id;
     struct transaction *txn = txn_find(shard, id);
+    ASSERT(txn == NULL || txn->completion == NULL || base->state == SHARD_ACTIVE);
     if (record->tombstone) {
         if (txn != NULL) {
             txn_free(txn);
@@ -172,10 +175,32 @@ bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record
     return true;
 }
 
+/* Applies to new records only. A log may show any sequence, because compaction removes records.
+ * `txn` may be NULL. Source: the valid previous states in Kafka's TransactionState. */
+static bool is_valid_transition(const struct transaction *txn, int8_t to)
+{
+    if (txn == NULL) {
+        return to == TXN_EMPTY;
+    }
+    switch (txn->state.transaction_status) {
+    case TXN_ONGOING:
+        return to == TXN_ONGOING || to == TXN_PREPARE_COMMIT || to == TXN_PREPARE_ABORT;
+    case TXN_PREPARE_COMMIT:
+        return to == TXN_COMPLETE_COMMIT;
+    case TXN_PREPARE_ABORT:
+        return to == TXN_COMPLETE_ABORT;
+    default:
+        return to == TXN_EMPTY || to == TXN_ONGOING || to == TXN_PREPARE_ABORT;
+    }
+}
+
 int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
                   struct txn_partitions partitions)
 {
     const struct transaction *txn = txn_find(shard, id);
+    ASSERT(is_valid_transition(txn, state.transaction_status));
+    ASSERT(partitions.count == 0 || (state.transaction_status != TXN_EMPTY &&
+                                     state.transaction_status < TXN_COMPLETE_COMMIT));
     struct arena arena = {0};
     /* Value version 1 adds the tagged fields, which a version 2 transaction cannot do without. */
     int16_t version =

@@ -5,6 +5,7 @@
 #include "broker/coordinator/transaction/verification.h"
 
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "common/base/assert.h"
 #include "common/wire/string_codec.h"
 
 enum { VERIFICATION_TIMEOUT_MS = TXN_COMMIT_TIMEOUT_MS + 1000 };
@@ -39,6 +40,7 @@ int16_t txn_verification_recheck(const struct txn_verification *v,
 {
     struct log_producer producer;
     int16_t error;
+    ASSERT(partition >= v->partitions && partition < v->partitions + v->count);
     struct replica *replica = find_producer(v, partition, &producer, &error);
     if (replica == NULL || !needs_confirmation(v, &producer)) {
         return error;
@@ -71,6 +73,7 @@ static bool send_request(struct txn_verification *v)
     struct txn_partition *items = NULL;
     size_t count = 0;
     size_t capacity = 0;
+    ASSERT(list_empty(&v->requests)); /* A verification has one request at a time. */
     for (int32_t i = 0; i < v->count; i++) {
         struct txn_verified_partition *partition = &v->partitions[i];
         struct log_producer producer;
@@ -91,6 +94,7 @@ static bool send_request(struct txn_verification *v)
     if (broker_id >= 0) {
         struct channel_entry *entry = channel_enqueue(&v->service->channels, broker_id,
                                                       WIRE_ADD_PARTITIONS_TO_TXN, &v->requests);
+        ASSERT(v->producer_id >= 0 && v->producer_epoch >= 0);
         struct txn_partitions asked = {items, (int32_t)count};
         txn_partitions_sort(&asked);
         entry->done = on_response;

@@ -3,6 +3,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
+#include "common/base/assert.h"
 #include "common/base/mem.h"
 
 /* Bounds the time spent on long chains of overlapping subscriptions. */
@@ -20,6 +21,7 @@ void assign_range(struct assignor_topic *topics, size_t topic_count)
                 topic->owners[next++] = topic->subscribers[i];
             }
         }
+        ASSERT(next == topic->partition_count || topic->subscriber_count == 0);
     }
 }
 
@@ -41,6 +43,7 @@ struct cursor {
 static int32_t least_loaded(const struct assignor_topic *topic, const int32_t *loads,
                             struct cursor *cursor)
 {
+    ASSERT(topic->subscriber_count > 0 && cursor->index < topic->subscriber_count);
     while (cursor->index < topic->subscriber_count &&
            loads[topic->subscribers[cursor->index]] > cursor->level) {
         cursor->index++;
@@ -120,11 +123,14 @@ static bool distribute(struct uniform *u, int32_t donor_load)
 static void balance(struct uniform *u)
 {
     int32_t lowest = INT32_MAX;
+    int32_t total = 0;
     int32_t highest = 0;
     for (int32_t m = 0; m < u->member_count; m++) {
         lowest = u->loads[m] < lowest ? u->loads[m] : lowest;
         highest = u->loads[m] > highest ? u->loads[m] : highest;
+        total += u->loads[m];
     }
+    ASSERT(total == u->partition_count); /* Every partition has exactly one owner. */
     for (int32_t load = highest; load > lowest + 2; load -= 1 + load / 16) {
         distribute(u, load);
     }
@@ -155,6 +161,7 @@ void assign_uniform(struct assignor_topic *topics, size_t topic_count, int32_t m
         u.partition_count += topics[t].partition_count;
         for (int32_t p = 0; p < topics[t].partition_count; p++) {
             if (topics[t].owners[p] != NO_OWNER) {
+                ASSERT(topics[t].owners[p] >= 0 && topics[t].owners[p] < member_count);
                 u.loads[topics[t].owners[p]]++;
             }
         }

@@ -1,6 +1,7 @@
 /* Adds, updates and removes the members of consumer groups. A change that calls for a new
  * assignment raises the group epoch in the same batch. */
 #include "broker/coordinator/group/consumer/migration.h"
+#include "common/base/assert.h"
 
 member_metadata consumer_metadata_for(const struct consumer_member *member,
                                       struct coordinator_call *call)
@@ -70,6 +71,8 @@ static void drop_pattern(struct consumer_batch *batch, const struct consumer_mem
         return;
     }
     size_t size = (size_t)pattern.size;
+    ASSERT(multiset_count(*dropped, pattern.data, size) <
+           multiset_count(member->group->patterns, pattern.data, size));
     multiset_adjust(dropped, pattern.data, size, 1);
     if (multiset_count(*dropped, pattern.data, size) ==
         multiset_count(member->group->patterns, pattern.data, size)) {
@@ -105,6 +108,7 @@ int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_i
     struct consumer_group blank_group = {.service = shard->service, .epoch = EPOCH_INITIAL};
     struct consumer_member blank_member = {.metadata.subscribed_topic_regex = wire_str("")};
     struct consumer_group *group = consumer_group_find(shard, group_id);
+    ASSERT(*member == NULL || (*member)->group == group);
     group = group != NULL ? group : &blank_group;
     const struct consumer_member *old = *member != NULL ? *member : &blank_member;
     bool is_new = old->id == NULL || strcmp(old->id, member_id) != 0;

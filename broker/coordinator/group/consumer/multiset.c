@@ -24,6 +24,7 @@ bool multiset_adjust(struct multiset **set, const void *key, size_t size, int de
         HASH_ADD_KEYPTR(hh, *set, entry->key, (unsigned)size, entry);
         return true;
     }
+    ASSERT(entry->count > 0 && (delta == 1 || delta == -1));
     entry->count += delta;
     if (entry->count > 0) {
         return false;

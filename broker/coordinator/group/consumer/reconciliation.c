@@ -2,6 +2,7 @@
  * owners. The member first revokes what it must not keep, at its old epoch. It then enters the
  * assignment epoch, and receives each new partition once the previous owner has released it. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "common/base/assert.h"
 
 void current_assignment_free(struct current_assignment *current)
 {
@@ -77,8 +78,25 @@ static void enter_assignment_epoch(const struct consumer_member *member,
     partition_set_sort(&next->assigned);
 }
 
+/* These rules hold for each step, even if the stored assignments of the members overlap. */
+static void assert_step_is_safe(const struct consumer_member *member,
+                                const struct current_assignment *next)
+{
+    bool is_revoking = next->state == MEMBER_REVOKING;
+    ASSERT(is_revoking == (next->revoking.count > 0));
+    ASSERT(next->epoch == (is_revoking ? member->current.epoch : member->group->assignment_epoch));
+    for (size_t i = 0; i < next->assigned.count; i++) {
+        struct partition_id id = next->assigned.items[i].id;
+        if (partition_set_find(&member->current.assigned, id) == NULL) {
+            ASSERT(!is_revoking && partition_set_find(&member->target, id) != NULL);
+            ASSERT(!is_held_by_other(member, id));
+        }
+    }
+}
+
 static int16_t store(struct consumer_member *member, const struct current_assignment *next)
 {
+    assert_step_is_safe(member, next);
     struct consumer_batch batch = consumer_batch_of(member->group);
     consumer_write_current(&batch, member->id, next);
     int16_t error = consumer_append(&batch);

@@ -2,6 +2,7 @@
  * or member, so every value creates what it refers to, and a tombstone may find nothing to delete.
  */
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "common/base/assert.h"
 
 /* A decoded record. `name` is a member ID or a regular expression. */
 struct change {
@@ -46,6 +47,8 @@ static void index_metadata(struct consumer_member *member, int delta)
     index_name(&group->patterns, metadata->subscribed_topic_regex, delta);
     index_name(&group->assignors, metadata->server_assignor, delta);
     group->classic_member_count += consumer_member_is_classic(member) ? delta : 0;
+    ASSERT(group->classic_member_count >= 0 &&
+           (unsigned)group->classic_member_count <= HASH_COUNT(group->members));
     if (metadata->instance_id.size >= 0 && delta > 0) {
         HASH_ADD_KEYPTR(hh_instance, group->static_members, metadata->instance_id.data,
                         (unsigned)metadata->instance_id.size, member);
@@ -79,6 +82,7 @@ static void replace_current(struct consumer_member *member, struct current_assig
 
 static void free_member(struct consumer_group *group, struct consumer_member *member)
 {
+    ASSERT(member->group == group);
     coordinator_timer_cancel(&member->session);
     coordinator_timer_cancel(&member->rebalance);
     replace_current(member, (struct current_assignment){0});
@@ -110,6 +114,9 @@ void consumer_group_free(struct group *base, int16_t error)
     while (group->regexes != NULL) {
         free_regex(group, group->regexes);
     }
+    ASSERT(group->topics == NULL && group->patterns == NULL && group->assignors == NULL);
+    ASSERT(group->held == NULL && group->static_members == NULL);
+    ASSERT(group->classic_member_count == 0);
     mem_free(group);
 }
 
@@ -124,6 +131,7 @@ static struct consumer_group *get_or_create_group(struct group_shard *shard, str
                                          .assignment_epoch = EPOCH_INITIAL};
         group_set_membership(group->base, &consumer_group_type, group);
     }
+    ASSERT(group->base->membership == group && group->base->shard == shard);
     return group;
 }
 
@@ -226,6 +234,7 @@ static void apply_regex(struct change *change)
         topic_names_sort(regex->value.topics.items, regex->value.topics.count);
     index_topics(group, regex->value.topics.items, regex->value.topics.count, 1);
     free_regex(group, consumer_regex_find(group, change->name));
+    ASSERT(consumer_regex_find(group, regex->pattern) == NULL);
     HASH_ADD_KEYPTR(hh, group->regexes, regex->pattern.data, (unsigned)regex->pattern.size, regex);
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/group/consumer/assignor.h"
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "common/base/assert.h"
 
 const char *consumer_group_assignor(const struct consumer_group *group, struct wire_str from,
                                     struct wire_str to)
@@ -62,6 +63,8 @@ static void subscribe(struct problem *p, int32_t member, const struct wire_str *
     for (int32_t i = 0; i < count; i++) {
         struct assignor_topic *topic = find_topic(p, names[i]);
         if (topic != NULL && !is_last_subscriber(topic, member)) {
+            ASSERT(topic->subscriber_count == 0 ||
+                   topic->subscribers[topic->subscriber_count - 1] < member);
             topic->subscribers = mem_grow(topic->subscribers, (size_t)topic->subscriber_count,
                                           &p->capacities[topic - p->topics], sizeof member);
             topic->subscribers[topic->subscriber_count++] = member;
@@ -123,6 +126,7 @@ static void write_targets(struct problem *p, struct consumer_batch *batch)
         const struct assignor_topic *topic = &p->topics[t];
         struct uuid topic_id = groups_find_topic(p->group->service, p->names[t])->id;
         for (int32_t i = 0; topic->subscriber_count > 0 && i < topic->partition_count; i++) {
+            ASSERT(topic->owners[i] >= 0 && topic->owners[i] < p->member_count);
             partition_set_add(&targets[topic->owners[i]], (struct partition_id){topic_id, i}, 0);
         }
     }
