@@ -1,6 +1,7 @@
 /* Closes or deletes a log after its jobs have finished. Closing writes everything that the next
  * open needs in order to skip recovery. */
 #include "broker/log/dir/segment_manifest.h"
+#include "broker/log/format/checked_file.h"
 #include "common/base/assert.h"
 
 struct flush_file {
@@ -62,7 +63,7 @@ static void flush_run(struct task *task, struct env_fs *fs)
         mem_free(path);
     }
     if (e == ERR_NONE && t->epochs.size > 0) {
-        e = file_replace_in(fs, t->task.path, "leader-epoch-checkpoint", &t->epochs, &task->text);
+        e = checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs, &task->text);
     }
     task->error =
         e == ERR_NONE && (t->sync || t->names) ? env_fs_sync_dir(fs, t->task.path, &task->text) : e;

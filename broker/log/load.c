@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log/format/checked_file.h"
 #include "broker/log/load.h"
 #include "common/base/assert.h"
 
@@ -26,6 +27,7 @@ void load_release(struct task *task)
     mem_free(load->bases);
     mem_free(load->manifest);
     mem_free(load->snapshots);
+    mem_free(load->txn_sums);
     free_names(load->leftovers, load->leftover_count);
     free_names(load->swaps, load->swap_count);
 }
@@ -54,8 +56,12 @@ static void on_name(void *ctx, const char *name, bool is_dir)
         load->time_index_count++;
     } else if (segment_name_parse(name, ".txnindex", &offset)) {
         load->txns = true;
-    } else if (strcmp(name, "partition.metadata") == 0) {
-        load->found_metadata = true;
+    } else if (segment_name_parse(name, ".txnsum", &offset)) {
+        load->txns = true;
+        *MEM_PUSH(load->txn_sums, load->txn_sum_count, load->txn_sum_capacity) = offset;
+    } else if (strcmp(name, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX) == 0 ||
+               strcmp(name, EPOCH_CHECKPOINT_FILE CHECKED_COPY_SUFFIX) == 0) {
+        return; /* These copies are not temporary. */
     } else if (segment_name_parse(name, ".log.swap", &offset)) {
         *MEM_PUSH(load->swaps, load->swap_count, load->swap_capacity) = mem_strdup(name);
     } else if (ends_with(name, ".deleted") || ends_with(name, ".cleaned") ||
@@ -78,6 +84,7 @@ static enum err list_names(struct load *load, struct env_fs *fs)
 {
     load->base_count = 0;
     load->snapshot_count = 0;
+    load->txn_sum_count = 0;
     load->index_count = 0;
     load->time_index_count = 0;
     enum err e = env_fs_list(fs, load->task.path, on_name, load, &load->task.text);
@@ -95,8 +102,8 @@ static enum err write_metadata(struct load *load, struct env_fs *fs)
 {
     struct bytes content = {0};
     partition_metadata_format(&load->topic_id, &content);
-    enum err e =
-        file_replace_in(fs, load->task.path, "partition.metadata", &content, &load->task.text);
+    enum err e = checked_file_replace(fs, load->task.path, PARTITION_METADATA_FILE, &content,
+                                      &load->task.text);
     bytes_free(&content);
     return e;
 }
@@ -109,35 +116,37 @@ static enum err init_directory(struct load *load, struct env_fs *fs)
     return e == ERR_NONE && !uuid_is_zero(&load->topic_id) ? write_metadata(load, fs) : e;
 }
 
+/* A partition without a usable partition.metadata adopts the expected topic ID. */
 static enum err check_metadata(struct load *load, struct env_fs *fs)
 {
-    if (!load->found_metadata) {
-        return init_directory(load, fs);
-    }
     bool used = load->base_count > 0 || load->snapshot_count > 0;
     struct bytes content = {0};
     struct uuid found = uuid_zero();
-    char *path = path_join(load->task.path, "partition.metadata");
-    enum err e = env_fs_read_file(fs, path, 4096, &content, &load->task.text);
-    if (e == ERR_NONE) {
-        e = partition_metadata_parse(content.data, content.size, &found, &load->task.text);
-        if (!used && (e != ERR_NONE || uuid_equal(&found, &load->topic_id))) {
-            /* The partition has no data, so a crash may have interrupted its creation. Write
-             * partition.metadata again, because it may be incomplete or unsynced. */
-            e = init_directory(load, fs);
-            found = load->topic_id;
-        } else if (e != ERR_NONE) {
-            err_wrap(&load->task.text, "%s is corrupt", path);
-        }
-    }
-    if (e == ERR_NONE && !uuid_equal(&found, &load->topic_id) && !uuid_is_zero(&load->topic_id)) {
+    enum checked_state state = CHECKED_ABSENT;
+    char *path = path_join(load->task.path, PARTITION_METADATA_FILE);
+    enum err e = checked_file_read(fs, path, &content, &state, &load->task.text);
+    mem_free(path);
+    bool valid = e == ERR_NONE && content.size > 0 &&
+                 partition_metadata_parse(content.data, content.size, &found, NULL) == ERR_NONE;
+    const char *damage =
+        valid || state == CHECKED_ABSENT ? checked_state_damage(state) : "is corrupt";
+    if (valid && !uuid_equal(&found, &load->topic_id) && !uuid_is_zero(&load->topic_id)) {
         char actual[UUID_TEXT_BYTES];
         char expected[UUID_TEXT_BYTES];
         err_set(&load->task.text, "%s belongs to topic id %s, not to %s", load->task.path,
                 uuid_format(&found, actual), uuid_format(&load->topic_id, expected));
         e = ERR_STALE;
+    } else if (valid && used) {
+        e = checked_file_repair(fs, load->task.path, PARTITION_METADATA_FILE, &content, state,
+                                &load->task.text);
+    } else if (e == ERR_NONE) {
+        /* If the partition has no data, a crash may have interrupted its creation, and even a valid
+         * file may be unsynced. */
+        e = init_directory(load, fs);
     }
-    mem_free(path);
+    if (used && damage != NULL) {
+        rebuilt_files_add(&load->rebuilt, PARTITION_METADATA_FILE, damage);
+    }
     bytes_free(&content);
     return e;
 }
@@ -198,6 +207,20 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     return e;
 }
 
+/* Kafka does not know .txnsum files, and leaves them behind when it deletes a segment. */
+static enum err remove_orphaned_checksums(struct load *load, struct env_fs *fs)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && load->base_count > 0 && i < load->txn_sum_count; i++) {
+        if (bsearch(&load->txn_sums[i], load->bases, load->base_count, sizeof *load->bases,
+                    by_offset) == NULL) {
+            e = segment_remove_file(fs, load->task.path, load->txn_sums[i], ".txnsum",
+                                    &load->task.text);
+        }
+    }
+    return e;
+}
+
 static enum err clean_up_directory(struct load *load, struct env_fs *fs)
 {
     enum err e = remove_leftovers(load, fs);
@@ -207,7 +230,7 @@ static enum err clean_up_directory(struct load *load, struct env_fs *fs)
     if (e == ERR_NONE && load->swap_count > 0) {
         e = list_names(load, fs);
     }
-    return e;
+    return e == ERR_NONE ? remove_orphaned_checksums(load, fs) : e;
 }
 
 void load_run(struct task *task, struct env_fs *fs)

@@ -32,6 +32,7 @@ struct load {
     struct epochs epochs;
     bool epoch_file_current; /* leader-epoch-checkpoint already matches `epochs` */
     struct producers producers;
+    struct rebuilt_files rebuilt;
     /* Working state of the job: the files found in the partition directory. */
     int64_t *bases;
     size_t base_count;
@@ -39,16 +40,20 @@ struct load {
     int64_t *snapshots;
     size_t snapshot_count;
     size_t snapshot_capacity;
+    int64_t *txn_sums;
+    size_t txn_sum_count;
+    size_t txn_sum_capacity;
     char **leftovers; /* names of temporary files to remove */
     size_t leftover_count;
     size_t leftover_capacity;
     char **swaps;
     size_t swap_count;
     size_t swap_capacity;
-    bool found_metadata;
     bool txns;             /* the directory contains .txnindex files */
     bool no_producers;     /* the log had no producer state at its last clean shutdown */
     int64_t best_snapshot; /* offset of the newest usable producer snapshot, or -1 */
+    bool lost_snapshot;    /* a newer one was damaged or missing */
+    bool lost_epochs;      /* leader-epoch-checkpoint had no usable version */
     size_t index_count;
     size_t time_index_count;
 };
@@ -77,6 +82,7 @@ enum err load_summary_from_index(struct load *load, struct env_fs *fs, struct en
 bool load_files_match_manifest(const struct load *load, struct env_fs *fs);
 /* Fills load->segments from the manifest. Returns false if the segments must be read instead. */
 bool load_from_manifest(struct load *load, struct env_fs *fs);
+/* Leaves load->epochs empty if the epochs must be rebuilt from the segments. */
 enum err load_epochs(struct load *load, struct env_fs *fs);
 /* Rebuilds the producer state: loads the newest valid producer snapshot and replays the batches
  * after it. A snapshot from before the first segment is not used, because some batches after it
@@ -85,9 +91,9 @@ enum err load_epochs(struct load *load, struct env_fs *fs);
  * Also deletes the snapshots above the log end offset, and old ones that are not at a segment
  * boundary. */
 enum err load_producers(struct load *load, struct env_fs *fs, int64_t end_offset);
-/* Writes a new producer snapshot if the newest one predates the active segment. Otherwise retention
- * could delete batches that are needed to rebuild the producer state. Sets *disk_full if there is
- * no space. */
+/* Writes a new producer snapshot if the newest one is lost or predates the active segment.
+ * Otherwise retention could delete batches that are needed to rebuild the producer state. Sets
+ * *disk_full if there is no space. */
 enum err load_renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_full);
 
 #endif

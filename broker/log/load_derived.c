@@ -1,26 +1,21 @@
 /* Loads the files that are derived from a log's segments: indexes, leader epochs, producer state
- * and the log's part of the segment manifest. Runs on a worker thread. */
+ * and the log's part of the segment manifest. Runs on a worker thread.
+ *
+ * Nothing is kept in memory unless a checksum or the segments confirm it. */
+#include "broker/log/format/checked_file.h"
+#include "broker/log/format/derived_check.h"
+#include "broker/log/format/index_file.h"
 #include "broker/log/load.h"
 #include "common/base/assert.h"
-
-static enum err read_index_file(struct load *load, struct env_fs *fs, int64_t base,
-                                const char *suffix, struct bytes *out)
-{
-    enum { INDEX_LIMIT_BYTES = 256 << 20 };
-    char *path = segment_path(load->task.path, base, suffix);
-    enum err e = env_fs_read_file(fs, path, INDEX_LIMIT_BYTES, out, &load->task.text);
-    mem_free(path);
-    return e;
-}
 
 enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t size,
                     struct segment_index *index)
 {
     struct bytes offsets = {0};
     struct bytes times = {0};
-    enum err e = read_index_file(load, fs, base, ".index", &offsets);
+    enum err e = index_file_read(fs, load->task.path, base, ".index", &offsets, &load->task.text);
     if (e == ERR_NONE) {
-        e = read_index_file(load, fs, base, ".timeindex", &times);
+        e = index_file_read(fs, load->task.path, base, ".timeindex", &times, &load->task.text);
     }
     if (e == ERR_NONE) {
         e = index_decode(index, &offsets, &times, base, size, &load->task.text);
@@ -32,7 +27,58 @@ enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t 
     }
     bytes_free(&offsets);
     bytes_free(&times);
-    return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
+    return e;
+}
+
+/* Returns ERR_CORRUPT unless the batches from scan->at on include those that the last entries of
+ * both indexes name, and none has a larger timestamp than the time index. */
+static enum err summarize_tail(struct load *load, struct batch_scanner *scan,
+                               struct index_offset last, struct segment_summary *summary)
+{
+    struct scanned_batch found;
+    int64_t base = summary->base_offset;
+    bool found_last = summary->index.offset_count == 0;
+    bool found_largest = summary->index.time_count == 0;
+    enum err e = ERR_NONE;
+    while ((e = batch_scanner_next(scan, false, &found, &load->task.text)) == ERR_NONE) {
+        int64_t last_offset = batch_last_offset(&found.batch);
+        if (found.batch.base_offset < summary->end_offset || last_offset - base > INT32_MAX ||
+            found.batch.max_timestamp > summary->max_timestamp) {
+            return ERR_CORRUPT;
+        }
+        found_last |= found.position == last.position && last_offset <= base + last.relative_offset;
+        found_largest |= found.batch.max_timestamp == summary->max_timestamp &&
+                         found.batch.base_offset <= summary->max_timestamp_offset &&
+                         last_offset >= summary->max_timestamp_offset;
+        summary->end_offset = last_offset + 1;
+        summary->unindexed_bytes = (int32_t)(scan->at - last.position);
+    }
+    bool in_range =
+        summary->index.offset_count == 0 || base + last.relative_offset < summary->end_offset;
+    return e != ERR_NOT_FOUND                        ? e
+           : found_last && found_largest && in_range ? ERR_NONE
+                                                     : ERR_CORRUPT;
+}
+
+/* The active segment's indexes stay in memory, where they are trusted, so every entry is compared
+ * with the batch headers. */
+static enum err check_active_indexes(struct load *load, struct env_fs *fs,
+                                     struct batch_scanner *scan, int64_t base)
+{
+    struct derived_check check;
+    struct scanned_batch found;
+    enum err e =
+        derived_check_begin(&check, fs, load->task.path, base, true, base, &load->task.text);
+    scan->at = 0;
+    while (e == ERR_NONE &&
+           (e = batch_scanner_next(scan, false, &found, &load->task.text)) == ERR_NONE) {
+        found.bytes = NULL; /* Only the header was read. The .txnindex is checked elsewhere. */
+        derived_check_batch(&check, &found);
+    }
+    (void)derived_check_end(&check);
+    derived_check_free(&check);
+    bool valid = check.damage[DERIVED_INDEX] == NULL && check.damage[DERIVED_TIME_INDEX] == NULL;
+    return e != ERR_NOT_FOUND ? e : valid ? ERR_NONE : ERR_CORRUPT;
 }
 
 enum err load_summary_from_index(struct load *load, struct env_fs *fs, struct env_file *file,
@@ -40,46 +86,36 @@ enum err load_summary_from_index(struct load *load, struct env_fs *fs, struct en
 {
     int64_t base = summary->base_offset;
     struct batch_scanner scan;
-    struct scanned_batch found;
-    struct index_offset last = {0};
-    if (summary->index.offset_count > 0) {
-        last = summary->index.offsets[summary->index.offset_count - 1];
-    }
+    struct scanned_batch first;
     struct segment_index index = summary->index;
+    struct index_offset last = {0};
+    if (index.offset_count > 0) {
+        last = index.offsets[index.offset_count - 1];
+    }
     *summary = segment_summary_empty(base);
     summary->size = size;
     summary->index = index;
-    if (summary->index.time_count > 0) {
-        const struct index_time *time = &summary->index.times[summary->index.time_count - 1];
-        summary->max_timestamp = time->timestamp;
-        summary->max_timestamp_offset = base + time->relative_offset;
+    if (index.time_count > 0) {
+        summary->max_timestamp = index.times[index.time_count - 1].timestamp;
+        summary->max_timestamp_offset = base + index.times[index.time_count - 1].relative_offset;
     }
-    int64_t from = load->old_time_indexes
-                       ? 0
-                       : index_floor(&summary->index, base, summary->max_timestamp_offset);
+    int64_t from =
+        load->old_time_indexes ? 0 : index_floor(&index, base, summary->max_timestamp_offset);
     batch_scanner_init(&scan, fs, file, 0, size);
     scan.exact_timestamps = true;
-    enum err e = batch_scanner_next(&scan, false, &found, &load->task.text);
+    enum err e = batch_scanner_next(&scan, false, &first, &load->task.text);
     if (e == ERR_NONE) {
-        summary->first_timestamp = found.batch.max_timestamp;
+        summary->first_timestamp = first.batch.max_timestamp;
     }
     scan.at = from < last.position ? from : last.position;
-    while (e == ERR_NONE &&
-           (e = batch_scanner_next(&scan, false, &found, &load->task.text)) == ERR_NONE) {
-        if (found.batch.base_offset < summary->end_offset ||
-            batch_last_offset(&found.batch) - base > INT32_MAX ||
-            found.batch.max_timestamp > summary->max_timestamp) {
-            e = ERR_CORRUPT;
-        }
-        summary->end_offset = batch_next_offset(&found.batch);
-        summary->unindexed_bytes = (int32_t)(scan.at - last.position);
-        if (summary->index.offset_count > 0 && found.position == last.position &&
-            summary->end_offset - 1 != base + last.relative_offset) {
-            e = ERR_CORRUPT; /* The index does not match this segment. */
-        }
+    if (e == ERR_NONE || e == ERR_NOT_FOUND) {
+        e = summarize_tail(load, &scan, last, summary);
+    }
+    if (e == ERR_NONE && base == load->bases[load->base_count - 1]) {
+        e = check_active_indexes(load, fs, &scan, base);
     }
     batch_scanner_free(&scan);
-    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+    return e;
 }
 
 bool load_files_match_manifest(const struct load *load, struct env_fs *fs)
@@ -101,22 +137,10 @@ bool load_files_match_manifest(const struct load *load, struct env_fs *fs)
     return same;
 }
 
-/* Returns true if the indexes are consistent with the manifest entry. */
-static bool index_matches_manifest(const struct segment_index *index,
-                                   const struct manifest_entry *k)
-{
-    if (index->time_count > 0 &&
-        index->times[index->time_count - 1].timestamp != k->max_timestamp) {
-        return false;
-    }
-    return index->offset_count == 0 ||
-           k->base_offset + index->offsets[index->offset_count - 1].relative_offset < k->end_offset;
-}
-
 bool load_from_manifest(struct load *load, struct env_fs *fs)
 {
     size_t count = load->manifest_count;
-    if (!load->clean || load->verify || count == 0 ||
+    if (!load->clean || load->verify || load->lost_epochs || count == 0 ||
         load->manifest[count - 1].end_offset != load->recovery_point ||
         !load_files_match_manifest(load, fs)) {
         return false;
@@ -128,7 +152,7 @@ bool load_from_manifest(struct load *load, struct env_fs *fs)
          * index entry from the manifest instead of reading the index files. */
         index_add_time(&index, last->base_offset, last->max_timestamp, last->max_timestamp_offset);
     } else if (load_index(load, fs, last->base_offset, last->size, &index) != ERR_NONE ||
-               !index_matches_manifest(&index, last)) {
+               index_checksum(&index) != last->index_crc) {
         index_free(&index);
         return false;
     }
@@ -150,20 +174,53 @@ bool load_from_manifest(struct load *load, struct env_fs *fs)
     return true;
 }
 
+/* Kafka's file has no copy, and after a crash it may lack the epochs above the recovery point.
+ * Recovery takes those from the batches. */
+static enum err check_epochs(struct load *load, struct env_fs *fs, bool *valid)
+{
+    size_t count = load->base_count;
+    while (!load->clean && count > 0 &&
+           (count == load->base_count || load->bases[count] >= load->recovery_point)) {
+        count--;
+    }
+    return epochs_match_segments(&load->epochs, fs, load->task.path, load->bases, count,
+                                 load->start_offset, valid, &load->task.text);
+}
+
 enum err load_epochs(struct load *load, struct env_fs *fs)
 {
     struct bytes content = {0};
-    char *path = path_join(load->task.path, "leader-epoch-checkpoint");
-    enum err e = env_fs_read_file(fs, path, CHECKPOINT_LIMIT_BYTES, &content, &load->task.text);
-    if (e == ERR_NONE) {
-        e = epochs_parse(content.data, content.size, &load->epochs, &load->task.text);
-        if (e != ERR_NONE) {
-            err_wrap(&load->task.text, "%s is corrupt", path);
-        }
+    enum checked_state state = CHECKED_ABSENT;
+    char *path = path_join(load->task.path, EPOCH_CHECKPOINT_FILE);
+    enum err e = checked_file_read(fs, path, &content, &state, &load->task.text);
+    /* The recovery point passes a record only after its epoch has been written to the file. */
+    bool required = load->base_count > 0 && load->recovery_point > load->bases[0] &&
+                    load->recovery_point > load->start_offset;
+    const char *damage =
+        state == CHECKED_ABSENT && required ? "is missing" : checked_state_damage(state);
+    bool valid = e == ERR_NONE && state != CHECKED_ABSENT && state != CHECKED_LOST;
+    if (valid && epochs_parse(content.data, content.size, &load->epochs, NULL) != ERR_NONE) {
+        valid = false;
+        damage = "is corrupt";
+    } else if (valid && state == CHECKED_UNVERIFIED && load->epochs.count > 0) {
+        e = check_epochs(load, fs, &valid);
+        damage = valid ? NULL : "does not match the segments";
+    }
+    if (e == ERR_NONE && valid) {
+        e = checked_file_repair(fs, load->task.path, EPOCH_CHECKPOINT_FILE, &content, state,
+                                &load->task.text);
+    } else if (e == ERR_NONE && state != CHECKED_ABSENT) {
+        /* Without the file, this and any later recovery scan all segments for their epochs. */
+        epochs_free(&load->epochs);
+        e = file_remove(fs, path, &load->task.text);
+    }
+    if (damage != NULL) {
+        load->lost_epochs = !valid;
+        rebuilt_files_add(&load->rebuilt, EPOCH_CHECKPOINT_FILE, damage);
     }
     bytes_free(&content);
     mem_free(path);
-    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+    return e;
 }
 
 static bool begins_segment(const struct load *load, int64_t offset)
@@ -176,6 +233,19 @@ static bool begins_segment(const struct load *load, int64_t offset)
     return false;
 }
 
+/* Removes the snapshot if it is damaged. A failed read only makes recovery use an older one. */
+static enum err read_snapshot(struct load *load, struct env_fs *fs, int64_t offset, bool *valid)
+{
+    enum err e = producers_read_snapshot(&load->producers, fs, load->task.path, offset, NULL);
+    *valid = e == ERR_NONE;
+    if (e != ERR_CORRUPT) {
+        return ERR_NONE;
+    }
+    load->lost_snapshot = true;
+    rebuilt_files_add_segment(&load->rebuilt, offset, ".snapshot", SNAPSHOT_DAMAGED);
+    return segment_remove_file(fs, load->task.path, offset, ".snapshot", &load->task.text);
+}
+
 enum err load_producers(struct load *load, struct env_fs *fs, int64_t end_offset)
 {
     enum err e = ERR_NONE;
@@ -184,18 +254,20 @@ enum err load_producers(struct load *load, struct env_fs *fs, int64_t end_offset
     for (size_t i = load->snapshot_count; e == ERR_NONE && i > 0; i--) {
         int64_t offset = load->snapshots[i - 1];
         if (offset <= end_offset && offset >= first && best < 0) {
-            bool empty = load->no_producers && offset == end_offset;
-            if (empty || producers_read_snapshot(&load->producers, fs, load->task.path, offset,
-                                                 NULL) == ERR_NONE) {
-                best = offset;
-            } else {
-                producers_free(&load->producers);
-            }
+            bool valid = load->no_producers && offset == end_offset;
+            e = valid ? ERR_NONE : read_snapshot(load, fs, offset, &valid);
+            best = valid ? offset : -1;
         } else if (offset > end_offset || !begins_segment(load, offset)) {
             e = segment_remove_file(fs, load->task.path, offset, ".snapshot", &load->task.text);
         }
     }
     load->best_snapshot = best;
+    const struct manifest_entry *last =
+        load->manifest_count > 0 ? &load->manifest[load->manifest_count - 1] : NULL;
+    if (!load->lost_snapshot && best < end_offset && last != NULL && last->producers > 0) {
+        load->lost_snapshot = true;
+        rebuilt_files_add_segment(&load->rebuilt, end_offset, ".snapshot", "is missing");
+    }
     if (e == ERR_NONE) {
         size_t count = load->segment_count;
         int64_t *bases = mem_array(count + 1, sizeof *bases);
@@ -203,7 +275,8 @@ enum err load_producers(struct load *load, struct env_fs *fs, int64_t end_offset
             bases[i] = load->segments[i].base_offset;
         }
         e = producers_rebuild(&load->producers, fs, load->task.path, best, bases, count, load->txns,
-                              load->opened.start_offset, end_offset, &load->task.text);
+                              load->opened.start_offset, end_offset, &load->rebuilt,
+                              &load->task.text);
         mem_free(bases);
     }
     return e;
@@ -232,8 +305,9 @@ static enum err save_txns(struct load *load, struct env_fs *fs)
 enum err load_renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_full)
 {
     const struct segment_summary *last = &load->segments[load->segment_count - 1];
-    if (load->clean || load->best_snapshot >= last->base_offset ||
-        (load->snapshot_count == 0 && producers_count(&load->producers) == 0)) {
+    bool outdated = !load->clean && load->best_snapshot < last->base_offset &&
+                    (load->snapshot_count > 0 || producers_count(&load->producers) > 0);
+    if (!outdated && !load->lost_snapshot) {
         return ERR_NONE;
     }
     struct bytes content = {0};

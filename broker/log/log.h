@@ -35,8 +35,8 @@ struct log_dir;
 struct log;
 
 struct log_dir_open_result {
-    /* ERR_IN_USE if another process holds .lock; ERR_CORRUPT if meta.properties or a checkpoint
-     * file cannot be parsed. */
+    /* ERR_IN_USE if another process holds .lock; ERR_CORRUPT if meta.properties, or both the
+     * recovery points and the high watermarks, have no usable version. */
     enum err error;
     struct err_text text;
     bool formatted; /* meta.properties exists, and `meta` is valid */

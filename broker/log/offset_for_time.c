@@ -6,6 +6,8 @@
  * A MAX_TIMESTAMP search starts in the segment with the largest timestamp. That record may have
  * been compacted away or lie past the limit, so other segments that could beat the result are
  * searched afterwards. Data at or above limit_offset is never read, as it may be partly written. */
+#include "broker/log/derived_files.h"
+#include "broker/log/format/index_file.h"
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -28,6 +30,7 @@ struct lookup_task {
     int64_t offset; /* -1 if the segment has no matching record */
     int64_t found_timestamp_ms;
     int32_t leader_epoch;
+    bool index_mismatch;
 };
 
 static void lookup_release(struct task *task)
@@ -188,28 +191,6 @@ static enum err search_max_timestamp(struct lookup_task *t, struct env_fs *fs)
     return e;
 }
 
-/* Returns the file position to start at according to the index files, or 0 if they are unusable. */
-static int64_t time_floor_on_disk(const struct lookup_task *t, struct env_fs *fs)
-{
-    int64_t position = 0;
-    struct bytes none = {0};
-    struct bytes times = {0};
-    struct segment_index index = {0};
-    char *path = segment_path(t->task.path, t->base_offset, ".timeindex");
-    enum err e = env_fs_read_file(fs, path, 256 << 20, &times, NULL);
-    if (e == ERR_NONE) {
-        e = index_decode(&index, &none, &times, t->base_offset, t->file_size, NULL);
-    }
-    if (e == ERR_NONE) {
-        int64_t offset = index_time_floor(&index, t->base_offset, t->timestamp_ms);
-        position = index_file_floor(fs, t->task.path, t->base_offset, offset, t->file_size);
-    }
-    index_free(&index);
-    bytes_free(&times);
-    mem_free(path);
-    return position;
-}
-
 static void lookup_run(struct task *task, struct env_fs *fs)
 {
     struct lookup_task *t = CONTAINER_OF(task, struct lookup_task, task);
@@ -223,9 +204,11 @@ static void lookup_run(struct task *task, struct env_fs *fs)
                               &task->text);
     }
     if (e == ERR_NONE && t->from < 0) {
-        t->from = t->largest ? index_file_floor(fs, t->task.path, t->base_offset, t->from_offset,
-                                                t->file_size)
-                             : time_floor_on_disk(t, fs);
+        struct index_search search = {fs,      t->task.path, t->base_offset,
+                                      t->file, t->file_size, false};
+        t->from = t->largest ? index_file_floor(&search, t->from_offset)
+                             : index_file_time_floor(&search, t->timestamp_ms);
+        t->index_mismatch = search.found_mismatch;
     }
     if (e == ERR_NONE) {
         e = t->largest ? search_max_timestamp(t, fs) : search_by_timestamp(t, fs);
@@ -272,6 +255,9 @@ static void lookup_finished(struct task *task)
         lookup->awaits_truncation = log_read_hit_truncation(log, task->error);
         dispatch(log, lookup, -1);
         return;
+    }
+    if (t->index_mismatch) {
+        log_rebuild_derived_files(log, t->base_offset);
     }
     if (task->error != ERR_NONE) {
         lookup->text = task->text;

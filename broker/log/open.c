@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "broker/log/derived_files.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/load.h"
 #include "common/base/assert.h"
@@ -109,6 +110,7 @@ static void load_finished(struct task *task)
     }
     log->entry->clean =
         load->clean && load->opened.truncated_bytes == 0 && load->opened.recovered_bytes == 0;
+    log_report_rebuilt_files(log, &load->rebuilt);
     if (load->opened.truncated_bytes > 0) {
         log_report(log, LOGGER_WARN,
                    "recovered %s: truncated %" PRId64

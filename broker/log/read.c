@@ -6,6 +6,8 @@
  *
  * Failure modes: a read that races with truncation, compaction or deletion starts again. A corrupt
  * batch takes the log offline. */
+#include "broker/log/derived_files.h"
+#include "broker/log/format/index_file.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/range_check.h"
 #include "common/base/assert.h"
@@ -22,6 +24,7 @@ struct read_task {
     bool opening;          /* the read has to open its file, and counts toward OPENING_MAX */
     bool opened;
     bool index_on_disk;
+    bool index_mismatch;
     int64_t from; /* file position at which the scan starts */
     int64_t file_size;
     uint32_t generation;
@@ -95,7 +98,10 @@ static enum err locate(struct read_task *t, struct env_fs *fs)
     struct scanned_batch found;
     int64_t next = -1;
     if (t->index_on_disk) {
-        t->from = index_file_floor(fs, t->task.path, t->base_offset, t->offset, t->file_size);
+        struct index_search search = {fs,      t->task.path, t->base_offset,
+                                      t->file, t->file_size, false};
+        t->from = index_file_floor(&search, t->offset);
+        t->index_mismatch = search.found_mismatch;
     }
     batch_scanner_init(&scan, fs, t->file, t->from, t->file_size);
     enum err e = ERR_NONE;
@@ -214,6 +220,9 @@ static void read_finished(struct task *task)
     if (t->opened && task->error == ERR_NONE && segment != NULL && segment->file == NULL &&
         file_cache_make_space(log->dir)) {
         file_cache_put(log, segment, env_file_ref(t->file));
+    }
+    if (t->index_mismatch && segment != NULL) {
+        log_rebuild_derived_files(log, t->base_offset);
     }
     if (t->opening) {
         start_waiting_read(log->dir);

@@ -210,6 +210,11 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
             e = ERR_CORRUPT;
         }
     }
+    if (e == ERR_NONE && rebuild_index && !check && summary->max_timestamp >= 0) {
+        /* Without timestamps, an empty time index is valid, and only a scan can confirm it. */
+        rebuilt_files_add_segment(&load->rebuilt, base, ".index",
+                                  "or its .timeindex is missing or does not match the segment");
+    }
     if (e == ERR_NONE && (last || summary->max_timestamp < 0)) {
         e = env_fs_modified(fs, file, &summary->modified_ms, &load->task.text);
     }
@@ -421,7 +426,7 @@ enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
         if (strcmp(segment_suffixes[i], ".snapshot") == 0 ||
-            (keep_txns && strcmp(segment_suffixes[i], ".txnindex") == 0)) {
+            (keep_txns && strncmp(segment_suffixes[i], ".txn", 4) == 0)) {
             /* Keep the producer snapshot. Also keep the .txnindex if it already belongs to the
              * compacted segment. */
             continue;

@@ -18,6 +18,8 @@ struct segment {
     /* The segment's largest timestamp, as rechecked on disk before retention.ms deletes the segment
      * (timestamp_check.c). 0 until that check has run. */
     int64_t confirmed_timestamp;
+    /* The monotonic time from which its derived files may be checked again (derived_files.c). */
+    int64_t rebuild_after_ms;
     int64_t jitter_ms;       /* random share of segment.jitter.ms, subtracted from segment.ms */
     int32_t unindexed_bytes; /* bytes appended since the last index entry */
     /* True if max_timestamp was loaded at startup. Older broker versions could store a value that
@@ -28,7 +30,7 @@ struct segment {
     bool name_dirty; /* the new file's directory entry needs a sync */
     bool sealed;     /* the segment was rolled and accepts no more batches */
     bool flushed;    /* the segment is rolled and synced; its indexes are only on disk */
-    bool busy;       /* a roll, deletion or compaction job is using it */
+    bool busy;       /* a roll, deletion, compaction or rebuild job is using it */
     /* True if the file has not been used since the last periodic check for idle files. The next
      * check closes it. */
     bool idle;

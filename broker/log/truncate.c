@@ -107,7 +107,8 @@ static void on_snapshot(void *ctx, const char *name, bool is_dir)
 {
     struct truncate_task *t = ctx;
     int64_t offset = 0;
-    t->txns = t->txns || segment_name_parse(name, ".txnindex", &offset);
+    t->txns = t->txns || segment_name_parse(name, ".txnindex", &offset) ||
+              segment_name_parse(name, ".txnsum", &offset);
     if (is_dir || !segment_name_parse(name, ".snapshot", &offset)) {
         return;
     }
@@ -129,24 +130,22 @@ static enum err remove_snapshots(struct truncate_task *t, struct env_fs *fs)
                                                   : e;
 }
 
-/* Truncates the transaction index. A corrupt index is ignored here and rebuilt when it is
- * loaded. */
+/* Truncates the transaction index. An index that its checksum does not confirm is left as it is,
+ * and is rebuilt when it is loaded. */
 static enum err truncate_txn_index(struct truncate_task *t, struct env_fs *fs)
 {
     struct txns kept = {0};
     struct bytes content = {0};
-    enum err e =
-        txns_read(fs, t->task.path, t->summary.base_offset, t->offset, &kept, &t->task.text);
+    bool verified = false;
+    int64_t base = t->summary.base_offset;
+    enum err e = txns_read(fs, t->task.path, base, t->offset, &kept, &verified, &t->task.text);
     txns_encode(&kept, 0, t->offset, &content);
-    if (e == ERR_NONE && content.size > 0) {
-        e = txns_write(fs, t->task.path, t->summary.base_offset, &content, &t->task.text);
-    } else if (e == ERR_NONE) {
-        e = segment_remove_file(fs, t->task.path, t->summary.base_offset, ".txnindex",
-                                &t->task.text);
+    if (verified) {
+        e = txns_write_or_remove(fs, t->task.path, base, &content, &t->task.text);
     }
     txns_free(&kept);
     bytes_free(&content);
-    return e == ERR_CORRUPT || e == ERR_TOO_LARGE ? ERR_NONE : e;
+    return e == ERR_CORRUPT ? ERR_NONE : e;
 }
 
 static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
@@ -158,7 +157,7 @@ static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
     enum err e =
         best < 0 ? ERR_NONE
                  : producers_read_snapshot(&t->producers, fs, t->task.path, best, &t->task.text);
-    if (e == ERR_CORRUPT || e == ERR_UNSUPPORTED || e == ERR_NOT_FOUND) {
+    if (e == ERR_CORRUPT || e == ERR_NOT_FOUND) {
         producers_free(&t->producers);
         best = -1; /* Without a snapshot, the whole log is replayed. */
         e = ERR_NONE;
@@ -166,7 +165,7 @@ static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
     return e != ERR_NONE ? e
                          : producers_rebuild(&t->producers, fs, t->task.path, best, t->kept_bases,
                                              t->kept_count, t->txns, t->start_offset, t->offset,
-                                             &t->task.text);
+                                             NULL, &t->task.text);
 }
 
 static void truncate_run(struct task *task, struct env_fs *fs)

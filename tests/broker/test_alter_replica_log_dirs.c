@@ -138,7 +138,7 @@ static void assert_intact(struct three_brokers *t, int64_t end)
     assert_int_equal(log_start(replica_log(brokers_replica(t, 1, "t"))), DELETED_RECORDS);
     assert_int_equal(brokers_read(t, 1, "t", DELETED_RECORDS), end - DELETED_RECORDS);
     assert_int_equal(count_files(t, "-future/") + count_files(t, "-delete/"), 0);
-    assert_int_equal(count_files(t, "/t-0/partition.metadata"), 1);
+    assert_int_equal(count_files(t, "/t-0/partition.metadata"), 2); /* the file and its copy */
 }
 
 static void start_move(struct three_brokers *t, int dir_index)

@@ -247,6 +247,9 @@ static void test_missing_partition_clears_previous_epoch(void **state)
     snprintf(path, sizeof path, "%s/replication-offset-checkpoint",
              log_dir_path(t->broker->dirs[1]));
     sim_disk_put(t->node, path, lost, sizeof lost - 1);
+    snprintf(path, sizeof path, "%s/replication-offset-checkpoint.tmp",
+             log_dir_path(t->broker->dirs[1]));
+    sim_disk_remove(t->node, path);
     restart_broker(t, 5);
     assert_int_equal(last_registration(t)->previous_broker_epoch, -1);
     fake_voters_free(t);

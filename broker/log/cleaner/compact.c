@@ -428,8 +428,7 @@ static enum err write_txns(struct compaction *c, struct env_fs *fs, struct err_t
     int64_t base = c->sources[c->group].base_offset;
     txn_tracker_prune(&c->txns, &c->aborted);
     txns_encode(&c->aborted, base, c->sources[c->group_end - 1].end_offset, &content);
-    enum err e = content.size > 0 ? txns_write(fs, c->path, base, &content, text)
-                                  : segment_remove_file(fs, c->path, base, ".txnindex", text);
+    enum err e = txns_write_or_remove(fs, c->path, base, &content, text);
     bytes_free(&content);
     return e;
 }

@@ -6,6 +6,7 @@
  * is truncated below them. */
 #include <string.h>
 
+#include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -119,7 +120,7 @@ enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
         if (mask & (1 << i)) {
             struct bytes content = {0};
             checkpoint_format(&lists[i], &content);
-            e = file_replace_in(fs, dir_path, dir_checkpoint_names[i], &content, text);
+            e = checked_file_replace(fs, dir_path, dir_checkpoint_names[i], &content, text);
             bytes_free(&content);
         }
     }

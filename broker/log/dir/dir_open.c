@@ -1,13 +1,14 @@
 /* Opens a log directory: locks it, reads its metadata and checkpoints, and lists the partitions.
  *
  * The clean shutdown marker is removed durably before any write, so that a later crash is detected.
- * An unreadable checkpoint is an error, because assuming a recovery point of zero would allow
- * recovery to truncate acknowledged records. */
+ * A damaged checkpoint or meta.properties is restored from its copy (format/checked_file.h). */
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log/derived_files.h"
 #include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"
+#include "broker/log/format/checked_file.h"
 #include "common/base/assert.h"
 
 struct open_entry {
@@ -24,8 +25,10 @@ struct open_task {
     struct env_file *lock;
     struct log_dir_open_result found;
     struct checkpoint checkpoints[CHECKPOINTS];
+    int lost_checkpoints; /* the CHECKPOINT_* files that have no usable version */
     bool had_write_failure;
     bool old_time_indexes;
+    struct rebuilt_files rebuilt;
     struct bytes content; /* buffer for the file being read */
     struct open_entry *entries;
     size_t entry_count;
@@ -141,25 +144,56 @@ static enum err read_small(struct open_task *t, struct env_fs *fs, const char *d
     return e;
 }
 
+/* Reads a file that has a checksummed copy into t->content. */
+static enum err read_checked(struct open_task *t, struct env_fs *fs, const char *dir_path,
+                             const char *name, enum checked_state *state)
+{
+    char *path = path_join(dir_path, name);
+    enum err e = checked_file_read(fs, path, &t->content, state, &t->task.text);
+    mem_free(path);
+    return e;
+}
+
+/* Makes a file that read_checked has read, and its copy, hold t->content. */
+static enum err repair_checked(struct open_task *t, struct env_fs *fs, const char *name,
+                               enum checked_state state)
+{
+    if (checked_state_damage(state) != NULL) {
+        rebuilt_files_add(&t->rebuilt, name, checked_state_damage(state));
+    }
+    return checked_file_repair(fs, t->task.path, name, &t->content, state, &t->task.text);
+}
+
+/* A checkpoint without any usable version counts as empty, as in Kafka. Recovery then relies on
+ * whichever of the recovery points and the high watermarks remain. It needs one of them after a
+ * crash, to tell compaction and damage from an incomplete write. */
 static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
 {
-    for (int i = 0; i < CHECKPOINTS; i++) {
-        enum err e = read_small(t, fs, t->task.path, dir_checkpoint_names[i]);
-        if (e == ERR_NOT_FOUND) {
+    enum err e = ERR_NONE;
+    for (int i = 0; e == ERR_NONE && i < CHECKPOINTS; i++) {
+        const char *name = dir_checkpoint_names[i];
+        enum checked_state state = CHECKED_ABSENT;
+        e = read_checked(t, fs, t->task.path, name, &state);
+        if (e != ERR_NONE || state == CHECKED_ABSENT) {
             continue;
         }
-        if (e == ERR_NONE) {
-            e = checkpoint_parse(t->content.data, t->content.size, &t->checkpoints[i],
-                                 &t->task.text);
-            if (e != ERR_NONE) {
-                err_wrap(&t->task.text, "%s/%s is corrupt", t->task.path, dir_checkpoint_names[i]);
-            }
+        if (state != CHECKED_LOST && checkpoint_parse(t->content.data, t->content.size,
+                                                      &t->checkpoints[i], NULL) == ERR_NONE) {
+            e = repair_checked(t, fs, name, state);
+            continue;
         }
-        if (e != ERR_NONE) {
-            return e;
+        if (1 << i == CHECKPOINT_RECOVERY_POINT &&
+            (t->lost_checkpoints & CHECKPOINT_HIGH_WATERMARK) != 0 && !t->found.clean_shutdown) {
+            err_set(&t->task.text,
+                    "%s/%s and %s are both corrupt. Remove them to recover the logs without them, "
+                    "which may truncate records, or replace the directory",
+                    t->task.path, name, dir_checkpoint_names[0]);
+            return ERR_CORRUPT;
         }
+        t->lost_checkpoints |= 1 << i;
+        rebuilt_files_add(&t->rebuilt, name, "is corrupt and has no intact copy");
     }
-    return ERR_NONE;
+    return e;
 }
 
 /* Checks for .barnabas-write-failed, which records an I/O error in an earlier run. The file is kept
@@ -254,16 +288,16 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
         }
         char *path = path_join(t->task.path, t->entries[i].name);
         struct err_text ignored = {{0}};
-        e = read_small(t, fs, path, "partition.metadata");
-        if (e == ERR_NONE) {
-            /* A corrupt partition.metadata is reported later, when that partition is opened. */
+        enum checked_state state = CHECKED_ABSENT;
+        e = read_checked(t, fs, path, PARTITION_METADATA_FILE, &state);
+        if (e == ERR_NONE && state != CHECKED_ABSENT) {
+            /* A corrupt partition.metadata is rewritten later, when that partition is opened. */
             (void)partition_metadata_parse(t->content.data, t->content.size,
                                            &t->entries[i].topic_id, &ignored);
-        } else if (e == ERR_NOT_FOUND) {
+        } else if (e == ERR_NONE) {
             /* An interrupted creation or deletion leaves an empty directory. Remove it, so that a
              * new partition with this name does not inherit its checkpoints. */
             t->entries[i].gone = env_fs_rmdir(fs, path, NULL) == ERR_NONE;
-            e = ERR_NONE;
         }
         mem_free(path);
     }
@@ -290,21 +324,59 @@ static enum err lock_directory(struct open_task *t, struct env_fs *fs)
     return e;
 }
 
-static enum err read_meta(struct open_task *t, struct env_fs *fs)
+static bool differ_in_one_bit(const struct bytes *a, const struct bytes *b)
 {
-    enum err e = read_small(t, fs, t->task.path, DIR_META_FILE);
-    if (e == ERR_NOT_FOUND) {
-        return ERR_NONE;
+    int bits = 0;
+    for (size_t i = 0; a->size == b->size && i < a->size; i++) {
+        bits += __builtin_popcount(a->data[i] ^ b->data[i]);
     }
-    if (e == ERR_NONE) {
-        t->found.formatted = true;
-        e = meta_parse(t->content.data, t->content.size, &t->found.meta, &t->task.text);
-        if (e != ERR_NONE) {
-            t->found.formatted = false;
-            err_wrap(&t->task.text, "%s/%s cannot be used", t->task.path, DIR_META_FILE);
-        }
+    return bits == 1;
+}
+
+/* Operators edit meta.properties. A valid file that differs from its copy in more than one bit
+ * therefore replaces the copy in t->content. */
+static enum err accept_edited_meta(struct open_task *t, struct env_fs *fs,
+                                   enum checked_state *state)
+{
+    struct bytes copy = t->content;
+    struct log_dir_meta meta;
+    t->content = (struct bytes){0};
+    enum err e = read_small(t, fs, t->task.path, DIR_META_FILE);
+    if (e == ERR_NONE && meta_parse(t->content.data, t->content.size, &meta, NULL) == ERR_NONE &&
+        !differ_in_one_bit(&t->content, &copy)) {
+        *state = CHECKED_UNVERIFIED;
+        bytes_free(&copy);
+    } else {
+        bytes_free(&t->content);
+        t->content = copy;
     }
     return e;
+}
+
+/* A directory without meta.properties is unformatted even if the copy remains, because operators
+ * remove the file for that purpose. */
+static enum err read_meta(struct open_task *t, struct env_fs *fs)
+{
+    enum checked_state state = CHECKED_ABSENT;
+    enum err e = read_checked(t, fs, t->task.path, DIR_META_FILE, &state);
+    if (e != ERR_NONE || state == CHECKED_ABSENT || state == CHECKED_MISSING) {
+        return e;
+    }
+    e = state == CHECKED_DAMAGED ? accept_edited_meta(t, fs, &state) : ERR_NONE;
+    if (e != ERR_NONE) {
+        return e;
+    }
+    struct err_text cause = {"the file and its " CHECKED_COPY_SUFFIX " copy are both damaged"};
+    if (state == CHECKED_LOST ||
+        meta_parse(t->content.data, t->content.size, &t->found.meta, &cause) != ERR_NONE) {
+        err_set(&t->task.text,
+                "%s/%s cannot be used: %s. If it is damaged, restore or correct it, and remove "
+                "%s" CHECKED_COPY_SUFFIX,
+                t->task.path, DIR_META_FILE, cause.text, DIR_META_FILE);
+        return ERR_CORRUPT;
+    }
+    t->found.formatted = true;
+    return repair_checked(t, fs, DIR_META_FILE, state);
 }
 
 static void open_run(struct task *task, struct env_fs *fs)
@@ -312,8 +384,9 @@ static void open_run(struct task *task, struct env_fs *fs)
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
     enum err e = create_directories(fs, t->task.path, &task->text);
     static enum err (*const steps[])(struct open_task *, struct env_fs *) = {
-        lock_directory,         read_meta,         read_checkpoints, read_write_failure_marker,
-        read_durability_marker, read_clean_marker, read_partitions};
+        lock_directory,         read_meta,         read_write_failure_marker,
+        read_durability_marker, read_clean_marker, read_checkpoints,
+        read_partitions};
     for (size_t i = 0; e == ERR_NONE && i < sizeof steps / sizeof *steps; i++) {
         e = steps[i](t, fs);
     }
@@ -420,6 +493,10 @@ static void open_finished(struct task *task)
         list_splice(&dir->remnants, &t->remnants);
         add_entries(dir, t);
         dir->ready = true;
+        dir_report_rebuilt_files(dir, &t->rebuilt);
+        if (t->lost_checkpoints != 0) {
+            dir_request_checkpoint(dir, t->lost_checkpoints);
+        }
         for (size_t i = 0; i < t->deletion_count; i++) {
             dir_remove_later(dir, t->deletions[i], 0);
         }

@@ -6,6 +6,7 @@
  * logs' recovery points do not advance. A truncation waits for a running job.
  *
  * Failure modes: a full disk delays the write; any other error takes the directory offline. */
+#include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -14,39 +15,36 @@ static enum err save_each(struct sync_round *round, struct env_fs *fs, struct er
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
         const struct sync_item *item = &round->items[i];
-        e = env_fs_replace(fs, item->path, item->content.data, item->content.size, text);
+        e = checked_file_replace(fs, item->path, EPOCH_CHECKPOINT_FILE, &item->content, text);
     }
     return e;
 }
 
 /* Runs one of the two passes that replace the leader-epoch-checkpoint files of many logs. The first
- * pass writes the .tmp files; the second (`rename`) renames them into place. Each pass ends with
- * one syncfs. */
-static enum err put_each(struct sync_round *round, struct env_fs *fs, bool rename,
+ * pass stages the files; the second (`commit`) renames them into place. Each pass ends with one
+ * syncfs. */
+static enum err put_each(struct sync_round *round, struct env_fs *fs, bool commit,
                          struct err_text *text)
 {
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
         const struct sync_item *item = &round->items[i];
-        struct bytes temp_path = {0};
-        bytes_printf(&temp_path, "%s.tmp", item->path);
-        const char *path = (const char *)temp_path.data;
-        e = rename ? env_fs_rename(fs, path, item->path, text)
-                   : file_put(fs, path, item->content.data, item->content.size, false, text);
-        bytes_free(&temp_path);
+        char *path = path_join(item->path, EPOCH_CHECKPOINT_FILE);
+        e = commit ? checked_file_commit(fs, path, text)
+                   : checked_file_stage(fs, path, &item->content, false, text);
+        mem_free(path);
     }
     return e == ERR_NONE ? sync_all(fs, round->lock, text) : e;
 }
 
-/* Removes the .tmp checkpoint files when the disk is full, to leave as much space as possible for
- * the metadata log. */
+/* Removes the staged files when the disk is full, to leave as much space as possible for the
+ * metadata log. */
 static void remove_temp_files(const struct sync_round *round, struct env_fs *fs)
 {
     for (size_t i = 0; i < round->item_count; i++) {
-        struct bytes temp_path = {0};
-        bytes_printf(&temp_path, "%s.tmp", round->items[i].path);
-        (void)file_remove(fs, (const char *)temp_path.data, NULL);
-        bytes_free(&temp_path);
+        char *path = path_join(round->items[i].path, EPOCH_CHECKPOINT_FILE);
+        checked_file_unstage(fs, path);
+        mem_free(path);
     }
 }
 
@@ -124,7 +122,8 @@ static bool prepare_item(struct log *log, struct sync_item *item)
         return false;
     }
     item->end_offset = log->assigned;
-    item->path = path_join(log->path, "leader-epoch-checkpoint");
+    item->path = mem_strdup(log->path);
+    log->epoch_file.writes++;
     epochs_format(&log->epochs, &item->content);
     log->epoch_file.dirty = false;
     return true;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -63,7 +64,7 @@ struct format_task {
 static void format_run(struct task *task, struct env_fs *fs)
 {
     struct format_task *t = CONTAINER_OF(task, struct format_task, task);
-    task->error = file_replace_in(fs, task->path, DIR_META_FILE, &t->content, &task->text);
+    task->error = checked_file_replace(fs, task->path, DIR_META_FILE, &t->content, &task->text);
 }
 
 static void format_finished(struct task *task)

@@ -2,6 +2,7 @@
 #ifndef BROKER_LOG_DIR_LOG_DIR_H
 #define BROKER_LOG_DIR_LOG_DIR_H
 
+#include "broker/log/damage.h"
 #include "broker/log/dir/fsync_batching.h"
 #include "broker/log/log.h"
 #include "broker/log/segment.h"
@@ -215,6 +216,7 @@ struct log_dir {
     struct dir_cleaner cleaner;
     struct dir_close close;
     struct dir_loads loads;
+    struct log_damage_stats damage_stats;
 };
 
 /* Rewrites the checkpoints without deleted partitions. New partitions wait for this, so that they

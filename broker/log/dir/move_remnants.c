@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/format/checked_file.h"
+
 #define SOURCE_TAG "6d6f7665642d746f" /* "moved-to" in hexadecimal */
 
 enum { UNIQUE_DIGITS = 32 };
@@ -68,8 +70,8 @@ enum err remnants_load(struct list *remnants, struct env_fs *fs, const char *dir
         struct bytes path = {0};
         struct bytes content = {0};
         bytes_printf(&path, "%s/%s/partition.metadata", dir_path, remnant->name);
-        enum err e =
-            env_fs_read_file(fs, (const char *)path.data, CHECKPOINT_LIMIT_BYTES, &content, text);
+        enum checked_state state = CHECKED_ABSENT;
+        enum err e = checked_file_read(fs, (const char *)path.data, &content, &state, text);
         if (e == ERR_NONE) {
             /* A remnant without a valid topic ID matches no replica, and is deleted. */
             struct err_text ignored;
@@ -78,7 +80,7 @@ enum err remnants_load(struct list *remnants, struct env_fs *fs, const char *dir
         }
         bytes_free(&path);
         bytes_free(&content);
-        if (e != ERR_NONE && e != ERR_NOT_FOUND) {
+        if (e != ERR_NONE) {
             return e;
         }
     }

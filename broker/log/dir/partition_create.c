@@ -8,6 +8,7 @@
  *
  * Failure modes: a full disk delays the creation. If a directory with segments has appeared while
  * the broker was running, only that log fails. Any other error takes the log directory offline. */
+#include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -30,8 +31,9 @@ static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool
     if (e != ERR_NONE || item->has_segments) {
         return e;
     }
-    char *path = path_join(item->path, "partition.metadata");
+    char *path = path_join(item->path, PARTITION_METADATA_FILE);
     e = file_put(fs, path, item->content.data, item->content.size, sync, text);
+    e = e == ERR_NONE ? checked_file_put_copy(fs, path, &item->content, text) : e;
     if (e == ERR_NONE && sync) {
         e = env_fs_sync_dir(fs, item->path, text);
     }
@@ -45,7 +47,9 @@ static void remove_directories(const struct sync_item *items, size_t count, stru
 {
     for (size_t i = 0; i < count; i++) {
         if (!items[i].has_segments) {
-            (void)file_remove_in(fs, items[i].path, "partition.metadata", NULL);
+            (void)file_remove_in(fs, items[i].path, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX,
+                                 NULL);
+            (void)file_remove_in(fs, items[i].path, PARTITION_METADATA_FILE, NULL);
             (void)env_fs_rmdir(fs, items[i].path, NULL);
         }
     }

@@ -11,7 +11,7 @@
 #include "common/base/crc32c.h"
 
 /* TAIL_BYTES is the length of the manifest's last line: "crc ", 8 hex digits and a newline. */
-enum { HEAD_BYTES = 64, TAIL_BYTES = 13, NUMBERS = 8 };
+enum { HEAD_BYTES = 64, TAIL_BYTES = 13, NUMBERS = 9 };
 
 void manifest_record_log(struct dir_entry *entry, const struct log *log)
 {
@@ -29,24 +29,25 @@ void manifest_record_log(struct dir_entry *entry, const struct log *log)
                                         .max_timestamp_offset = segment->max_timestamp_offset,
                                         .first_timestamp = segment->first_timestamp,
                                         .unindexed_bytes = segment->unindexed_bytes,
-                                        .producers = producers};
+                                        .producers = producers,
+                                        .index_crc = index_checksum(&segment->index)};
         }
     }
 }
 
 void manifest_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out)
 {
-    bytes_printf(out, "segment manifest 2, broker epoch %" PRId64 "\n", broker_epoch);
+    bytes_printf(out, "segment manifest 3, broker epoch %" PRId64 "\n", broker_epoch);
     char id[UUID_TEXT_BYTES];
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         for (size_t i = 0; i < entry->manifest_count; i++) {
             const struct manifest_entry *k = &entry->manifest[i];
             bytes_printf(out,
                          "%s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64
-                         " %" PRId64 " %" PRId64 " %" PRId64 "\n",
+                         " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 "\n",
                          entry->name, uuid_format(&entry->topic_id, id), k->base_offset,
                          k->end_offset, k->size, k->max_timestamp, k->max_timestamp_offset,
-                         k->first_timestamp, k->unindexed_bytes, k->producers);
+                         k->first_timestamp, k->unindexed_bytes, k->producers, k->index_crc);
         }
     }
     bytes_printf(out, "crc %08x\n", crc32c(out->data, out->size));
@@ -85,8 +86,8 @@ static bool parse_line(const char *line, char *name, struct uuid *topic_id,
         }
         at = end;
     }
-    *k = (struct manifest_entry){numbers[0], numbers[1], numbers[2], numbers[3],
-                                 numbers[4], numbers[5], numbers[6], numbers[7]};
+    *k = (struct manifest_entry){numbers[0], numbers[1], numbers[2], numbers[3], numbers[4],
+                                 numbers[5], numbers[6], numbers[7], numbers[8]};
     return *at == '\n' && k->base_offset >= 0 && k->end_offset >= k->base_offset && k->size >= 0 &&
            k->unindexed_bytes >= 0 && k->unindexed_bytes <= INT32_MAX;
 }
@@ -97,7 +98,7 @@ static bool is_valid(const char *text, size_t size, int64_t broker_epoch)
     char head[HEAD_BYTES];
     char tail[TAIL_BYTES + 1];
     int length =
-        snprintf(head, sizeof head, "segment manifest 2, broker epoch %" PRId64 "\n", broker_epoch);
+        snprintf(head, sizeof head, "segment manifest 3, broker epoch %" PRId64 "\n", broker_epoch);
     ASSERT(length > 0 && (size_t)length < sizeof head);
     if (size < (size_t)length + TAIL_BYTES || memcmp(text, head, (size_t)length) != 0) {
         return false;

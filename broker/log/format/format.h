@@ -24,6 +24,9 @@ enum {
     SNAPSHOT_LIMIT_BYTES = 256 << 20
 };
 
+#define PARTITION_METADATA_FILE "partition.metadata"
+#define EPOCH_CHECKPOINT_FILE   "leader-epoch-checkpoint"
+
 struct checkpoint_line {
     const char *topic; /* owned by the checkpoint */
     int32_t partition;
@@ -74,7 +77,18 @@ struct manifest_entry {
     int64_t first_timestamp;
     int64_t unindexed_bytes;
     int64_t producers; /* number of producers and aborted transactions in the whole log */
+    int64_t index_crc; /* index_checksum of the active segment; 0 for other segments */
 };
+
+/* The damaged files that one job has rebuilt, for its log message. */
+struct rebuilt_files {
+    int count;
+    struct err_text first; /* the first file's name and what was wrong with it */
+};
+
+void rebuilt_files_add(struct rebuilt_files *files, const char *name, const char *damage);
+void rebuilt_files_add_segment(struct rebuilt_files *files, int64_t base_offset, const char *suffix,
+                               const char *damage);
 
 struct index_offset {
     int32_t relative_offset; /* the batch's last offset minus the segment's base offset */
@@ -106,8 +120,11 @@ int32_t index_floor(const struct segment_index *index, int64_t base_offset, int6
 /* Returns an offset below which all records have a timestamp less than `timestamp_ms`. */
 int64_t index_time_floor(const struct segment_index *index, int64_t base_offset,
                          int64_t timestamp_ms);
+/* Returns the number of time index entries whose timestamp is less than `timestamp_ms`. */
+size_t index_count_times_below(const struct segment_index *index, int64_t timestamp_ms);
 bool index_full(const struct segment_index *index, int32_t segment_index_bytes);
 void index_encode(const struct segment_index *index, struct bytes *offsets, struct bytes *times);
+uint32_t index_checksum(const struct segment_index *index); /* the CRC-32C of both files */
 /* Parses both index files. Returns ERR_CORRUPT if entries are incomplete, out of order, or point
  * past the segment's `log_size` bytes. */
 enum err index_decode(struct segment_index *index, const struct bytes *offsets,
@@ -138,6 +155,11 @@ void epochs_end_of(const struct epochs *e, int32_t epoch, int64_t log_end, int32
                    int64_t *end_offset);
 void epochs_format(const struct epochs *e, struct bytes *out);
 enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct err_text *text);
+/* Sets *matches if `epochs` gives the leader epoch of every batch from `start_offset` on, in the
+ * segments with these base offsets. Only a few batches per segment and entry are read. */
+enum err epochs_match_segments(const struct epochs *epochs, struct env_fs *fs, const char *log_path,
+                               const int64_t *bases, size_t base_count, int64_t start_offset,
+                               bool *matches, struct err_text *text);
 
 struct txn {
     int64_t producer_id;
@@ -162,12 +184,18 @@ void txns_encode(const struct txns *t, int64_t from, int64_t to, struct bytes *o
 /* Parses a .txnindex and adds the transactions whose marker offset is less than `below`. */
 enum err txns_decode(const uint8_t *data, size_t size, int64_t below, struct txns *out,
                      struct err_text *text);
-/* Reads a segment's .txnindex with txns_decode. A missing file counts as empty. */
+/* Reads a segment's .txnindex with txns_decode, and compares it with the checksum in its .txnsum.
+ * The absence of both files means no transactions. Sets *verified to false if only the .txnsum is
+ * missing, as in Kafka's directories. Returns ERR_CORRUPT if either file is damaged. */
 enum err txns_read(struct env_fs *fs, const char *log_path, int64_t base_offset, int64_t below,
-                   struct txns *out, struct err_text *text);
-/* Replaces a segment's .txnindex durably. Does nothing if `content` is empty. */
+                   struct txns *out, bool *verified, struct err_text *text);
+#define TXN_INDEX_DAMAGED "is missing or malformed, or does not match its checksum"
+/* Replaces a segment's .txnindex and .txnsum durably. Does nothing if `content` is empty. */
 enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset,
                     const struct bytes *content, struct err_text *text);
+/* Like txns_write, but removes both files if `content` is empty. The caller syncs the directory. */
+enum err txns_write_or_remove(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                              const struct bytes *content, struct err_text *text);
 
 struct producer_batch {
     int16_t epoch;
@@ -253,16 +281,27 @@ enum err producers_restore(struct producers *p, const void *data, size_t size,
 /* Returns the fields of `batch` that affect producer state. `data` holds the encoded batch, and may
  * be NULL unless it is a control batch. */
 struct producer_append producer_append_of(const struct batch *batch, const uint8_t *data);
-/* Loads the producer snapshot file for `offset` into `p`. Errors include ERR_NOT_FOUND, ERR_CORRUPT
- * and ERR_UNSUPPORTED. */
+/* Loads the producer snapshot file for `offset` into `p`. Errors include ERR_NOT_FOUND and
+ * ERR_CORRUPT. */
 enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const char *path,
                                  int64_t offset, struct err_text *text);
+#define SNAPSHOT_DAMAGED "is malformed or does not match its checksum"
 /* Rebuilds the producer state `p` by replaying the log up to `end_offset`. On entry, `p` holds the
  * producer snapshot taken at the offset `snapshot`, or is empty if `snapshot` is -1. `bases` lists
- * the segments' base offsets, and `txns` is true if any segment may have a .txnindex. */
+ * the segments' base offsets, and `txns` is true if any segment may have a .txnindex or .txnsum.
+ *
+ * A .txnindex that its checksum does not confirm is replaced by a scan of its segment. Unless
+ * `rebuilt` is NULL, the file is also rewritten; the log must then be synced up to `end_offset`. */
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
                            int64_t snapshot, const int64_t *bases, size_t base_count, bool txns,
-                           int64_t start_offset, int64_t end_offset, struct err_text *text);
+                           int64_t start_offset, int64_t end_offset, struct rebuilt_files *rebuilt,
+                           struct err_text *text);
+/* Computes the producer state below `end_offset` into the empty `p`, from the newest valid snapshot
+ * at one of `bases` and the batches after it. p->aborted lists at least the transactions that end
+ * in the last of these segments. No .txnindex is read. */
+enum err producers_replay(struct producers *p, struct env_fs *fs, const char *path,
+                          const int64_t *bases, size_t base_count, int64_t end_offset,
+                          struct err_text *text);
 
 /* The maximum number of bytes of one batch that may be decompressed on the event-loop thread. */
 enum { INLINE_DECOMPRESS_MAX_BYTES = 256 << 10 };

@@ -4,6 +4,7 @@
 
 #include "broker/log/format/format.h"
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 #include "common/base/mem.h"
 
 enum { OFFSET_ENTRY_BYTES = 8, TIME_ENTRY_BYTES = 12 };
@@ -58,8 +59,7 @@ int32_t index_floor(const struct segment_index *index, int64_t base_offset, int6
     return low == 0 ? 0 : index->offsets[low - 1].position;
 }
 
-int64_t index_time_floor(const struct segment_index *index, int64_t base_offset,
-                         int64_t timestamp_ms)
+size_t index_count_times_below(const struct segment_index *index, int64_t timestamp_ms)
 {
     size_t low = 0;
     size_t high = index->time_count;
@@ -71,7 +71,14 @@ int64_t index_time_floor(const struct segment_index *index, int64_t base_offset,
             high = mid;
         }
     }
-    return low == 0 ? base_offset : base_offset + index->times[low - 1].relative_offset;
+    return low;
+}
+
+int64_t index_time_floor(const struct segment_index *index, int64_t base_offset,
+                         int64_t timestamp_ms)
+{
+    size_t count = index_count_times_below(index, timestamp_ms);
+    return count == 0 ? base_offset : base_offset + index->times[count - 1].relative_offset;
 }
 
 bool index_full(const struct segment_index *index, int32_t segment_index_bytes)
@@ -108,6 +115,15 @@ void index_encode(const struct segment_index *index, struct bytes *offsets, stru
         memcpy(to, &be, sizeof be);
         put_u32(to + 8, (uint32_t)index->times[i].relative_offset);
     }
+}
+
+uint32_t index_checksum(const struct segment_index *index)
+{
+    struct bytes both = {0};
+    index_encode(index, &both, &both);
+    uint32_t crc = both.size > 0 ? crc32c(both.data, both.size) : 0;
+    bytes_free(&both);
+    return crc;
 }
 
 static enum err decode_offsets(struct segment_index *index, const struct bytes *in,

@@ -1,10 +1,13 @@
 /* Rebuilds producer state from a snapshot and the batch headers after it. Worker threads only. */
+#include "broker/log/format/index_file.h"
 #include "broker/log/format/segment_file.h"
 #include "common/base/assert.h"
 
 struct replay {
     struct producers *producers;
     int64_t from;
+    int64_t next_offset; /* the end of the last batch that was read */
+    bool found_gap;
 };
 
 /* Applies one batch to the producer state. Only transaction markers need more than the header. */
@@ -14,6 +17,10 @@ static enum err replay_batch(struct replay *replay, struct batch_scanner *scan,
     enum err e = ERR_NONE;
     bool marker = (found->batch.attributes & BATCH_CONTROL) != 0;
     ASSERT(replay->from >= 0);
+    if (found->batch.base_offset > replay->from && found->batch.base_offset > replay->next_offset) {
+        replay->found_gap = true;
+    }
+    replay->next_offset = batch_next_offset(&found->batch);
     if (found->batch.producer_id < 0 || batch_last_offset(&found->batch) < replay->from) {
         return ERR_NONE;
     }
@@ -42,7 +49,10 @@ static enum err replay_segment(struct replay *replay, struct env_fs *fs, const c
     }
     struct batch_scanner scan;
     struct scanned_batch found;
-    batch_scanner_init(&scan, fs, file, index_file_floor(fs, path, base, replay->from, size), size);
+    struct index_search search = {
+        .fs = fs, .log_path = path, .base_offset = base, .file = file, .file_size = size};
+    int64_t position = replay->from > base ? index_file_floor(&search, replay->from) : 0;
+    batch_scanner_init(&scan, fs, file, position, size);
     while (e == ERR_NONE && (e = batch_scanner_next(&scan, false, &found, text)) == ERR_NONE) {
         if (found.batch.base_offset >= end_offset) {
             break;
@@ -69,35 +79,159 @@ enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const c
     }
     bytes_free(&content);
     mem_free(file_path);
+    return e == ERR_UNSUPPORTED || e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
+}
+
+/* The segments of a log, and the offsets to replay. */
+struct replay_log {
+    struct env_fs *fs;
+    const char *path;
+    const int64_t *bases;
+    size_t base_count;
+    int64_t start_offset;
+    int64_t end_offset;
+    struct err_text *text;
+};
+
+/* Returns the offset at which segment `i` ends, but at most `limit`. */
+static int64_t segment_end(const struct replay_log *log, size_t i, int64_t limit)
+{
+    return i + 1 < log->base_count && log->bases[i + 1] < limit ? log->bases[i + 1] : limit;
+}
+
+static enum err replay_range(const struct replay_log *log, struct replay *replay, int64_t end)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < log->base_count && log->bases[i] < end; i++) {
+        if (segment_end(log, i, end) > replay->from) {
+            e = replay_segment(replay, log->fs, log->path, log->bases[i], end, log->text);
+        }
+    }
     return e;
+}
+
+/* Replays the log up to `end` into `p`, which holds the state at `from`.
+ *
+ * Compaction removes the marker of a transaction that has no batches left. A snapshot from before
+ * that marker would leave the transaction open for ever, so the whole log is replayed instead. */
+static enum err replay_from(const struct replay_log *log, struct producers *p, int64_t from,
+                            int64_t end)
+{
+    struct replay replay = {.producers = p, .from = from};
+    enum err e = replay_range(log, &replay, end);
+    if (e == ERR_NONE && replay.found_gap && p->open.count > 0 && p->open.first_offsets[0] < from) {
+        producers_free(p);
+        e = replay_range(log, &(struct replay){.producers = p, .from = log->start_offset}, end);
+    }
+    return e;
+}
+
+/* Advances `p`, which holds the state at *at, to the offset `end` in segment `last`. A valid
+ * snapshot saves replaying the earlier segments. */
+static enum err advance_to_segment(const struct replay_log *log, struct producers *p, int64_t *at,
+                                   size_t last, int64_t end)
+{
+    enum err e = ERR_NOT_FOUND;
+    for (size_t i = last + 1;
+         (e == ERR_NOT_FOUND || e == ERR_CORRUPT) && i > 0 && log->bases[i - 1] >= *at; i--) {
+        struct producers snapshot = {0};
+        e = producers_read_snapshot(&snapshot, log->fs, log->path, log->bases[i - 1], log->text);
+        if (e == ERR_NONE) {
+            producers_swap(p, &snapshot);
+            *at = log->bases[i - 1];
+        }
+        producers_free(&snapshot);
+    }
+    if (e == ERR_NONE || e == ERR_NOT_FOUND || e == ERR_CORRUPT) {
+        e = replay_from(log, p, *at, end);
+    }
+    *at = end;
+    return e;
+}
+
+enum err producers_replay(struct producers *p, struct env_fs *fs, const char *path,
+                          const int64_t *bases, size_t base_count, int64_t end_offset,
+                          struct err_text *text)
+{
+    ASSERT(base_count > 0 && p->by_id == NULL);
+    struct replay_log log = {fs, path, bases, base_count, bases[0], end_offset, text};
+    int64_t at = bases[0];
+    return advance_to_segment(&log, p, &at, base_count - 1, end_offset);
+}
+
+enum txn_index_state { TXN_INDEX_VALID, TXN_INDEX_UNVERIFIED, TXN_INDEX_INVALID };
+
+/* Adds the aborted transactions that end below `snapshot` to `aborted`, and sets states[i] for each
+ * segment that it visits. */
+static enum err load_aborted(const struct replay_log *log, int64_t snapshot, struct txns *aborted,
+                             enum txn_index_state *states)
+{
+    struct producers scanned = {0};
+    int64_t scanned_to = log->bases[0];
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < log->base_count && log->bases[i] < snapshot; i++) {
+        /* An interrupted compaction leaves entries for later segments in the first index of its
+         * group. They are ignored, because those segments may have been truncated since. */
+        int64_t below = segment_end(log, i, snapshot);
+        bool verified = false;
+        struct txns listed = {0};
+        struct txns *found = &listed;
+        e = txns_read(log->fs, log->path, log->bases[i], below, &listed, &verified, log->text);
+        if (e == ERR_CORRUPT || (e == ERR_NONE && !verified)) {
+            states[i] = e == ERR_CORRUPT ? TXN_INDEX_INVALID : TXN_INDEX_UNVERIFIED;
+            e = advance_to_segment(log, &scanned, &scanned_to, i, below);
+            txns_keep(&scanned.aborted, log->bases[i], below);
+            found = &scanned.aborted;
+        }
+        for (size_t k = 0; k < found->count; k++) {
+            txns_add(aborted, &found->items[k]);
+        }
+        txns_free(&listed);
+    }
+    producers_free(&scanned);
+    return e;
+}
+
+/* A full disk is not an error, because the next start scans the segment again. */
+static enum err rewrite_txn_indexes(const struct replay_log *log, const struct txns *aborted,
+                                    const enum txn_index_state *states,
+                                    struct rebuilt_files *rebuilt)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < log->base_count; i++) {
+        if (states[i] == TXN_INDEX_VALID) {
+            continue;
+        }
+        struct bytes content = {0};
+        txns_encode(aborted, log->bases[i], segment_end(log, i, log->end_offset), &content);
+        e = txns_write_or_remove(log->fs, log->path, log->bases[i], &content, log->text);
+        bytes_free(&content);
+        rebuilt_files_add_segment(rebuilt, log->bases[i], ".txnindex",
+                                  states[i] == TXN_INDEX_INVALID
+                                      ? TXN_INDEX_DAMAGED
+                                      : "has no checksum, as is normal if Kafka wrote it");
+    }
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
                            int64_t snapshot, const int64_t *bases, size_t base_count, bool txns,
-                           int64_t start_offset, int64_t end_offset, struct err_text *text)
+                           int64_t start_offset, int64_t end_offset, struct rebuilt_files *rebuilt,
+                           struct err_text *text)
 {
     ASSERT((snapshot >= 0 || p->by_id == NULL) && start_offset <= end_offset);
-    struct replay replay = {.producers = p, .from = snapshot >= 0 ? snapshot : start_offset};
+    struct replay_log log = {fs, path, bases, base_count, start_offset, end_offset, text};
+    enum txn_index_state *states = mem_zalloc((base_count + 1) * sizeof *states);
     enum err e = ERR_NONE;
-    for (size_t i = 0; txns && e == ERR_NONE && i < base_count && replay.from > start_offset; i++) {
-        /* An interrupted compaction leaves entries for later segments in the first index of its
-         * group. They are ignored, because those segments may have been truncated since. */
-        int64_t below =
-            i + 1 < base_count && bases[i + 1] < replay.from ? bases[i + 1] : replay.from;
-        e = txns_read(fs, path, bases[i], below, &p->aborted, text);
-        if (e == ERR_CORRUPT || e == ERR_TOO_LARGE) {
-            /* The .txnindex is unusable, so replay the whole log to find the aborted
-             * transactions. */
-            producers_free(p);
-            replay.from = start_offset;
-            e = ERR_NONE;
-        }
+    if (txns && base_count > 0 && snapshot > start_offset) {
+        e = load_aborted(&log, snapshot, &p->aborted, states);
     }
-    for (size_t i = 0; e == ERR_NONE && i < base_count; i++) {
-        bool below = i + 1 < base_count && bases[i + 1] <= replay.from;
-        if (!below && bases[i] < end_offset && replay.from < end_offset) {
-            e = replay_segment(&replay, fs, path, bases[i], end_offset, text);
-        }
+    if (e == ERR_NONE) {
+        e = replay_from(&log, p, snapshot >= 0 ? snapshot : start_offset, end_offset);
     }
+    if (e == ERR_NONE && rebuilt != NULL) {
+        e = rewrite_txn_indexes(&log, &p->aborted, states, rebuilt);
+    }
+    mem_free(states);
     return e;
 }

@@ -1,9 +1,11 @@
 /* Blocking operations on segment files. */
 #include "broker/log/format/segment_file.h"
 
+#include <stdio.h>
+
 #include "common/base/assert.h"
 
-const char *const segment_suffixes[] = {".index",    ".timeindex", ".txnindex",
+const char *const segment_suffixes[] = {".index",    ".timeindex", ".txnindex", ".txnsum",
                                         ".snapshot", ".log",       NULL};
 
 struct segment_summary segment_summary_empty(int64_t base_offset)
@@ -158,45 +160,6 @@ enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t 
     return e;
 }
 
-/* If the .index file is missing or unusable, this returns position 0, so the caller scans the
- * segment from its start. */
-int64_t index_file_floor(struct env_fs *fs, const char *log_path, int64_t base_offset,
-                         int64_t offset, int64_t file_size)
-{
-    enum { ENTRY_BYTES = 8 };
-    char *path = segment_path(log_path, base_offset, ".index");
-    struct env_file *file = NULL;
-    int64_t size = 0;
-    int64_t floor = 0;
-    enum err e = env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL);
-    mem_free(path);
-    if (e != ERR_NONE || env_fs_size(fs, file, &size, NULL) != ERR_NONE) {
-        env_file_unref(file);
-        return 0;
-    }
-    int64_t low = 0;
-    int64_t high = size / ENTRY_BYTES;
-    while (low < high) {
-        int64_t mid = low + (high - low) / 2;
-        uint8_t entry[ENTRY_BYTES];
-        size_t got = 0;
-        if (env_fs_read(fs, file, entry, sizeof entry, mid * ENTRY_BYTES, &got, NULL) != ERR_NONE ||
-            got != sizeof entry) {
-            break;
-        }
-        int64_t relative = (int64_t)entry[0] << 24 | entry[1] << 16 | entry[2] << 8 | entry[3];
-        int64_t position = (int64_t)entry[4] << 24 | entry[5] << 16 | entry[6] << 8 | entry[7];
-        if (base_offset + relative <= offset && (mid == 0 || relative > 0)) {
-            floor = position < file_size ? position : 0;
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    env_file_unref(file);
-    return floor;
-}
-
 enum err segment_remove_file(struct env_fs *fs, const char *dir_path, int64_t base_offset,
                              const char *suffix, struct err_text *text)
 {
@@ -232,4 +195,19 @@ enum err file_replace_in(struct env_fs *fs, const char *dir_path, const char *na
     enum err e = env_fs_replace(fs, path, content->data, content->size, text);
     mem_free(path);
     return e;
+}
+
+void rebuilt_files_add(struct rebuilt_files *files, const char *name, const char *damage)
+{
+    if (files->count++ == 0) {
+        err_set(&files->first, "%s %s", name, damage);
+    }
+}
+
+void rebuilt_files_add_segment(struct rebuilt_files *files, int64_t base_offset, const char *suffix,
+                               const char *damage)
+{
+    char name[64];
+    snprintf(name, sizeof name, "%020lld%s", (long long)base_offset, suffix);
+    rebuilt_files_add(files, name, damage);
 }

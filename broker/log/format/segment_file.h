@@ -31,10 +31,6 @@ enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size, in
                       bool check_crc, int32_t index_interval_bytes, struct segment_summary *summary,
                       void (*each)(void *ctx, const struct batch *batch), void *ctx,
                       struct err_text *text);
-/* Searches a segment's .index file, and returns the position of a batch at or before the one that
- * contains `offset`. */
-int64_t index_file_floor(struct env_fs *fs, const char *log_path, int64_t base_offset,
-                         int64_t offset, int64_t file_size);
 /* Writes .index and .timeindex, and syncs them if `sync` is set. The caller syncs the directory. */
 enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t base_offset,
                                const struct segment_index *index, bool sync, struct err_text *text);

@@ -2,12 +2,17 @@
  *
  * The aborted transactions of the whole log are kept in memory. On disk, each one is listed with
  * the segment that contains its abort marker. The files are synced before a later producer snapshot
- * is written, so recovery only has to replay the markers after the snapshot. */
+ * is written, so recovery only has to replay the markers after the snapshot.
+ *
+ * Only a scan of the segment could show that a .txnindex is damaged or missing, so each has a
+ * .txnsum file with its CRC-32C. After a crash between the two writes, or after Kafka has changed
+ * the .txnindex, they disagree, and the segment is scanned. */
 #include <endian.h>
 #include <string.h>
 
-#include "broker/log/format/format.h"
+#include "broker/log/format/segment_file.h"
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 
 enum { VERSION = 0, ENTRY_BYTES = 34, LIMIT_BYTES = 256 << 20 };
 
@@ -89,18 +94,58 @@ enum err txns_decode(const uint8_t *data, size_t size, int64_t below, struct txn
     return ERR_NONE;
 }
 
+static void format_checksum(const struct bytes *content, struct bytes *out)
+{
+    bytes_printf(out, "crc %08x, %zu bytes\n",
+                 content->size > 0 ? crc32c(content->data, content->size) : 0, content->size);
+}
+
+static enum err read_file(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                          const char *suffix, struct bytes *out, bool *exists,
+                          struct err_text *text)
+{
+    char *path = segment_path(log_path, base_offset, suffix);
+    enum err e = env_fs_read_file(fs, path, LIMIT_BYTES, out, text);
+    mem_free(path);
+    *exists = e != ERR_NOT_FOUND;
+    return e == ERR_NOT_FOUND ? ERR_NONE : e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
+}
+
 enum err txns_read(struct env_fs *fs, const char *log_path, int64_t base_offset, int64_t below,
-                   struct txns *out, struct err_text *text)
+                   struct txns *out, bool *verified, struct err_text *text)
 {
     struct bytes content = {0};
-    char *path = segment_path(log_path, base_offset, ".txnindex");
-    enum err e = env_fs_read_file(fs, path, LIMIT_BYTES, &content, text);
+    struct bytes stored = {0};
+    struct bytes computed = {0};
+    bool has_index = false;
+    bool has_checksum = false;
+    enum err e = read_file(fs, log_path, base_offset, ".txnindex", &content, &has_index, text);
+    if (e == ERR_NONE) {
+        e = read_file(fs, log_path, base_offset, ".txnsum", &stored, &has_checksum, text);
+    }
+    format_checksum(&content, &computed);
+    if (e == ERR_NONE && has_checksum &&
+        (stored.size != computed.size || memcmp(stored.data, computed.data, stored.size) != 0)) {
+        err_set(text, "the transaction index does not match its checksum");
+        e = ERR_CORRUPT;
+    }
     if (e == ERR_NONE) {
         e = txns_decode(content.data, content.size, below, out, text);
     }
+    *verified = e == ERR_NONE && has_index == has_checksum;
     bytes_free(&content);
+    bytes_free(&stored);
+    bytes_free(&computed);
+    return e;
+}
+
+static enum err replace_file(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                             const char *suffix, const struct bytes *content, struct err_text *text)
+{
+    char *path = segment_path(log_path, base_offset, suffix);
+    enum err e = env_fs_replace(fs, path, content->data, content->size, text);
     mem_free(path);
-    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+    return e;
 }
 
 enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset,
@@ -109,8 +154,20 @@ enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset
     if (content->size == 0) {
         return ERR_NONE;
     }
-    char *path = segment_path(log_path, base_offset, ".txnindex");
-    enum err e = env_fs_replace(fs, path, content->data, content->size, text);
-    mem_free(path);
+    struct bytes checksum = {0};
+    format_checksum(content, &checksum);
+    enum err e = replace_file(fs, log_path, base_offset, ".txnindex", content, text);
+    e = e == ERR_NONE ? replace_file(fs, log_path, base_offset, ".txnsum", &checksum, text) : e;
+    bytes_free(&checksum);
     return e;
+}
+
+enum err txns_write_or_remove(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                              const struct bytes *content, struct err_text *text)
+{
+    if (content->size > 0) {
+        return txns_write(fs, log_path, base_offset, content, text);
+    }
+    enum err e = segment_remove_file(fs, log_path, base_offset, ".txnindex", text);
+    return e == ERR_NONE ? segment_remove_file(fs, log_path, base_offset, ".txnsum", text) : e;
 }

@@ -8,13 +8,14 @@
 #include <string.h>
 
 #include "broker/log/dir/log_dir.h"
+#include "broker/log/format/checked_file.h"
 #include "common/base/mem.h"
 
 enum { COMPANION_LIMIT_BYTES = 1 << 30 };
 
 /* The files that accompany a segment's .log file. */
-static const char *const companion_suffixes[] = {".snapshot", ".txnindex", ".timeindex", ".index",
-                                                 NULL};
+static const char *const companion_suffixes[] = {".snapshot",  ".txnindex", ".txnsum",
+                                                 ".timeindex", ".index",    NULL};
 
 static enum err from_source(struct move_files *files, enum err error)
 {
@@ -28,7 +29,7 @@ enum err move_create_future(struct move_files *files, struct env_fs *fs, struct 
     partition_metadata_format(&files->topic_id, &content);
     enum err e = env_fs_mkdir(fs, files->staging, text);
     if (e == ERR_NONE) {
-        e = file_replace_in(fs, files->staging, "partition.metadata", &content, text);
+        e = checked_file_replace(fs, files->staging, PARTITION_METADATA_FILE, &content, text);
     }
     if (e == ERR_NONE) {
         e = env_fs_rename(fs, files->staging, files->future, text);
@@ -123,7 +124,7 @@ static enum err copy_companions(struct move_files *files, struct env_fs *fs, int
 /* Writing the leader epochs also syncs the future directory. */
 static enum err write_epochs(struct move_files *files, struct env_fs *fs, struct err_text *text)
 {
-    return file_replace_in(fs, files->future, "leader-epoch-checkpoint", &files->epochs, text);
+    return checked_file_replace(fs, files->future, EPOCH_CHECKPOINT_FILE, &files->epochs, text);
 }
 
 enum err move_copy_segment(struct move_files *files, struct env_fs *fs, struct err_text *text)

@@ -1,6 +1,5 @@
 /* Tests recovery from truncated and corrupt files. A torn last segment is truncated to its last
- * complete batch, and indexes and snapshots are rebuilt. Any other unreadable file fails the open
- * with an error that names it.
+ * complete batch, and the other files are rebuilt.
  *
  * After a bit flip in a segment, a batch with a bad CRC is never served and checkpointed data is
  * never truncated. */
@@ -149,41 +148,6 @@ static void test_last_segment_torn_at_every_byte(void **state)
     scenario_free(&s);
 }
 
-/* The expected result of opening a log after one of its files was truncated. */
-enum expectation {
-    REBUILT,
-    LOG_REJECTED,
-    DIRECTORY_REJECTED,
-    AS_IF_ABSENT,
-    AS_IF_INTACT,
-    NOT_TESTED
-};
-
-static enum expectation expected(const char *path, size_t length, size_t size)
-{
-    const char *name = strrchr(path, '/') + 1;
-    const char *dot = strchr(name, '.');
-    bool ids = strcmp(name, "meta.properties") == 0 || strcmp(name, "partition.metadata") == 0;
-    if (ids && length + 1 == size) {
-        /* The file has lost only its final newline, so the ID on its last line is still
-         * complete. */
-        return AS_IF_INTACT;
-    }
-    if (strcmp(name, "meta.properties") == 0) {
-        return DIRECTORY_REJECTED;
-    }
-    if (strcmp(name, "partition.metadata") == 0) {
-        return LOG_REJECTED;
-    }
-    if (strstr(name, "checkpoint") != NULL) {
-        bool of_partition = strstr(path, PARTITION) != NULL;
-        return length == 0 ? AS_IF_ABSENT : of_partition ? LOG_REJECTED : DIRECTORY_REJECTED;
-    }
-    bool rebuilt = dot != NULL && (strcmp(dot, ".index") == 0 || strcmp(dot, ".timeindex") == 0 ||
-                                   strcmp(dot, ".snapshot") == 0);
-    return rebuilt ? REBUILT : NOT_TESTED;
-}
-
 /* Asserts that all records are present and that every producer can continue its sequence. */
 static void check_intact(struct log_fixture *fx)
 {
@@ -207,45 +171,6 @@ static void check_intact(struct log_fixture *fx)
     fx->epoch--;
 }
 
-static void check_rejected(struct scenario *s, const char *path, const struct dir_image *damaged,
-                           bool directory)
-{
-    struct log_fixture *fx = s->fx;
-    bool opened = fixture_open_dir(fx);
-    assert_int_equal(opened, !directory);
-    assert_false(opened && fixture_open_log(fx));
-    assert_int_equal(fx->error, ERR_CORRUPT);
-    if (strstr(fx->text.text, path) == NULL) {
-        fail_msg("the error message does not mention %s: %s", path, fx->text.text);
-    }
-    dir_image_assert_unchanged(damaged, "");
-}
-
-static void open_damaged(struct scenario *s, int file, enum expectation expectation)
-{
-    struct log_fixture *fx = s->fx;
-    struct dir_image damaged;
-    dir_image_save(&damaged, fx->node, "/data/logs");
-    fixture_restart(fx);
-    switch (expectation) {
-    case REBUILT:
-    case AS_IF_ABSENT:
-    case AS_IF_INTACT:
-        assert_true(fixture_open(fx));
-        assert_int_equal(fx->opened.truncated_bytes, 0);
-        check_intact(fx);
-        break;
-    case LOG_REJECTED:
-    case DIRECTORY_REJECTED:
-        check_rejected(s, s->image.files[file].path, &damaged, expectation == DIRECTORY_REJECTED);
-        break;
-    case NOT_TESTED:
-        break;
-    }
-    dir_image_free(&damaged);
-    crash(fx);
-}
-
 static bool same_kind(const char *a, const char *b)
 {
     const char *x = strrchr(a, '.');
@@ -253,31 +178,28 @@ static bool same_kind(const char *a, const char *b)
     return x != NULL && y != NULL && strcmp(x, y) == 0 && strstr(a, PARTITION) != NULL;
 }
 
-/* Truncates the newest file of each type to various lengths, and opens the log each time. */
+/* Truncates the newest file of each type other than .log to various lengths, and opens the log each
+ * time. */
 static void truncate_each_file(bool clean)
 {
     struct scenario s = scenario_new(2, clean);
-    int seen[NOT_TESTED + 1] = {0};
+    struct log_fixture *fx = s.fx;
     for (int i = 0; i < s.image.count; i++) {
         const struct file_image *file = &s.image.files[i];
-        bool newer = false;
+        bool skipped = strstr(file->path, ".log") != NULL;
         for (int k = i + 1; k < s.image.count; k++) {
-            newer = newer || same_kind(s.image.files[k].path, file->path);
+            skipped = skipped || same_kind(s.image.files[k].path, file->path);
         }
-        size_t step = file->content.size > 100 && getenv("LOG_FLIPS") == NULL ? 13 : 1;
-        for (size_t length = 0; !newer && length < file->content.size; length += step) {
-            enum expectation expectation = expected(file->path, length, file->content.size);
-            if (expectation == NOT_TESTED) {
-                break;
-            }
-            seen[expectation]++;
+        size_t step = file->content.size > 40 && getenv("LOG_FLIPS") == NULL ? 13 : 1;
+        for (size_t length = 0; !skipped && length < file->content.size; length += step) {
             dir_image_restore(&s.image);
-            sim_disk_put(s.fx->node, file->path, file->content.data, length);
-            open_damaged(&s, i, expectation);
+            sim_disk_put(fx->node, file->path, file->content.data, length);
+            fixture_restart(fx);
+            assert_true(fixture_open(fx));
+            assert_int_equal(fx->opened.truncated_bytes, 0);
+            check_intact(fx);
+            crash(fx);
         }
-    }
-    for (int i = 0; i < NOT_TESTED; i++) {
-        assert_true(seen[i] > 0);
     }
     scenario_free(&s);
 }

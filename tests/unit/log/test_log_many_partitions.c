@@ -351,7 +351,7 @@ static void expect_no_temporary_epoch_file(void *ctx, const char *path, const ui
     (void)ctx;
     (void)data;
     (void)size;
-    assert_null(strstr(path, "leader-epoch-checkpoint.tmp"));
+    assert_null(strstr(path, ".new"));
 }
 
 /* If one of a group of epoch checkpoints hits ENOSPC, all their temporary files are removed. */

@@ -34,6 +34,7 @@ static void capture_layout(const struct log_fixture *fx, struct layout *out)
                                                    s->max_timestamp_offset,
                                                    s->first_timestamp,
                                                    s->unindexed_bytes,
+                                                   0,
                                                    0};
     }
 }
@@ -195,6 +196,7 @@ static void test_topic_id_mismatch(void **state)
     char id[UUID_TEXT_BYTES];
     rewrite(fx, TOPIC_DIR "partition.metadata", uuid_format(&fx->topic_id, id),
             "AAAAAAAAAAAAAAAAAAAABw");
+    sim_disk_remove(fx->node, TOPIC_DIR "partition.metadata.tmp");
     assert_false(fixture_open(fx));
     assert_int_equal(fx->error, ERR_STALE);
     fixture_free(fx);

@@ -582,6 +582,7 @@ static void test_sole_replica_restores_high_watermark(void **state)
     }
     fixture_close(f);
     sim_disk_remove(f->node, "/data/logs/replication-offset-checkpoint");
+    sim_disk_remove(f->node, "/data/logs/replication-offset-checkpoint.tmp");
     fixture_open(f);
     fixture_apply_all(f);
     const struct replica *replica = fixture_replica(f, id, 0);

@@ -1,0 +1,215 @@
+/* A copy is the line "barnabas copy, crc XXXXXXXX" followed by the file's content.
+ *
+ * Crash safety: both new files are synced under the suffix .new. The copy is renamed first, so
+ * NAME.new exists for as long as the two differ. */
+#include "broker/log/format/checked_file.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/log/format/segment_file.h"
+#include "common/base/crc32c.h"
+
+#define LABEL              "barnabas copy, crc "
+#define STAGED_SUFFIX      ".new"
+#define STAGED_COPY_SUFFIX CHECKED_COPY_SUFFIX STAGED_SUFFIX
+
+enum {
+    LABEL_BYTES = sizeof LABEL - 1,
+    CRC_DIGITS = 8,
+    HEADER_BYTES = LABEL_BYTES + CRC_DIGITS + 1
+};
+
+static char *with_suffix(const char *path, const char *suffix)
+{
+    size_t size = strlen(path) + strlen(suffix) + 1;
+    char *result = mem_alloc(size);
+    snprintf(result, size, "%s%s", path, suffix);
+    return result;
+}
+
+static void format_header(const uint8_t *data, size_t size, char header[HEADER_BYTES + 1])
+{
+    snprintf(header, HEADER_BYTES + 1, LABEL "%08x\n", size > 0 ? crc32c(data, size) : 0);
+}
+
+/* Returns true if the checksum in the header of `copy` is that of the given bytes. */
+static bool has_checksum_of(const struct bytes *copy, const uint8_t *data, size_t size)
+{
+    char header[HEADER_BYTES + 1];
+    format_header(data, size, header);
+    return memcmp(copy->data + LABEL_BYTES, header + LABEL_BYTES, CRC_DIGITS) == 0;
+}
+
+static enum err read_if_present(struct env_fs *fs, const char *path, const char *suffix,
+                                struct bytes *out, bool *exists, struct err_text *text)
+{
+    char *full_path = with_suffix(path, suffix);
+    enum err e = env_fs_read_file(fs, full_path, CHECKPOINT_LIMIT_BYTES + HEADER_BYTES, out, text);
+    mem_free(full_path);
+    *exists = e == ERR_NONE;
+    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
+static bool is_staged(struct env_fs *fs, const char *path)
+{
+    struct env_file *file = NULL;
+    char *staged = with_suffix(path, STAGED_SUFFIX);
+    bool exists = env_fs_open(fs, staged, ENV_OPEN_READ, &file, NULL) == ERR_NONE;
+    env_file_unref(file);
+    mem_free(staged);
+    return exists;
+}
+
+/* `file` is NULL if it does not exist. */
+static enum checked_state compare(const struct bytes *file, const struct bytes *copy)
+{
+    if (copy->size < HEADER_BYTES) {
+        return file != NULL ? CHECKED_UNVERIFIED : CHECKED_ABSENT;
+    }
+    const uint8_t *body = copy->data + HEADER_BYTES;
+    size_t size = copy->size - HEADER_BYTES;
+    bool labelled = memcmp(copy->data, LABEL, LABEL_BYTES) == 0 && body[-1] == '\n';
+    bool valid = has_checksum_of(copy, body, size);
+    if (file == NULL) {
+        return valid ? CHECKED_MISSING : CHECKED_ABSENT;
+    }
+    bool equal = file->size == size && (size == 0 || memcmp(file->data, body, size) == 0);
+    if (valid) {
+        return !equal ? CHECKED_DAMAGED : labelled ? CHECKED_INTACT : CHECKED_COPY_DAMAGED;
+    }
+    if (!labelled) {
+        return CHECKED_UNVERIFIED; /* Another broker crashed while it wrote NAME.tmp. */
+    }
+    return equal || has_checksum_of(copy, file->data, file->size) ? CHECKED_COPY_DAMAGED
+                                                                  : CHECKED_LOST;
+}
+
+enum err checked_file_read(struct env_fs *fs, const char *path, struct bytes *content,
+                           enum checked_state *state, struct err_text *text)
+{
+    struct bytes copy = {0};
+    bool exists = false;
+    bool copy_exists = false;
+    content->size = 0;
+    enum err e = read_if_present(fs, path, "", content, &exists, text);
+    if (e == ERR_NONE) {
+        e = read_if_present(fs, path, CHECKED_COPY_SUFFIX, &copy, &copy_exists, text);
+    }
+    *state = compare(exists ? content : NULL, &copy);
+    if (*state == CHECKED_DAMAGED || *state == CHECKED_MISSING) {
+        content->size = 0;
+        bytes_append(content, copy.data + HEADER_BYTES, copy.size - HEADER_BYTES);
+        *state = is_staged(fs, path) ? CHECKED_INTERRUPTED : *state;
+    } else if (*state == CHECKED_LOST) {
+        content->size = 0;
+    }
+    bytes_free(&copy);
+    return e;
+}
+
+const char *checked_state_damage(enum checked_state state)
+{
+    switch (state) {
+    case CHECKED_COPY_DAMAGED:
+        return "has a damaged " CHECKED_COPY_SUFFIX " copy";
+    case CHECKED_DAMAGED:
+        return "differs from its checksummed " CHECKED_COPY_SUFFIX " copy";
+    case CHECKED_MISSING:
+        return "is missing";
+    case CHECKED_LOST:
+        return "is damaged, and so is its " CHECKED_COPY_SUFFIX " copy";
+    default:
+        return NULL;
+    }
+}
+
+static enum err put(struct env_fs *fs, const char *path, const char *suffix,
+                    const struct bytes *content, bool sync, struct err_text *text)
+{
+    char *full_path = with_suffix(path, suffix);
+    enum err e = file_put(fs, full_path, content->data, content->size, sync, text);
+    mem_free(full_path);
+    return e;
+}
+
+static enum err put_copy(struct env_fs *fs, const char *path, const char *suffix,
+                         const struct bytes *content, bool sync, struct err_text *text)
+{
+    char header[HEADER_BYTES + 1];
+    struct bytes copy = {0};
+    format_header(content->data, content->size, header);
+    bytes_append(&copy, header, HEADER_BYTES);
+    bytes_append(&copy, content->data, content->size);
+    enum err e = put(fs, path, suffix, &copy, sync, text);
+    bytes_free(&copy);
+    return e;
+}
+
+enum err checked_file_put_copy(struct env_fs *fs, const char *path, const struct bytes *content,
+                               struct err_text *text)
+{
+    return put_copy(fs, path, CHECKED_COPY_SUFFIX, content, false, text);
+}
+
+enum err checked_file_stage(struct env_fs *fs, const char *path, const struct bytes *content,
+                            bool sync, struct err_text *text)
+{
+    enum err e = put(fs, path, STAGED_SUFFIX, content, sync, text);
+    return e == ERR_NONE ? put_copy(fs, path, STAGED_COPY_SUFFIX, content, sync, text) : e;
+}
+
+static enum err change_suffix(struct env_fs *fs, const char *path, const char *from, const char *to,
+                              struct err_text *text)
+{
+    char *from_path = with_suffix(path, from);
+    char *to_path = with_suffix(path, to);
+    enum err e = env_fs_rename(fs, from_path, to_path, text);
+    mem_free(from_path);
+    mem_free(to_path);
+    return e;
+}
+
+enum err checked_file_commit(struct env_fs *fs, const char *path, struct err_text *text)
+{
+    enum err e = change_suffix(fs, path, STAGED_COPY_SUFFIX, CHECKED_COPY_SUFFIX, text);
+    return e == ERR_NONE ? change_suffix(fs, path, STAGED_SUFFIX, "", text) : e;
+}
+
+void checked_file_unstage(struct env_fs *fs, const char *path)
+{
+    static const char *const suffixes[] = {STAGED_COPY_SUFFIX, STAGED_SUFFIX};
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+        char *staged = with_suffix(path, suffixes[i]);
+        (void)file_remove(fs, staged, NULL);
+        mem_free(staged);
+    }
+}
+
+enum err checked_file_replace(struct env_fs *fs, const char *dir_path, const char *name,
+                              const struct bytes *content, struct err_text *text)
+{
+    char *path = path_join(dir_path, name);
+    enum err e = checked_file_stage(fs, path, content, true, text);
+    e = e == ERR_NONE ? checked_file_commit(fs, path, text) : e;
+    if (e == ERR_NO_SPACE) {
+        checked_file_unstage(fs, path);
+    }
+    mem_free(path);
+    return e == ERR_NONE ? env_fs_sync_dir(fs, dir_path, text) : e;
+}
+
+enum err checked_file_repair(struct env_fs *fs, const char *dir_path, const char *name,
+                             const struct bytes *content, enum checked_state state,
+                             struct err_text *text)
+{
+    enum err e = ERR_NONE;
+    if (state == CHECKED_UNVERIFIED || state == CHECKED_COPY_DAMAGED) {
+        char *path = path_join(dir_path, name);
+        e = checked_file_put_copy(fs, path, content, text);
+        mem_free(path);
+    } else if (state != CHECKED_INTACT) {
+        e = checked_file_replace(fs, dir_path, name, content, text);
+    }
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}

@@ -1,0 +1,73 @@
+/* Compares a leader-epoch-checkpoint that has no checksum with the segments.
+ *
+ * Leader epochs never decrease along a log. The file is therefore right if it agrees with the first
+ * and last batches, and with the batches on both sides of each of its entries. */
+#include "broker/log/format/index_file.h"
+#include "broker/log/format/segment_file.h"
+
+struct epoch_check {
+    const struct epochs *epochs;
+    struct env_fs *fs;
+    const char *log_path;
+    int64_t start_offset;
+    bool matches;
+};
+
+/* Checks the batches from an index entry at or before `from` up to the one that contains `to`. A
+ * batch that cannot be read says nothing about the file. */
+static void check_batches(struct epoch_check *check, struct index_search *search, int64_t from,
+                          int64_t to)
+{
+    struct batch_scanner scan;
+    struct scanned_batch found;
+    batch_scanner_init(&scan, check->fs, search->file, index_file_floor(search, from),
+                       search->file_size);
+    while (batch_scanner_next(&scan, false, &found, NULL) == ERR_NONE) {
+        int64_t last_offset = batch_last_offset(&found.batch);
+        int32_t epoch = found.batch.partition_leader_epoch;
+        if (epoch >= 0 && last_offset >= check->start_offset &&
+            epoch != epochs_at(check->epochs, last_offset)) {
+            check->matches = false;
+        }
+        if (last_offset >= to) {
+            break;
+        }
+    }
+    batch_scanner_free(&scan);
+}
+
+static enum err check_segment(struct epoch_check *check, int64_t base_offset, int64_t end_offset,
+                              struct err_text *text)
+{
+    struct index_search search = {
+        .fs = check->fs, .log_path = check->log_path, .base_offset = base_offset};
+    enum err e = segment_open_file(check->fs, check->log_path, base_offset, ".log", ENV_OPEN_READ,
+                                   &search.file, text);
+    e = e == ERR_NONE ? env_fs_size(check->fs, search.file, &search.file_size, text) : e;
+    if (e == ERR_NONE) {
+        int64_t first = base_offset > check->start_offset ? base_offset : check->start_offset;
+        check_batches(check, &search, first, first);
+        check_batches(check, &search, end_offset - 1, end_offset - 1);
+    }
+    for (size_t i = 0; e == ERR_NONE && i < check->epochs->count; i++) {
+        int64_t offset = check->epochs->entries[i].start_offset;
+        if (offset > base_offset && offset < end_offset) {
+            check_batches(check, &search, offset - 1, offset);
+        }
+    }
+    env_file_unref(search.file);
+    return e;
+}
+
+enum err epochs_match_segments(const struct epochs *epochs, struct env_fs *fs, const char *log_path,
+                               const int64_t *bases, size_t base_count, int64_t start_offset,
+                               bool *matches, struct err_text *text)
+{
+    struct epoch_check check = {epochs, fs, log_path, start_offset, true};
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && check.matches && i < base_count; i++) {
+        e = check_segment(&check, bases[i], i + 1 < base_count ? bases[i + 1] : INT64_MAX, text);
+    }
+    *matches = check.matches;
+    return e;
+}
