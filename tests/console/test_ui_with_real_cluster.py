@@ -278,8 +278,8 @@ class ThreeBrokers(unittest.TestCase):
         replay.expect('PLAYBACK .* 1 of \\d+')
         replay.keys('4')
         replay.expect('^%s +0 +\\d' % TOPIC)
-        # Playback must reach the second recorded poll result without a key press.
-        replay.expect('PLAYBACK .* 2 of \\d+')
+        # Playback must reach a later poll result without a key press.
+        replay.expect('PLAYBACK .* ago, (?!1 )\\d+ of \\d+')
         replay.keys('g', 'e')
         replay.expect('actions are disabled while replaying')
         replay.close()

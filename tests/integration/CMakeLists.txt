@@ -10,6 +10,8 @@ endforeach()
 set_tests_properties(integration_operations_guide PROPERTIES LABELS slow)
 set_tests_properties(integration_resource_limits integration_sasl integration_securing_guide PROPERTIES LABELS slow)
 set_tests_properties(integration_metrics_endpoint integration_prometheus PROPERTIES LABELS slow)
+# This test needs Java, which the quick run does not install.
+set_tests_properties(integration_jks PROPERTIES LABELS slow)
 # Both modes of the network stage are tested, whatever the number of cores.
 set_property(TEST integration_tls integration_sasl integration_resource_limits integration_client_isolation
   integration_connection_limit integration_failover integration_replication integration_rolling_restart

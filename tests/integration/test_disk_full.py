@@ -28,13 +28,13 @@ def in_namespace():
     """Re-executes the script in a private mount namespace, or skips it if that is not permitted."""
     if os.environ.get('DISK_FULL_INSIDE'):
         return
-    can = subprocess.run(['unshare', '--mount', '--propagation', 'private', 'mount', '-t', 'tmpfs', '-o', 'size=1m',
-                          'tmpfs', '/mnt'], capture_output=True, text=True)
+    unshare = ['unshare', '--mount', '--propagation', 'private'] + (['--map-root-user'] if os.geteuid() else [])
+    can = subprocess.run(unshare + ['mount', '-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', '/mnt'], capture_output=True, text=True)
     if can.returncode != 0:
         print('SKIPPED: needs the right to mount a tmpfs in a namespace of its own: ' + can.stderr.strip())
         sys.exit(77)
     os.environ['DISK_FULL_INSIDE'] = '1'
-    os.execvp('unshare', ['unshare', '--mount', '--propagation', 'private', sys.executable, '-B'] + sys.argv)
+    os.execvp('unshare', unshare + [sys.executable, '-B'] + sys.argv)
 
 
 class Disk:

@@ -282,8 +282,8 @@ static void many_connections_echo(void **state)
     (void)state;
     struct fixture *f = fixture_new();
     int count = connection_count();
-    struct side *clients = mem_array(count, sizeof *clients);
-    echo_pool = (struct echo_pool){.sides = mem_array(count, sizeof *clients)};
+    struct side *clients = mem_array((size_t)count, sizeof *clients);
+    echo_pool = (struct echo_pool){.sides = mem_array((size_t)count, sizeof *clients)};
     f->on_accept = accept_echo;
     for (int i = 0; i < count; i++) {
         clients[i].f = f;
