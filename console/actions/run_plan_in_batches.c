@@ -119,7 +119,9 @@ static bool next_batch(struct action *a)
 static enum model_health known_severity(const struct model *m)
 {
     struct model_reason reasons[MODEL_MAX_REASONS];
-    return model_reasons(m, reasons) > 0 && reasons[0].severity > MODEL_HEALTH_OK
+    /* Too few replicas is the last of the warnings. It must not hide a new one from the action. */
+    return model_reasons(m, reasons) > 0 && reasons[0].severity > MODEL_HEALTH_OK &&
+                   reasons[0].id != MODEL_REASON_FEW_REPLICAS
                ? reasons[0].severity
                : MODEL_HEALTH_OK;
 }
@@ -369,7 +371,7 @@ static enum model_health compare_health(const struct action *a, const struct mod
                                         char why[TEXT_MAX])
 {
     struct model_counts now = model_count(m);
-    enum model_health status = model_evaluate_health(m);
+    enum model_health status = model_evaluate_health_without(m, MODEL_REASON_FEW_REPLICAS);
     why[0] = '\0';
     if (has_increased(now.offline, a->health.offline)) {
         text_add(why, "%lld more partition%s went offline",

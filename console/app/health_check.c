@@ -60,7 +60,9 @@ static enum model_health check(const struct options *o, const struct model *m,
         return check_group(m, o->check_group, summary);
     }
     text_add(summary, "cluster %s", m->cluster_id == NULL ? glyph(GLYPH_MISSING) : m->cluster_id);
-    return model_evaluate_health(m);
+    /* Waiting does not add replicas, and their number is the same before and after a restart. */
+    return model_evaluate_health_without(m, o->wait_healthy ? MODEL_REASON_FEW_REPLICAS
+                                                            : MODEL_REASON_NONE);
 }
 
 static int64_t poll_duration_ms(const struct options *o, const struct model *m)

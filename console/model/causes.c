@@ -243,6 +243,22 @@ static void add_certificate_cause(struct diagnosis *d, const struct model_reason
     }
 }
 
+static void add_few_replicas_cause(struct diagnosis *d, const struct model_reason *r)
+{
+    struct model_cause *c = add_cause(d, r->id, r->severity, "run: ");
+    for (int i = 0; i < d->m->topic_count; i++) {
+        const struct model_topic *t = &d->m->topics[i];
+        if (model_reason_of_topic(r->id, t)) {
+            const char *joint = c->what[0] == '\0' ? "" : " and ";
+            text_add(c->what, "%s%s", joint, t->name);
+            text_add(c->remedy, "%sbarnabas topic replicas %s %d", joint, t->name,
+                     t->advised_replicas);
+        }
+    }
+    text_add(c->what, " %s too few replicas", r->count == 1 ? "has" : "have");
+    text_add(c->symptoms, "%s", r->cause);
+}
+
 /* Returns true if the condition is a request that failed for lack of rights. */
 static bool is_hidden(const struct model *m, const struct model_reason *r)
 {
@@ -309,6 +325,8 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
             d.count += damage_causes(m, r, &out[d.count]);
         } else if (r->id == MODEL_REASON_CERTIFICATE) {
             add_certificate_cause(&d, r);
+        } else if (r->id == MODEL_REASON_FEW_REPLICAS) {
+            add_few_replicas_cause(&d, r);
         } else if (is_hidden(m, r)) {
             any_hidden = true;
         } else if (!is_symptom(m, r)) {

@@ -136,6 +136,27 @@ static void flag_idle_brokers(struct model *m)
     }
 }
 
+/* Kafka's default replication factor for these topics is 3. A smaller cluster can have one replica
+ * on each broker. */
+static void flag_internal_topics(struct model *m)
+{
+    enum { DEFAULT_REPLICAS = 3 };
+    int wanted = 0;
+    for (int i = 0; i < m->broker_count && wanted < DEFAULT_REPLICAS; i++) {
+        wanted += m->brokers[i].alive || m->brokers[i].fenced;
+    }
+    for (int i = 0; i < m->topic_count; i++) {
+        struct model_topic *t = &m->topics[i];
+        bool holds_state = t->internal && (strcmp(t->name, "__consumer_offsets") == 0 ||
+                                           strcmp(t->name, "__transaction_state") == 0);
+        t->advised_replicas = 0;
+        for (int j = 0; holds_state && j < t->partition_count; j++) {
+            int replicas = t->partitions[j].replica_count;
+            t->advised_replicas = replicas > 0 && replicas < wanted ? wanted : t->advised_replicas;
+        }
+    }
+}
+
 void model_derive(struct model *draft)
 {
     ASSERT(!draft->frozen && draft->refs == 1);
@@ -166,6 +187,7 @@ void model_derive(struct model *draft)
         draft->rate_milli = MODEL_UNKNOWN;
     }
     flag_idle_brokers(draft);
+    flag_internal_topics(draft);
     for (int i = 0; i < draft->group_count; i++) {
         derive_group(draft, &draft->groups[i]);
     }

@@ -79,6 +79,10 @@ static const struct {
     [MODEL_REASON_HANGING] = {"hanging", MODEL_HEALTH_WARNING, "transactions hanging",
                               "no coordinator will end them; read_committed consumers are blocked",
                               "end it with: barnabas transaction abort"},
+    [MODEL_REASON_FEW_REPLICAS] = {"too few replicas", MODEL_HEALTH_WARNING,
+                                   "internal topics with too few replicas",
+                                   "a broker failure can lose offsets or transaction state",
+                                   "add replicas with: barnabas topic replicas"},
     [MODEL_REASON_GROUP_BEHIND] = {"falling behind", MODEL_HEALTH_OK, "groups falling behind",
                                    "consumers are stuck or slower than producers",
                                    "check the lag per partition"},
@@ -135,7 +139,8 @@ bool model_reason_of_partition(enum model_reason_id id, const struct model_parti
 
 bool model_reason_of_topic(enum model_reason_id id, const struct model_topic *t)
 {
-    return id == MODEL_REASON_NONE || (id == MODEL_REASON_THROTTLED && t->throttled);
+    return id == MODEL_REASON_NONE || (id == MODEL_REASON_THROTTLED && t->throttled) ||
+           (id == MODEL_REASON_FEW_REPLICAS && t->advised_replicas > 0);
 }
 
 bool model_reason_of_broker(enum model_reason_id id, const struct model_broker *b)
@@ -259,6 +264,7 @@ static void count_partitions(const struct model *m, int64_t counts[MODEL_REASON_
 {
     for (int i = 0; i < m->topic_count; i++) {
         counts[MODEL_REASON_THROTTLED] += m->topics[i].throttled;
+        counts[MODEL_REASON_FEW_REPLICAS] += m->topics[i].advised_replicas > 0;
         for (int j = 0; j < m->topics[i].partition_count; j++) {
             const struct model_partition *p = &m->topics[i].partitions[j];
             if (is_healthy(p)) {
@@ -417,6 +423,11 @@ int64_t model_now_ms(const struct model *m)
 
 enum model_health model_evaluate_health(const struct model *m)
 {
+    return model_evaluate_health_without(m, MODEL_REASON_NONE);
+}
+
+enum model_health model_evaluate_health_without(const struct model *m, enum model_reason_id ignored)
+{
     struct model_reason reasons[MODEL_MAX_REASONS];
     enum model_health worst = MODEL_HEALTH_OK;
     if (!was_read(m, MODEL_CLUSTER)) {
@@ -425,7 +436,8 @@ enum model_health model_evaluate_health(const struct model *m)
     int count = model_reasons(m, reasons);
     bool unresponsive = false;
     for (int i = 0; i < count; i++) {
-        worst = reasons[i].severity > worst ? reasons[i].severity : worst;
+        worst =
+            reasons[i].id != ignored && reasons[i].severity > worst ? reasons[i].severity : worst;
         unresponsive = unresponsive || reasons[i].id == MODEL_REASON_UNRESPONSIVE;
     }
     /* Without a controller, brokers serve stale metadata that can hide failures. If the quorum may

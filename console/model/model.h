@@ -107,6 +107,7 @@ enum model_reason_id {
     MODEL_REASON_CERTIFICATE, /* TLS certificates are near their expiry. */
     MODEL_REASON_DIR_FULL,
     MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
+    MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
     /* This condition and those below are informational and do not degrade the cluster's health. */
     MODEL_REASON_GROUP_BEHIND,
     MODEL_REASON_IDLE, /* Brokers are evacuated or empty. */
@@ -256,6 +257,8 @@ struct model_topic {
     bool throttled;     /* The topic has throttled replicas configured. */
     /* The leader and the follower list of those replicas; NULL if empty, and in recordings. */
     const char *throttled_replicas[2];
+    /* Derived: the replication factor to which an internal topic should be raised, or 0. */
+    int advised_replicas;
     struct model_partition *partitions;
     int partition_count;
 };
@@ -627,6 +630,9 @@ enum {
 /* Returns the severity of the worst health condition: OK if there is none, and UNKNOWN if the
  * data that could reveal one is missing. */
 enum model_health model_evaluate_health(const struct model *m);
+/* Does the same as if the condition `ignored` did not hold. */
+enum model_health model_evaluate_health_without(const struct model *m,
+                                                enum model_reason_id ignored);
 
 /* One health condition, with the text shown to the operator. */
 struct model_reason {

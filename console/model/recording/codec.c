@@ -443,7 +443,8 @@ static void visit_trends(struct codec *c, struct model *m)
     }
     visit_time(c, &m->first_ms);
     for (int i = 0; i < MODEL_REASON_COUNT; i++) {
-        if (!is_integrity_reason(i)) {
+        /* The file format has no place for the start of MODEL_REASON_FEW_REPLICAS. */
+        if (!is_integrity_reason(i) && i != MODEL_REASON_FEW_REPLICAS) {
             visit_time(c, &m->since_ms[i]);
         }
     }

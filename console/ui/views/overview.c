@@ -165,6 +165,7 @@ static enum view_id detail_view(enum model_reason_id id)
     case MODEL_REASON_HANGING:
         return VIEW_TRANSACTIONS;
     case MODEL_REASON_THROTTLED:
+    case MODEL_REASON_FEW_REPLICAS:
         return VIEW_TOPICS;
     case MODEL_REASON_REASSIGNING:
         return VIEW_REASSIGNMENTS;

@@ -379,6 +379,74 @@ static void test_throughput_omits_unreachable_leaders(void **state)
     model_unref(m);
 }
 
+/* Returns a frozen cluster whose topic `name` has three replicas of partition 0, or one on each
+ * broker if there are fewer, and `replicas` replicas of partition 1. */
+static const struct model *cluster_with_topic(const char *name, int brokers, int replicas)
+{
+    struct model *m = model_new();
+    struct model_broker *b = model_set_brokers(m, brokers);
+    for (int i = 0; i < brokers; i++) {
+        b[i].id = i + 1;
+        b[i].alive = true;
+    }
+    struct model_topic *t = model_set_topics(m, 1);
+    t->name = name;
+    t->internal = name[0] == '_';
+    struct model_partition *p = model_set_partitions(m, t, 2);
+    for (int i = 0; i < 2; i++) {
+        int count = i == 1 ? replicas : brokers < 3 ? brokers : 3;
+        struct model_replica *r = model_set_replicas(m, &p[i], count);
+        p[i].partition = i;
+        p[i].leader = 1;
+        for (int k = 0; k < count; k++) {
+            r[k].broker = k + 1;
+            r[k].in_sync = true;
+        }
+    }
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        m->parts[i].state = MODEL_READ;
+    }
+    m->parts[MODEL_CLUSTER].read_ms = 1;
+    model_derive(m);
+    model_freeze(m);
+    return m;
+}
+
+/* Both topics have a default replication factor of 3 in Apache Kafka 4.4.0. */
+static void test_internal_topics_with_too_few_replicas(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *topic;
+        int brokers;
+        int replicas;
+        const char *remedy;
+    } cases[] = {
+        {"__consumer_offsets", 3, 1, "run: barnabas topic replicas __consumer_offsets 3"},
+        {"__consumer_offsets", 2, 1, "run: barnabas topic replicas __consumer_offsets 2"},
+        {"__transaction_state", 5, 2, "run: barnabas topic replicas __transaction_state 3"},
+        {"__consumer_offsets", 1, 1, NULL},
+        {"__consumer_offsets", 2, 2, NULL},
+        {"__transaction_state", 5, 3, NULL},
+        {"__mine", 3, 1, NULL},
+        {"orders", 3, 1, NULL},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct model *m =
+            cluster_with_topic(cases[i].topic, cases[i].brokers, cases[i].replicas);
+        assert_int_equal(model_evaluate_health(m),
+                         cases[i].remedy != NULL ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK);
+        assert_int_equal(model_evaluate_health_without(m, MODEL_REASON_FEW_REPLICAS),
+                         MODEL_HEALTH_OK);
+        if (cases[i].remedy != NULL) {
+            struct model_cause causes[MODEL_MAX_CAUSES];
+            assert_true(model_causes(m, causes) > 0);
+            assert_string_equal(causes[0].remedy, cases[i].remedy);
+        }
+        model_unref(m);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -391,6 +459,7 @@ int main(void)
         cmocka_unit_test(test_model_never_shows_a_negative_lag),
         cmocka_unit_test(test_model_faults),
         cmocka_unit_test(test_health_reasons),
+        cmocka_unit_test(test_internal_topics_with_too_few_replicas),
         cmocka_unit_test(test_symptoms_are_grouped_under_causes),
         cmocka_unit_test(test_restart_safety_has_the_age_of_its_oldest_input),
         cmocka_unit_test(test_throughput_omits_unreachable_leaders),
