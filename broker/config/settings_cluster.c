@@ -91,9 +91,9 @@ const struct setting_def table_cluster[] = {
            "bytes/s", IMPLEMENTED, CLUSTER | UNLISTED,
            "The maximum rate at which this broker fetches data for the replicas that are listed in "
            "follower.replication.throttled.replicas."),
-    NUMBER("initial.broker.registration.timeout.ms", INT, "60000", 0, 0, "ms", IGNORED, 0,
-           "Specifies how long an Apache Kafka broker tries to register with the controller at "
-           "startup before it exits. Barnabas retries indefinitely."),
+    NUMBER("initial.broker.registration.timeout.ms", INT, "60000", 0, 0, "ms", IMPLEMENTED, 0,
+           "Specifies how long a broker tries to register with the controller at startup before "
+           "it exits."),
     NUMBER("internal.metadata.delete.delay.millis", LONG, "60000", 0, 0, "ms", IGNORED, HIDDEN,
            "Specifies how long the files of a deleted metadata log segment are kept before they "
            "are removed from disk."),

@@ -241,7 +241,7 @@ const struct setting_def table_group[] = {
            "The number of partitions with which the __consumer_offsets topic is created."),
     NUMBER("offsets.topic.replication.factor", SHORT, "3", 1, INT16_MAX, "", IMPLEMENTED, 0,
            "The replication factor of the __consumer_offsets topic. If this is not set, the topic "
-           "gets 3 replicas, or one per broker in a smaller cluster."),
+           "gets 3 replicas, or 1 if a single node is the only broker and the only controller."),
     NUMBER("offsets.topic.segment.bytes", INT, "104857600", 1048576, INT32_MAX, "bytes",
            IMPLEMENTED, 0, "The segment size with which the __consumer_offsets topic is created."),
     NUMBER("producer.id.expiration.check.interval.ms", INT, "600000", 1, INT32_MAX, "ms", IGNORED,
@@ -311,7 +311,7 @@ const struct setting_def table_group[] = {
            "The number of partitions with which the __transaction_state topic is created."),
     NUMBER("transaction.state.log.replication.factor", SHORT, "3", 1, INT16_MAX, "", IMPLEMENTED, 0,
            "The replication factor of the __transaction_state topic. If this is not set, the topic "
-           "gets 3 replicas, or one per broker in a smaller cluster."),
+           "gets 3 replicas, or 1 if a single node is the only broker and the only controller."),
     NUMBER("transaction.state.log.segment.bytes", INT, "104857600", 1, INT32_MAX, "bytes",
            IMPLEMENTED, 0, "The segment size of the __transaction_state topic."),
     TEXT("transaction.two.phase.commit.enable", BOOL, "false",

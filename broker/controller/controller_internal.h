@@ -49,6 +49,13 @@ struct session {
     /* True if the broker has sent this controller a heartbeat on a connection that is still
      * open. */
     bool connected;
+    /* Another process that is trying to register with this broker's id; see session_outlives(). */
+    struct {
+        struct uuid incarnation_id;
+        int64_t since_ms;   /* Its first attempt, or else the last heartbeat that was counted. */
+        int64_t attempt_ms; /* Its latest attempt. */
+        int32_t heartbeats; /* The broker's heartbeats since its first attempt. */
+    } contender;
     UT_hash_handle hh;
 };
 
@@ -133,6 +140,11 @@ void bootstrap_records(struct controller *controller, struct record_list *record
 /* Returns true if the broker is unfenced and its session has not expired. */
 bool session_is_valid(struct controller *controller, const struct image_broker *broker);
 bool session_is_connected(struct controller *controller, const struct image_broker *broker);
+/* Notes that the process `incarnation_id` tried to register as `broker`, whose session must be
+ * valid. Returns true if the broker has kept sending heartbeats since that process first tried,
+ * which proves that the process is a duplicate and not the broker's restart or replacement. */
+bool session_outlives(struct controller *controller, const struct image_broker *broker,
+                      const struct uuid *incarnation_id);
 /* Starts a session for every registered broker when the controller becomes active. */
 void sessions_begin(struct controller *controller);
 void sessions_end(struct controller *controller);

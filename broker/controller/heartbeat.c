@@ -10,6 +10,9 @@
 #include "common/wire/messages.h"
 
 enum { FENCE = 1, UNFENCE = -1, ENTER_CONTROLLED_SHUTDOWN = 1 };
+/* A broker's last heartbeat can arrive after the first request of its replacement, so it takes
+ * several, some time apart, to prove that the broker is still running. */
+enum { PROOF_HEARTBEATS = 2, PROOF_SPACING_MS = 500, CONTENDER_SILENCE_MS = 2000 };
 
 static struct session *session_of(struct controller *controller, int32_t broker_id)
 {
@@ -30,6 +33,27 @@ bool session_is_connected(struct controller *controller, const struct image_brok
 {
     const struct session *session = session_of(controller, broker->id);
     return session != NULL && session->broker_epoch == broker->epoch && session->connected;
+}
+
+bool session_outlives(struct controller *controller, const struct image_broker *broker,
+                      const struct uuid *incarnation_id)
+{
+    struct session *session = session_of(controller, broker->id);
+    int64_t now_ms = env_now_ms(controller->env);
+    ASSERT(session != NULL && session->broker_epoch == broker->epoch);
+    if (!uuid_equal(&session->contender.incarnation_id, incarnation_id)) {
+        /* A second contender waits until the first has given up, so that the two do not keep
+         * resetting each other's count. */
+        if (!uuid_is_zero(&session->contender.incarnation_id) &&
+            now_ms - session->contender.attempt_ms < CONTENDER_SILENCE_MS) {
+            return false;
+        }
+        session->contender.incarnation_id = *incarnation_id;
+        session->contender.since_ms = now_ms;
+        session->contender.heartbeats = 0;
+    }
+    session->contender.attempt_ms = now_ms;
+    return session->contender.heartbeats >= PROOF_HEARTBEATS;
 }
 
 void controller_broker_disconnected(struct controller *controller, int32_t broker_id,
@@ -178,6 +202,7 @@ static struct session *session_start(struct controller *controller, int32_t brok
     session->metadata_offset = -1;
     session->controlled_shutdown_offset = -1;
     session->connected = true;
+    session->contender.incarnation_id = (struct uuid){0};
     ensure_expiry_scheduled(controller);
     return session;
 }
@@ -359,6 +384,18 @@ static void update_cordoned(struct controller *controller, const struct image_br
     }
 }
 
+static void count_heartbeat_for_contender(struct session *session,
+                                          const struct broker_heartbeat_request *request)
+{
+    if (request->want_shut_down) {
+        session->contender.heartbeats = 0; /* The contender may be this broker's replacement. */
+    } else if (session->contender.heartbeats < PROOF_HEARTBEATS &&
+               session->last_heartbeat_ms - session->contender.since_ms >= PROOF_SPACING_MS) {
+        session->contender.heartbeats++;
+        session->contender.since_ms = session->last_heartbeat_ms;
+    }
+}
+
 void broker_heartbeat_handle(struct controller *controller, struct api_call *call,
                              struct record_list *records)
 {
@@ -399,6 +436,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     session->last_heartbeat_ms = env_now_ms(controller->env);
     session->connected = true;
     session->metadata_offset = request->current_metadata_offset;
+    count_heartbeat_for_contender(session, request);
     if (next != current && !(current == FENCED && next == SHUTDOWN_NOW)) {
         enter_state(controller, broker, next, records);
     } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {

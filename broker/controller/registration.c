@@ -235,6 +235,12 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     check_registration(&check, existing);
     if (check.error != 0) {
         response->error_code = check.error;
+        /* The epoch tells a duplicate not to wait for the session to expire. It would otherwise
+         * take over the id at the broker's next restart. Kafka's brokers ignore the field here. */
+        bool is_duplicate = check.error == KAFKA_DUPLICATE_BROKER_REGISTRATION &&
+                            existing != NULL &&
+                            session_outlives(controller, existing, &request->incarnation_id);
+        response->broker_epoch = is_duplicate ? existing->epoch : -1;
         logger_warn(controller_logger(controller),
                     "controller: rejected the registration of broker %" PRId32 ": %s",
                     request->broker_id, check.text.text);

@@ -2,6 +2,7 @@
  * AutoTopicCreationManager). At most one CreateTopics request per topic is in flight. */
 #include <string.h>
 
+#include "broker/server/internal_topics.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 
@@ -23,31 +24,17 @@ static void on_created(struct api_call *call)
                     topic->requester);
     } else if (error != KAFKA_TOPIC_ALREADY_EXISTS) {
         struct wire_str message = response->topics.items[0].error_message;
+        const char *remedy = error == KAFKA_INVALID_REPLICATION_FACTOR
+                                 ? arena_printf(&topic->arena, "; start more brokers, or lower %s",
+                                                topic->replication_setting)
+                                 : "";
         logger_line(env_logger(topic->broker->env),
                     node_warning_level(topic->broker, &topic->broker->auto_create_warning, error),
-                    "cannot auto-create topic %s: %s%s%.*s", topic->name, kafka_error_name(error),
+                    "cannot auto-create topic %s: %s%s%.*s%s", topic->name, kafka_error_name(error),
                     message.size > 0 ? ": " : "", message.size > 0 ? (int)message.size : 0,
-                    message.size > 0 ? message.data : "");
+                    message.size > 0 ? message.data : "", remedy);
     }
     auto_topic_free(topic);
-}
-
-/* Returns the replication factor for an internal topic. If the setting `name` is not
- * set, its default is capped at the number of brokers. A combined broker and controller assumes
- * that every quorum voter is also a broker, even if it has not registered yet. */
-static int16_t internal_replication_factor(const struct broker *broker, const char *name)
-{
-    const struct settings *values = broker->settings->values;
-    int32_t wanted = settings_int(values, name);
-    if (settings_is_set(values, name)) {
-        return (int16_t)wanted;
-    }
-    size_t brokers = image_broker_count(broker->image);
-    if ((broker->settings->roles & BROKER_ROLE_CONTROLLER) &&
-        broker->settings->voters.count > brokers) {
-        brokers = broker->settings->voters.count;
-    }
-    return (int16_t)(brokers < (size_t)wanted ? brokers : (size_t)wanted);
 }
 
 enum { INTERNAL_CONFIGS_MAX = 5 };
@@ -80,8 +67,10 @@ static void fill_internal_topic(struct auto_topic *topic, const struct internal_
     const struct settings *values = topic->broker->settings->values;
     struct arena *arena = &topic->arena;
     int32_t segment_bytes = settings_int(values, kind->segment_bytes);
+    topic->replication_setting = kind->replication_factor;
     out->num_partitions = settings_int(values, kind->partitions);
-    out->replication_factor = internal_replication_factor(topic->broker, kind->replication_factor);
+    out->replication_factor =
+        internal_topics_replication_factor(topic->broker, kind->replication_factor);
     out->configs.items = arena_array(arena, INTERNAL_CONFIGS_MAX, sizeof *out->configs.items);
     add_config(out, "cleanup.policy", "compact");
     add_config(out, "compression.type", kind->compression);
@@ -117,6 +106,7 @@ void node_auto_create(void *ctx, const char *name, const char *requester)
     topic = mem_zalloc(sizeof *topic);
     topic->name = mem_strdup(name);
     topic->requester = arena_strdup(&topic->arena, requester);
+    topic->replication_setting = "default.replication.factor";
     topic->broker = broker;
     HASH_ADD_KEYPTR(hh, broker->auto_topics, topic->name, (unsigned)strlen(topic->name), topic);
     struct create_topics_request *request = arena_alloc(&topic->arena, sizeof *request);

@@ -7,7 +7,8 @@
  *
  * Failure modes:
  * - Registration is retried with backoff if there is no active controller or the previous process
- *   still has a session.
+ *   still has a session. The node exits after initial.broker.registration.timeout.ms, or as soon as
+ *   the controller reports that the other process is still running.
  * - A fenced broker requests unfencing in its next heartbeat.
  * - While a full disk stalls the metadata log, heartbeats request fencing.
  * - A stale broker epoch during startup causes a new registration. For a stale epoch after startup,
@@ -20,6 +21,7 @@
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/status.h"
+#include "broker/server/tiered_topics.h"
 #include "common/base/assert.h"
 
 enum { METADATA_VERSION_WITH_CORDONS = 30 };
@@ -62,6 +64,54 @@ static const char *registration_hint(int16_t error)
                : "";
 }
 
+/* Exit code 3 keeps a supervisor from restarting this node until it gets the other broker's id. */
+static void fail_as_duplicate(struct broker *broker, const char *cause)
+{
+    const struct image_broker *other = image_broker(broker->image, broker->node_id);
+    struct err_text address = {""};
+    if (other != NULL && other->endpoint_count > 0) {
+        err_set(&address, " at %s:%u", other->endpoints[0].host, other->endpoints[0].port);
+    }
+    node_fail(broker, BROKER_EXIT_REFUSED,
+              "node.id %d is in use by another broker%s, which %s (DUPLICATE_BROKER_REGISTRATION). "
+              "Give this node an unused node.id and empty log directories, or stop the other "
+              "broker first if this node replaces it",
+              broker->node_id, address.text, cause);
+}
+
+static void on_initial_timeout(struct env_timer *timer)
+{
+    struct broker *broker = CONTAINER_OF(timer, struct broker, registration.initial_timer);
+    int16_t error = broker->registration.last_error;
+    int32_t timeout_ms =
+        settings_int(broker->settings->values, "initial.broker.registration.timeout.ms");
+    struct err_text text;
+    if (error == KAFKA_DUPLICATE_BROKER_REGISTRATION) {
+        err_set(&text, "still had a session after initial.broker.registration.timeout.ms (%d ms)",
+                timeout_ms);
+        fail_as_duplicate(broker, text.text);
+        return;
+    }
+    err_set(&text, "the controller responded with %s%s", kafka_error_name(error),
+            registration_hint(error));
+    node_fail(broker, BROKER_EXIT_FAILED,
+              "broker %d could not register within initial.broker.registration.timeout.ms (%d ms): "
+              "%s. Check that a majority of the controllers is running and reachable and that "
+              "node.id is unique, or raise the timeout",
+              broker->node_id, timeout_ms,
+              error == KAFKA_NONE ? "no active controller responded" : text.text);
+}
+
+void node_start_registration_timeout(struct broker *broker)
+{
+    if ((broker->settings->roles & BROKER_ROLE_BROKER) && !broker->format_only) {
+        broker->registration.initial_timer.fire = on_initial_timeout;
+        env_timer_after(broker->env, &broker->registration.initial_timer,
+                        node_setting_at_least_one(broker->settings->values,
+                                                  "initial.broker.registration.timeout.ms"));
+    }
+}
+
 static void on_registered(struct api_call *call)
 {
     struct broker *broker = call->ctx;
@@ -74,10 +124,18 @@ static void on_registered(struct api_call *call)
         self->failures = 0;
         self->broker_epoch = epoch;
         self->phase = REGISTRATION_ACCEPTED;
+        env_timer_cancel(broker->env, &self->initial_timer);
         node_registration_image_changed(broker);
+        node_register_controller(broker);
         return;
     }
     self->phase = REGISTRATION_NONE;
+    self->last_error = error == KAFKA_NOT_CONTROLLER ? KAFKA_NONE : error;
+    /* See session_outlives(). Kafka's controller always sends the epoch -1 with an error. */
+    if (error == KAFKA_DUPLICATE_BROKER_REGISTRATION && epoch >= 0) {
+        fail_as_duplicate(broker, "is still sending heartbeats");
+        return;
+    }
     /* UNSUPPORTED_VERSION does not say which feature is unsupported. Keep retrying until the local
      * metadata log has caught up, so that the error message can name the feature. */
     bool unsupported = error == KAFKA_UNSUPPORTED_VERSION && quorum_caught_up(broker->quorum);
@@ -442,6 +500,10 @@ void node_registration_image_changed(struct broker *broker)
         return;
     }
     if (self->phase == REGISTRATION_ACCEPTED) {
+        /* The node may not have caught up yet, but its partitions are about to open. */
+        if (!tiered_topics_require_none(broker, broker->image, "the cluster")) {
+            return;
+        }
         self->phase = REGISTRATION_FENCED;
         /* On the first registration, pass the whole metadata image to the replica manager and the
          * group coordinator. After a re-registration they already have it. */
@@ -521,6 +583,7 @@ void node_registration_stop(struct broker *broker)
     struct registration *self = &broker->registration;
     self->shutting_down = false;
     env_timer_cancel(broker->env, &self->timer);
+    env_timer_cancel(broker->env, &self->initial_timer);
     env_timer_cancel(broker->env, &self->shutdown_timer);
     node_controller_cancel(broker, &self->call);
     self->heartbeat_in_flight = false;

@@ -5,10 +5,15 @@
  * Happy path: a leader is known -> the image lacks this incarnation id -> send
  * ControllerRegistration -> the record is committed and appears in the image.
  *
- * Failure modes: a request that is rejected or times out is retried after RETRY_MS. */
+ * Failure modes:
+ * - A request that is rejected or times out is retried after RETRY_MS.
+ * - The active controller accepts every registration, so two controllers with the same node id
+ *   replace each other's. The one that started later exits. A combined node cannot get that far,
+ *   because it waits until its broker is registered. */
 #include "broker/server/server_internal.h"
 
-enum { RETRY_MS = 1000 };
+/* Fewer reversions could be delayed requests of a process that has exited. */
+enum { RETRY_MS = 1000, REVERSIONS_MAX = 3 };
 
 static void on_retry(struct env_timer *timer)
 {
@@ -74,18 +79,48 @@ static bool needs_registration(const struct broker *broker)
     if (known != NULL && uuid_equal(&known->incarnation_id, &broker->registration.incarnation_id)) {
         return false;
     }
+    if ((broker->settings->roles & BROKER_ROLE_BROKER) && broker->registration.broker_epoch < 0) {
+        return false;
+    }
     return (broker->settings->roles & BROKER_ROLE_CONTROLLER) && broker->phase < BROKER_STOPPING &&
-           !broker->controller_registration.in_flight && quorum_leader(broker->quorum) >= 0 &&
+           !broker->controller_registration.in_flight &&
+           !env_timer_armed(&broker->controller_registration.retry) &&
+           quorum_leader(broker->quorum) >= 0 &&
            image_feature_level(broker->image, "metadata.version") > 0;
+}
+
+/* Stops the node if the process that had its id before it keeps registering again. */
+static void detect_duplicate(struct broker *broker)
+{
+    struct controller_registration *self = &broker->controller_registration;
+    const struct uuid *own = &broker->registration.incarnation_id;
+    const struct image_controller *known = image_controller(broker->image, broker->node_id);
+    if (known == NULL || !(broker->settings->roles & BROKER_ROLE_CONTROLLER)) {
+        return;
+    }
+    self->reversions +=
+        uuid_equal(&self->seen, own) && uuid_equal(&known->incarnation_id, &self->predecessor);
+    self->seen = known->incarnation_id;
+    self->was_registered |= uuid_equal(&self->seen, own);
+    if (!self->was_registered) {
+        self->predecessor = self->seen;
+    }
+    if (self->reversions >= REVERSIONS_MAX) {
+        node_fail(broker, BROKER_EXIT_REFUSED,
+                  "node.id %d is in use by another controller, which is still running. Give this "
+                  "node an unused node.id and an empty metadata directory, or stop the other "
+                  "controller first if this node replaces it",
+                  broker->node_id);
+    }
 }
 
 void node_register_controller(struct broker *broker)
 {
     struct controller_registration *self = &broker->controller_registration;
+    detect_duplicate(broker);
     if (!needs_registration(broker)) {
         return;
     }
-    env_timer_cancel(broker->env, &self->retry);
     struct controller_registration_request *request = arena_alloc(&self->arena, sizeof *request);
     wire_defaults(&wire_controller_registration_request, request);
     /* A single-node cluster may have no controller listener, and then has nothing to register. */

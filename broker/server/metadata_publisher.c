@@ -5,9 +5,11 @@
 
 #include "broker/metrics/counters.h"
 #include "broker/server/endpoint_reachability.h"
+#include "broker/server/internal_topics.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/quorum_client.h"
 #include "broker/server/server_internal.h"
+#include "broker/server/tiered_topics.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -33,6 +35,7 @@ static void publish(struct broker *broker, const struct image_delta *delta)
         broker->transactions, broker->image,
         settings_bool(broker->settings->values, "transaction.partition.verification.enable"));
     counters_remove_deleted(broker->env->counters, delta);
+    internal_topics_check_replication(broker, delta);
     publish_to_groups(broker, delta);
     replicas_apply(broker->replicas, broker->image, delta);
 }
@@ -70,6 +73,21 @@ static void retire_startup_credentials(struct broker *broker)
     }
 }
 
+/* Stops the node and returns false if the image has a tiered topic. During the replay at startup,
+ * a later record may still turn tiering off. Once changes are published, none may pass unchecked.
+ */
+static bool require_no_tiered_topics(struct broker *broker, const struct image_delta *delta)
+{
+    broker->may_have_tiered_topics |= tiered_topics_in_delta(broker->image, delta);
+    if (!broker->may_have_tiered_topics ||
+        !(broker->publishing || quorum_caught_up(broker->quorum))) {
+        return true;
+    }
+    broker->may_have_tiered_topics =
+        !tiered_topics_require_none(broker, broker->image, "the cluster");
+    return !broker->may_have_tiered_topics;
+}
+
 void node_image_changed(struct broker *broker, const struct image_delta *delta)
 {
     if (broker->api.authorizer != NULL) {
@@ -80,6 +98,9 @@ void node_image_changed(struct broker *broker, const struct image_delta *delta)
      * later record may disable an unsupported feature. */
     if (quorum_caught_up(broker->quorum) &&
         !metadata_require_features(broker, broker->image, "the cluster")) {
+        return;
+    }
+    if (!require_no_tiered_topics(broker, delta)) {
         return;
     }
     retire_startup_credentials(broker);
@@ -123,6 +144,7 @@ static void warn_no_leader(struct env_timer *timer)
     logger_warn(env_logger(broker->env), "metadata quorum: still no leader; an election needs a "
                                          "majority of the voters, or all of them in a new cluster");
     env_timer_after(broker->env, timer, PEERS_WARNING_INTERVAL_MS);
+    duplicate_leader_check(broker);
 }
 
 static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
@@ -132,6 +154,7 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
         logger_info(env_logger(broker->env), "metadata quorum: leader %d in epoch %d", leader_id,
                     epoch);
         env_timer_cancel(broker->env, &broker->no_leader_warning);
+        duplicate_leader_cancel(broker);
     } else if (broker->phase < BROKER_STOPPING && !env_timer_armed(&broker->no_leader_warning)) {
         logger_info(env_logger(broker->env), "metadata quorum: no leader in epoch %d yet", epoch);
         broker->no_leader_warning.fire = warn_no_leader;

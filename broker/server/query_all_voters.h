@@ -17,6 +17,7 @@ struct voter_query_events {
     /* Called when the query has finished or timed out, after at most five seconds. It is never
      * called from within voter_query_new(), and it may free the query. */
     void (*done)(void *ctx);
+    bool includes_own_id; /* Also query the voter address of this node's own id. */
 };
 
 /* Queries controller.quorum.voters or, if that is empty, the bootstrap servers. `body` (the request

@@ -17,6 +17,7 @@
 #include "common/base/logger_limit.h"
 
 enum { NODE_DIRS_MAX = 64, NODE_LISTENERS_MAX = 8, NODE_HOST_MAX = 256, NODE_FEATURES_MAX = 16 };
+enum { NODE_INTERNAL_TOPICS = 2 };
 _Static_assert((int)BROKER_LISTENERS_MAX <= (int)NODE_LISTENERS_MAX &&
                    (int)BROKER_VOTERS_MAX <= (int)QUORUM_VOTERS_MAX,
                "the node's arrays must hold the maximum number of listeners and voters that can be "
@@ -123,8 +124,10 @@ struct registration {
     enum registration_phase phase;
     struct uuid incarnation_id;
     int64_t broker_epoch;
-    struct env_timer timer; /* Schedules the next registration attempt or heartbeat. */
-    uint32_t failures;      /* Consecutive rejected registrations, for the backoff. */
+    struct env_timer timer;         /* Schedules the next registration attempt or heartbeat. */
+    uint32_t failures;              /* Consecutive rejected registrations, for the backoff. */
+    int16_t last_error;             /* The last rejection by a controller, or KAFKA_NONE. */
+    struct env_timer initial_timer; /* Expires after initial.broker.registration.timeout.ms. */
     bool heartbeat_in_flight;
     int64_t heartbeat_ms;    /* When the last heartbeat was sent. */
     bool heartbeat_outdated; /* Send another heartbeat as soon as the one in flight completes. */
@@ -151,6 +154,10 @@ struct registration {
 /* The state of this node's ControllerRegistration request. */
 struct controller_registration {
     bool in_flight;
+    struct uuid seen;        /* The incarnation that the image last had for this node id. */
+    struct uuid predecessor; /* The one that it had before this process first registered. */
+    bool was_registered;
+    int reversions; /* How often the predecessor has replaced this process's registration. */
     struct env_timer retry;
     struct arena arena;
     struct api_call call;
@@ -209,6 +216,7 @@ struct controller_connection {
 struct auto_topic {
     char *name;
     const char *requester;
+    const char *replication_setting; /* The setting that gave the replication factor. */
     struct broker *broker;
     struct arena arena;
     struct api_call call;
@@ -259,6 +267,7 @@ struct broker {
     struct warning_limit conn_limit_warning;
     struct warning_limit dropped_warning;
     struct env_timer no_leader_warning; /* Armed while the metadata quorum has no leader. */
+    struct voter_query *leader_query;   /* Private to duplicate_leader.c. */
     struct warning_limit fenced_warning;
     struct warning_limit auto_create_warning;
     struct warning_limit group_lag_warning;
@@ -281,6 +290,9 @@ struct broker {
     struct image *loading; /* The partial image of a snapshot being loaded, or NULL. */
     /* The initial replay is over, and metadata changes are published as they commit. */
     bool publishing;
+    bool may_have_tiered_topics; /* A topic became tiered since the image was last checked. */
+    /* The replication factor that the log last advised for each internal topic, or 0. */
+    int32_t advised_replication_factors[NODE_INTERNAL_TOPICS];
 
     struct replica_client *replica_client; /* Replication connections to other brokers. */
     struct replica_manager *replicas;
@@ -397,6 +409,9 @@ void node_image_changed(struct broker *broker, const struct image_delta *delta);
 
 /* Registers this broker with the controller, or sends a heartbeat if it is already registered. */
 void node_register(struct broker *broker);
+/* Makes a node with the broker role exit unless it registers within
+ * initial.broker.registration.timeout.ms from now. */
+void node_start_registration_timeout(struct broker *broker);
 void node_registration_image_changed(struct broker *broker);
 void node_on_replicas_opened(struct broker *broker);
 /* Sends a heartbeat immediately if a log directory has failed since the last heartbeat. */
@@ -415,6 +430,11 @@ void node_assignments_stop(struct broker *broker);
 /* Registers this node's controller with the active controller, if that is still necessary. */
 void node_register_controller(struct broker *broker);
 void node_register_controller_stop(struct broker *broker);
+
+/* Stops a starting node if another process with its id leads the quorum. Cancel the check as soon
+ * as a leader is known, because that leader may be this process. */
+void duplicate_leader_check(struct broker *broker);
+void duplicate_leader_cancel(struct broker *broker);
 
 /* Sends a request to the active controller, which may be on this node or another. `ctx` is the
  * struct broker. */

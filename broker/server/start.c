@@ -211,6 +211,7 @@ static void all_dirs_open(struct broker *broker)
     }
     log_unclean_dirs(broker);
     init_api(broker);
+    node_start_registration_timeout(broker);
     /* Normally the listeners open after the log directories are formatted, so that no other node
      * sees a random cluster id before it is on disk. Open them now only if the voters must query
      * each other to agree on the id. */

@@ -3,17 +3,20 @@
  * byte for byte as it was.
  *
  * Happy path: a job reads the newest snapshot, the log after it and the bootstrap records -> every
- * record type is known and the final feature levels are supported -> the start continues.
+ * record type is known, the final feature levels are supported and no topic is tiered -> the start
+ * continues.
  *
  * Failure modes: unsupported or unreadable metadata stops the node with exit code 3. The local log
  * may be stale, so unsupported feature levels are accepted if another controller reports newer,
- * supported ones; metadata_publisher.c checks again once the node has caught up. */
+ * supported ones, and so are tiered topics if it reports that they are gone. metadata_publisher.c
+ * checks again once the node has caught up. */
 #include "broker/metadata/record_serde.h"
 #include "broker/quorum/offline.h"
 #include "broker/server/bootstrap_checkpoint.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/query_all_voters.h"
+#include "broker/server/tiered_topics.h"
 #include "common/base/mem.h"
 
 struct node_preflight {
@@ -27,21 +30,32 @@ struct node_preflight {
     struct env_queue *queue;
     enum err error;
     struct err_text text;
-    struct image *features; /* A partial image with the feature levels and SCRAM credentials. */
+    struct image *image;         /* A partial image; see is_inspected(). */
     int64_t last_feature_offset; /* The offset of the last FeatureLevelRecord. */
     /* Describes the first unsupported metadata record, or is empty if there is none. */
     struct err_text unsupported;
     struct bootstrap_records bootstrap;
 
-    /* The query for the other controllers' feature levels. NULL while the local metadata is being
-     * read. */
+    /* The query to the other controllers. NULL while the local metadata is being read. */
     struct voter_query *query;
     struct api_versions_request request;
     bool features_superseded;
+    struct arena arena;
+    struct describe_configs_request tiered_request;
+    bool tiered_topics_gone;
 };
 
-/* Checks that a metadata record has a supported type. Only feature, SCRAM and transaction records
- * are applied, because building a full metadata image here would double the startup time. */
+/* Partitions are left out of the image, because applying them would double the startup time. */
+static bool is_inspected(const struct record_type *type)
+{
+    return type->key == RECORD_FEATURE_LEVEL || type->key == RECORD_BEGIN_TRANSACTION ||
+           type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION ||
+           type->key == RECORD_USER_SCRAM_CREDENTIAL ||
+           type->key == RECORD_REMOVE_USER_SCRAM_CREDENTIAL || type->key == RECORD_TOPIC ||
+           type->key == RECORD_REMOVE_TOPIC || type->key == RECORD_CONFIG;
+}
+
+/* Checks that a metadata record has a supported type, and applies it to the partial image. */
 static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64_t offset)
 {
     struct node_preflight *check = ctx;
@@ -53,12 +67,8 @@ static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64
     if (error == ERR_NONE && type->key == RECORD_FEATURE_LEVEL) {
         check->last_feature_offset = offset;
     }
-    if (error == ERR_NONE &&
-        (type->key == RECORD_FEATURE_LEVEL || type->key == RECORD_BEGIN_TRANSACTION ||
-         type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION ||
-         type->key == RECORD_USER_SCRAM_CREDENTIAL ||
-         type->key == RECORD_REMOVE_USER_SCRAM_CREDENTIAL)) {
-        error = image_apply_record(check->features, NULL, data, size_bytes, offset, 0, 0, &text);
+    if (error == ERR_NONE && is_inspected(type)) {
+        error = image_apply_record(check->image, NULL, data, size_bytes, offset, 0, 0, &text);
     }
     /* Report only the first record with an unsupported type or version. Malformed records are
      * ignored here, because they may be uncommitted. A committed one is reported later, when the
@@ -89,17 +99,21 @@ static bool evaluate(struct node_preflight *check)
         node_fail(broker, BROKER_EXIT_REFUSED, "cannot read %s: %s", source.text, check->text.text);
         return false;
     }
+    if (!check->tiered_topics_gone &&
+        !tiered_topics_require_none(broker, check->image, source.text)) {
+        return false;
+    }
     if (!check->features_superseded &&
-        !metadata_require_features(broker, check->features, source.text)) {
+        !metadata_require_features(broker, check->image, source.text)) {
         return false;
     }
     if (check->unsupported.text[0] != '\0') {
         metadata_reject_record(broker, source.text, check->unsupported.text);
         return false;
     }
-    broker->is_restart = image_feature_level(check->features, "metadata.version") > 0;
+    broker->is_restart = image_feature_level(check->image, "metadata.version") > 0;
     broker->startup_credentials =
-        image_clone(broker->is_restart ? check->features : check->bootstrap.image);
+        image_clone(broker->is_restart ? check->image : check->bootstrap.image);
     return bootstrap_apply(broker, &check->bootstrap, broker->is_restart);
 }
 
@@ -140,14 +154,43 @@ static bool on_features(void *ctx, const struct voter *voter, const struct clien
     return superseded;
 }
 
+static bool on_configs(void *ctx, const struct voter *voter, const struct client_result *reply)
+{
+    struct node_preflight *check = ctx;
+    if (reply->response == NULL) {
+        logger_warn(env_logger(check->broker->env),
+                    "cannot get the current topic configs from the controller at %s:%u: %s",
+                    voter->host, voter->port, reply->error_message);
+        return false;
+    }
+    check->tiered_topics_gone = tiered_topics_are_gone(&check->tiered_request, reply->response);
+    return check->tiered_topics_gone;
+}
+
+static void query_tiered_topics(void *ctx)
+{
+    static const struct voter_query_events events = {.response = on_configs, .done = finish};
+    struct node_preflight *check = ctx;
+    struct broker *broker = check->broker;
+    check->tiered_request = tiered_topics_request(check->image, &check->arena);
+    if (broker->phase != BROKER_STARTING || check->tiered_request.resources.count == 0) {
+        finish(check);
+        return;
+    }
+    voter_query_free(check->query);
+    check->query = voter_query_new(broker->env, broker->settings, WIRE_DESCRIBE_CONFIGS,
+                                   &check->tiered_request, &events, check);
+}
+
 static void on_directory_read(struct env_job *job)
 {
-    static const struct voter_query_events events = {.response = on_features, .done = finish};
+    static const struct voter_query_events events = {.response = on_features,
+                                                     .done = query_tiered_topics};
     struct node_preflight *check = CONTAINER_OF(job, struct node_preflight, job);
     struct broker *broker = check->broker;
     env_queue_close(broker->env, check->queue);
-    if (broker->phase != BROKER_STARTING || metadata_supports_features(check->features, NULL)) {
-        finish(check);
+    if (broker->phase != BROKER_STARTING || metadata_supports_features(check->image, NULL)) {
+        query_tiered_topics(check);
         return;
     }
     wire_defaults(&wire_api_versions_request, &check->request);
@@ -164,7 +207,7 @@ void node_preflight(struct broker *broker, const char *dir, void (*then)(struct 
     check->broker = broker;
     check->then = then;
     check->dir = mem_strdup(dir);
-    check->features = image_new();
+    check->image = image_new();
     check->job.run = read_directory;
     check->job.done = on_directory_read;
     check->queue = env_queue_open(broker->env, ENV_WORKER_META);
@@ -186,8 +229,9 @@ void node_preflight_free(struct broker *broker)
     struct node_preflight *check = broker->preflight;
     if (check != NULL) {
         voter_query_free(check->query);
-        image_free(check->features);
+        image_free(check->image);
         image_free(check->bootstrap.image);
+        arena_free(&check->arena);
         mem_free(check->dir);
         mem_free(check);
         broker->preflight = NULL;

@@ -128,6 +128,7 @@ void node_cancel_tasks(struct broker *broker)
     scrape_finish(broker);
     env_timer_cancel(broker->env, &broker->no_leader_warning);
     cluster_id_cancel(broker);
+    duplicate_leader_cancel(broker);
     liveness_probe_cancel_all(broker);
     endpoint_verifier_stop(broker);
     node_registration_stop(broker);

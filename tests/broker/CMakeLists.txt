@@ -10,6 +10,8 @@ unit_test(test_liveness_probe SOURCES test_liveness_probe.c single_broker_fixtur
 unit_test(test_controller_listener SOURCES test_controller_listener.c single_broker_fixture.c USES server simenv)
 unit_test(test_controller_client SOURCES test_controller_client.c fake_voters.c single_broker_fixture.c USES server simenv)
 unit_test(test_registration SOURCES test_registration.c fake_voters.c single_broker_fixture.c USES server simenv)
+unit_test(test_duplicate_node_id SOURCES test_duplicate_node_id.c node_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_internal_topics SOURCES test_internal_topics.c node_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_controlled_shutdown SOURCES test_controlled_shutdown.c single_broker_fixture.c USES server simenv)
 unit_test(test_bootstrap_checkpoint SOURCES test_bootstrap_checkpoint.c USES server simenv)
 unit_test(test_unsupported_metadata SOURCES test_unsupported_metadata.c three_broker_fixture.c single_broker_fixture.c USES server simenv)

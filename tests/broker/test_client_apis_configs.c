@@ -281,15 +281,14 @@ void test_configs_stored_unsupported(void **state)
     const struct controller_config_hooks original = *hooks;
     hooks->check = NULL;
     assert_int_equal(alter(c, BROKER, "", provider, "5", NULL), 0);
-    assert_int_equal(alter(c, TOPIC, "t", remote, "true", NULL), 0);
+    assert_int_equal(alter(c, TOPIC, "t", "plugin.option", "1", NULL), 0);
     assert_int_equal(alter(c, BROKER, "1", "plugin.option", "1", NULL), 0);
     *hooks = original;
     assert_int_equal(hints, 3);
     expect_config(c, BROKER, "", provider, "5@3 5@3");
-    expect_config(c, TOPIC, "t", remote, "true@1 true@1");
     assert_int_equal(alter(c, TOPIC, "t", "flush.ms", "5", NULL), 0);
     assert_int_equal(alter(c, BROKER, "", provider, NULL, NULL), 0);
-    assert_int_equal(alter(c, TOPIC, "t", remote, NULL, NULL), 0);
+    assert_int_equal(alter(c, TOPIC, "t", "plugin.option", NULL, NULL), 0);
     assert_int_equal(alter(c, BROKER, "1", "plugin.option", NULL, NULL), 0);
     expect_config(c, BROKER, "1", provider, "");
     expect_config(c, TOPIC, "t", remote, "false@5");

@@ -4,6 +4,7 @@ import os
 import signal
 import socket
 import struct
+import subprocess
 import time
 import unittest
 
@@ -208,6 +209,38 @@ class Stopping(Nodes):
         started = time.monotonic()
         self.stop_all(brokers[2])
         self.assertLess(time.monotonic() - started, 3)
+
+
+class GrowingCluster(unittest.TestCase):
+    """A single node to which brokers are added."""
+
+    def test_internal_topic_is_reported_until_it_has_replicas_and_a_duplicate_exits(self):
+        servers = cluster_fixture.Cluster(1, 'offsets.topic.num.partitions=2').start()
+        self.addCleanup(servers.close)
+        first, = servers.brokers
+
+        def new_broker():
+            broker = Broker('node.id=2', 'process.roles=broker', 'controller.listener.names=CONTROLLER', 'broker.heartbeat.interval.ms=300',
+                            'controller.quorum.voters=1@' + first.controller_address)
+            self.addCleanup(broker.close)
+            return broker
+
+        def check():
+            return subprocess.run([cluster_fixture.BARNABAS, '-b', first.address, '--check', '--sample', '0'], capture_output=True, text=True)
+
+        first.kcat('-P', '-t', 't', data=b'a\n')
+        first.kcat('-G', 'g', '-X', 'auto.offset.reset=earliest', '-e', 't')
+        new_broker().start()
+        remedy = 'barnabas topic replicas __consumer_offsets 2'
+        first.wait_log(remedy)
+        self.assertIn(remedy, servers.until('a warning', lambda: (done := check()).returncode == 1 and done.stdout))
+        servers.command('--wait-healthy', '--timeout', '60')
+        servers.command(*remedy.split()[1:])
+        servers.until('no warning', lambda: check().returncode == 0)
+
+        duplicate = new_broker().start(wait=False)
+        self.assertEqual(duplicate.process.wait(50), 3)
+        self.assertIn('node.id 2 is in use by another broker', duplicate.log())
 
 
 class DedicatedRoles(unittest.TestCase):

@@ -481,7 +481,8 @@ def test_barnabas_joins_kafka():
                     features=['metadata.version=33'] + [name + '=0' for name in lowered])
     apache.start()
     ours = Broker('node.id=2', 'process.roles=broker', 'controller.listener.names=CONTROLLER', 'cluster.id=' + cluster_id,
-                  'controller.quorum.voters=1@' + controller, 'group.initial.rebalance.delay.ms=200', 'offsets.topic.num.partitions=4').start()
+                  'controller.quorum.voters=1@' + controller, 'group.initial.rebalance.delay.ms=200', 'offsets.topic.num.partitions=4',
+                  'offsets.topic.replication.factor=2').start()
     at = ['--bootstrap-server', ours.address]
     tools('Created topic', 'TopicCommand', *at, '--create', '--topic', 'mixed', '--replica-assignment', '1:2,2:1')
     isr = r'(?s)Partition: 0\s+Leader: %s\s.*Isr: (1,2|2,1)\s.*Partition: 1\s+Leader: %s\s.*Isr: (1,2|2,1)\s'

@@ -63,7 +63,7 @@ def check_settings(tree):
                           "mark it IGNORED or UNSUPPORTED, or implement it")
         if mark != "IMPLEMENTED" and key in read:
             yield Finding("setting", path, number, f"{key} is {mark} and there is code that reads it",
-                          "mark it IMPLEMENTED")
+                          "mark it IMPLEMENTED", key)
 
 
 CHECKS = [check_settings]

@@ -21,7 +21,7 @@ from source_tree import Finding, Tree
 
 EXCEPTIONS = "tests/lint/exceptions.txt"
 ADVISORY = {"file-length"}
-SUPPRESSIBLE = {"file-length", "function-length", "call", "columns"}
+SUPPRESSIBLE = {"file-length", "function-length", "call", "columns", "setting"}
 
 
 class Exceptions:

@@ -73,6 +73,8 @@ static void set_quorum(struct server *server, const char *voters)
     set_number(server, "controller.quorum.election.backoff.max.ms", config->election_ms);
     set_number(server, "broker.session.timeout.ms", config->session_ms);
     set_number(server, "broker.heartbeat.interval.ms", config->session_ms / 4);
+    /* Faults can keep a starting broker from the quorum for any length of time. */
+    set_number(server, "initial.broker.registration.timeout.ms", INT32_MAX);
     set_number(server, "replica.lag.time.max.ms", config->lag_ms);
     set_number(server, "min.insync.replicas", config->min_insync);
     if (server->simulation->replicas > 0) {

@@ -1,0 +1,109 @@
+/* Tests the replication factor of __consumer_offsets and __transaction_state. With fewer brokers
+ * than that factor, Apache Kafka 4.4.0 returns COORDINATOR_NOT_AVAILABLE and creates nothing. */
+#include "broker/server/server_internal.h"
+#include "tests/broker/node_fixture.h"
+
+#define VOTER    "1@10.0.0.1:9093"
+#define COMBINED "broker,controller"
+
+static const char *const topics[] = {"__consumer_offsets", "__transaction_state"};
+
+/* Looks for both kinds of coordinator, and checks the replicas of their topics; 0 means no topic.
+ */
+static void expect_replicas(struct one_broker *b, int32_t expected)
+{
+    struct arena arena = {0};
+    struct raw_conn *c = raw_conn_new(b);
+    for (int8_t type = 0; type < 2; type++) {
+        struct find_coordinator_request *request = request_new(WIRE_FIND_COORDINATOR, &arena);
+        request->key = wire_str("key");
+        request->key_type = type;
+        raw_conn_call(c, WIRE_FIND_COORDINATOR, 2, request, &arena);
+        one_broker_run(b, 2000);
+        const struct find_coordinator_response *response =
+            raw_conn_call(c, WIRE_FIND_COORDINATOR, 2, request, &arena);
+        assert_int_equal(response->error_code,
+                         expected > 0 ? KAFKA_NONE : KAFKA_COORDINATOR_NOT_AVAILABLE);
+        one_broker_run(b, 1000);
+        const struct image_topic *topic = image_topic_by_name(b->broker->image, topics[type]);
+        assert_int_equal(topic != NULL ? topic->partitions[0]->replicas.count : 0, expected);
+    }
+    raw_conn_free(c);
+    arena_free(&arena);
+}
+
+static struct one_broker *add_ready(struct nodes *t, int32_t id, const char *roles)
+{
+    struct one_broker *b = nodes_add(t, id, roles, NULL);
+    assert_true(nodes_await(b));
+    one_broker_run(b, 1000);
+    return b;
+}
+
+static void the_first_broker_waits_for_the_others(void **state)
+{
+    (void)state;
+    struct nodes *t = nodes_new(1, VOTER);
+    add_ready(t, 1, "controller");
+    struct one_broker *first = add_ready(t, 2, "broker");
+    expect_replicas(first, 0);
+    add_ready(t, 3, "broker");
+    expect_replicas(first, 0);
+    add_ready(t, 4, "broker");
+    expect_replicas(first, 3);
+    nodes_free(t);
+}
+
+static void a_sole_voter_with_another_broker_is_not_a_single_node(void **state)
+{
+    (void)state;
+    struct nodes *t = nodes_new(2, VOTER);
+    struct one_broker *voter = add_ready(t, 1, COMBINED);
+    add_ready(t, 2, "broker");
+    expect_replicas(voter, 0);
+    nodes_free(t);
+}
+
+static void a_sole_voter_that_expects_other_controllers_is_not_a_single_node(void **state)
+{
+    (void)state;
+    struct nodes *t = nodes_new(3, VOTER);
+    struct one_broker *voter = nodes_add(
+        t, 1, COMBINED, "controller.quorum.bootstrap.servers=10.0.0.1:9093,10.0.0.2:9093");
+    assert_true(nodes_await(voter));
+    expect_replicas(voter, 0);
+    nodes_free(t);
+}
+
+static void count_advice(void *ctx, const struct logger_record *record)
+{
+    *(int *)ctx += strstr(record->message, "Run: barnabas topic replicas __") != NULL;
+}
+
+static void a_single_node_uses_one_replica_and_warns_when_the_cluster_grows(void **state)
+{
+    (void)state;
+    struct nodes *t = nodes_new(4, VOTER);
+    struct one_broker *single = add_ready(t, 1, COMBINED);
+    int warnings = 0;
+    *(struct logger *)(uintptr_t)env_logger(single->broker->env) =
+        (struct logger){LOGGER_WARN, count_advice, &warnings};
+    expect_replicas(single, 1);
+    assert_int_equal(warnings, 0);
+    for (int32_t id = 2; id <= 4; id++) {
+        add_ready(t, id, "broker");
+        assert_int_equal(warnings, id == 2 ? 2 : 4); /* The advice stops at three replicas. */
+    }
+    nodes_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_first_broker_waits_for_the_others),
+        cmocka_unit_test(a_sole_voter_with_another_broker_is_not_a_single_node),
+        cmocka_unit_test(a_sole_voter_that_expects_other_controllers_is_not_a_single_node),
+        cmocka_unit_test(a_single_node_uses_one_replica_and_warns_when_the_cluster_grows),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
