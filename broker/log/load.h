@@ -78,6 +78,8 @@ enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t 
  * shows that the index is incomplete. */
 enum err load_summary_from_index(struct load *load, struct env_fs *fs, struct env_file *file,
                                  int64_t size, struct segment_summary *summary);
+/* Records that a segment had to be scanned because its indexes were unusable. */
+void load_report_rebuilt_indexes(struct load *load, const struct segment_summary *summary);
 /* Returns true if the segment files match the manifest in names and sizes, and all have indexes. */
 bool load_files_match_manifest(const struct load *load, struct env_fs *fs);
 /* Fills load->segments from the manifest. Returns false if the segments must be read instead. */

@@ -118,6 +118,15 @@ enum err load_summary_from_index(struct load *load, struct env_fs *fs, struct en
     return e;
 }
 
+void load_report_rebuilt_indexes(struct load *load, const struct segment_summary *summary)
+{
+    /* Without timestamps, an empty time index is valid, and only a scan can confirm it. */
+    if (summary->max_timestamp >= 0) {
+        rebuilt_files_add_segment(&load->rebuilt, summary->base_offset, ".index",
+                                  "or its .timeindex is missing or does not match the segment");
+    }
+}
+
 bool load_files_match_manifest(const struct load *load, struct env_fs *fs)
 {
     bool same = load->manifest_count == load->base_count && load->index_count == load->base_count &&
@@ -305,7 +314,7 @@ static enum err save_txns(struct load *load, struct env_fs *fs)
 enum err load_renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_full)
 {
     const struct segment_summary *last = &load->segments[load->segment_count - 1];
-    bool outdated = !load->clean && load->best_snapshot < last->base_offset &&
+    bool outdated = load->best_snapshot < last->base_offset &&
                     (load->snapshot_count > 0 || producers_count(&load->producers) > 0);
     if (!outdated && !load->lost_snapshot) {
         return ERR_NONE;

@@ -210,10 +210,8 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
             e = ERR_CORRUPT;
         }
     }
-    if (e == ERR_NONE && rebuild_index && !check && summary->max_timestamp >= 0) {
-        /* Without timestamps, an empty time index is valid, and only a scan can confirm it. */
-        rebuilt_files_add_segment(&load->rebuilt, base, ".index",
-                                  "or its .timeindex is missing or does not match the segment");
+    if (e == ERR_NONE && rebuild_index && !check) {
+        load_report_rebuilt_indexes(load, summary);
     }
     if (e == ERR_NONE && (last || summary->max_timestamp < 0)) {
         e = env_fs_modified(fs, file, &summary->modified_ms, &load->task.text);

@@ -299,6 +299,11 @@ void faults_disk_watch(struct simulation *run);
 bool faults_disk_explains_exit(const struct server *server);
 void faults_disk_end(struct simulation *run); /* Repairs all disks and lifts their size limits. */
 
+/* Damages some indexes, snapshots, checkpoints or other files without records, at once. */
+void faults_damage_derived_files(struct server *server);
+/* With some probability, does so after the server's process has exited. */
+void faults_derived_files_on_server_exit(struct server *server);
+
 void faults_restart_storm(
     struct simulation *run); /* For a while, kills servers soon after they start. */
 void faults_rolling_restart(struct simulation *run); /* Restarts the servers one at a time. */

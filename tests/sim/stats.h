@@ -23,6 +23,7 @@
     X(WRITE_ERROR, "write-error")                                                                  \
     X(SYNC_ERROR, "sync-error")                                                                    \
     X(READ_ERROR, "read-error")                                                                    \
+    X(DERIVED_FILE, "damaged-derived-file")                                                        \
     X(PARTITION, "network-partition")                                                              \
     X(SLOW, "slow-path")                                                                           \
     X(SERVER_RESET, "servers-reset")                                                               \

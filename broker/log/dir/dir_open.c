@@ -324,17 +324,18 @@ static enum err lock_directory(struct open_task *t, struct env_fs *fs)
     return e;
 }
 
-static bool differ_in_one_bit(const struct bytes *a, const struct bytes *b)
+/* Returns true if `file` is `copy` with one bit flipped or without its end. */
+static bool looks_damaged(const struct bytes *file, const struct bytes *copy)
 {
     int bits = 0;
-    for (size_t i = 0; a->size == b->size && i < a->size; i++) {
-        bits += __builtin_popcount(a->data[i] ^ b->data[i]);
+    for (size_t i = 0; i < file->size && i < copy->size; i++) {
+        bits += __builtin_popcount(file->data[i] ^ copy->data[i]);
     }
-    return bits == 1;
+    return file->size <= copy->size && bits == (file->size == copy->size ? 1 : 0);
 }
 
-/* Operators edit meta.properties. A valid file that differs from its copy in more than one bit
- * therefore replaces the copy in t->content. */
+/* Operators edit meta.properties. A valid file that does not look like a damaged version of its
+ * copy therefore replaces the copy in t->content. */
 static enum err accept_edited_meta(struct open_task *t, struct env_fs *fs,
                                    enum checked_state *state)
 {
@@ -343,7 +344,7 @@ static enum err accept_edited_meta(struct open_task *t, struct env_fs *fs,
     t->content = (struct bytes){0};
     enum err e = read_small(t, fs, t->task.path, DIR_META_FILE);
     if (e == ERR_NONE && meta_parse(t->content.data, t->content.size, &meta, NULL) == ERR_NONE &&
-        !differ_in_one_bit(&t->content, &copy)) {
+        !looks_damaged(&t->content, &copy)) {
         *state = CHECKED_UNVERIFIED;
         bytes_free(&copy);
     } else {

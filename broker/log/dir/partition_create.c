@@ -33,7 +33,7 @@ static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool
     }
     char *path = path_join(item->path, PARTITION_METADATA_FILE);
     e = file_put(fs, path, item->content.data, item->content.size, sync, text);
-    e = e == ERR_NONE ? checked_file_put_copy(fs, path, &item->content, text) : e;
+    e = e == ERR_NONE ? checked_file_put_copy(fs, path, &item->content, sync, text) : e;
     if (e == ERR_NONE && sync) {
         e = env_fs_sync_dir(fs, item->path, text);
     }

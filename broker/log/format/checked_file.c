@@ -147,9 +147,9 @@ static enum err put_copy(struct env_fs *fs, const char *path, const char *suffix
 }
 
 enum err checked_file_put_copy(struct env_fs *fs, const char *path, const struct bytes *content,
-                               struct err_text *text)
+                               bool sync, struct err_text *text)
 {
-    return put_copy(fs, path, CHECKED_COPY_SUFFIX, content, false, text);
+    return put_copy(fs, path, CHECKED_COPY_SUFFIX, content, sync, text);
 }
 
 enum err checked_file_stage(struct env_fs *fs, const char *path, const struct bytes *content,
@@ -204,9 +204,10 @@ enum err checked_file_repair(struct env_fs *fs, const char *dir_path, const char
                              struct err_text *text)
 {
     enum err e = ERR_NONE;
-    if (state == CHECKED_UNVERIFIED || state == CHECKED_COPY_DAMAGED) {
+    if (state == CHECKED_UNVERIFIED) {
+        /* The first start after Kafka does this for every partition, so it does not sync. */
         char *path = path_join(dir_path, name);
-        e = checked_file_put_copy(fs, path, content, text);
+        e = checked_file_put_copy(fs, path, content, false, text);
         mem_free(path);
     } else if (state != CHECKED_INTACT) {
         e = checked_file_replace(fs, dir_path, name, content, text);

@@ -46,9 +46,9 @@ enum err checked_file_stage(struct env_fs *fs, const char *path, const struct by
 enum err checked_file_commit(struct env_fs *fs, const char *path, struct err_text *text);
 /* Removes the staged files, to free their space. Errors are ignored. */
 void checked_file_unstage(struct env_fs *fs, const char *path);
-/* Writes the copy of a file that already holds `content`. It needs no sync, because an incomplete
- * copy is ignored. */
+/* Writes the copy of a file that already holds `content`. A crash may leave an incomplete
+ * copy, which is harmless. The caller syncs the directory. */
 enum err checked_file_put_copy(struct env_fs *fs, const char *path, const struct bytes *content,
-                               struct err_text *text);
+                               bool sync, struct err_text *text);
 
 #endif

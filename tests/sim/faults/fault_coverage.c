@@ -90,12 +90,12 @@ static bool possible(enum fault fault, enum phase phase)
 bool phase_report(const struct run_stats *t)
 {
     int missed = 0;
-    printf("%-18s", "fault / phase");
+    printf("%-21s", "fault / phase");
     for (int p = 0; p < PHASES; p++) {
         printf(" %11s", phase_name(p));
     }
     for (int i = 0; i < FAULTS; i++) {
-        printf("\n%-18s", fault_name((enum fault)i));
+        printf("\n%-21s", fault_name((enum fault)i));
         for (int p = 0; p < PHASES; p++) {
             bool expected = possible((enum fault)i, (enum phase)p);
             missed += expected && t->faults_by_phase[i][p] == 0;

@@ -13,7 +13,7 @@ enum { ALL_BUT_ONE_PERCENT = 30 };
 static const unsigned DEFERRED_FAULTS =
     1U << FAULT_WIPE | 1U << FAULT_FLIP | 1U << FAULT_LEADER | 1U << FAULT_STORM |
     1U << FAULT_ROLLING | 1U << FAULT_AT_OP | 1U << FAULT_FULL | 1U << FAULT_WRITE_ERROR |
-    1U << FAULT_SYNC_ERROR | 1U << FAULT_READ_ERROR;
+    1U << FAULT_SYNC_ERROR | 1U << FAULT_READ_ERROR | 1U << FAULT_DERIVED_FILE;
 
 static struct server *any_server(struct simulation *run)
 {
@@ -168,6 +168,9 @@ static void inject_fault(struct simulation *run, enum fault fault)
     case FAULT_WALL_JUMP:
         sim_node_wall_offset(server->node,
                              random_below(run, 2 * WALL_JUMP_MAX_MS) - WALL_JUMP_MAX_MS);
+        break;
+    case FAULT_DERIVED_FILE:
+        faults_damage_derived_files(server);
         break;
     case FAULT_DRIFT:
         drift(run);

@@ -1,0 +1,138 @@
+/* Damages the files that hold no records: flips a bit of one, truncates it or deletes it, on
+ * running and on stopped servers.
+ *
+ * Such damage must have no visible effect, so no checker allows for it, and no server is protected
+ * from it. The only limit is that a file and its checksum or copy are not both damaged. */
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/sim/simulation.h"
+
+enum { PATH_BYTES = 256, ON_EXIT_PERCENT = 60, FILES_PER_FAULT_MAX = 6 };
+
+enum partner { NO_PARTNER, HAS_COPY, HAS_CHECKSUM };
+
+static const struct file_kind {
+    const char *suffix;
+    enum partner partner;
+} kinds[] = {
+    {".index", NO_PARTNER},
+    {".timeindex", NO_PARTNER},
+    {".txnindex", HAS_CHECKSUM},
+    {".snapshot", NO_PARTNER},
+    {"/leader-epoch-checkpoint", HAS_COPY},
+    {"-offset-checkpoint", HAS_COPY},
+    {"/partition.metadata", HAS_COPY},
+    {"/meta.properties", HAS_COPY},
+    {"/.barnabas-segments", NO_PARTNER},
+    {"/.kafka_cleanshutdown", NO_PARTNER},
+};
+
+struct choice {
+    struct simulation *run;
+    const struct file_kind *kind;
+    int seen;
+    char path[PATH_BYTES];
+};
+
+static void consider_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    struct choice *choice = ctx;
+    size_t length = strlen(path);
+    size_t suffix_length = strlen(choice->kind->suffix);
+    (void)data;
+    if (size > 0 && length > suffix_length && length + 8 < sizeof choice->path &&
+        strcmp(path + length - suffix_length, choice->kind->suffix) == 0 &&
+        random_below(choice->run, ++choice->seen) == 0) {
+        memcpy(choice->path, path, length + 1);
+    }
+}
+
+/* Returns true if the copy ends with the file's content, after a header of one line. */
+static bool equals_copy(const struct server *server, const char *path, const char *copy_path)
+{
+    const uint8_t *file = NULL;
+    const uint8_t *copy = NULL;
+    size_t file_size = 0;
+    size_t copy_size = 0;
+    if (!sim_disk_peek(server->node, path, &file, &file_size) ||
+        !sim_disk_peek(server->node, copy_path, &copy, &copy_size) || copy_size <= file_size) {
+        return false;
+    }
+    const uint8_t *body = copy + copy_size - file_size;
+    return memchr(copy, '\n', copy_size) == body - 1 && memcmp(body, file, file_size) == 0;
+}
+
+/* Changes `path` to that of the partner if this file's partner is the one to damage. Returns false
+ * if the pair must be spared.
+ *
+ * The seed and the path decide which of the two is damaged, so it is always the same one. A power
+ * failure could otherwise undo a repair and bring back damage in the other. */
+static bool choose_of_pair(const struct server *server, enum partner partner, char *path)
+{
+    char other[PATH_BYTES + 8];
+    size_t length = strlen(path);
+    if (partner == NO_PARTNER) {
+        return true;
+    }
+    if (partner == HAS_COPY) {
+        snprintf(other, sizeof other, "%s.tmp", path);
+    } else {
+        snprintf(other, sizeof other, "%.*ssum", (int)(length - strlen("index")), path);
+    }
+    if (partner == HAS_COPY ? !equals_copy(server, path, other)
+                            : !sim_disk_exists(server->node, other)) {
+        return false;
+    }
+    if ((server->simulation->seed / 2 + strlen(strrchr(path, '/'))) % 4 == 0) {
+        memcpy(path, other, strlen(other) + 1);
+    }
+    return true;
+}
+
+static void damage_file(struct server *server, const char *path)
+{
+    struct simulation *run = server->simulation;
+    struct bytes content = {0};
+    if (!sim_disk_get(server->node, path, &content) || content.size == 0) {
+        return;
+    }
+    int64_t at = random_below(run, (int64_t)content.size);
+    int64_t how = random_below(run, 10);
+    /* Deleting meta.properties is how an operator makes a directory unformatted. */
+    if (how == 0 && strstr(path, "meta.properties") == NULL) {
+        sim_disk_remove(server->node, path);
+        sim_note(run->sim, "server %d: deleted %s", server->id, path);
+    } else if (how <= 2) {
+        sim_disk_put(server->node, path, content.data, (size_t)at);
+        sim_note(run->sim, "server %d: truncated %s to %lld bytes", server->id, path,
+                 (long long)at);
+    } else {
+        (void)sim_disk_flip(server->node, path, at, (uint8_t)(1U << random_below(run, 8)));
+        sim_note(run->sim, "server %d: flipped a bit in byte %lld of %s", server->id, (long long)at,
+                 path);
+    }
+    bytes_free(&content);
+    count_fault(run, FAULT_DERIVED_FILE);
+}
+
+void faults_damage_derived_files(struct server *server)
+{
+    struct simulation *run = server->simulation;
+    for (int64_t left = 1 + random_below(run, FILES_PER_FAULT_MAX); left > 0; left--) {
+        struct choice choice = {.run = run,
+                                .kind = &kinds[random_below(run, sizeof kinds / sizeof *kinds)]};
+        sim_disk_walk(server->node, "/data", consider_file, &choice);
+        if (choice.seen > 0 && choose_of_pair(server, choice.kind->partner, choice.path)) {
+            damage_file(server, choice.path);
+        }
+    }
+}
+
+void faults_derived_files_on_server_exit(struct server *server)
+{
+    struct simulation *run = server->simulation;
+    if ((run->fault_kinds & (1U << FAULT_DERIVED_FILE)) && random_chance(run, ON_EXIT_PERCENT)) {
+        faults_damage_derived_files(server);
+    }
+}
