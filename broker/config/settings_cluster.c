@@ -106,6 +106,13 @@ const struct setting_def table_cluster[] = {
            0,
            "Specifies how often the controller checks for partitions that are not led by their "
            "preferred replica."),
+    NUMBER(
+        "leader.recovery.timeout.ms", INT, "10000", 0, INT32_MAX, "ms", IMPLEMENTED,
+        OURS | UNLISTED,
+        "Specifies how long a broker that becomes a partition's leader straight after a restart "
+        "waits for unavailable replicas, which may have records that its own log lacks. A "
+        "restarted controller waits half as long for the other voters. A value of 0 disables the "
+        "comparison of logs."),
     NUMBER("leader.replication.throttled.rate", LONG, "9223372036854775807", 0, INT64_MAX,
            "bytes/s", IMPLEMENTED, CLUSTER | UNLISTED,
            "The maximum rate at which this broker sends data to followers from the replicas that "

@@ -91,6 +91,20 @@ static void on_pre_vote_majority(struct quorum *quorum, int32_t known, int32_t d
     }
 }
 
+void quorum_begin_restart_wait(struct quorum *quorum)
+{
+    quorum->candidate.awaits_offline_voters = true;
+    quorum->candidate.unanimous_until_ms = env_now_ms(quorum->env) + quorum->config.restart_wait_ms;
+}
+
+void quorum_end_restart_wait(struct quorum *quorum)
+{
+    if (quorum->candidate.awaits_offline_voters) {
+        quorum->candidate.awaits_offline_voters = false;
+        quorum->candidate.unanimous_until_ms = env_now_ms(quorum->env);
+    }
+}
+
 void quorum_count_votes(struct quorum *quorum)
 {
     int32_t granted = 0;
@@ -113,7 +127,8 @@ void quorum_count_votes(struct quorum *quorum)
     }
     if (granted >= majority && quorum->role == QUORUM_PROSPECTIVE) {
         if (quorum->voting_enabled) {
-            on_pre_vote_majority(quorum, granted + offline, denied);
+            int32_t excused = quorum->candidate.awaits_offline_voters ? 0 : offline;
+            on_pre_vote_majority(quorum, granted + excused, denied);
         }
     } else if (granted >= majority) {
         ASSERT(quorum->role == QUORUM_CANDIDATE && quorum_state_is_durable(quorum));

@@ -205,6 +205,7 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
         quorum->follower.leader_alive = true;
     }
     quorum->follower.tried_fast_election = false;
+    quorum_end_restart_wait(quorum);
     if (partition->diverging_epoch.epoch >= 0) {
         int64_t before = log_assigned_end(quorum->log);
         truncate_diverged_log(quorum, partition->diverging_epoch.epoch,

@@ -20,6 +20,10 @@
  * The first election of a new cluster waits up to one election timeout until all voters can vote,
  * so that the cluster survives the immediate loss of its first leader.
  *
+ * Restored disks: an old copy of a voter's files cannot be recognized, but may lack records that
+ * the voter has acknowledged. After a restart, and until it hears from a leader, a voter therefore
+ * becomes a candidate only with the pre-votes of all voters, for up to restart_wait_ms.
+ *
  * Snapshots: the server periodically supplies its state, which a worker writes to a file. The log
  * prefix is then deleted by age or size. A replica that needs deleted records fetches a snapshot
  * instead. A snapshot contains only committed records, so it can replace a log that is behind it.
@@ -124,6 +128,7 @@ struct quorum_config {
     int32_t election_timeout_ms; /* controller.quorum.election.timeout.ms */
     int32_t fetch_timeout_ms;    /* controller.quorum.fetch.timeout.ms */
     int32_t election_backoff_max_ms;
+    int32_t restart_wait_ms; /* see "Restored disks" above; 0 disables the wait */
     /* controller.quorum.request.timeout.ms; 0 selects the default of 2000 */
     int32_t request_timeout_ms;
     int32_t retry_backoff_ms; /* controller.quorum.retry.backoff.ms; 0 selects the default of 20 */

@@ -111,6 +111,9 @@ void quorum_check_snapshots(const struct quorum *quorum);
 void quorum_reset_ballots(struct quorum *quorum);
 void quorum_request_votes(struct quorum *quorum);
 void quorum_count_votes(struct quorum *quorum);
+/* These begin and end the time in which a restarted voter needs the pre-votes of all voters. */
+void quorum_begin_restart_wait(struct quorum *quorum);
+void quorum_end_restart_wait(struct quorum *quorum);
 void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, const void *response);
 
 void quorum_handle_vote(struct quorum *quorum, struct quorum_pending *pending);

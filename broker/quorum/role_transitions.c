@@ -239,6 +239,7 @@ void quorum_become_leader(struct quorum *quorum)
            quorum_state_is_durable(quorum));
     ASSERT(quorum->state_file.durable.leader_id == quorum->config.node_id);
     enter_role(quorum, QUORUM_LEADER);
+    quorum_end_restart_wait(quorum);
     quorum->candidate.attempts = 0;
     FOR_EACH_VOTER(quorum, i) {
         struct quorum_peer *peer = &quorum->peers[i];
@@ -322,6 +323,9 @@ void quorum_on_state_loaded(struct quorum *quorum)
     ASSERT(quorum->role == QUORUM_OPENING);
     quorum->voting_enabled =
         quorum->state_file.existed || !quorum_self_is_voter(quorum) || quorum->voter_count == 1;
+    if (quorum->state_file.existed && quorum_last_epoch(quorum) > 0) {
+        quorum_begin_restart_wait(quorum);
+    }
     int32_t log_epoch = quorum_last_epoch(quorum);
     if (log_epoch > quorum->election.epoch) {
         quorum->election =

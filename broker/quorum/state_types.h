@@ -212,6 +212,8 @@ struct quorum_candidate {
     /* In a new cluster, the first election waits until this time for pre-votes from all voters, not
      * just a majority. */
     int64_t unanimous_until_ms;
+    /* True after a restart, when that wait includes the voters that refuse connections. */
+    bool awaits_offline_voters;
 };
 
 /* State of the leader role. The voters' progress is in the peer table. */

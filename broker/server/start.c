@@ -531,6 +531,7 @@ static struct quorum_config quorum_config_of(struct broker *broker)
     config.election_timeout_ms =
         settings_int(settings->values, "controller.quorum.election.timeout.ms");
     config.fetch_timeout_ms = settings_int(settings->values, "controller.quorum.fetch.timeout.ms");
+    config.restart_wait_ms = settings_int(settings->values, "leader.recovery.timeout.ms") / 2;
     config.election_backoff_max_ms =
         settings_int(settings->values, "controller.quorum.election.backoff.max.ms");
     config.request_timeout_ms =

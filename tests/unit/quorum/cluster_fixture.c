@@ -182,6 +182,7 @@ static void start_quorum(struct member *member)
                                    .election_timeout_ms = 1000,
                                    .fetch_timeout_ms = 2000,
                                    .election_backoff_max_ms = 1000,
+                                   .restart_wait_ms = cluster->restart_wait_ms,
                                    .replay_chunk_bytes = 2000,
                                    .snapshot_bytes = cluster->snapshot_bytes,
                                    .snapshot_interval_ms = cluster->snapshot_interval_ms,

@@ -87,6 +87,7 @@ struct cluster {
     struct cluster_voters committed_voters; /* the latest committed voter set */
     unsigned voter_changes;
     struct member members[CLUSTER_MAX];
+    int32_t restart_wait_ms;
     bool load;              /* the leader appends records at random intervals */
     int64_t snapshot_bytes; /* 0 disables snapshots */
     int64_t snapshot_interval_ms;

@@ -42,6 +42,59 @@ static void wiped_voter_does_not_elect_a_lagging_node(void **state)
     }
 }
 
+struct disk_copy {
+    char paths[32][128];
+    struct bytes contents[32];
+    int count;
+};
+
+static void copy_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    struct disk_copy *copy = ctx;
+    assert_in_range(copy->count, 0, 31);
+    snprintf(copy->paths[copy->count], sizeof copy->paths[0], "%s", path);
+    if (size > 0) {
+        bytes_append(&copy->contents[copy->count], data, size);
+    }
+    copy->count++;
+}
+
+/* As above, but B's disk is restored from a copy, so B does not know that it has lost records. B
+ * and C wait for A, though not for ever. */
+static void restored_voter_does_not_elect_a_lagging_node(void **state)
+{
+    (void)state;
+    cluster_init(&cluster, 60, 3, 0);
+    cluster.restart_wait_ms = 10000;
+    cluster_start(&cluster);
+    cluster_expect_progress(&cluster, 10000);
+    struct member *leader = cluster_leader(&cluster);
+    struct member *behind = cluster_other_voter(&cluster, leader, NULL);
+    struct member *restored = cluster_other_voter(&cluster, leader, behind);
+    struct disk_copy copy = {0};
+    sim_disk_walk(restored->node, "/data/meta", copy_file, &copy);
+    member_crash(behind, SIM_KILL);
+    cluster_expect_progress(&cluster, 10000);
+    member_crash(restored, SIM_POWER);
+    member_crash(leader, SIM_POWER);
+    for (int i = 0; i < copy.count; i++) {
+        sim_disk_put(restored->node, copy.paths[i], copy.contents[i].data, copy.contents[i].size);
+        bytes_free(&copy.contents[i]);
+    }
+    member_start(restored);
+    member_start(behind);
+    assert_false(cluster_run(&cluster, cluster_has_leader, 6000));
+    member_start(leader);
+    cluster_expect_progress(&cluster, 20000);
+    for (int i = 0; i < 3; i++) {
+        member_crash(&cluster.members[i], SIM_KILL);
+    }
+    member_start(restored);
+    member_start(behind);
+    cluster_expect_progress(&cluster, 20000);
+    cluster_destroy(&cluster);
+}
+
 static bool leads_after(const struct member *member, int32_t epoch)
 {
     return member->up && member->opened && quorum_role(member->quorum) == QUORUM_LEADER &&
@@ -171,6 +224,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(wiped_voter_does_not_elect_a_lagging_node),
+        cmocka_unit_test(restored_voter_does_not_elect_a_lagging_node),
         cmocka_unit_test(wiped_voter_does_not_support_a_stale_leader),
         cmocka_unit_test(a_new_cluster_outlives_its_first_leader),
         cmocka_unit_test(new_cluster_tolerates_an_isolated_voter),

@@ -36,6 +36,8 @@ public class SettingsTable {
         // Barnabas limits the memory and the time for receiving requests by default.
         intend("default", "queued.max.request.bytes");
         intend("extra", "socket.request.receive.timeout.ms");
+        // Kafka's leaders do not compare their logs with the other replicas.
+        intend("extra", "leader.recovery.timeout.ms");
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         // These settings are not dynamic in Barnabas, which binds its listeners only at startup.
