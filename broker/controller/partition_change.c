@@ -337,6 +337,9 @@ static void put_record(const struct partition_change *change, const struct image
     PUT_IDS(record.replicas, after->replicas, before->replicas)
     PUT_IDS(record.adding_replicas, after->adding, before->adding)
     PUT_IDS(record.removing_replicas, after->removing, before->removing)
+    /* Without this field, the record would look like an operator's unclean election. */
+    record.elects_last_known_leader =
+        before->elr.count > 0 && may_lead_as_last_known(change, after->leader);
     if (after->recovery != before->recovery) {
         record.leader_recovery_state = (int8_t)after->recovery;
     }

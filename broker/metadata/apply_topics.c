@@ -122,6 +122,8 @@ enum err apply_partition(struct apply_ctx *ctx, const void *msg)
         .leader = record->leader,
         .leader_epoch = record->leader_epoch,
         .partition_epoch = record->partition_epoch,
+        .clean_since_epoch =
+            record->clean_since_epoch >= 0 ? record->clean_since_epoch : record->leader_epoch,
         .recovery = record->leader_recovery_state == 1 ? IMAGE_RECOVERING : IMAGE_RECOVERED,
         .replicas = IDS_OF(record->replicas),
         .isr = IDS_OF(record->isr),
@@ -150,6 +152,40 @@ static enum err increment_epoch(const struct apply_ctx *ctx, int32_t *epoch)
     }
     (*epoch)++;
     return ERR_NONE;
+}
+
+static const struct uuid *directory_of(const struct image_partition *partition, int32_t id)
+{
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        if (partition->replicas.ids[i] == id) {
+            return &partition->directories[i];
+        }
+    }
+    return NULL;
+}
+
+/* Returns true if the change is an unclean election that an operator requested or configured. The
+ * recovery state alone does not tell: it stays RECOVERING through later elections, and the
+ * automatic election of the last known leader (KIP-966) sets it too. */
+static bool accepts_data_loss(const struct partition_change_record *record,
+                              const struct image_partition *before,
+                              const struct image_partition *after)
+{
+    if (after->recovery != IMAGE_RECOVERING || after->isr.count == 0 ||
+        after->leader_epoch == before->leader_epoch || record->elects_last_known_leader) {
+        return false;
+    }
+    int32_t id = after->isr.ids[0];
+    const struct uuid *old_directory = directory_of(before, id);
+    const struct uuid *new_directory = directory_of(after, id);
+    if (old_directory == NULL || new_directory == NULL ||
+        !uuid_equal(old_directory, new_directory)) {
+        return true;
+    }
+    if (ids_contain(before->isr, id) || ids_contain(before->elr, id)) {
+        return before->recovery != IMAGE_RECOVERING;
+    }
+    return before->elr.count > 0 || !ids_contain(before->last_known_elr, id);
 }
 
 enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
@@ -199,6 +235,9 @@ enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
             " replicas after a partition change; expected at least one, each with a log directory",
             partition.replicas.count);
         return ERR_INVALID;
+    }
+    if (accepts_data_loss(record, old, &partition)) {
+        partition.clean_since_epoch = partition.leader_epoch;
     }
     return put_partition(ctx, &record->topic_id, &partition);
 }

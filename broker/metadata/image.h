@@ -55,6 +55,9 @@ struct image_partition {
     int32_t leader; /* -1 if the partition has no leader */
     int32_t leader_epoch;
     int32_t partition_epoch;
+    /* No election after this leader epoch was allowed to lose committed records. It is the epoch of
+     * the last unclean election, or the current one in a snapshot that Apache Kafka wrote. */
+    int32_t clean_since_epoch;
     enum image_recovery recovery;
     struct image_ids replicas; /* The first replica is the preferred leader. */
     struct image_ids isr;

@@ -165,6 +165,9 @@ static bool put_partition(struct writer *w, const struct uuid *topic_id,
     record.leader_recovery_state = (int8_t)partition->recovery;
     record.leader_epoch = partition->leader_epoch;
     record.partition_epoch = partition->partition_epoch;
+    if (partition->clean_since_epoch != partition->leader_epoch) {
+        record.clean_since_epoch = partition->clean_since_epoch;
+    }
     if (version >= 1) {
         int32_t count = partition->replicas.count;
         record.directories.items = copy(w, partition->directories, count, sizeof(struct uuid));

@@ -10,3 +10,5 @@ metadata partition_change_record versions 0-2 flexible 0- key 5
   directories []uuid 1- null 1- tag 8 1- default null
   eligible_leader_replicas []int32 2- null 2- tag 6 2- default null
   last_known_elr []int32 2- null 2- tag 7 2- default null
+  # The leader was elected automatically as the last known leader, as this record empties the ELR.
+  elects_last_known_leader bool 0- tag 10020 0-
