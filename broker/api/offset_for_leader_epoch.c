@@ -1,6 +1,28 @@
 /* OffsetForLeaderEpoch (KIP-101, KIP-320) returns the end offset of an epoch in the leader's
- * log. */
+ * log. With a private tagged field, it returns a follower's log position to a recovering leader. */
 #include "broker/api/handlers.h"
+#include "broker/replica/log_position.h"
+
+static void report_position(struct request *request, const struct image_topic *topic,
+                            const struct uuid *topic_id,
+                            const struct offset_for_leader_epoch_request_partition *requested,
+                            struct offset_for_leader_epoch_response_partition *out)
+{
+    /* Access was authorized by name, so the id must belong to that name. */
+    const struct replica *replica =
+        topic != NULL && uuid_equal(&topic->id, topic_id)
+            ? replicas_find(request->api->replicas, topic_id, requested->partition)
+            : NULL;
+    struct log_position position = {.last_epoch = -1, .shared_epoch = -1, .shared_end_offset = -1};
+    out->partition = requested->partition;
+    out->error_code = replica_log_position(replica, requested->current_leader_epoch,
+                                           requested->leader_epoch, &position);
+    out->leader_epoch = position.shared_epoch;
+    out->end_offset = position.shared_end_offset;
+    out->last_record_epoch = position.last_epoch;
+    out->log_end_offset = position.end_offset;
+    out->high_watermark = position.high_watermark;
+}
 
 static void handle_partition(struct request *request, const struct image_topic *topic,
                              const struct offset_for_leader_epoch_request_partition *requested,
@@ -32,8 +54,14 @@ void api_offset_for_leader_epoch(struct request *request)
         response->topics.items[i].topic = requested->topic;
         API_ARRAY(request, response->topics.items[i].partitions, requested->partitions.count);
         for (int32_t j = 0; j < requested->partitions.count; j++) {
-            handle_partition(request, topic, &requested->partitions.items[j],
-                             &response->topics.items[i].partitions.items[j]);
+            struct offset_for_leader_epoch_response_partition *out =
+                &response->topics.items[i].partitions.items[j];
+            if (uuid_is_zero(&requested->recovering_topic_id)) {
+                handle_partition(request, topic, &requested->partitions.items[j], out);
+            } else {
+                report_position(request, topic, &requested->recovering_topic_id,
+                                &requested->partitions.items[j], out);
+            }
         }
     }
     request_respond(request, response);

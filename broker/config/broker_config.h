@@ -223,6 +223,7 @@ struct topic_settings {
     double min_cleanable_dirty_ratio;
     int64_t min_compaction_lag_ms;
     int32_t min_insync_replicas;
+    bool unclean_leader_election_enable;
     int64_t retention_bytes; /* -1: no limit */
     int64_t retention_ms;    /* -1: no limit */
     int32_t segment_bytes;

@@ -212,6 +212,8 @@ struct topic_settings topic_settings_resolve(const struct broker_settings *bs,
         .min_cleanable_dirty_ratio = resolve(&r, "min.cleanable.dirty.ratio", SETTING_DOUBLE).real,
         .min_compaction_lag_ms = long_of(&r, "min.compaction.lag.ms"),
         .min_insync_replicas = int_of(&r, "min.insync.replicas"),
+        .unclean_leader_election_enable =
+            resolve(&r, "unclean.leader.election.enable", SETTING_BOOL).flag,
         .retention_bytes = long_of(&r, "retention.bytes"),
         .retention_ms = long_of(&r, "retention.ms"),
         .segment_bytes = int_of(&r, "segment.bytes"),

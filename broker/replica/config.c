@@ -27,8 +27,9 @@ static void reload_config(struct replica *replica, struct config_cache *cache)
         if (replica->following != NULL) {
             /* Restart fetching, because topics with flush.messages=1 use a separate fetcher and
              * that config may have changed. */
+            int32_t source = replica->following->source;
             follower_stop(replica);
-            follower_start(replica);
+            follower_start(replica, source);
         }
     }
     env_post(replica->manager->env, &replica->advance_post);

@@ -472,7 +472,7 @@ void fetcher_join(struct replica *replica)
 {
     ASSERT(replica->following->fetcher == NULL);
     struct fetcher *fetcher =
-        find_or_create_fetcher(replica->manager, replica->leader_id, channel_of(replica));
+        find_or_create_fetcher(replica->manager, replica->following->source, channel_of(replica));
     replica->following->fetcher = fetcher;
     /* A new partition goes to the front of the fetch order. */
     list_push(fetcher->members.next, &replica->following->node);

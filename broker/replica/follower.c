@@ -7,6 +7,8 @@
  * Failure modes:
  * - If the logs diverge, the follower truncates to the divergence point, in several rounds if
  *   needed (KIP-279). It does not truncate to its high watermark, which may be stale (KIP-101).
+ * - If that would remove committed records although no unclean election has accepted their loss,
+ *   the follower keeps its log, reports the conflict and stays out of sync until an operator acts.
  * - After OFFSET_OUT_OF_RANGE, it looks up the leader's offsets with ListOffsets.
  * - Any other error causes a backoff.
  * - A response for an outdated leader epoch or fetch offset is ignored. */
@@ -18,6 +20,7 @@
 #include "common/wire/legacy_message.h"
 
 enum { LATEST = -1, EARLIEST = -2 }; /* Special ListOffsets timestamps. */
+enum { ANY_REPLICA = -2 };           /* With this replica ID, a follower answers ListOffsets. */
 enum { PAUSE_MS = 500 };             /* The fetch delay while throttled or out of disk space. */
 enum { PROBE_MIN_VERSION = 4 /* ListOffsets v4 adds the leader epoch. */, PROBE_MAX_VERSION = 9 };
 
@@ -66,7 +69,7 @@ static void back_off(struct replica *replica, const char *reason)
                 logger_limit_is_first(&replica->manager->fetch_warning, now_ms, WARN_INTERVAL_MS);
     replica_log_line(replica, warn ? LOGGER_WARN : LOGGER_DEBUG,
                      "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
-                     replica->key.partition, replica->leader_id, reason, (long long)wait_ms);
+                     replica->key.partition, following->source, reason, (long long)wait_ms);
     fetcher_mark_changed(replica);
     fetcher_wake(following->fetcher);
 }
@@ -84,6 +87,36 @@ static void truncate_log(struct replica *replica, int64_t offset)
     log_truncate(replica->log, offset);
     replica_clamp_high_watermark(replica);
     update_writing(replica);
+}
+
+/* Returns true if an unclean election explains why the leader lacks committed records. */
+static bool loss_is_accepted(const struct replica *replica)
+{
+    const struct image_partition *partition =
+        image_partition_of(replica->manager->image, &replica->key.topic_id, replica->key.partition);
+    return replica->settings->unclean_election ||
+           log_epoch_at(replica->log, replica->high_watermark - 1) < partition->clean_since_epoch;
+}
+
+/* Returns true, and delays the next fetch, if the log must not be truncated to `offset`. */
+static bool refuse_truncation(struct replica *replica, int64_t offset)
+{
+    struct following *following = replica->following;
+    offset = offset > log_start(replica->log) ? offset : log_start(replica->log);
+    if (offset >= replica->high_watermark || loss_is_accepted(replica)) {
+        return false;
+    }
+    if (following->conflict_offset < 0) {
+        replica_log_line(replica, LOGGER_ERROR,
+                         "%s-%d: broker %d lacks the committed offsets %lld to %lld, although no "
+                         "unclean election took place; this replica keeps them and stops "
+                         "replicating. See \"Backup and restore\" in the operations guide",
+                         replica->topic, replica->key.partition, following->source,
+                         (long long)offset, (long long)replica->high_watermark - 1);
+    }
+    following->conflict_offset = offset;
+    back_off(replica, "its log lacks committed records that this replica has");
+    return true;
 }
 
 /* Returns the offset to truncate to, given the leader's end offset for `epoch` (Kafka's
@@ -117,7 +150,11 @@ static void handle_divergence(struct replica *replica, int32_t epoch, int64_t en
         back_off(replica, "the leader reported a divergence without a valid epoch and end offset");
         return;
     }
-    truncate_log(replica, truncation_offset(replica, epoch, end_offset));
+    int64_t offset = truncation_offset(replica, epoch, end_offset);
+    if (refuse_truncation(replica, offset)) {
+        return;
+    }
+    truncate_log(replica, offset);
     if (log_assigned_end(replica->log) == before && log_last_epoch(replica->log) == last_before) {
         back_off(replica,
                  "the leader reported a diverging epoch, but there is nothing to truncate");
@@ -138,10 +175,11 @@ static void probe_send(struct probe *probe, int64_t timestamp)
     probe->topic.name = wire_str(replica->topic);
     probe->topic.partitions.items = &probe->partition;
     probe->topic.partitions.count = 1;
-    probe->request.replica_id = replica->manager->config.broker_id;
+    bool asks_leader = replica->following->source == replica->leader_id;
+    probe->request.replica_id = asks_leader ? replica->manager->config.broker_id : ANY_REPLICA;
     probe->request.topics.items = &probe->topic;
     probe->request.topics.count = 1;
-    probe->call = (struct replica_call){.broker_id = replica->leader_id,
+    probe->call = (struct replica_call){.broker_id = replica->following->source,
                                         .channel = REPLICA_CHANNEL_LOOKUP,
                                         .api_key = WIRE_LIST_OFFSETS,
                                         .min_version = PROBE_MIN_VERSION,
@@ -222,7 +260,9 @@ static void on_probe(struct replica_call *call, const struct replica_call_result
         return;
     }
     if (probe->leader_end < 0) {
-        truncate_log(replica, offset); /* The leader's log is shorter after an unclean election. */
+        if (!refuse_truncation(replica, offset)) {
+            truncate_log(replica, offset); /* The leader's log is shorter. */
+        }
     } else if (offset > log_assigned_end(replica->log)) {
         restart_log_at(replica, offset);
     } else {
@@ -346,6 +386,7 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
         return false;
     }
     int32_t failures_before = following->failures;
+    following->conflict_offset = -1;
     following->leader_high_watermark = part->high_watermark;
     following->leader_log_start = part->log_start_offset;
     bool appended = part->records.size > 0 && append_records(replica, &part->records, frame);
@@ -406,10 +447,10 @@ bool follower_ready(const struct replica *replica, int64_t now_ms)
            !handoff_blocks_fetch(replica);
 }
 
-void follower_start(struct replica *replica)
+void follower_start(struct replica *replica, int32_t source)
 {
     ASSERT(replica->state == REPLICA_ONLINE && !replica->leading);
-    if (replica->manager->config.transport == NULL || replica->leader_id < 0) {
+    if (replica->manager->config.transport == NULL || source < 0) {
         return;
     }
     if (log_last_epoch(replica->log) < 0) {
@@ -420,6 +461,8 @@ void follower_start(struct replica *replica)
     struct following *following = mem_zalloc(sizeof *following);
     replica->following = following;
     following->replica = replica;
+    following->source = source;
+    following->conflict_offset = -1;
     list_init(&following->pending);
     following->retry_at_ms = INT64_MIN;
     following->leader_high_watermark = -1;
@@ -428,9 +471,8 @@ void follower_start(struct replica *replica)
     update_writing(replica);
     replica_log_line(replica, LOGGER_INFO,
                      "%s-%d: following broker %d in epoch %d from offset %lld (last epoch %d)",
-                     replica->topic, replica->key.partition, replica->leader_id,
-                     replica->leader_epoch, (long long)log_assigned_end(replica->log),
-                     log_last_epoch(replica->log));
+                     replica->topic, replica->key.partition, source, replica->leader_epoch,
+                     (long long)log_assigned_end(replica->log), log_last_epoch(replica->log));
 }
 
 void follower_stop(struct replica *replica)

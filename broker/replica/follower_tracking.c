@@ -10,7 +10,7 @@
  * Under load a follower never reaches the log end offset. It counts as caught up at the time of its
  * previous fetch once it has all that the leader had then (Kafka's
  * Replica.updateFetchStateOrThrow). */
-#include "broker/replica/replica_internal.h"
+#include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
@@ -275,6 +275,17 @@ static void fill_offsets(const struct replica *replica, struct replica_fetch *fe
         fetch->offsets_changed || fetch->leader_log_start_offset > fetch->known_log_start;
 }
 
+/* A follower serves only its own leader, which copies the records that it lacks. */
+static bool serve_recovering_leader(const struct replica *replica, struct replica_fetch *fetch)
+{
+    if (fetch->replica_id != replica->leader_id || fetch->current_leader_epoch < 0) {
+        return reject_fetch(fetch, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    }
+    bool valid = validate_fetch(replica, fetch);
+    fill_offsets(replica, fetch);
+    return valid && fetch->fetch_offset < fetch->limit_offset;
+}
+
 bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch)
 {
     ASSERT(fetch->replica_id >= 0);
@@ -288,11 +299,11 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
      * has lost contact with the cluster. A follower's fetch must still be accepted then, since it
      * shows that this broker is still the leader. */
     fetch->error = replica_check(replica, fetch->current_leader_epoch, false);
-    if (fetch->error == KAFKA_NONE && !replica->leading) {
-        fetch->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
-    }
     if (fetch->error != KAFKA_NONE) {
         return false;
+    }
+    if (!replica->leading) {
+        return serve_recovering_leader(replica, fetch);
     }
     struct follower *follower = followers_find(replica, fetch->replica_id);
     if (follower == NULL) {
@@ -303,6 +314,9 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
         return reject_fetch(fetch, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
     if (!validate_fetch(replica, fetch)) {
+        if (leader_recovery_needs(replica, follower->id)) {
+            return reject_fetch(fetch, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        }
         fill_offsets(replica, fetch);
         return false;
     }

@@ -64,6 +64,16 @@ struct dir_moves {
     struct env_post copy_post;
 };
 
+/* The partitions whose leader compares its log with the other replicas (see leader_recovery.c). */
+struct leader_recoveries {
+    struct list active;
+    struct list queries; /* One entry for each broker that was asked. */
+    uint64_t query_count;
+    struct env_timer timer;
+    struct logger_limit report;
+    struct logger_limit timeout_warning;
+};
+
 struct replica {
     struct replica_key key;
     const char *topic;
@@ -110,6 +120,9 @@ struct replica {
     /* True if another broker should take over as leader, because a full disk made this broker
      * reject an append. */
     bool needs_handoff;
+    /* True if the log is known to be complete, so that the replica may lead without recovery. */
+    bool log_confirmed;
+    struct leader_recovery *recovery; /* NULL unless the log is being compared with others. */
     int64_t epoch_start;
     struct followers followers;
     struct list lag_node; /* Entry in full_followers.watched. */
@@ -146,6 +159,7 @@ struct replica_manager {
     struct list fetchers;
     struct logger_limit fetch_warning; /* Rate limit for per-partition fetch warnings. */
     struct isr_sender isr_sender;
+    struct leader_recoveries recoveries;
     struct handoff handoff;
     struct full_followers full_followers;
     struct dir_moves moves;
@@ -272,6 +286,11 @@ void replica_log_isr_change(const struct replica *replica, struct image_ids isr,
 void replica_apply_role(struct replica *replica, const struct image_partition *partition);
 /* Starts leading or following in the current leader epoch. The log must be open. */
 void replica_begin_role(struct replica *replica);
+/* Begins the leader epoch in the log, and serves clients and followers. */
+void replica_begin_leading(struct replica *replica);
+/* Stops serving until the next replica_begin_leading in the same epoch. The leader must not have
+ * appended in this epoch, and no ISR change may be pending. */
+void replica_pause_leading(struct replica *replica);
 /* Stops leading or following, and discards the follower states and any pending ISR change. */
 void replica_end_role(struct replica *replica);
 /* Resigns leadership before the metadata names the new leader, and fails waiting requests. */

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/replica/replica_internal.h"
+#include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
@@ -59,6 +59,7 @@ static void on_log_failed(void *ctx, struct log *log, enum err error, const stru
     if (replica->state == REPLICA_ONLINE) {
         replica->state = REPLICA_FAILED;
         replica->failure = replica_classify_failure(replica, error);
+        replica->log_confirmed = false;
         dir_assignment_update(replica);
         env_post(replica->manager->env, &replica->manager->misplaced_post);
     }
@@ -475,6 +476,7 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     list_init(&manager->removed);
     list_init(&manager->fetchers);
     isr_sender_init(manager);
+    leader_recoveries_init(manager);
     handoff_init(manager);
     full_followers_init(manager);
     dir_moves_init(manager);
@@ -544,6 +546,7 @@ void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), vo
     env_timer_cancel(manager->env, &manager->maintenance);
     env_timer_cancel(manager->env, &manager->isolation.timer);
     isr_sender_stop(manager);
+    leader_recoveries_stop(manager);
     handoff_stop(manager);
     full_followers_stop(manager);
     dir_moves_stop(manager);
@@ -596,6 +599,7 @@ void replicas_free(struct replica_manager *manager)
     dir_preferences_free(manager);
     fetchers_stop(manager);
     isr_sender_stop(manager);
+    leader_recoveries_stop(manager);
     handoff_stop(manager);
     full_followers_stop(manager);
     dir_moves_stop(manager);

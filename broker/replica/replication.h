@@ -160,6 +160,9 @@ struct probe;
 struct following {
     struct replica *replica;
     struct fetcher *fetcher;
+    int32_t source; /* The broker to fetch from: the leader, except during leader recovery. */
+    /* The offset from which the source lacks this replica's committed records, or -1. */
+    int64_t conflict_offset;
     bool behind;      /* The replica is far behind and uses the catch-up fetcher. */
     struct list node; /* Entry in the fetcher's list of partitions. */
     /* Entry in the fetcher's list of partitions whose fetch position may have changed. */
@@ -185,8 +188,8 @@ struct following {
     struct probe *probe; /* The in-flight ListOffsets lookup, or NULL. */
 };
 
-/* Starts fetching from replica->leader_id. The replica must be online. */
-void follower_start(struct replica *replica);
+/* Starts fetching from broker `source`, unless it is -1. The replica must be online. */
+void follower_start(struct replica *replica, int32_t source);
 /* Stops fetching. Does nothing if the replica is not following a leader. */
 void follower_stop(struct replica *replica);
 /* Advances the high watermark and log start offset, and wakes the fetcher once writes finish. */

@@ -5,7 +5,7 @@
  *
  * Failure modes: when the leader epoch changes, delayed produces fail with NOT_LEADER_OR_FOLLOWER
  * and delayed fetches are re-evaluated. A log failure gives KAFKA_STORAGE_ERROR. */
-#include "broker/replica/replica_internal.h"
+#include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
@@ -132,7 +132,7 @@ static void set_resigned(struct replica *replica, bool resigned)
     replica->resigned = resigned;
 }
 
-static void begin_leading(struct replica *replica)
+void replica_begin_leading(struct replica *replica)
 {
     ASSERT(!replica->leading && replica->following == NULL);
     set_resigned(replica, false);
@@ -153,11 +153,23 @@ void replica_begin_role(struct replica *replica)
     if (replica->leading || replica->following != NULL) {
         return; /* The replica is already leading or following in this leader epoch. */
     }
-    if (replica->leader_id == replica->manager->config.broker_id) {
-        begin_leading(replica);
-    } else {
-        follower_start(replica);
+    if (replica->leader_id != replica->manager->config.broker_id) {
+        follower_start(replica, replica->leader_id);
+    } else if (!leader_recovery_start(replica)) {
+        replica_begin_leading(replica);
     }
+}
+
+void replica_pause_leading(struct replica *replica)
+{
+    ASSERT(replica->leading && replica->isr.change == ISR_STEADY);
+    ASSERT(log_assigned_end(replica->log) == replica->epoch_start);
+    replica->leading = false;
+    followers_free(&replica->followers);
+    list_remove(&replica->lag_node);
+    replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    replica_fire_watches(replica);
+    replica_notify_lost_leadership(replica);
 }
 
 void replica_end_role(struct replica *replica)
@@ -165,6 +177,7 @@ void replica_end_role(struct replica *replica)
     set_resigned(replica, false);
     replica->leading = false;
     follower_stop(replica);
+    leader_recovery_end(replica);
     followers_free(&replica->followers);
     list_remove(&replica->lag_node);
     isr_set(replica, NULL, 0);
@@ -207,6 +220,7 @@ void replica_apply_role(struct replica *replica, const struct image_partition *p
     replica->leader_epoch = partition->leader_epoch;
     replica->partition_epoch = partition->partition_epoch;
     apply_assignment(replica, partition);
+    leader_recovery_on_metadata(replica);
     if (new_epoch) {
         replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }

@@ -67,6 +67,8 @@ struct replication_settings {
     int32_t fetch_response_max_bytes; /* replica.fetch.response.max.bytes (default 10 MiB) */
     int32_t fetch_backoff_ms;  /* replica.fetch.backoff.ms, the maximum backoff (default 1000) */
     int32_t socket_timeout_ms; /* replica.socket.timeout.ms (default 30000) */
+    /* leader.recovery.timeout.ms. It has no default here: 0 disables leader recovery. */
+    int32_t leader_recovery_timeout_ms;
 };
 
 #endif

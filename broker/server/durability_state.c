@@ -4,6 +4,9 @@
  * gets a marker with the broker epoch. After a crash or power loss the broker reports that epoch,
  * as after a clean shutdown, so its replicas remain eligible leaders (KIP-966).
  *
+ * A copy of the directory has the marker too, so it only keeps a replica eligible. The replica
+ * still compares its log with the others before it leads (replica/leader_recovery.c).
+ *
  * If a topic is configured to sync less often, the markers are removed until the next restart. That
  * topic keeps syncing every write until the removal is durable. */
 #include "broker/server/server_internal.h"

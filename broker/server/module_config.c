@@ -36,6 +36,7 @@ void node_topic_settings(void *ctx, const char *topic, struct replica_settings *
     struct topic_settings topic_settings =
         topic_settings_resolve(broker->settings, override_of, &from);
     out->min_insync_replicas = topic_settings.min_insync_replicas;
+    out->unclean_election = topic_settings.unclean_leader_election_enable;
     out->leader_throttled = override_of(&from, "leader.replication.throttled.replicas");
     out->follower_throttled = override_of(&from, "follower.replication.throttled.replicas");
     out->log = log_config_default();
@@ -125,6 +126,7 @@ struct replication_settings node_replication_settings(const struct broker *broke
             node_setting_at_least_one(values, "replica.fetch.response.max.bytes"),
         .fetch_backoff_ms = node_setting_at_least_one(values, "replica.fetch.backoff.ms"),
         .socket_timeout_ms = settings_int(values, "replica.socket.timeout.ms"),
+        .leader_recovery_timeout_ms = settings_int(values, "leader.recovery.timeout.ms"),
     };
 }
 

@@ -15,3 +15,5 @@ unit_test(test_isr SOURCES test_isr.c fixture.c ../metadata/record_builders.c
   USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)
 unit_test(test_replica_random_lifecycle SOURCES test_replica_random_lifecycle.c fixture.c ../metadata/record_builders.c
   USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)
+unit_test(test_leader_recovery SOURCES test_leader_recovery.c fixture.c ../metadata/record_builders.c
+  USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)

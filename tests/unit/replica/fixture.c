@@ -29,6 +29,7 @@ static void topic_settings(void *ctx, const char *topic, struct replica_settings
                               : strncmp(topic, "any", 3) == 0 ? f->flush_messages
                                                               : 1;
     out->min_insync_replicas = f->min_isr;
+    out->unclean_election = f->unclean_election;
 }
 
 static void became_leader(void *ctx, struct replica *replica)
@@ -83,6 +84,7 @@ void fixture_open(struct fixture *f)
                                      .logs_opened = on_logs_opened,
                                      .transport = f->links,
                                      .ctx = f};
+    config.replication.leader_recovery_timeout_ms = f->leader_recovery_timeout_ms;
     f->completed = false;
     f->dir = log_dir_open(f->env, "/data/logs", on_dir, f);
     fixture_wait(f, &f->completed);

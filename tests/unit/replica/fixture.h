@@ -33,6 +33,8 @@ struct fixture {
     /* The transport that the next fixture_open gives to the replica manager, or NULL. */
     const struct replica_transport *links;
     int32_t min_isr;
+    int32_t leader_recovery_timeout_ms; /* Takes effect at the next fixture_open. */
+    bool unclean_election;
     /* The flush.messages config of test topics whose names start with "any". */
     int64_t flush_messages;
     bool completed;

@@ -1,0 +1,64 @@
+/* Private declarations for leader recovery, in which a restarted broker compares its log with the
+ * other replicas before it leads. leader_recovery.c decides, and log_position_query.c asks. */
+#ifndef BROKER_REPLICA_LEADER_RECOVERY_H
+#define BROKER_REPLICA_LEADER_RECOVERY_H
+
+#include "broker/replica/log_position.h"
+#include "broker/replica/replica_internal.h"
+
+enum peer_state {
+    PEER_UNKNOWN, /* The replica has not reported its log yet. */
+    PEER_OPENING, /* Its broker is running and still recovers the log. */
+    PEER_OFFLINE, /* Its log is offline, so the leader does not wait for it. */
+    PEER_KNOWN    /* `position` is valid. It is empty if the broker cannot report one. */
+};
+
+/* What a recovering leader knows about another replica. */
+struct recovery_peer {
+    int32_t id;
+    enum peer_state state;
+    uint64_t query; /* The number of the request whose response is awaited, or 0. */
+    struct log_position position;
+};
+
+/* Exists from the election until every other replica is known to have no further records, the
+ * leader appends a record, or the leader epoch ends. */
+struct leader_recovery {
+    struct replica *replica;
+    struct list node; /* Entry in leader_recoveries.active. */
+    struct recovery_peer *peers;
+    int32_t peer_count;
+    int64_t started_ms;
+    int64_t deadline_ms;   /* The leader waits for other replicas until this time. */
+    int64_t committed_end; /* The highest high watermark of a replica that was chosen as source. */
+    struct recovery_peer *source; /* The replica that the leader copies from, or NULL. */
+    int64_t copied_end;           /* The local log end offset at the last check of the copy. */
+    int64_t copied_ms;            /* When `copied_end` last changed. */
+};
+
+/* Starts or continues the recovery of a replica that the metadata names as leader. Returns false if
+ * the replica needs none and may lead at once. Otherwise replica_begin_leading is called later. */
+bool leader_recovery_start(struct replica *replica);
+/* Frees the replica's recovery, if it has one. */
+void leader_recovery_end(struct replica *replica);
+/* Notes whether the replica's place in the ISR proves that its log is complete. Call after every
+ * change of the partition's metadata. */
+void leader_recovery_on_metadata(struct replica *replica);
+/* Returns true if the leader must not make this follower truncate, because the follower's log may
+ * still be needed. */
+bool leader_recovery_needs(const struct replica *replica, int32_t follower_id);
+/* Returns the recovery's state for broker `id`, or NULL. */
+struct recovery_peer *leader_recovery_peer(const struct replica *replica, int32_t id);
+void leader_recoveries_init(struct replica_manager *manager);
+void leader_recoveries_stop(struct replica_manager *manager);
+/* Re-evaluates all recoveries soon. */
+void leader_recoveries_wake(struct replica_manager *manager);
+
+/* Returns the leader epoch of the last written record, or -1 if the log has none. */
+int32_t log_position_last_epoch(const struct log *log);
+/* Asks broker `id` for the position of each log that a recovery lacks. Does nothing while an
+ * earlier request to that broker is in flight or has just ended. */
+void log_position_query_send(struct replica_manager *manager, int32_t id);
+void log_position_queries_stop(struct replica_manager *manager);
+
+#endif

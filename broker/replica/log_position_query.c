@@ -1,0 +1,219 @@
+/* The requests with which recovering leaders learn the other replicas' log positions.
+ *
+ * Happy path: one OffsetForLeaderEpoch request per broker covers all partitions. A private tagged
+ * field asks the broker to answer although it is a follower, and others carry the position.
+ *
+ * Failure modes: a failed request is repeated for as long as a recovery needs it. Apache Kafka
+ * ignores the field and returns NOT_LEADER_OR_FOLLOWER, which counts as an empty log. A response is
+ * ignored if the leader epoch or the leader's log has changed since the request. */
+#include "broker/replica/leader_recovery.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+
+enum { QUERY_VERSION = 4 /* the first version with tagged fields */ };
+enum { QUERY_TIMEOUT_MS = 5000, QUERY_INTERVAL_MS = 50 };
+
+/* The requests to one broker. */
+struct position_query {
+    struct replica_manager *manager;
+    struct list node; /* Entry in leader_recoveries.queries. */
+    struct replica_call call;
+    struct arena arena;
+    int32_t broker_id;
+    uint64_t number; /* Identifies the request in flight; 0 if there is none. */
+    int64_t retry_at_ms;
+};
+
+int32_t log_position_last_epoch(const struct log *log)
+{
+    return log_end(log) > log_start(log) ? log_epoch_at(log, log_end(log) - 1) : -1;
+}
+
+int16_t replica_log_position(const struct replica *replica, int32_t current_leader_epoch,
+                             int32_t last_epoch, struct log_position *position)
+{
+    if (replica == NULL || replica->state == REPLICA_CLOSING ||
+        current_leader_epoch > replica->leader_epoch) {
+        return KAFKA_UNKNOWN_LEADER_EPOCH;
+    }
+    if (current_leader_epoch < replica->leader_epoch) {
+        return KAFKA_FENCED_LEADER_EPOCH;
+    }
+    if (replica->state != REPLICA_ONLINE) {
+        return replica->state == REPLICA_OPENING ? KAFKA_REPLICA_NOT_AVAILABLE
+                                                 : KAFKA_KAFKA_STORAGE_ERROR;
+    }
+    const struct log *log = replica->log;
+    position->last_epoch = log_position_last_epoch(log);
+    position->end_offset = log_end(log);
+    position->high_watermark = replica->high_watermark;
+    log_end_of_epoch(log, last_epoch < position->last_epoch ? last_epoch : position->last_epoch,
+                     &position->shared_epoch, &position->shared_end_offset);
+    return KAFKA_NONE;
+}
+
+static void apply_answer(struct recovery_peer *peer,
+                         const struct offset_for_leader_epoch_response_partition *part)
+{
+    switch (part->error_code) {
+    case KAFKA_NONE:
+        peer->state = PEER_KNOWN;
+        peer->position = (struct log_position){.last_epoch = part->last_record_epoch,
+                                               .end_offset = part->log_end_offset,
+                                               .high_watermark = part->high_watermark,
+                                               .shared_epoch = part->leader_epoch,
+                                               .shared_end_offset = part->end_offset};
+        break;
+    case KAFKA_NOT_LEADER_OR_FOLLOWER:
+        peer->state = PEER_KNOWN;
+        peer->position = (struct log_position){.last_epoch = -1};
+        break;
+    case KAFKA_REPLICA_NOT_AVAILABLE:
+        peer->state = PEER_OPENING;
+        break;
+    case KAFKA_KAFKA_STORAGE_ERROR:
+        peer->state = PEER_OFFLINE;
+        break;
+    default:
+        peer->state = PEER_UNKNOWN;
+        break;
+    }
+}
+
+static void apply_topic(const struct position_query *query,
+                        const struct offset_for_leader_epoch_response_topic *answer,
+                        struct arena *arena)
+{
+    struct replica_manager *manager = query->manager;
+    const char *name = arena_printf(arena, "%.*s", (int)answer->topic.size, answer->topic.data);
+    const struct image_topic *topic = image_topic_by_name(manager->image, name);
+    for (int32_t i = 0; topic != NULL && i < answer->partitions.count; i++) {
+        const struct offset_for_leader_epoch_response_partition *part =
+            &answer->partitions.items[i];
+        const struct replica *replica = replicas_find(manager, &topic->id, part->partition);
+        struct recovery_peer *peer =
+            replica != NULL ? leader_recovery_peer(replica, query->broker_id) : NULL;
+        if (peer != NULL && peer->query == query->number) {
+            peer->query = 0;
+            apply_answer(peer, part);
+        }
+    }
+}
+
+static void on_response(struct replica_call *call, const struct replica_call_result *result)
+{
+    struct position_query *query = CONTAINER_OF(call, struct position_query, call);
+    const struct offset_for_leader_epoch_response *response = result->response;
+    ASSERT(query->number != 0);
+    if (result->error != ERR_NONE) {
+        logger_debug(env_logger(query->manager->env),
+                     "cannot get the log positions of broker %d: %s", query->broker_id,
+                     result->reason);
+    }
+    for (int32_t i = 0; result->error == ERR_NONE && i < response->topics.count; i++) {
+        apply_topic(query, &response->topics.items[i], &query->arena);
+    }
+    arena_free(&query->arena);
+    query->number = 0;
+    query->retry_at_ms = env_now_ms(query->manager->env) + QUERY_INTERVAL_MS;
+    leader_recoveries_wake(query->manager);
+}
+
+static struct position_query *find_or_create_query(struct replica_manager *manager, int32_t id)
+{
+    LIST_FOREACH(node, &manager->recoveries.queries) {
+        struct position_query *query = CONTAINER_OF(node, struct position_query, node);
+        if (query->broker_id == id) {
+            return query;
+        }
+    }
+    struct position_query *query = mem_zalloc(sizeof *query);
+    query->manager = manager;
+    query->broker_id = id;
+    query->retry_at_ms = INT64_MIN;
+    list_push(&manager->recoveries.queries, &query->node);
+    return query;
+}
+
+/* Returns the state of broker `id` in the recovery if that broker has to be asked, or else NULL. */
+static struct recovery_peer *peer_to_ask(const struct leader_recovery *recovery, int32_t id)
+{
+    const struct log *log = recovery->replica->log;
+    struct recovery_peer *peer = leader_recovery_peer(recovery->replica, id);
+    bool log_is_stable = recovery->source == NULL && log_end(log) == log_assigned_end(log);
+    return log_is_stable && peer != NULL && peer->state != PEER_KNOWN ? peer : NULL;
+}
+
+static void fill_request(struct position_query *query,
+                         struct offset_for_leader_epoch_request *request, size_t count)
+{
+    struct offset_for_leader_epoch_request_partition *part =
+        arena_array(&query->arena, count, sizeof *part);
+    struct offset_for_leader_epoch_request_topic *topic = NULL;
+    request->topics.items = arena_array(&query->arena, count, sizeof *request->topics.items);
+    request->topics.count = 0;
+    LIST_FOREACH(node, &query->manager->recoveries.active) {
+        const struct leader_recovery *recovery = CONTAINER_OF(node, struct leader_recovery, node);
+        const struct replica *replica = recovery->replica;
+        struct recovery_peer *peer = peer_to_ask(recovery, query->broker_id);
+        if (peer == NULL) {
+            continue;
+        }
+        if (topic == NULL || !uuid_equal(&topic->recovering_topic_id, &replica->key.topic_id)) {
+            topic = &request->topics.items[request->topics.count++];
+            *topic = (struct offset_for_leader_epoch_request_topic){
+                .topic = wire_str(arena_strdup(&query->arena, replica->topic)),
+                .recovering_topic_id = replica->key.topic_id,
+                .partitions = {.items = part}};
+        }
+        *part++ = (struct offset_for_leader_epoch_request_partition){
+            .partition = replica->key.partition,
+            .current_leader_epoch = replica->leader_epoch,
+            .leader_epoch = log_position_last_epoch(replica->log)};
+        topic->partitions.count++;
+        peer->query = query->number;
+    }
+}
+
+void log_position_query_send(struct replica_manager *manager, int32_t id)
+{
+    struct position_query *query = find_or_create_query(manager, id);
+    if (query->number != 0 || env_now_ms(manager->env) < query->retry_at_ms) {
+        return;
+    }
+    size_t count = 0;
+    LIST_FOREACH(node, &manager->recoveries.active) {
+        count += peer_to_ask(CONTAINER_OF(node, struct leader_recovery, node), id) != NULL;
+    }
+    if (count == 0) {
+        return;
+    }
+    query->number = ++manager->recoveries.query_count;
+    struct offset_for_leader_epoch_request *request = arena_alloc(&query->arena, sizeof *request);
+    wire_defaults(&wire_offset_for_leader_epoch_request, request);
+    request->replica_id = manager->config.broker_id;
+    fill_request(query, request, count);
+    query->call = (struct replica_call){.broker_id = id,
+                                        .channel = REPLICA_CHANNEL_LOOKUP,
+                                        .api_key = WIRE_OFFSET_FOR_LEADER_EPOCH,
+                                        .min_version = QUERY_VERSION,
+                                        .max_version = QUERY_VERSION,
+                                        .request = request,
+                                        .timeout_ms = QUERY_TIMEOUT_MS,
+                                        .done = on_response};
+    manager->config.transport->send(manager->config.transport->ctx, &query->call);
+}
+
+void log_position_queries_stop(struct replica_manager *manager)
+{
+    struct list *node;
+    while ((node = list_pop(&manager->recoveries.queries)) != NULL) {
+        struct position_query *query = CONTAINER_OF(node, struct position_query, node);
+        if (query->number != 0) {
+            manager->config.transport->cancel(manager->config.transport->ctx, &query->call);
+        }
+        arena_free(&query->arena);
+        mem_free(query);
+    }
+}

@@ -1,0 +1,333 @@
+/* Leader recovery, and the follower's refusal to truncate committed records. The test acts as the
+ * controller and as brokers 2 and 3. */
+#include "broker/replica/log_position.h"
+#include "broker/replica/statistics.h"
+#include "tests/unit/replica/fixture.h"
+
+enum { TIMEOUT_MS = 10000, LOCAL_END = 4, BROKERS = 3 };
+static const int32_t all[] = {1, 2, 3};
+
+struct scene {
+    struct fixture *f;
+    struct uuid id;
+    struct replica *replica;
+    struct replica_transport links;
+    struct replica_call *fetch[BROKERS + 1];
+    struct replica_call *query[BROKERS + 1];
+};
+
+static struct replica_call **slot_for(struct scene *s, const struct replica_call *call)
+{
+    assert_in_range(call->broker_id, 2, BROKERS);
+    return call->api_key == WIRE_FETCH ? &s->fetch[call->broker_id] : &s->query[call->broker_id];
+}
+
+static void on_send(void *ctx, struct replica_call *call)
+{
+    assert_null(*slot_for(ctx, call));
+    *slot_for(ctx, call) = call;
+}
+
+static void on_cancel(void *ctx, struct replica_call *call)
+{
+    *slot_for(ctx, call) = NULL;
+}
+
+static void reply(struct scene *s, struct replica_call **slot, const void *response)
+{
+    struct replica_call *call = *slot;
+    assert_non_null(call);
+    *slot = NULL;
+    call->done(call, &(struct replica_call_result){.reason = "", .response = response});
+    fixture_run(s->f, 600);
+}
+
+static void answer(struct scene *s, int32_t broker, int16_t error, struct log_position position)
+{
+    struct offset_for_leader_epoch_response_partition part = {
+        .error_code = error,
+        .leader_epoch = position.shared_epoch,
+        .end_offset = position.shared_end_offset,
+        .last_record_epoch = position.last_epoch,
+        .log_end_offset = position.end_offset,
+        .high_watermark = position.high_watermark};
+    struct offset_for_leader_epoch_response_topic topic = {
+        .topic = wire_str("orders"), .partitions = {.items = &part, .count = 1}};
+    reply(s, &s->query[broker],
+          &(struct offset_for_leader_epoch_response){.topics = {.items = &topic, .count = 1}});
+}
+
+static void respond_to_fetch(struct scene *s, int32_t broker, struct fetch_response_partition *part)
+{
+    struct fetch_response_response topic = {.topic_id = s->id,
+                                            .partitions = {.items = part, .count = 1}};
+    reply(s, &s->fetch[broker],
+          &(struct fetch_response){.responses = {.items = &topic, .count = 1}});
+}
+
+/* Answers a fetch with the records from the local end offset up to `end`, all in epoch 0. */
+static void send_records(struct scene *s, int32_t broker, int64_t end, int64_t high_watermark)
+{
+    struct bytes records = {0};
+    for (int64_t offset = log_end(replica_log(s->replica)); offset < end; offset++) {
+        struct buf *batch = fixture_batch(-1, -1, "a value");
+        batch_set_base_offset(batch->data, offset);
+        batch_set_leader_epoch(batch->data, 0);
+        bytes_append(&records, batch->data, batch->size);
+        buf_unref(batch);
+    }
+    struct fetch_response_partition part;
+    wire_struct_defaults(&wire_struct_fetch_response_partition, &part);
+    part.high_watermark = high_watermark;
+    part.records.data = records.data;
+    part.records.size = (int32_t)records.size;
+    respond_to_fetch(s, broker, &part);
+    bytes_free(&records);
+}
+
+static void send_divergence(struct scene *s, int32_t broker, int64_t end)
+{
+    struct fetch_response_partition part;
+    wire_struct_defaults(&wire_struct_fetch_response_partition, &part);
+    part.diverging_epoch.epoch = 0;
+    part.diverging_epoch.end_offset = end;
+    respond_to_fetch(s, broker, &part);
+}
+
+/* Writes one PartitionChangeRecord. `leader` is the only ISR member, unless it is -1. `elr` and
+ * `last_known` are one broker, or 0 for none. */
+static void change(struct scene *s, int32_t leader, int32_t elr, int32_t last_known,
+                   enum image_recovery recovery)
+{
+    struct partition_change_record record;
+    struct record_list list = {0};
+    wire_defaults(&wire_partition_change_record, &record);
+    record.topic_id = s->id;
+    record.partition_id = 0;
+    record.leader = leader;
+    record.leader_recovery_state = (int8_t)recovery;
+    record.isr.items = &leader;
+    record.isr.count = leader > 0;
+    record.eligible_leader_replicas.items = &elr;
+    record.eligible_leader_replicas.count = elr > 0;
+    record.last_known_elr.items = &last_known;
+    record.last_known_elr.count = last_known > 0;
+    record_list_add(&list, RECORD_PARTITION_CHANGE, 2, &record);
+    fixture_apply(s->f, &list);
+    fixture_run(s->f, 100);
+}
+
+/* The local broker copies LOCAL_END records from broker 2 and restarts. The partition then has no
+ * leader, and broker `eligible` is in the ELR. */
+static void begin(struct scene *s, int64_t high_watermark, int32_t eligible)
+{
+    static const int32_t replicas[] = {2, 1, 3};
+    struct record_list list = {0};
+    *s = (struct scene){.f = fixture_new(1), .links = {on_send, on_cancel, s}};
+    struct fixture *f = s->f;
+    fixture_topic(f, "formatted", 1, &all[1], 1);
+    fixture_close(f);
+    f->links = &s->links;
+    f->min_isr = 2;
+    f->leader_recovery_timeout_ms = TIMEOUT_MS;
+    fixture_open(f);
+    for (int32_t id = 1; id <= BROKERS; id++) {
+        put_broker(&list, id, id);
+        put_fencing(&list, id, id, -1);
+    }
+    fixture_apply(f, &list);
+    s->id = fixture_topic(f, "orders", 1, replicas, BROKERS);
+    s->replica = fixture_replica(f, s->id, 0);
+    send_records(s, 2, LOCAL_END, high_watermark);
+    change(s, -1, eligible, 0, IMAGE_RECOVERED);
+    fixture_close(f);
+    fixture_open(f);
+    fixture_apply_all(f);
+    fixture_run(f, 1000);
+    s->replica = fixture_replica(f, s->id, 0);
+    assert_int_equal(replica_high_watermark(s->replica), high_watermark);
+}
+
+static void begin_elected(struct scene *s, int64_t high_watermark, int32_t elr)
+{
+    begin(s, high_watermark, LOCAL_BROKER);
+    change(s, LOCAL_BROKER, elr, 0, IMAGE_RECOVERED);
+}
+
+static bool leads(const struct scene *s)
+{
+    return replica_check(s->replica, -1, true) == KAFKA_NONE;
+}
+
+static const struct log_position same = {0, LOCAL_END, 0, 0, LOCAL_END};
+static const struct log_position longer = {0, 9, 8, 0, 9};
+
+static void test_copies_from_the_longest_log(void **state)
+{
+    (void)state;
+    struct scene s;
+    begin_elected(&s, 0, 0);
+    answer(&s, 2, KAFKA_NONE, (struct log_position){0, 6, 6, 0, 6});
+    assert_false(leads(&s));
+    answer(&s, 3, KAFKA_NONE, longer);
+    assert_null(s.fetch[2]);
+    send_records(&s, 3, 7, 8);
+    assert_false(leads(&s));
+    send_records(&s, 3, 9, 8);
+    assert_true(leads(&s));
+    assert_int_equal(log_end(replica_log(s.replica)), 9);
+    assert_int_equal(s.f->elected, 1);
+    fixture_free(s.f);
+}
+
+/* Kafka 4.3.1's ReplicaManager.lastOffsetForLeaderEpoch answers only as the leader. */
+static void test_does_not_wait_for_kafka_or_an_offline_log(void **state)
+{
+    (void)state;
+    struct scene s;
+    begin_elected(&s, 0, 0);
+    answer(&s, 2, KAFKA_NOT_LEADER_OR_FOLLOWER, same);
+    answer(&s, 3, KAFKA_KAFKA_STORAGE_ERROR, same);
+    assert_true(leads(&s));
+    fixture_free(s.f);
+}
+
+static void test_waits_longer_for_a_log_that_is_opening(void **state)
+{
+    (void)state;
+    struct scene s;
+    begin_elected(&s, 0, 0);
+    answer(&s, 2, KAFKA_REPLICA_NOT_AVAILABLE, same);
+    fixture_run(s.f, 2 * TIMEOUT_MS);
+    assert_false(leads(&s));
+    answer(&s, 2, KAFKA_NONE, same);
+    assert_true(leads(&s));
+    fixture_free(s.f);
+}
+
+static void test_copies_from_a_late_replica(void **state)
+{
+    (void)state;
+    struct scene s;
+    begin_elected(&s, 0, 0);
+    answer(&s, 2, KAFKA_NONE, same);
+    fixture_run(s.f, TIMEOUT_MS - 1000);
+    assert_false(leads(&s));
+    fixture_run(s.f, 1000);
+    assert_true(leads(&s));
+    struct replica_fetch fetch = {.replica_id = 3,
+                                  .broker_epoch = 3,
+                                  .current_leader_epoch = replica_leader_epoch(s.replica),
+                                  .fetch_offset = longer.end_offset};
+    assert_false(replica_follower_fetch(s.replica, &fetch));
+    assert_int_equal(fetch.error, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    answer(&s, 3, KAFKA_NONE, longer);
+    assert_false(leads(&s));
+    const struct fetch_request *request = s.fetch[3]->request;
+    assert_int_equal(request->topics.items[0].partitions.items[0].last_fetched_epoch, 0);
+    send_records(&s, 3, 9, 8);
+    assert_true(leads(&s));
+    assert_int_equal(log_end(replica_log(s.replica)), 9);
+    fixture_free(s.f);
+}
+
+static void test_never_leads_without_records_known_to_be_committed(void **state)
+{
+    (void)state;
+    struct scene s;
+    begin_elected(&s, 0, 0);
+    answer(&s, 2, KAFKA_NONE, same);
+    answer(&s, 3, KAFKA_NONE, longer);
+    send_records(&s, 3, 6, 8);
+    fixture_run(s.f, 100 * TIMEOUT_MS);
+    assert_false(leads(&s));
+    s.f->unclean_election = true;
+    replicas_reconfigure(s.f->replicas);
+    fixture_run(s.f, 100);
+    assert_true(leads(&s));
+    fixture_free(s.f);
+}
+
+/* Broker 3 has a newer epoch from offset 2 on. */
+static void test_replaces_its_tail_only_with_evidence(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t local_high_watermark;
+        int64_t peer_high_watermark;
+        int32_t elr;
+        bool copies;
+    } cases[] = {{2, 2, 0, false}, {2, 3, 0, true}, {2, 2, 3, true}, {3, 3, 3, false}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct scene s;
+        begin_elected(&s, cases[i].local_high_watermark, cases[i].elr);
+        answer(&s, 2, KAFKA_NONE, same);
+        answer(&s, 3, KAFKA_NONE, (struct log_position){1, 3, cases[i].peer_high_watermark, 0, 2});
+        assert_int_equal(s.fetch[3] != NULL, cases[i].copies);
+        assert_int_equal(leads(&s), !cases[i].copies);
+        fixture_free(s.f);
+    }
+}
+
+static void test_only_a_requested_unclean_election_skips_recovery(void **state)
+{
+    (void)state;
+    for (int32_t last_known = 1; last_known <= 2; last_known++) {
+        struct scene s;
+        begin(&s, 0, 0);
+        change(&s, -1, 0, last_known, IMAGE_RECOVERED);
+        change(&s, LOCAL_BROKER, 0, 0, IMAGE_RECOVERING);
+        assert_int_equal(leads(&s), last_known != LOCAL_BROKER);
+        fixture_free(s.f);
+    }
+}
+
+static void test_follower_keeps_committed_records(void **state)
+{
+    (void)state;
+    struct scene s;
+    begin(&s, 3, 2);
+    change(&s, 2, 0, 0, IMAGE_RECOVERED);
+    send_divergence(&s, 2, 3);
+    assert_int_equal(log_end(replica_log(s.replica)), 3);
+    assert_int_equal(replica_statistics(s.replica).conflict_offset, -1);
+    send_divergence(&s, 2, 1);
+    assert_int_equal(log_end(replica_log(s.replica)), 3);
+    assert_int_equal(replica_statistics(s.replica).conflict_offset, 1);
+    s.f->unclean_election = true;
+    replicas_reconfigure(s.f->replicas);
+    fixture_run(s.f, 1000);
+    send_divergence(&s, 2, 1);
+    assert_int_equal(log_end(replica_log(s.replica)), 1);
+    assert_int_equal(replica_statistics(s.replica).conflict_offset, -1);
+    fixture_free(s.f);
+}
+
+/* The follower may hear of the election only after the recovery state has been reset. */
+static void test_follower_truncates_after_an_unclean_election(void **state)
+{
+    (void)state;
+    struct scene s;
+    begin(&s, 3, LOCAL_BROKER);
+    change(&s, 2, 0, 0, IMAGE_RECOVERING);
+    change(&s, 2, 0, 0, IMAGE_RECOVERED);
+    send_divergence(&s, 2, 1);
+    assert_int_equal(log_end(replica_log(s.replica)), 1);
+    fixture_free(s.f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_copies_from_the_longest_log),
+        cmocka_unit_test(test_does_not_wait_for_kafka_or_an_offline_log),
+        cmocka_unit_test(test_waits_longer_for_a_log_that_is_opening),
+        cmocka_unit_test(test_copies_from_a_late_replica),
+        cmocka_unit_test(test_never_leads_without_records_known_to_be_committed),
+        cmocka_unit_test(test_replaces_its_tail_only_with_evidence),
+        cmocka_unit_test(test_only_a_requested_unclean_election_skips_recovery),
+        cmocka_unit_test(test_follower_keeps_committed_records),
+        cmocka_unit_test(test_follower_truncates_after_an_unclean_election),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
