@@ -3,7 +3,7 @@ add_subdirectory(env)
 # The deterministic cluster simulator; see README.md.
 program(sim
   SOURCES main.c simulation.c broker_node.c faults/faults.c faults/multi_node_faults.c faults/disk.c
-    faults/bit_flip.c faults/derived_files.c faults/restarts.c faults/fault_coverage.c result.c checkers/client_history.c
+    faults/bit_flip.c faults/derived_files.c faults/restarts.c faults/restore.c faults/fault_coverage.c result.c checkers/client_history.c
     checkers/offset_commits.c checkers/fencing.c checkers/replica_state.c checkers/replica_log_consistency.c
     checkers/transactions.c workloads/txn_admin.c workloads/txn_producer.c workloads/txn_consumer.c
     checkers/metadata.c checkers/isr.c workloads/client.c workloads/workload_process.c workloads/admin.c
@@ -19,5 +19,6 @@ add_test(NAME sim_determinism COMMAND sim --seed 1001 --count 8 --twice)
 add_test(NAME sim_seeds COMMAND sim --seed 16 --count 65)
 add_test(NAME sim_quorum COMMAND sim --quorum --seed 51 --count 200)
 add_test(NAME sim_full_follower COMMAND sim --full-follower --servers 3 --seed 1 --count 3)
-set_tests_properties(sim_short sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
+add_test(NAME sim_restores COMMAND sim --restores --servers 4 --seed 1 --count 4)
+set_tests_properties(sim_short sim_restores sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
 set_tests_properties(sim_seeds sim_quorum PROPERTIES TIMEOUT 900 LABELS slow COST 100)

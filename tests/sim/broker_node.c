@@ -76,6 +76,9 @@ static void set_quorum(struct server *server, const char *voters)
     /* Faults can keep a starting broker from the quorum for any length of time. */
     set_number(server, "initial.broker.registration.timeout.ms", INT32_MAX);
     set_number(server, "replica.lag.time.max.ms", config->lag_ms);
+    /* A restored broker is safe only if the others return within this timeout. */
+    set_number(server, "leader.recovery.timeout.ms",
+               server->simulation->restoring ? 6 * CLUSTER_DOWN_MAX_MS : config->lag_ms / 2);
     set_number(server, "min.insync.replicas", config->min_insync);
     if (server->simulation->replicas > 0) {
         set_number(server, "offsets.topic.replication.factor", server->simulation->replicas);

@@ -22,6 +22,7 @@ struct arguments {
     bool transactions;
     bool dir_moves;
     bool full_follower;
+    bool restores;
     bool stop;
     bool phases;
     /* If nonzero, inject only cluster-wide power failures, at least this many. */
@@ -76,6 +77,7 @@ static int usage(void)
           "  --transactions run transactions with every seed (default: every third)\n"
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
           "  --full-follower fill one disk, and inject no other fault\n"
+          "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --stop         stop at the first failing seed\n",
           stderr);
     return 2;
@@ -116,6 +118,10 @@ static bool parse(int argc, char **argv, struct arguments *a)
         }
         if (strcmp(argv[i], "--transactions") == 0) {
             a->transactions = true;
+            continue;
+        }
+        if (strcmp(argv[i], "--restores") == 0) {
+            a->restores = true;
             continue;
         }
         if (strcmp(argv[i], "--stop") == 0) {
@@ -165,6 +171,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     for (int i = 0; i < FAULTS; i++) {
         printf(" %s %llu", fault_name((enum fault)i), (unsigned long long)t->faults[i]);
     }
+    printf("; %llu restored copies", (unsigned long long)t->restores);
     printf("; %llu log directory moves", (unsigned long long)t->dir_moves);
     printf("; %llu transactions, %llu acknowledged as committed, %llu fenced producers\n",
            (unsigned long long)t->txns, (unsigned long long)t->txn_commits,
@@ -180,6 +187,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.blackouts = a->blackouts > 0;
     options.sink = a->verbose ? print_line : NULL;
     options.transactions = a->transactions;
+    options.restores = a->restores;
     options.dir_moves = a->dir_moves;
     options.full_follower = a->full_follower;
     snprintf(abort_message, sizeof abort_message, "seed %llu FAILED: the simulator aborted\n",

@@ -4,12 +4,13 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/sim/faults/restore.h"
 #include "tests/sim/workloads/transactions.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
  * because consumers may have to reread many tiny segments from a slow replica. */
 enum { RECOVERY_TIMEOUT_MS = 180000, LAST_CRASH_PERCENT = 50, CONVERGENCE_CHECK_US = 20000 };
-enum { TRANSACTIONS_EVERY_SEEDS = 3, DIR_MOVES_EVERY_SEEDS = 5 };
+enum { TRANSACTIONS_EVERY_SEEDS = 3, DIR_MOVES_EVERY_SEEDS = 5, RESTORES_EVERY_SEEDS = 7 };
 
 int64_t random_below(struct simulation *run, int64_t bound)
 {
@@ -148,6 +149,8 @@ static void make_servers(struct simulation *run, const struct simulation_options
     run->replicas = run->broker_count < REPLICAS ? run->broker_count : REPLICAS;
     bool dedicated = run->broker_count < run->server_count;
     int voters_count = run->server_count == 5 && random_chance(run, 50) ? 3 : run->server_count;
+    run->restoring = run->broker_count > 1 && !options->blackouts && !options->full_follower &&
+                     (options->restores || options->seed % RESTORES_EVERY_SEEDS == 0);
     choose_config(run);
     run->config.min_insync = run->replicas == 1 ? 1 : run->config.min_insync;
     for (int i = 0; i < run->server_count; i++) {
@@ -271,6 +274,7 @@ static void simulation_fini(struct simulation *run)
     sim_free(run->sim);
     checker_free(run->checker);
     voters_end(run);
+    faults_restores_free(run);
     client_history_free(run->history);
     txn_history_free(run->transactions);
 }
@@ -375,6 +379,9 @@ static void run_phases(struct simulation *run)
         full_follower_run(run, check_invariants);
     } else {
         faults_begin(run);
+        if (run->restoring) {
+            faults_restores_begin(run);
+        }
         int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
         sim_run_until(run->sim, check_invariants, run, 2000 + random_below(run, max_ms), 0);
     }

@@ -197,6 +197,8 @@ struct simulation {
     bool blackouts;     /* Inject only cluster-wide power failures. */
     bool dir_moves;     /* Every broker has two log directories, and replicas move between them. */
     bool full_follower; /* The only fault is one full disk. */
+    bool restoring;     /* Brokers are restored from old copies of their disks. */
+    struct restores *restores;
     struct cluster_config config;
     struct snapshot_config snapshots;
     struct checker *checker;
@@ -249,6 +251,7 @@ struct simulation_options {
     bool transactions;                         /* Run transactions with every seed. */
     bool dir_moves;                            /* Move replicas with every seed. */
     bool full_follower;                        /* The only fault is one full disk. */
+    bool restores;                             /* Restore old copies of disks with every seed. */
     bool quorum;                               /* Run controllers only and fail their leaders. */
     bool blackouts;                            /* Inject only cluster-wide power failures. */
     void (*sink)(void *ctx, const char *line); /* Receives the event trace; may be NULL. */
@@ -328,6 +331,9 @@ void voters_wipe(struct simulation *run);
 void voters_on_server_exit(struct simulation *run, const struct server *server);
 void voters_end(struct simulation *run);
 
+/* Cancels the crashes that are scheduled, and returns true if the cluster is so healthy that the
+ * broker's disks can be lost now. */
+bool faults_may_lose_disk(struct simulation *run, const struct server *server);
 /* Erases a server's disks as soon as doing so cannot lose acknowledged data. */
 void faults_wipe(struct simulation *run);
 void faults_reconnect(struct simulation *run); /* Restores all blocked and slow network paths. */

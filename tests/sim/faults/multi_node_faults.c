@@ -277,17 +277,22 @@ static void wipe(struct simulation *run)
     poll_later(run, await_catch_up);
 }
 
-/* Polls until the chosen broker's disks can be wiped without losing data. */
-static void wipe_when_safe(void *ctx)
+bool faults_may_lose_disk(struct simulation *run, const struct server *server)
 {
-    struct simulation *run = ctx;
     for (int i = 0; i < run->server_count; i++) {
         server_crash_at_op(&run->servers[i], 0, SIM_KILL, FAULT_AT_OP);
     }
     run->leader_faults_until_us = 0;
     run->storm_until_us = 0;
-    if (all_ready(run) && sim_now_us(run->sim) > run->faults_until_us &&
-        checker_can_wipe(run->checker, run->wiped) && checker_voters_have_state(run->checker)) {
+    return all_ready(run) && sim_now_us(run->sim) > run->faults_until_us &&
+           checker_can_wipe(run->checker, server) && checker_voters_have_state(run->checker);
+}
+
+/* Polls until the chosen broker's disks can be wiped without losing data. */
+static void wipe_when_safe(void *ctx)
+{
+    struct simulation *run = ctx;
+    if (faults_may_lose_disk(run, run->wiped)) {
         wipe(run);
     } else if (!run->recovering && run->wipe_attempts_left-- > 0) {
         poll_later(run, wipe_when_safe);
