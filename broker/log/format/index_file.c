@@ -119,9 +119,9 @@ static bool time_entry_matches_segment(struct index_search *search, const struct
     return e == ERR_NONE && found.batch.max_timestamp == entry->timestamp;
 }
 
-/* A damaged offset can name a later batch that happens to have the same timestamp. The search
- * therefore starts one entry earlier. Entries are in ascending order, so that start is correct if
- * either of the two entries is. */
+/* A damaged offset can name a later batch that happens to have the same timestamp. That is
+ * harmless: if the search then passed a larger timestamp, it would also pass the next time index
+ * entry, and the entries would be out of order. */
 int64_t index_file_time_floor(struct index_search *search, int64_t timestamp_ms)
 {
     struct bytes none = {0};
@@ -137,9 +137,9 @@ int64_t index_file_time_floor(struct index_search *search, int64_t timestamp_ms)
     if (e == ERR_CORRUPT || e == ERR_NOT_FOUND ||
         (count > 0 && !time_entry_matches_segment(search, &index.times[count - 1]))) {
         search->found_mismatch = true;
-    } else if (count > 1) {
+    } else if (count > 0) {
         position =
-            index_file_floor(search, search->base_offset + index.times[count - 2].relative_offset);
+            index_file_floor(search, search->base_offset + index.times[count - 1].relative_offset);
     }
     index_free(&index);
     bytes_free(&times);

@@ -352,6 +352,28 @@ static void test_time_index_entries(void **state)
     scenario_free(&s);
 }
 
+/* The entry for offset 4 is lowered from 40 to 32, below the timestamp 39 of offset 3. */
+static void test_lookup_rebuilds_time_index(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(1);
+    struct bytes answer = {0};
+    fx->config.segment_bytes = 16 * BATCH_BYTES;
+    fx->config.index_interval_bytes = BATCH_BYTES;
+    assert_true(fixture_open(fx));
+    for (int i = 0; i < BATCHES; i++) {
+        append(fx, 10, -1, 1, 16 * (i / 2) + (i % 2 == 0 ? 8 : 23));
+    }
+    assert_true(fixture_run(fx, 1000));
+    assert_true(sim_disk_flip(fx->node, PARTITION "00000000000000000000.timeindex", 12 + 7, 8));
+    describe_lookup(fx, 39, &answer);
+    assert_string_equal((char *)answer.data, "timestamp 39: no error, offset 3\n");
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(fx->dir->damage_stats.rebuilt_files, 1);
+    bytes_free(&answer);
+    fixture_free(fx);
+}
+
 static void test_scan_finds_deleted_transaction_index(void **state)
 {
     (void)state;
@@ -423,6 +445,39 @@ static void test_indexes_of_older_kafka_are_valid(void **state)
     scenario_free(&s);
 }
 
+static void remove_batch(struct log_fixture *fx, const char *path, size_t number)
+{
+    struct bytes file = {0};
+    assert_true(sim_disk_get(fx->node, path, &file));
+    uint8_t *batch = file.data + number * BATCH_BYTES;
+    memmove(batch, batch + BATCH_BYTES, file.size - (number + 1) * BATCH_BYTES);
+    sim_disk_put(fx->node, path, file.data, file.size - BATCH_BYTES);
+    bytes_free(&file);
+}
+
+/* A transaction is open in the snapshot at offset 16, and compaction has removed its batch and its
+ * marker. If the newer snapshots are lost, it must not hold back the last stable offset. */
+static void test_snapshot_from_before_compaction(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(1);
+    fx->config.segment_bytes = 16 * BATCH_BYTES;
+    assert_true(fixture_open(fx));
+    for (int i = 0; i < BATCHES; i++) {
+        append(fx, i == 14 || i == 18 ? 11 : 10, i == 18 || i % 4 == 3 ? CONTROL_COMMIT : -1, 1,
+               FIRST_TIMESTAMP + i);
+    }
+    assert_true(fixture_close(fx));
+    remove_batch(fx, PARTITION "00000000000000000000.log", 14);
+    remove_batch(fx, PARTITION "00000000000000000016.log", 2);
+    sim_disk_remove(fx->node, PARTITION "00000000000000000032.snapshot");
+    sim_disk_remove(fx->node, PARTITION "00000000000000000044.snapshot");
+    fx->config.compacted = true;
+    assert_true(fixture_open(fx));
+    assert_int_equal(log_last_stable_offset(fx->log, BATCHES), BATCHES);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -432,8 +487,10 @@ int main(void)
         cmocka_unit_test(test_damage_in_kafka_directory),
         cmocka_unit_test(test_read_rebuilds_offset_index),
         cmocka_unit_test(test_time_index_entries),
+        cmocka_unit_test(test_lookup_rebuilds_time_index),
         cmocka_unit_test(test_scan_finds_deleted_transaction_index),
         cmocka_unit_test(test_checkpoint_replaced_by_kafka),
+        cmocka_unit_test(test_snapshot_from_before_compaction),
         cmocka_unit_test(test_file_and_copy_damaged),
         cmocka_unit_test(test_indexes_of_older_kafka_are_valid),
     };
