@@ -33,12 +33,16 @@ static void format_header(const uint8_t *data, size_t size, char header[HEADER_B
     snprintf(header, HEADER_BYTES + 1, LABEL "%08x\n", size > 0 ? crc32c(data, size) : 0);
 }
 
-/* Returns true if the checksum in the header of `copy` is that of the given bytes. */
-static bool has_checksum_of(const struct bytes *copy, const uint8_t *data, size_t size)
+/* Returns how many digits of the checksum in the header of `copy` are wrong for the given bytes. */
+static int count_wrong_digits(const struct bytes *copy, const uint8_t *data, size_t size)
 {
     char header[HEADER_BYTES + 1];
+    int count = 0;
     format_header(data, size, header);
-    return memcmp(copy->data + LABEL_BYTES, header + LABEL_BYTES, CRC_DIGITS) == 0;
+    for (int i = LABEL_BYTES; i < LABEL_BYTES + CRC_DIGITS; i++) {
+        count += copy->data[i] != (uint8_t)header[i];
+    }
+    return count;
 }
 
 static enum err read_if_present(struct env_fs *fs, const char *path, const char *suffix,
@@ -70,7 +74,7 @@ static enum checked_state compare(const struct bytes *file, const struct bytes *
     const uint8_t *body = copy->data + HEADER_BYTES;
     size_t size = copy->size - HEADER_BYTES;
     bool labelled = memcmp(copy->data, LABEL, LABEL_BYTES) == 0 && body[-1] == '\n';
-    bool valid = has_checksum_of(copy, body, size);
+    bool valid = count_wrong_digits(copy, body, size) == 0;
     if (file == NULL) {
         return valid ? CHECKED_MISSING : CHECKED_ABSENT;
     }
@@ -81,8 +85,9 @@ static enum checked_state compare(const struct bytes *file, const struct bytes *
     if (!labelled) {
         return CHECKED_UNVERIFIED; /* Another broker crashed while it wrote NAME.tmp. */
     }
-    return equal || has_checksum_of(copy, file->data, file->size) ? CHECKED_COPY_DAMAGED
-                                                                  : CHECKED_LOST;
+    /* Seven matching digits still confirm the file, if the copy is damaged in two places. */
+    return equal || count_wrong_digits(copy, file->data, file->size) <= 1 ? CHECKED_COPY_DAMAGED
+                                                                          : CHECKED_LOST;
 }
 
 enum err checked_file_read(struct env_fs *fs, const char *path, struct bytes *content,

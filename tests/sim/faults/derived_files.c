@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/crc32c.h"
 #include "tests/sim/simulation.h"
 
 enum { PATH_BYTES = 256, ON_EXIT_PERCENT = 60, FILES_PER_FAULT_MAX = 6 };
@@ -48,19 +49,22 @@ static void consider_file(void *ctx, const char *path, const uint8_t *data, size
     }
 }
 
-/* Returns true if the copy ends with the file's content, after a header of one line. */
+/* Returns true if the file has the copy that broker/log/FORMAT.md describes. */
 static bool equals_copy(const struct server *server, const char *path, const char *copy_path)
 {
     const uint8_t *file = NULL;
     const uint8_t *copy = NULL;
     size_t file_size = 0;
     size_t copy_size = 0;
+    char header[32];
     if (!sim_disk_peek(server->node, path, &file, &file_size) ||
-        !sim_disk_peek(server->node, copy_path, &copy, &copy_size) || copy_size <= file_size) {
+        !sim_disk_peek(server->node, copy_path, &copy, &copy_size)) {
         return false;
     }
-    const uint8_t *body = copy + copy_size - file_size;
-    return memchr(copy, '\n', copy_size) == body - 1 && memcmp(body, file, file_size) == 0;
+    size_t length = (size_t)snprintf(header, sizeof header, "barnabas copy, crc %08x\n",
+                                     crc32c(file, file_size));
+    return copy_size == length + file_size && memcmp(copy, header, length) == 0 &&
+           memcmp(copy + length, file, file_size) == 0;
 }
 
 /* Changes `path` to that of the partner if this file's partner is the one to damage. Returns false
