@@ -15,6 +15,7 @@
 #include "broker/log/batch_cache.h"
 #include "broker/api/request_metrics.h"
 #include "broker/log/range_check.h"
+#include "broker/log/cleaner/removal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -28,6 +29,9 @@ enum {
     COPIED_MAX_BYTES = 4 << 20,
     CHECKS_PER_CALLBACK = 256
 };
+
+/* Kafka's replica id for tools that compare replicas. They see the log as a follower does. */
+enum { DEBUGGING_REPLICA_ID = -2 };
 
 struct fetch {
     struct request *request;
@@ -407,6 +411,9 @@ static void apply_read_result(struct fetch *fetch)
         fetch->counted_bytes += hit_limit ? read->max_bytes : read->size;
         fetch->behind |= fetch->bytes > 0 && read->more_segments;
         list_aborted_transactions(part, fetch);
+        if (part->out.clean_offset > 0) { /* A compaction may have run during the read. */
+            part->out.removed_offset = log_removed_offset(fetch->log);
+        }
         return;
     }
     if (read->error == ERR_OUT_OF_RANGE) {
@@ -466,6 +473,8 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
     /* A request that waits for a lot of data discards the results of many passes. */
     const struct fetch_request *body = fetch->request->body;
     read->skip_batch_cache = body->min_bytes > COPY_MAX_BYTES && !fetch->wait_expired;
+    int32_t replica_id = fetch_replica_id(fetch->request);
+    read->for_consumer = replica_id < 0 && replica_id != DEBUGGING_REPLICA_ID;
     read->done = on_read;
     read->ctx = fetch;
     fetch->log = log;

@@ -40,6 +40,9 @@ struct fetch_part {
      * -1 initially and after an error. */
     int64_t sent_high_watermark;
     int64_t sent_log_start;
+    /* The lowest clean offsets that were last sent to a follower (broker/replica/compaction.c). */
+    int64_t sent_lowest_clean;
+    int64_t sent_lowest_in_sync_clean;
     /* The high watermark that the fetching replica already knows, because it reported the value or
      * received it in an earlier response. INT64_MAX if neither has happened. */
     int64_t known_high_watermark;

@@ -5,6 +5,7 @@
  * ClusterAction (fetch.c), the id must belong to a registered broker, the broker epoch must be
  * current (KIP-903) and, in the replica module, the broker must host the partition. */
 #include "broker/api/fetch.h"
+#include "broker/replica/compaction.h"
 
 /* A response that would carry only a new high watermark waits this long for records. Otherwise a
  * producer's next batch would find the followers busy with that extra round trip. */
@@ -38,6 +39,7 @@ static void fill_replica_fetch(struct fetch_part *part)
     fetch->fetch_offset = requested->fetch_offset;
     fetch->last_fetched_epoch = requested->last_fetched_epoch;
     fetch->log_start_offset = requested->log_start_offset;
+    fetch->clean_offset = requested->clean_offset;
     /* The known high watermark is INT64_MAX if the follower has neither reported one (KIP-1166) nor
      * received one in this fetch session. */
     fetch->known_high_watermark = part->known_high_watermark;
@@ -65,6 +67,7 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     out->log_start_offset = fetch->leader_log_start_offset;
     out->diverging_epoch.epoch = fetch->diverging_epoch;
     out->diverging_epoch.end_offset = fetch->diverging_end_offset;
+    compaction_describe(replica_log(replica), out);
     part->limit_offset = fetch->limit_offset;
     part->needs_recheck = fetch->needs_recheck || fetch->diverging_epoch >= 0;
     bool followers_serve_consumers = fetch_part_request(part)->api->rack_aware;

@@ -205,7 +205,9 @@ bool fetch_part_changed(const struct fetch_part *part)
     return out->error_code != KAFKA_NONE || part->range.size > 0 ||
            out->diverging_epoch.epoch >= 0 || out->preferred_read_replica >= 0 ||
            out->high_watermark != part->sent_high_watermark ||
-           out->log_start_offset != part->sent_log_start;
+           out->log_start_offset != part->sent_log_start ||
+           out->lowest_clean_offset != part->sent_lowest_clean ||
+           out->lowest_in_sync_clean_offset != part->sent_lowest_in_sync_clean;
 }
 
 void fetch_part_mark_sent(struct fetch_part *part)
@@ -213,6 +215,8 @@ void fetch_part_mark_sent(struct fetch_part *part)
     bool error = part->out.error_code != KAFKA_NONE;
     part->sent_high_watermark = error ? -1 : part->out.high_watermark;
     part->sent_log_start = error ? -1 : part->out.log_start_offset;
+    part->sent_lowest_clean = part->out.lowest_clean_offset;
+    part->sent_lowest_in_sync_clean = part->out.lowest_in_sync_clean_offset;
     if (!error) {
         part->known_high_watermark = part->out.high_watermark;
     }

@@ -62,6 +62,12 @@ const struct setting_def table_log[] = {
          "cleaner compacts that log."),
     NUMBER("log.cleaner.min.compaction.lag.ms", LONG, "0", 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
            "The minimum age that a record must reach before log compaction may remove it."),
+    NUMBER(
+        "log.cleaner.replica.timeout.ms", LONG, "604800000", 0, INT64_MAX, "ms", IMPLEMENTED,
+        OURS | UNLISTED,
+        "Specifies how long the log cleaner keeps expired tombstones and transaction markers for "
+        "a replica that has not compacted up to them. They remain for up to twice this time. A "
+        "replica that returns later copies the partition again."),
     NUMBER("log.cleaner.threads", INT, "1", 1, INT32_MAX, "", IGNORED, CLUSTER,
            "The number of threads that the log cleaner uses."),
     CHOICE("log.cleanup.policy", LIST, "delete", "compact|delete", IMPLEMENTED, CLUSTER,

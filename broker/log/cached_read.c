@@ -2,6 +2,7 @@
  * either copying them from the broker's batch cache or confirming that their pages have stayed in
  * memory since the append. Bytes that may have come from the disk are left to a job to check. */
 #include "broker/log/batch_cache.h"
+#include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/log_internal.h"
 
 /* After each small read of recent batches, a log adds this many bytes to the batch cache. A log
@@ -16,6 +17,11 @@ void log_dir_set_batch_cache(struct log_dir *dir, struct batch_cache *cache)
 void log_remember_batch(struct log *log, const struct pending_batch *pending)
 {
     const struct batch *batch = &pending->batch;
+    if (batch_is_placeholder(batch)) {
+        /* Only a read job can omit this batch, and the cache must have no holes. */
+        position_cache_drop_before(&log->positions, batch_next_offset(batch));
+        return;
+    }
     struct batch_position entry = {.base_offset = batch->base_offset,
                                    .last_offset = batch_last_offset(batch),
                                    .segment_base = pending->segment->base_offset,

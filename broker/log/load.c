@@ -64,6 +64,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
         return; /* These copies are not temporary. */
     } else if (segment_name_parse(name, ".log.swap", &offset)) {
         *MEM_PUSH(load->swaps, load->swap_count, load->swap_capacity) = mem_strdup(name);
+    } else if (strcmp(name, REMOVAL_FILE) == 0) {
+        load->found_removal_file = true;
     } else if (ends_with(name, ".deleted") || ends_with(name, ".cleaned") ||
                ends_with(name, ".tmp") || ends_with(name, ".swap")) {
         /* Delete index and producer snapshot files with the .swap suffix. Recovery rebuilds
@@ -255,6 +257,9 @@ void load_run(struct task *task, struct env_fs *fs)
         if (e == ERR_NONE) {
             e = clean_up_directory(load, fs);
         }
+    }
+    if (e == ERR_NONE && load->found_removal_file) {
+        e = removal_read(fs, load->task.path, &load->removal, &task->text);
     }
     if (e == ERR_NONE) {
         e = load_segments(load, fs);

@@ -33,6 +33,7 @@ struct load {
     bool epoch_file_current; /* leader-epoch-checkpoint already matches `epochs` */
     struct producers producers;
     struct rebuilt_files rebuilt;
+    struct removal_record removal;
     /* Working state of the job: the files found in the partition directory. */
     int64_t *bases;
     size_t base_count;
@@ -49,6 +50,7 @@ struct load {
     char **swaps;
     size_t swap_count;
     size_t swap_capacity;
+    bool found_removal_file;
     bool txns;             /* the directory contains .txnindex files */
     bool no_producers;     /* the log had no producer state at its last clean shutdown */
     int64_t best_snapshot; /* offset of the newest usable producer snapshot, or -1 */

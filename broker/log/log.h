@@ -63,6 +63,7 @@ struct log_cleaner_config {
     int64_t dedupe_buffer_bytes;    /* log.cleaner.dedupe.buffer.size */
     double io_max_bytes_per_second; /* log.cleaner.io.max.bytes.per.second */
     int64_t backoff_ms;             /* log.cleaner.backoff.ms */
+    int64_t replica_timeout_ms;     /* log.cleaner.replica.timeout.ms */
 };
 
 struct log_cleaner_config log_cleaner_config_default(void); /* Returns Kafka's defaults. */
@@ -112,6 +113,13 @@ void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partit
                           const char *reason,
                           void (*done)(void *ctx, enum err error, const struct err_text *text),
                           void *ctx);
+/* Like log_dir_rename_stray, for a directory that the caller will pass to log_dir_remove_stray.
+ * Returns its new path, which is valid until `done` returns. */
+const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
+                              void (*done)(void *ctx, enum err error, const struct err_text *text),
+                              void *ctx);
+/* Removes such a directory in the background. A failure is only logged. */
+void log_dir_remove_stray(struct log_dir *dir, const char *path);
 /* Writes a marker stating that, from this broker epoch on, records are synced before they are
  * acknowledged. The caller must wait for log_dir_unmark_synced to succeed before it acknowledges an
  * unsynced record. */
@@ -175,6 +183,7 @@ struct log_events {
      * NULL, as for the metadata log, a full disk never rejects appends: they are queued and
      * retried. */
     void (*full)(void *ctx, struct log *log);
+    void (*compacted)(void *ctx, struct log *log); /* a compaction pass has finished */
 };
 
 /* The result of log_open. */
@@ -286,6 +295,9 @@ struct log_read {
      * too many files are open. In the last case it shortens the result to this size. */
     uint32_t copy_max_bytes;
     bool skip_batch_cache; /* The caller will probably discard the result, so avoid copying it. */
+    /* Omit what the log keeps only for replicas (cleaner/consumer_view.h). The read may then
+     * advance `offset` past batches that it omits. */
+    bool for_consumer;
     void (*done)(struct log_read *read);
     void *ctx;
     /* Results, which the log sets when the read completes. */

@@ -10,6 +10,7 @@
 #define BROKER_LOG_LOG_INTERNAL_H
 
 #include "broker/log/batch_position_cache.h"
+#include "broker/log/cleaner/removal_state.h"
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/segment_roll_retention_policy.h"
 
@@ -38,6 +39,7 @@ struct log_pending_events {
     bool durable;
     bool failed;
     bool full;
+    bool compacted;
 };
 
 struct log_opening {
@@ -214,6 +216,7 @@ struct log {
     struct log_opening opening;
     struct log_epoch_file epoch_file;
     struct log_truncation truncation;
+    struct log_removal removal;
     struct log_move_hooks *move; /* NULL unless the log is moving to another log directory */
 };
 

@@ -8,6 +8,7 @@
  * searched afterwards. Data at or above limit_offset is never read, as it may be partly written. */
 #include "broker/log/derived_files.h"
 #include "broker/log/format/index_file.h"
+#include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -26,6 +27,7 @@ struct lookup_task {
     bool is_first_candidate; /* this is the first segment of a MAX_TIMESTAMP search */
     int64_t start_offset;
     int64_t limit_offset;
+    struct consumer_view view;
     /* The matching record, filled in by the worker thread. */
     int64_t offset; /* -1 if the segment has no matching record */
     int64_t found_timestamp_ms;
@@ -48,17 +50,31 @@ static void match_whole_batch(struct lookup_task *t, const struct batch *batch)
     t->leader_epoch = batch->partition_leader_epoch;
 }
 
-/* Finds the batch's first record in the offset range with a timestamp of at least
- * `timestamp_ms`. */
+/* Only a batch with held tombstones needs the sizes of its values, which come with the keys. */
+static void begin_records(const struct lookup_task *t, struct record_iterator *walk,
+                          const struct scanned_batch *found)
+{
+    bool keys = expired_set_contains(t->view.hidden, &found->batch);
+    record_iterator_stream(walk, found->bytes, &found->batch,
+                           (struct record_stream_options){.keys = keys});
+}
+
+static bool is_readable(const struct lookup_task *t, const struct batch *batch,
+                        const struct record *record)
+{
+    return record->offset >= t->start_offset && record->offset < t->limit_offset &&
+           !consumer_view_hides(&t->view, batch, record);
+}
+
+/* Finds the batch's first readable record with a timestamp of at least `timestamp_ms`. */
 static void search_batch(struct lookup_task *t, const struct scanned_batch *found,
                          int64_t timestamp_ms)
 {
     struct record_iterator walk;
     struct record record;
-    record_iterator_stream(&walk, found->bytes, &found->batch, (struct record_stream_options){0});
+    begin_records(t, &walk, found);
     while (record_iterator_next(&walk, &record)) {
-        if (record.timestamp >= timestamp_ms && record.offset >= t->start_offset &&
-            record.offset < t->limit_offset) {
+        if (record.timestamp >= timestamp_ms && is_readable(t, &found->batch, &record)) {
             t->offset = record.offset;
             t->found_timestamp_ms = record.timestamp;
             t->leader_epoch = found->batch.partition_leader_epoch;
@@ -115,16 +131,15 @@ static enum err search_by_timestamp(struct lookup_task *t, struct env_fs *fs)
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-/* Returns the largest timestamp among the batch's records that lie in the offset range. */
+/* Returns the largest timestamp among the batch's readable records. */
 static int64_t largest_in_range(const struct lookup_task *t, const struct scanned_batch *found)
 {
     struct record_iterator walk;
     struct record record;
     int64_t largest = -1;
-    record_iterator_stream(&walk, found->bytes, &found->batch, (struct record_stream_options){0});
+    begin_records(t, &walk, found);
     while (record_iterator_next(&walk, &record)) {
-        if (record.offset >= t->start_offset && record.offset < t->limit_offset &&
-            record.timestamp > largest) {
+        if (record.timestamp > largest && is_readable(t, &found->batch, &record)) {
             largest = record.timestamp;
         }
     }
@@ -134,8 +149,8 @@ static int64_t largest_in_range(const struct lookup_task *t, const struct scanne
 }
 
 /* Scans the segment for the batch with the largest timestamp. Stores the batch in *best and its
- * timestamp in *largest (-1 if there is none). Batches that compaction has emptied are skipped, and
- * their largest timestamp is stored in *largest_empty. */
+ * timestamp in *largest (-1 if there is none). *largest_empty receives the largest timestamp of the
+ * batches that compaction has emptied, or whose records may be hidden. */
 static enum err scan_largest(struct lookup_task *t, struct batch_scanner *scan,
                              struct scanned_batch *best, int64_t *largest, int64_t *largest_empty)
 {
@@ -146,12 +161,15 @@ static enum err scan_largest(struct lookup_task *t, struct batch_scanner *scan,
     *largest_empty = -1;
     while ((e = next_batch(t, scan, &next, &found)) == ERR_NONE) {
         int64_t timestamp = found.batch.max_timestamp;
-        if (found.batch.records_count == 0) {
+        bool may_hide = expired_set_contains(t->view.hidden, &found.batch);
+        if (found.batch.records_count == 0 || may_hide) {
             *largest_empty = timestamp > *largest_empty ? timestamp : *largest_empty;
+        }
+        if (found.batch.records_count == 0) {
             continue;
         }
         if (timestamp > *largest &&
-            (found.batch.base_offset < t->start_offset || next > t->limit_offset)) {
+            (may_hide || found.batch.base_offset < t->start_offset || next > t->limit_offset)) {
             e = read_whole(t, scan, &found);
             if (e != ERR_NONE) {
                 break;
@@ -351,6 +369,7 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
     task->largest = lookup->timestamp_ms == LOG_MAX_TIMESTAMP;
     task->start_offset = log->start;
     task->limit_offset = limit;
+    task->view = consumer_view_of(log, 0);
     task->base_offset = -1;
     const struct segment *segment = NULL;
     if (i < log->segment_count && log->start < limit && log->segments[i]->base_offset < limit) {

@@ -59,6 +59,7 @@ static void apply_load(struct log *log, struct load *load)
     log->created = !load->fresh;
     log->entry->on_disk = log->created;
     log->entry->topic_id = log->topic_id;
+    removal_init(log, &load->removal);
     if (log_first_unflushed(log) + 1 < log->segment_count) {
         /* If the disk was full during recovery, some rolled segments have no index files yet. The
          * write queue writes them. */
@@ -129,10 +130,12 @@ void log_deliver_events(struct env_post *post)
     bool durable = log->activity->events.durable;
     bool failed = log->activity->events.failed;
     bool full = log->activity->events.full;
+    bool compacted = log->activity->events.compacted;
     log_activate(log)->events.written = false;
     log_activate(log)->events.durable = false;
     log_activate(log)->events.failed = false;
     log_activate(log)->events.full = false;
+    log_activate(log)->events.compacted = false;
     if (log->state != LOG_OPEN) {
         return;
     }
@@ -151,6 +154,9 @@ void log_deliver_events(struct env_post *post)
     }
     if (full && log->state == LOG_OPEN && log->owner.events->full != NULL) {
         log->owner.events->full(log->owner.ctx, log);
+    }
+    if (compacted && log->state == LOG_OPEN && log->owner.events->compacted != NULL) {
+        log->owner.events->compacted(log->owner.ctx, log);
     }
 }
 

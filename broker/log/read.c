@@ -8,6 +8,7 @@
  * batch takes the log offline. */
 #include "broker/log/derived_files.h"
 #include "broker/log/format/index_file.h"
+#include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/range_check.h"
 #include "common/base/assert.h"
@@ -31,11 +32,13 @@ struct read_task {
     uint32_t layout;
     int64_t offset;
     int64_t limit_offset;
-    int64_t end_offset; /* the segment's end offset, including queued batches */
+    int64_t read_limit_offset; /* the caller's limit, which may be higher */
+    int64_t end_offset;        /* the segment's end offset, including queued batches */
     uint32_t max_bytes;
     bool whole_first;
     bool want_bytes;
     uint32_t copy_max_bytes;
+    struct consumer_view view;
     /* The byte range that was found, filled in by the worker thread. */
     int64_t at;
     int64_t size;
@@ -119,7 +122,8 @@ static enum err locate(struct read_task *t, struct env_fs *fs)
             t->at = found.position;
         }
         if (next > t->limit_offset ||
-            (t->size + (int64_t)found.batch.size > t->max_bytes && !(first && t->whole_first))) {
+            (t->size + (int64_t)found.batch.size > t->max_bytes && !(first && t->whole_first)) ||
+            !consumer_view_extend(&t->view, &found.batch, t->size, t->whole_first)) {
             break;
         }
         t->size += (int64_t)found.batch.size;
@@ -145,7 +149,7 @@ static void read_run(struct task *task, struct env_fs *fs)
     if (e == ERR_NONE) {
         e = locate(t, fs);
     }
-    bool copies = t->want_bytes || t->size <= (int64_t)t->copy_max_bytes;
+    bool copies = t->want_bytes || t->view.needs_filter || t->size <= (int64_t)t->copy_max_bytes;
     if (e == ERR_NONE && copies && t->size > 0) {
         t->bytes = buf_new((size_t)t->size);
         e = env_fs_read(fs, t->file, t->bytes->data, (size_t)t->size, t->at, &t->bytes->size,
@@ -156,6 +160,10 @@ static void read_run(struct task *task, struct env_fs *fs)
             e = ERR_CORRUPT;
         }
         e = e == ERR_NONE ? log_check_copy(t->bytes, t->offset, t->next_offset, &task->text) : e;
+    }
+    if (e == ERR_NONE && t->view.needs_filter) {
+        consumer_view_filter(&t->view, &t->bytes, t->read_limit_offset);
+        t->size = t->bytes != NULL ? (int64_t)t->bytes->size : 0;
     }
     if (e == ERR_CORRUPT) {
         err_wrap(&task->text, "%s/%020lld.log is corrupt at or shortly after offset %lld",
@@ -238,10 +246,12 @@ static void read_finished(struct task *task)
     bool stale = log_read_is_stale(log, t->generation, t->layout, task->error) ||
                  (task->error != ERR_NONE && read->offset < log->start);
     read->awaits_truncation = log_read_hit_truncation(log, task->error);
-    if (stale || (task->error == ERR_NONE && t->past_end)) {
+    bool all_hidden = !stale && task->error == ERR_NONE && t->view.needs_filter && t->size == 0;
+    read->offset = all_hidden ? t->next_offset : read->offset;
+    if (stale || all_hidden || (task->error == ERR_NONE && t->past_end)) {
         /* Retry a read that raced with truncation, compaction or deletion. If the offset is in a
          * gap at the end of this segment, continue with the next segment. */
-        if (dispatch(log, read, stale ? -1 : t->base_offset + 1)) {
+        if (dispatch(log, read, stale || all_hidden ? -1 : t->base_offset + 1)) {
             complete_read(read, read->error);
         }
         return;
@@ -289,6 +299,10 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
     task->max_bytes = read->max_bytes;
     task->whole_first = read->min_one_batch;
     task->copy_max_bytes = read->copy_max_bytes;
+    task->read_limit_offset = read->limit_offset;
+    if (read->for_consumer) {
+        task->view = consumer_view_of(log, read->copy_max_bytes);
+    }
     return task;
 }
 

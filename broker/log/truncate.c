@@ -421,6 +421,7 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     log->generation++;
     log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
     cleaner_cancel(log);
+    removal_on_truncate(log, offset);
     if (log->entry->first_dirty_offset > offset || (fully && log->entry->first_dirty_offset >= 0)) {
         /* Move the cleaner's first dirty offset back to the truncation offset. If the whole log is
          * being discarded, use 0 rather than -1 (never compacted). Until the old segments are gone,

@@ -97,6 +97,10 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_UNDER_MIN_ISR] = {"kafka_server_replicamanager_underminisrpartitioncount", "gauge", "",
                               "Led partitions whose ISR is smaller than min.insync.replicas.",
                               NULL},
+    [METRIC_COMPACTION_WAITING] =
+        {"barnabas_compaction_waiting_partitions", "gauge", "",
+         "Led partitions that keep expired tombstones or transaction markers for a follower.",
+         NULL},
     [METRIC_REASSIGNING] = {"kafka_server_replicamanager_reassigningpartitions", "gauge", "",
                             "Led partitions that are being reassigned.", NULL},
     [METRIC_ISR_SHRINKS] = {"kafka_server_replicamanager_isrshrinks_total", "counter", "",

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "broker/log/move/log_move.h"
-#include "broker/replica/replica_internal.h"
+#include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -395,6 +395,8 @@ static bool is_replaceable(const struct replica *replica, const struct image_par
            !ids_contain(partition->elr, local_id);
 }
 
+static const char outdated_reason[] = "the log has missed a compaction";
+
 static void on_stray_renamed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
@@ -410,6 +412,9 @@ static void on_stray_renamed(void *ctx, enum err error, const struct err_text *t
         replica->failure = error == ERR_NO_SPACE ? FAILURE_NO_RESOURCES : FAILURE_DIRECTORY;
         replicas_opening_ended(manager);
     } else {
+        if (replica->stray_reason == outdated_reason) {
+            compaction_on_set_aside(replica);
+        }
         replica->verify_log = false;
         replica_open_log(replica);
     }
@@ -419,13 +424,17 @@ void replica_rename_to_stray(struct replica *replica, const char *reason)
 {
     ASSERT(replica->log == NULL);
     replica->stray_reason = reason;
-    log_dir_rename_stray(replica->dir, replica->topic, replica->key.partition, reason,
-                         on_stray_renamed, replica);
+    if (reason == outdated_reason) {
+        compaction_set_aside(replica, on_stray_renamed);
+    } else {
+        log_dir_rename_stray(replica->dir, replica->topic, replica->key.partition, reason,
+                             on_stray_renamed, replica);
+    }
 }
 
 static const char corrupt_reason[] = "the log is corrupt and will be replaced by an empty one";
 
-static void on_unreadable_closed(void *ctx, enum err error, const struct err_text *text)
+static void on_replaced_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
     (void)error; /* The log's failure has already been reported. */
@@ -434,7 +443,7 @@ static void on_unreadable_closed(void *ctx, enum err error, const struct err_tex
     if (replica->manager->closed != NULL) {
         on_stray_renamed(replica, error, text);
     } else {
-        replica_rename_to_stray(replica, corrupt_reason);
+        replica_rename_to_stray(replica, replica->stray_reason);
     }
 }
 
@@ -452,10 +461,23 @@ static void recreate_empty(struct replica *replica)
     ASSERT(replica->state == REPLICA_FAILED && replica->failure == FAILURE_UNREADABLE);
     reset_for_reopen(replica);
     if (replica->log != NULL) {
-        log_close(replica->log, on_unreadable_closed, replica);
+        replica->stray_reason = corrupt_reason;
+        log_close(replica->log, on_replaced_closed, replica);
     } else {
         replica_rename_to_stray(replica, corrupt_reason);
     }
+}
+
+void replica_replace_log(struct replica *replica)
+{
+    ASSERT(replica->state == REPLICA_ONLINE && !replica->leading && replica->move == NULL);
+    leader_recovery_end(replica);
+    replica->log_confirmed = false;
+    follower_stop(replica);
+    reset_for_reopen(replica);
+    replica_fire_watches(replica);
+    replica->stray_reason = outdated_reason;
+    log_close(replica->log, on_replaced_closed, replica);
 }
 
 static void on_lost_closed(void *ctx, enum err error, const struct err_text *text)

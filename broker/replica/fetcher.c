@@ -166,6 +166,7 @@ static bool is_unchanged_in_session(const struct replica *replica)
     const struct following *following = replica->following;
     return following->in_session && following->last_sent.offset == replica_local_end(replica) &&
            following->last_sent.log_start == log_start(replica->log) &&
+           following->last_sent.clean_offset == compaction_reported_offset(replica) &&
            following->last_sent.leader_epoch == replica->leader_epoch &&
            following->last_sent.last_epoch == log_last_epoch(replica->log);
 }
@@ -176,6 +177,7 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
     struct following *following = replica->following;
     following->last_sent.offset = replica_local_end(replica);
     following->last_sent.log_start = log_start(replica->log);
+    following->last_sent.clean_offset = compaction_reported_offset(replica);
     following->last_sent.leader_epoch = replica->leader_epoch;
     following->last_sent.last_epoch = log_last_epoch(replica->log);
     fetcher->session_count += !following->in_session;
@@ -187,6 +189,7 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
     part->fetch_offset = following->last_sent.offset;
     part->last_fetched_epoch = following->last_sent.last_epoch;
     part->log_start_offset = following->last_sent.log_start;
+    part->clean_offset = following->last_sent.clean_offset;
     part->partition_max_bytes = fetcher->manager->config.replication.fetch_max_bytes;
     part->high_watermark = replica->high_watermark;
 }

@@ -314,12 +314,17 @@ static void align_start_with_batch(struct replica *replica, const struct wire_re
 }
 
 /* Appends the fetched batches to the follower's log. Returns true if at least one was appended. */
-static bool append_records(struct replica *replica, const struct wire_records *records,
+static bool append_records(struct replica *replica, const struct fetch_response_partition *part,
                            struct buf *frame)
 {
+    const struct wire_records *records = &part->records;
     struct err_text text = {""};
     size_t offset = 0;
     align_start_with_batch(replica, records);
+    if (!log_copy_from(replica->log, part->clean_offset, part->removed_offset)) {
+        back_off(replica, "the leader's compaction state is still being saved");
+        return false;
+    }
     int64_t before = log_assigned_end(replica->log);
     int64_t next = before;
     size_t size = size_up_to_epoch(records, replica->leader_epoch);
@@ -385,11 +390,19 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
         handle_divergence(replica, part->diverging_epoch.epoch, part->diverging_epoch.end_offset);
         return false;
     }
+    enum compaction_verdict verdict = compaction_check_response(replica, part);
+    if (verdict == COMPACTION_OUTDATED) {
+        back_off(replica, "the log has missed a compaction, and will be copied again once the "
+                          "replica is out of the ISR and is not moving between log directories");
+    }
+    if (verdict != COMPACTION_UP_TO_DATE) {
+        return false;
+    }
     int32_t failures_before = following->failures;
     following->conflict_offset = -1;
     following->leader_high_watermark = part->high_watermark;
     following->leader_log_start = part->log_start_offset;
-    bool appended = part->records.size > 0 && append_records(replica, &part->records, frame);
+    bool appended = part->records.size > 0 && append_records(replica, part, frame);
     if (following->failures == failures_before) {
         following->failures = 0;
     }

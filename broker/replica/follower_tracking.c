@@ -324,6 +324,7 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
         fetch->recorded = true;
         bool start_changed = follower->log_start != fetch->log_start_offset;
         record_fetch(replica, follower, fetch);
+        compaction_on_fetch(replica, follower, fetch);
         isr_maybe_expand(replica, follower);
         if (replica_advance_high_watermark(replica) || start_changed) {
             env_post(replica->manager->env, &replica->advance_post);

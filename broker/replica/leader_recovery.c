@@ -387,6 +387,7 @@ bool leader_recovery_start(struct replica *replica)
     }
     struct leader_recovery *recovery = mem_zalloc(sizeof *recovery);
     recovery->replica = replica;
+    recovery->committed_end = compaction_committed_offset(replica);
     recovery->started_ms = env_now_ms(manager->env);
     recovery->deadline_ms = recovery->started_ms + timeout_ms(replica);
     recovery->peers = mem_array((size_t)replica->replica_count, sizeof *recovery->peers);

@@ -5,6 +5,7 @@
 #include "common/base/hash.h"
 
 #include "broker/metrics/counters.h"
+#include "broker/replica/compaction.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replication.h"
 #include "common/base/intern.h"
@@ -87,6 +88,7 @@ struct replica {
     bool verify_log; /* The log was reported as lost, so opening it must check every batch. */
     /* Why the directory must be renamed to "-stray" before the log opens, or NULL. */
     const char *stray_reason;
+    struct outdated_copy *outdated_copy; /* NULL unless the partition is being copied again. */
     /* Set while a deleted partition still uses this replica's directory name. */
     struct name_wait *name_wait;
     enum replica_state state;
@@ -158,6 +160,7 @@ struct replica_manager {
     struct intern_table shared; /* The topic names, configs, replica lists and ISRs. */
     struct list fetchers;
     struct logger_limit fetch_warning; /* Rate limit for per-partition fetch warnings. */
+    struct logger_limit compaction_warning;
     struct isr_sender isr_sender;
     struct leader_recoveries recoveries;
     struct handoff handoff;
@@ -237,6 +240,10 @@ void replica_handle_open_failure(struct replica *replica, const struct image_par
  * REPLICA_OPENING, without a log. `reason` must be static, because it is kept for a retry if the
  * disk is full. */
 void replica_rename_to_stray(struct replica *replica, const char *reason);
+
+/* Stops following, closes the online replica's log, and reopens it empty. The directory is renamed
+ * by compaction_set_aside. */
+void replica_replace_log(struct replica *replica);
 
 bool replicas_any_dir_offline(const struct replica_manager *manager);
 /* Returns true if the metadata names the online replica's log directory. */

@@ -83,6 +83,12 @@ static void on_log_full(void *ctx, struct log *log)
     }
 }
 
+static void on_log_compacted(void *ctx, struct log *log)
+{
+    on_log_progress(ctx, log);
+    compaction_warn_if_waiting(ctx);
+}
+
 /* Each replica applies retention independently. A new log start offset reaches the other replicas
  * through the next Fetch request or response. */
 static void apply_retention(struct replica *replica)
@@ -141,7 +147,8 @@ static void on_maintenance(struct env_timer *timer)
 static const struct log_events log_callbacks = {.written = on_log_progress,
                                                 .durable = on_log_progress,
                                                 .failed = on_log_failed,
-                                                .full = on_log_full};
+                                                .full = on_log_full,
+                                                .compacted = on_log_compacted};
 
 static struct replica *replica_new(struct replica_manager *manager, const char *topic,
                                    const struct replica_key *key, struct config_cache *cache)
@@ -171,6 +178,7 @@ static void replica_free(struct replica *replica)
     list_remove(&replica->misplaced);
     replica_end_role(replica);
     dir_move_free(replica);
+    compaction_forget_copy(replica);
     intern_release(&replica->manager->shared, replica->isr.ids);
     replica_cancel_name_wait(replica);
     intern_release(&replica->manager->shared, replica->replica_ids);

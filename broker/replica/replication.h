@@ -27,8 +27,10 @@ enum { EPOCH_UNSEEN = -2 };
 /* The leader's view of a follower in the current leader epoch (Kafka's ReplicaState). */
 struct follower {
     int32_t id;
-    int64_t end;       /* The follower's last fetch offset, or -1 if unknown. */
-    int64_t log_start; /* The follower's log start offset, or -1 if unknown. */
+    int64_t end;           /* The follower's last fetch offset, or -1 if unknown. */
+    int64_t log_start;     /* The follower's log start offset, or -1 if unknown. */
+    int64_t clean_offset;  /* As last reported (compaction.c), or 0. */
+    bool is_below_removed; /* The last fetch offset was below the leader's removed offset. */
     int64_t last_fetch_ms;
     int64_t last_fetch_leader_end;
     int64_t last_caught_up_ms;
@@ -173,6 +175,7 @@ struct following {
     struct {
         int64_t offset;
         int64_t log_start;
+        int64_t clean_offset;
         int32_t leader_epoch;
         int32_t last_epoch;
     } last_sent;
@@ -185,6 +188,8 @@ struct following {
     /* As last reported by the leader in the current leader epoch, or -1 before the first Fetch
      * response. */
     int64_t leader_log_start;
+    /* The leader's removed offset when this log last was a valid start for copying its log. */
+    int64_t accepted_removed_offset;
     struct probe *probe; /* The in-flight ListOffsets lookup, or NULL. */
 };
 

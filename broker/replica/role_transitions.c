@@ -122,6 +122,7 @@ void replica_advance(struct replica *replica)
         replica_clamp_high_watermark(replica);
         follower_advance(replica);
     }
+    compaction_advance(replica);
     complete_appends(replica);
     replica_fire_watches(replica);
 }
@@ -136,6 +137,7 @@ void replica_begin_leading(struct replica *replica)
 {
     ASSERT(!replica->leading && replica->following == NULL);
     set_resigned(replica, false);
+    log_end_copy(replica->log);
     log_begin_epoch(replica->log, replica->leader_epoch);
     replica->leading = true;
     replica->epoch_start = log_assigned_end(replica->log);
@@ -153,6 +155,7 @@ void replica_begin_role(struct replica *replica)
     if (replica->leading || replica->following != NULL) {
         return; /* The replica is already leading or following in this leader epoch. */
     }
+    log_set_replica_clean_offsets(replica->log, (struct replica_clean_offsets){0});
     if (replica->leader_id != replica->manager->config.broker_id) {
         follower_start(replica, replica->leader_id);
     } else if (!leader_recovery_start(replica)) {

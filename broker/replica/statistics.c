@@ -7,6 +7,7 @@ struct replica_statistics replica_statistics(const struct replica *replica)
     struct replica_statistics out = {.is_offline = replica->state == REPLICA_FAILED,
                                      .is_leader =
                                          replica->state == REPLICA_ONLINE && replica->leading,
+                                     .compaction_waits = compaction_is_waiting(replica),
                                      .min_isr = replica_min_isr(replica)};
     out.conflict_offset = replica->following != NULL ? replica->following->conflict_offset : -1;
     out.is_recovering = replica->recovery != NULL && !replica->leading;

@@ -7,8 +7,9 @@
 struct replica_statistics {
     bool is_offline;
     bool is_leader;
-    int32_t min_isr;      /* min.insync.replicas, capped at the replication factor. */
-    int64_t follower_lag; /* On a leader, the slowest follower's distance from the log end. */
+    bool compaction_waits; /* The leader holds expired tombstones or markers for a follower. */
+    int32_t min_isr;       /* min.insync.replicas, capped at the replication factor. */
+    int64_t follower_lag;  /* On a leader, the slowest follower's distance from the log end. */
     /* On a follower, the first of the committed offsets that it keeps although the leader lacks
      * them, or -1. They end at its high watermark. */
     int64_t conflict_offset;

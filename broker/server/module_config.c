@@ -88,6 +88,7 @@ static struct log_cleaner_config cleaner_settings(const struct broker *broker)
         .dedupe_buffer_bytes = settings_long(values, "log.cleaner.dedupe.buffer.size"),
         .io_max_bytes_per_second = settings_double(values, "log.cleaner.io.max.bytes.per.second"),
         .backoff_ms = settings_long(values, "log.cleaner.backoff.ms"),
+        .replica_timeout_ms = settings_long(values, "log.cleaner.replica.timeout.ms"),
     };
 }
 

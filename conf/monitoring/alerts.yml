@@ -70,6 +70,14 @@ groups:
           summary: "{{ $labels.instance }} leads {{ $value }} under-replicated partition(s)."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunderreplicated
 
+      - alert: BarnabasCompactionWaiting
+        expr: barnabas_compaction_waiting_partitions > 0
+        for: 25m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps expired tombstones in {{ $value }} partition(s) for a replica that is behind."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascompactionwaiting
+
       - alert: BarnabasUncleanElection
         expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m]) > 0
         labels: {severity: critical}

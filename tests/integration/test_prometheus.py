@@ -31,6 +31,7 @@ FAULTS = {
     'MetadataLagging': {'kafka_server_raft_metrics_high_watermark': ('9+120', '9+120'),
                         'kafka_server_broker_metadata_metrics_last_applied_record_offset': ('0+120', '0+0')},
     'UncleanElection': {'kafka_controller_controllerstats_uncleanleaderelections_total': ('1+0', '0+1')},
+    'CompactionWaiting': {'barnabas_compaction_waiting_partitions': ('0+0', '1+0')},
     'StorageOffline': {'kafka_log_logmanager_offlinelogdirectorycount': ('0+0', '1+0')},
     'DiskSpaceLow': {'barnabas_log_dir_free_bytes': ('20+0', '5+0'), 'barnabas_log_dir_size_bytes': ('100+0', '100+0')},
     **{alert: {'barnabas_%s_seconds_bucket{le="%s"}' % (metric, le): ('0+100', '0+90' if le == '0.1' else '0+100')

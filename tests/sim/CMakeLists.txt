@@ -5,6 +5,7 @@ program(sim
   SOURCES main.c simulation.c broker_node.c faults/faults.c faults/multi_node_faults.c faults/disk.c
     faults/bit_flip.c faults/derived_files.c faults/restarts.c faults/restore.c faults/fault_coverage.c result.c checkers/client_history.c
     checkers/offset_commits.c checkers/fencing.c checkers/replica_state.c checkers/replica_log_consistency.c
+    checkers/compaction.c workloads/key_deleter.c
     checkers/transactions.c workloads/txn_admin.c workloads/txn_producer.c workloads/txn_consumer.c
     checkers/metadata.c checkers/isr.c workloads/client.c workloads/workload_process.c workloads/admin.c
     workloads/rebalancer.c workloads/rebalancer_classic.c checkers/partition_ownership.c

@@ -134,9 +134,10 @@ static void set_transactions(struct server *server)
                100 + random_below(run, 900));
     set_number(server, "log.cleaner.backoff.ms", 100 + random_below(run, 900));
     set(server, "log.cleaner.min.cleanable.ratio", "0.05");
-    if (run->broker_count == 1) {
-        /* As in Kafka, a follower that lags by more than this could miss a marker. */
-        set_number(server, "log.cleaner.delete.retention.ms", random_below(run, 1000));
+    /* These times are short enough for an ordinary outage to exceed them. */
+    set_number(server, "log.cleaner.delete.retention.ms", random_below(run, 1000));
+    if (run->config.compaction_timeout_ms >= 0) {
+        set_number(server, "log.cleaner.replica.timeout.ms", run->config.compaction_timeout_ms);
     }
 }
 

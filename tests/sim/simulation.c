@@ -131,6 +131,8 @@ static void choose_config(struct simulation *run)
         /* The high watermark then stops at the full follower, so it appears to be caught up. */
         config->min_insync = run->replicas;
     }
+    bool times_out = run->transactions != NULL && random_chance(run, 60);
+    config->compaction_timeout_ms = times_out ? random_below(run, random_below(run, 2000)) : -1;
     choose_snapshots(run);
     run->racks = random_chance(run, 50) ? 0 : 1 + (int)random_below(run, 3);
 }
@@ -193,6 +195,7 @@ static void add_transaction_actors(struct simulation *run)
         add(run, txn_producer_new(run, i, version));
     }
     add(run, txn_consumer_new(run));
+    add(run, key_deleter_new(run));
 }
 
 static void make_actors(struct simulation *run)
@@ -213,6 +216,7 @@ static void make_actors(struct simulation *run)
         add(run, preferred_election_new(run));
     }
     if (run->broker_count > 1 && random_chance(run, 60)) {
+        run->reassigns = true;
         add(run, reassignment_workload_new(run));
     }
     if (run->broker_count > 1 && random_chance(run, 40)) {

@@ -148,6 +148,7 @@ struct cluster_config {
     int64_t session_ms;
     int64_t lag_ms;
     int64_t min_insync;
+    int64_t compaction_timeout_ms; /* log.cleaner.replica.timeout.ms; -1 for the default. */
 };
 
 /* Metadata snapshot frequency and retention. Zero selects the default. */
@@ -199,6 +200,7 @@ struct simulation {
     bool full_follower; /* The only fault is one full disk. */
     bool restoring;     /* Brokers are restored from old copies of their disks. */
     struct restores *restores;
+    bool reassigns; /* The run has the reassignment workload. */
     struct cluster_config config;
     struct snapshot_config snapshots;
     struct checker *checker;

@@ -8,10 +8,11 @@
  * - the latest record of each key, and all records past the end of the map, unless aborted;
  * - a tombstone until its delete horizon (KIP-534), or indefinitely if it follows an
  *   unreadable batch, which may contain its key;
- * - the header of each producer's last batch, of each leader epoch's first batch, and of the last
- *   cleanable batch;
+ * - the header of each producer's last batch, and of the last cleanable batch;
+ * - a placeholder for each leader epoch's first batch (consumer_view.h);
  * - a transaction marker until its delete horizon, which is set by the first pass that finds no
  *   batch of its transaction;
+ * - expired tombstones and markers that another replica still needs (removal.h);
  * - unreadable batches, unchanged.
  *
  * Crash safety: the commit point is the synced rename to N.log.swap. The next open removes .cleaned
@@ -202,6 +203,9 @@ struct batch_filter {
     bool aborted;
     bool unused_marker; /* The batch is a marker whose transaction has no batches left. */
     bool needs_horizon; /* A tombstone or an unused marker is kept. */
+    bool expired;       /* The batch's delete horizon has passed. */
+    bool removable;     /* It has, and no replica needs the batch's tombstones or marker. */
+    bool removes_expired;
     size_t decompressed_bytes;
 };
 
@@ -211,17 +215,17 @@ static bool keep_record(void *ctx, const struct record *record)
     const struct compaction *c = filter->clean;
     bool keep = record->offset >= c->map_end;
     bool expires = filter->unused_marker || record->value.size < 0;
-    bool expired = expires && (filter->batch->attributes & BATCH_DELETE_HORIZON) &&
-                   c->now_ms >= filter->batch->base_timestamp && c->skipped_batches == 0;
+    bool removed = expires && filter->removable;
     if (filter->aborted) {
         keep = false;
     } else if (filter->batch->attributes & BATCH_CONTROL) {
-        keep = keep || !expired;
+        keep = keep || !removed;
     } else if (!keep && record->key.size >= 0) {
-        keep = !expired && offset_map_get(&c->map, record->key.data, (size_t)record->key.size) <=
+        keep = !removed && offset_map_get(&c->map, record->key.data, (size_t)record->key.size) <=
                                record->offset;
     }
     filter->seen++;
+    filter->removes_expired = filter->removes_expired || removed;
     filter->kept += keep;
     filter->needs_horizon = filter->needs_horizon || (keep && expires);
     return keep;
@@ -262,8 +266,7 @@ static bool must_keep_header(const struct compaction *c, const struct batch *bat
 {
     size_t low = 0;
     size_t high = c->producer_count;
-    if (batch_next_offset(batch) == c->sources[c->source_count - 1].end_offset ||
-        begins_leader_epoch(c, batch)) {
+    if (batch_next_offset(batch) == c->sources[c->source_count - 1].end_offset) {
         return true;
     }
     while (low < high) {
@@ -310,29 +313,78 @@ static void index_output_batch(struct compaction *c, size_t start)
     segment_summary_append(&c->summary, &batch, c->index_interval_bytes);
 }
 
+static struct batch_filter filter_for(struct compaction *c, const struct batch *batch)
+{
+    struct batch_filter filter = {.clean = c, .batch = batch};
+    struct expired_set expired = {c->skipped_batches == 0 ? c->dirty_offset : 0, c->now_ms};
+    filter.aborted = txn_tracker_is_aborted(&c->txns, batch);
+    filter.unused_marker = txn_tracker_visit(&c->txns, batch);
+    filter.expired = expired_set_contains(expired, batch);
+    filter.removable =
+        filter.expired &&
+        expired_set_contains(filter.unused_marker ? c->rule.markers : c->rule.tombstones, batch);
+    return filter;
+}
+
+/* Returns the batch's delete horizon after this pass, or -1. A horizon in the dirty section comes
+ * from another replica, and this log had the cancelled records until now, so it starts again. */
+static int64_t next_horizon(const struct compaction *c, const struct batch_filter *filter)
+{
+    const struct batch *batch = filter->batch;
+    int64_t horizon = (batch->attributes & BATCH_DELETE_HORIZON) ? batch->base_timestamp : -1;
+    if (batch_next_offset(batch) > c->map_end) {
+        return horizon;
+    }
+    if (!filter->needs_horizon) {
+        return (batch->attributes & BATCH_CONTROL) ? -1 : horizon;
+    }
+    return horizon >= 0 && batch_next_offset(batch) <= c->dirty_offset
+               ? horizon
+               : env_deadline_ms(c->now_ms, c->delete_retention_ms);
+}
+
+/* The placeholder has no producer, so that it does not keep its transaction's marker. */
+static void append_placeholder(struct compaction *c, const struct batch *batch)
+{
+    struct batch header = *batch;
+    size_t start = c->pending.size;
+    header.size = BATCH_HEADER_BYTES;
+    header.attributes &= BATCH_LOG_APPEND_TIME;
+    header.base_timestamp = -1;
+    header.producer_id = -1;
+    header.producer_epoch = -1;
+    header.base_sequence = -1;
+    header.records_count = 0;
+    bytes_extend(&c->pending, BATCH_HEADER_BYTES);
+    batch_write_header(c->pending.data + start, &header);
+}
+
 static enum err copy_batch(struct compaction *c, struct env_fs *fs,
                            const struct scanned_batch *found, struct err_text *text)
 {
-    struct batch_filter filter = {.clean = c, .batch = &found->batch};
+    const struct batch *batch = &found->batch;
+    struct batch_filter filter = filter_for(c, batch);
     size_t start = c->pending.size;
-    filter.aborted = txn_tracker_is_aborted(&c->txns, &found->batch);
-    filter.unused_marker = txn_tracker_visit(&c->txns, &found->batch);
     bool parsed = count_retained(&filter, found);
     c->skipped_batches += !parsed;
     c->kept_records += filter.kept;
     c->dropped_records += filter.seen - filter.kept;
-    bool set_horizon = filter.needs_horizon && batch_next_offset(&found->batch) <= c->map_end &&
-                       (found->batch.attributes & BATCH_DELETE_HORIZON) == 0;
-    if (parsed && filter.kept == 0 && !must_keep_header(c, &found->batch)) {
-        return ERR_NONE;
+    c->removed_batches += filter.removes_expired;
+    if (filter.expired && filter.needs_horizon) {
+        c->held_batches++;
+        c->held_end = batch_next_offset(batch);
     }
-    if (filter.kept == filter.seen && !set_horizon) {
+    int64_t horizon = next_horizon(c, &filter);
+    bool same_horizon =
+        horizon == ((batch->attributes & BATCH_DELETE_HORIZON) ? batch->base_timestamp : -1);
+    if (parsed && filter.kept == 0 && !must_keep_header(c, batch)) {
+        if (!begins_leader_epoch(c, batch)) {
+            return ERR_NONE;
+        }
+        append_placeholder(c, batch);
+    } else if (!parsed || (filter.kept == filter.seen && same_horizon)) {
         bytes_append(&c->pending, found->bytes, found->batch.size);
     } else {
-        int64_t horizon = set_horizon ? env_deadline_ms(c->now_ms, c->delete_retention_ms)
-                          : (found->batch.attributes & BATCH_DELETE_HORIZON)
-                              ? found->batch.base_timestamp
-                              : -1;
         struct batch_rewrite how = {.codec = batch_codec(&found->batch),
                                     .size_hint = filter.decompressed_bytes,
                                     .delete_horizon_ms = horizon,

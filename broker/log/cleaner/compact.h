@@ -3,6 +3,7 @@
 #define BROKER_LOG_CLEANER_COMPACT_H
 
 #include "broker/log/cleaner/offset_map.h"
+#include "broker/log/cleaner/removal_state.h"
 #include "broker/log/cleaner/txn_tracker.h"
 #include "broker/log/format/segment_file.h"
 
@@ -38,6 +39,7 @@ struct compaction {
     int64_t dirty_offset;
     int64_t now_ms; /* Unix time at which the compaction started */
     int64_t delete_retention_ms;
+    struct removal_rule rule;
     int64_t segment_bytes;
     int32_t segment_index_bytes;
     int32_t index_interval_bytes;
@@ -67,6 +69,9 @@ struct compaction {
     /* Replacing the old segments with the compacted one ran out of disk space and is being
      * retried. */
     bool swap_retried;
+    int64_t removed_batches; /* batches that have lost an expired tombstone or marker */
+    int64_t held_batches;    /* batches that have kept one for another replica */
+    int64_t held_end;        /* the offset after the last of those, or 0 */
     /* Counters for I/O throttling and for the log message at the end of the compaction. */
     int64_t step_bytes; /* bytes read and written by the last step */
     int64_t read_bytes;

@@ -24,7 +24,8 @@ struct log_cleaner_config log_cleaner_config_default(void)
     return (struct log_cleaner_config){.enabled = true,
                                        .dedupe_buffer_bytes = 128 << 20,
                                        .io_max_bytes_per_second = 1e300,
-                                       .backoff_ms = 15000};
+                                       .backoff_ms = 15000,
+                                       .replica_timeout_ms = 604800000};
 }
 
 void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner_config *cleaner)
@@ -97,6 +98,14 @@ struct compaction_task {
 };
 
 static void submit_step(struct log *log);
+
+struct env_queue *cleaner_queue(struct log_dir *dir)
+{
+    if (dir->cleaner.queue == NULL) {
+        dir->cleaner.queue = env_disk_queue_open(dir->env, ENV_WORKER_BULK, dir->path);
+    }
+    return dir->cleaner.queue;
+}
 
 /* Detaches the compaction from the log, so that the directory can start another. */
 static struct compaction *detach_compaction(struct log *log)
@@ -208,6 +217,7 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
     c->map_end = d->dirty_offset;
     c->now_ms = env_wall_ms(log->env);
     c->delete_retention_ms = log->config->delete_retention_ms;
+    c->rule = removal_rule_for(log, d->dirty_offset);
     c->segment_bytes = log->config->segment_bytes;
     c->segment_index_bytes = log->config->segment_index_bytes;
     c->index_interval_bytes = log->config->index_interval_bytes;
@@ -336,6 +346,22 @@ static void finish_compaction(struct log *log)
                    "batches. Tombstones that follow them were not removed",
                    log->name, (long long)c->skipped_batches);
     }
+    if (c->held_batches > 0) {
+        log_report(log, LOGGER_INFO,
+                   "compaction of %s kept the expired tombstones or transaction markers of %lld "
+                   "batches for other replicas",
+                   log->name, (long long)c->held_batches);
+    }
+    if (c->rule.timed_out && c->removed_batches > 0) {
+        log_report(log, LOGGER_WARN,
+                   "compaction of %s removed tombstones or transaction markers below offset %lld "
+                   "after log.cleaner.replica.timeout.ms, although some replica has not reported "
+                   "that it has compacted that far. A replica whose log ends below that offset "
+                   "must copy the partition again",
+                   log->name, (long long)c->rule.removed_offset);
+    }
+    log_activate(log)->events.compacted = true;
+    log_notify_owner(log);
     log->entry->first_dirty_offset = c->map_end;
     dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     /* Look for the next log to compact without waiting for log.cleaner.backoff.ms, unless this
@@ -400,11 +426,14 @@ static void step_finished(struct task *task)
     }
     if (log->activity->cleaning.cancelled || log->state != LOG_OPEN || log->failed) {
         end_compaction(log);
-    } else if (c->phase == COMPACTION_DONE) {
+        return;
+    }
+    removal_on_step(log, c);
+    if (c->phase == COMPACTION_DONE) {
         finish_compaction(log);
     } else if (c->phase != COMPACTION_SWAP) {
         schedule_step(log);
-    } else if (group_is_unchanged(log, c, &first)) {
+    } else if (removal_is_saved(log) && group_is_unchanged(log, c, &first)) {
         begin_swap(log, first);
         submit_step(log);
     } else {
@@ -428,10 +457,7 @@ static void submit_step(struct log *log)
            log->activity->cleaning.state == CLEANING_SWAP_PAUSED);
     log_activate(log)->cleaning.state =
         log_is_swapping(log) ? CLEANING_SWAP_RUNNING : CLEANING_RUNNING;
-    if (dir->cleaner.queue == NULL) {
-        dir->cleaner.queue = env_disk_queue_open(dir->env, ENV_WORKER_BULK, dir->path);
-    }
-    task_submit(&task->task, dir->cleaner.queue);
+    task_submit(&task->task, cleaner_queue(dir));
 }
 
 static void step_due(struct env_timer *timer)

@@ -27,7 +27,7 @@ struct rename_task {
     struct dir_entry *entry;
     char *from;
     char *to;
-    char *reason;
+    char *reason; /* NULL for log_dir_set_aside */
     void (*done)(void *ctx, enum err error, const struct err_text *text);
     void *ctx;
 };
@@ -65,7 +65,13 @@ static void rename_finished(struct task *task)
     struct log *waiting = t->entry->log;
     ASSERT(t->entry->renaming);
     t->entry->renaming = false;
-    if (task->error == ERR_NONE) {
+    if (task->error == ERR_NONE && t->reason == NULL) {
+        logger_info(env_logger(dir->env),
+                    "%s: its directory was renamed to %s. If the broker restarts before it has "
+                    "deleted that directory, delete it once the partition is in sync",
+                    t->entry->name, t->to);
+        discard_entry(dir, t->entry);
+    } else if (task->error == ERR_NONE) {
         logger_warn(env_logger(dir->env),
                     "%s: %s. Its directory was renamed to %s; the broker will not read or remove "
                     "it, so delete it when you no longer need the data",
@@ -93,10 +99,9 @@ static void rename_release(struct task *task)
     mem_free(t->reason);
 }
 
-void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
-                          const char *reason,
-                          void (*done)(void *ctx, enum err error, const struct err_text *text),
-                          void *ctx)
+static const char *
+start_rename(struct log_dir *dir, const char *topic, int32_t partition, const char *reason,
+             void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx)
 {
     static const struct task_ops task_ops = {rename_run, rename_finished, rename_release};
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
@@ -107,8 +112,29 @@ void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partit
     task->entry = entry;
     task->from = path_join(dir->path, entry->name);
     task->to = dir_unique_path(dir, topic, partition, "-stray");
-    task->reason = mem_strdup(reason);
+    task->reason = reason != NULL ? mem_strdup(reason) : NULL;
     task->done = done;
     task->ctx = ctx;
     task_submit(&task->task, dir->bulk_queue);
+    return task->to;
+}
+
+void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
+                          const char *reason,
+                          void (*done)(void *ctx, enum err error, const struct err_text *text),
+                          void *ctx)
+{
+    (void)start_rename(dir, topic, partition, reason, done, ctx);
+}
+
+const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
+                              void (*done)(void *ctx, enum err error, const struct err_text *text),
+                              void *ctx)
+{
+    return start_rename(dir, topic, partition, NULL, done, ctx);
+}
+
+void log_dir_remove_stray(struct log_dir *dir, const char *path)
+{
+    dir_remove_later(dir, path, 0);
 }

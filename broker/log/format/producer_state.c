@@ -318,6 +318,9 @@ static void read_marker(const struct batch *batch, const uint8_t *data, struct p
 
 struct producer_append producer_append_of(const struct batch *batch, const uint8_t *data)
 {
+    /* Only compaction empties a batch, and only after its transaction has ended. Another replica
+     * may have dropped both the batch and the marker, so the batch must not open a transaction. */
+    bool transactional = (batch->attributes & BATCH_TRANSACTIONAL) && batch->records_count > 0;
     struct producer_append append = {.id = batch->producer_id,
                                      .epoch = batch->producer_epoch,
                                      .first_sequence = batch->base_sequence,
@@ -325,8 +328,7 @@ struct producer_append producer_append_of(const struct batch *batch, const uint8
                                      .first_offset = batch->base_offset,
                                      .last_offset = batch_last_offset(batch),
                                      .timestamp = batch->max_timestamp,
-                                     .transactional =
-                                         (batch->attributes & BATCH_TRANSACTIONAL) != 0,
+                                     .transactional = transactional,
                                      .control = (batch->attributes & BATCH_CONTROL) != 0,
                                      .coordinator_epoch = -1};
     if (append.control && data != NULL) {

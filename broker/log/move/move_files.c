@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log/cleaner/removal_state.h"
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/format/checked_file.h"
 #include "common/base/mem.h"
@@ -102,21 +103,28 @@ static enum err write_batches(struct move_files *files, struct env_fs *fs,
     return e == ERR_NONE && creates ? env_fs_sync_dir(fs, files->future, text) : e;
 }
 
+/* Copies a small file if it exists, and frees both paths. */
+static enum err copy_file(struct move_files *files, struct env_fs *fs, char *from, char *to,
+                          struct err_text *text)
+{
+    struct bytes content = {0};
+    enum err e = env_fs_read_file(fs, from, COMPANION_LIMIT_BYTES, &content, text);
+    e = e == ERR_NONE ? file_put(fs, to, content.data, content.size, true, text)
+                      : from_source(files, e == ERR_NOT_FOUND ? ERR_NONE : e);
+    mem_free(from);
+    mem_free(to);
+    bytes_free(&content);
+    return e;
+}
+
 /* Copies the indexes and the producer snapshot that are named after `offset`, if they exist. */
 static enum err copy_companions(struct move_files *files, struct env_fs *fs, int64_t offset,
                                 struct err_text *text)
 {
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && companion_suffixes[i] != NULL; i++) {
-        struct bytes content = {0};
-        char *from = segment_path(files->source, offset, companion_suffixes[i]);
-        char *to = segment_path(files->future, offset, companion_suffixes[i]);
-        e = env_fs_read_file(fs, from, COMPANION_LIMIT_BYTES, &content, text);
-        e = e == ERR_NONE ? file_put(fs, to, content.data, content.size, true, text)
-                          : from_source(files, e == ERR_NOT_FOUND ? ERR_NONE : e);
-        mem_free(from);
-        mem_free(to);
-        bytes_free(&content);
+        e = copy_file(files, fs, segment_path(files->source, offset, companion_suffixes[i]),
+                      segment_path(files->future, offset, companion_suffixes[i]), text);
     }
     return e;
 }
@@ -190,6 +198,10 @@ enum err move_copy_remaining_files(struct move_files *files, struct env_fs *fs,
         }
     }
     mem_free(offsets.items);
+    if (e == ERR_NONE) {
+        e = copy_file(files, fs, path_join(files->source, REMOVAL_FILE),
+                      path_join(files->future, REMOVAL_FILE), text);
+    }
     return e == ERR_NONE ? write_epochs(files, fs, text) : e;
 }
 

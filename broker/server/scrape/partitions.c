@@ -23,6 +23,7 @@ static void add_leader(struct scrape *scrape, const struct image_partition *part
     int32_t isr = replica_isr_count(replica);
     int64_t high_watermark = replica_high_watermark(replica);
     scrape->totals[METRIC_LEADERS]++;
+    scrape->totals[METRIC_COMPACTION_WAITING] += statistics->compaction_waits;
     scrape->totals[METRIC_REASSIGNING] += partition->adding.count + partition->removing.count > 0;
     add_sample(scrape, METRIC_PARTITION_REPLICAS, factor);
     add_sample(scrape, METRIC_PARTITION_ISR, isr);

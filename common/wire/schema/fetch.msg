@@ -22,6 +22,7 @@ request fetch_request versions 4-18 flexible 12- key 1
       partition_max_bytes int32 0-
       replica_directory_id uuid 17- tag 0 17- ignorable
       high_watermark int64 18- tag 1 18- default 9223372036854775807 ignorable
+      clean_offset int64 15- tag 10010 15- ignorable
   forgotten_topics_data []forgotten_topic 7-
     topic string 7-12 ignorable
     topic_id uuid 13- ignorable
@@ -54,6 +55,10 @@ response fetch_response versions 4-18 flexible 12- key 1
         first_offset int64 4-
       preferred_read_replica int32 11- default -1
       records records 0- null 0-
+      clean_offset int64 12- tag 10010 12- ignorable
+      removed_offset int64 12- tag 10011 12- ignorable
+      lowest_clean_offset int64 12- tag 10012 12- ignorable
+      lowest_in_sync_clean_offset int64 12- tag 10013 12- ignorable
   node_endpoints []node_endpoint 16- tag 0 16-
     node_id int32 16-
     host string 16-

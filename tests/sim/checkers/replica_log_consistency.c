@@ -113,6 +113,7 @@ static void verify_compacted_file(void *ctx, const char *path, const uint8_t *da
         if (next <= range->from || next > range->below) {
             continue;
         }
+        bool is_placeholder = batch.records_count == 0 && batch.producer_id < 0;
         int64_t fields[] = {batch.partition_leader_epoch, batch.producer_id, batch.producer_epoch,
                             batch.base_sequence, batch.attributes & BATCH_CONTROL};
         uint32_t hash = crc32c(fields, sizeof fields);
@@ -121,7 +122,10 @@ static void verify_compacted_file(void *ctx, const char *path, const uint8_t *da
                 (struct committed_batch){0};
         }
         struct committed_batch *reference = &tracked->batches[batch.base_offset];
-        if (reference->next_offset == 0) {
+        if (is_placeholder) { /* It has lost the producer's fields. */
+            hash = reference->leader_epoch == batch.partition_leader_epoch ? reference->hash : 0;
+        }
+        if (reference->next_offset == 0 || reference->hash == 0) {
             *reference = (struct committed_batch){batch.base_offset, next, hash, range->server->id,
                                                   batch.partition_leader_epoch};
         }

@@ -78,6 +78,7 @@ void checker_free(struct checker *checker)
     for (int i = 0; i < checker->log_count; i++) {
         mem_free(checker->logs[i].batches);
         mem_free(checker->logs[i].leaders);
+        compaction_history_free(checker->logs[i].compaction);
         image_history_free(checker->logs[i].history);
     }
     mem_free(checker);
@@ -101,6 +102,9 @@ static void note_durable(void *ctx, struct replica *replica)
     const struct log *log = replica_log(replica);
     if (at >= 0 && log != NULL && !log_failed(log)) {
         isr_record_durable_end(&checker->isr, visit->server, at, log_durable_end(log));
+        if (checker->logs[at].compacted) {
+            compaction_note_replica(&checker->logs[at], visit->server, log);
+        }
     }
 }
 
@@ -212,6 +216,7 @@ static void check_replica(void *ctx, struct replica *replica)
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
     cursor->corrupted = faults_is_corrupted(checker->u, visit->server, at);
     if (tracked->compacted) {
+        compaction_note_replica(tracked, visit->server, replica_log(replica));
         check_epoch_cache(tracked, visit->server, replica_log(replica), cursor->next, high);
     }
     if (cursor->next < high) {
@@ -239,6 +244,17 @@ static void check_leader(void *ctx, struct replica *replica)
             "server %d leads epoch %d of %s with high watermark %lld, below the earlier %lld",
             visit->server->id, replica_leader_epoch(replica), tracked->name,
             (long long)replica_high_watermark(replica), (long long)tracked->high);
+    }
+}
+
+static void check_compaction(void *ctx, struct replica *replica)
+{
+    const struct visit *visit = ctx;
+    struct checker *checker = visit->checker;
+    int at = checker_find_log(checker, replica_topic(replica), replica_partition(replica));
+    if (at >= 0 && checker->logs[at].compacted && replica_log(replica) != NULL &&
+        !log_failed(replica_log(replica)) && !faults_is_corrupted(checker->u, visit->server, at)) {
+        compaction_check_replica(&checker->logs[at], visit->server, replica);
     }
 }
 
@@ -353,6 +369,9 @@ void checker_step(struct checker *checker)
         checker->next_check_us = sim_now_us(run->sim) + CHECK_INTERVAL_US;
         each_replica(checker, check_replica);
         each_replica(checker, check_leader);
+        if (run->transactions != NULL) {
+            each_replica(checker, check_compaction);
+        }
         isr_check_durability(&checker->isr, run, image_history_latest(checker->logs[0].history),
                              checker->logs, checker->log_count);
     }

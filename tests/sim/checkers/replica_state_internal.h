@@ -31,6 +31,7 @@ struct tracked_log {
     int64_t high;                  /* Highest high watermark on any replica so far. */
     int32_t epoch;                 /* Latest leader epoch seen on any replica. */
     struct image_history *history; /* Committed metadata images; NULL for a topic partition. */
+    struct compaction_history *compaction; /* NULL until a compacted replica has been seen. */
     int32_t *leaders; /* For each epoch, the leader's process_key(), or -1 if none was seen. */
     size_t epoch_count;
     size_t epoch_capacity;
@@ -71,6 +72,14 @@ static inline int32_t process_key(const struct server *server)
  * epoch. */
 bool tracked_log_record_leader(struct tracked_log *tracked, const struct server *server,
                                int32_t epoch);
+
+/* The checker of tombstones and markers (compaction.c). Every running replica must be noted before
+ * one is checked. */
+void compaction_note_replica(struct tracked_log *tracked, const struct server *server,
+                             const struct log *log);
+void compaction_check_replica(struct tracked_log *tracked, const struct server *server,
+                              const struct replica *replica);
+void compaction_history_free(struct compaction_history *history); /* `history` may be NULL. */
 
 /* State of the ISR checker (isr.c). */
 struct isr_checker {

@@ -7,6 +7,7 @@
 #include "tests/sim/simulation.h"
 
 #define TXN_STATE_TOPIC   "__transaction_state"
+#define TXN_TABLE_TOPIC   "txn-table"
 #define TXN_OFFSETS_TOPIC "__consumer_offsets"
 
 /* There are more producers than transactional IDs, so two of them keep fencing each other. */
@@ -26,6 +27,7 @@ extern const char *const txn_ids[TXN_IDS];
 struct actor *txn_admin_new(struct simulation *run, int16_t transaction_version);
 struct actor *txn_producer_new(struct simulation *run, int index, int16_t transaction_version);
 struct actor *txn_consumer_new(struct simulation *run);
+struct actor *key_deleter_new(struct simulation *run);
 
 /* Returns the partition's leader, or -1 after scheduling a metadata refresh. */
 int32_t txn_leader(struct actor *actor, const char *topic, int32_t partition);

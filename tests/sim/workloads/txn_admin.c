@@ -8,7 +8,7 @@
 enum { THINK_MS = 100, RESOURCE_TOPIC = 2, KEY_TYPE_TRANSACTION = 1, SAFE_DOWNGRADE = 2 };
 
 const struct txn_part txn_parts[TXN_PARTS] = {
-    {"txn-events", 0, false}, {"txn-events", 1, false}, {"txn-table", 0, true}};
+    {"txn-events", 0, false}, {"txn-events", 1, false}, {TXN_TABLE_TOPIC, 0, true}};
 const char *const txn_ids[TXN_IDS] = {"txn0", "txn1"};
 
 struct txn_admin {
@@ -91,7 +91,7 @@ static const struct {
     const char *name;
 } tasks[] = {
     {WIRE_CREATE_TOPICS, 7, create_topic, "txn-events"},
-    {WIRE_CREATE_TOPICS, 7, create_topic, "txn-table"},
+    {WIRE_CREATE_TOPICS, 7, create_topic, TXN_TABLE_TOPIC},
     {WIRE_FIND_COORDINATOR, 3, find_coordinator, "txn0"},
     {WIRE_INCREMENTAL_ALTER_CONFIGS, 1, shorten_segments, TXN_STATE_TOPIC},
     {WIRE_INCREMENTAL_ALTER_CONFIGS, 1, shorten_segments, TXN_OFFSETS_TOPIC},

@@ -103,10 +103,13 @@ static void deliver(struct txn_consumer *c, int part, const struct record *recor
 {
     int key = decode_int(record->key);
     skip_to(c, part, record->offset);
+    if (key < 0) {
+        return; /* The record is from key_deleter.c. */
+    }
     txn_history_read(c->actor.simulation->transactions, decode_int(record->value), part,
                      record->offset, key);
     c->parts[part].position++;
-    if (key >= 0 && key < TXN_SHARED_KEYS) {
+    if (key < TXN_SHARED_KEYS) {
         c->parts[part].latest[key] = record->offset;
     }
 }
@@ -129,6 +132,12 @@ static void read_batches(struct txn_consumer *c, int part,
                              "%s received a corrupt batch at offset %lld", c->actor.name,
                              (long long)batch.base_offset);
             return;
+        }
+        bool is_last = batch_next_offset(&batch) >= in->last_stable_offset && batch.size == size;
+        if (batch.records_count == 0 && batch.producer_id < 0 && !is_last) {
+            report_violation(&c->actor.simulation->status,
+                             "%s received the placeholder batch at offset %lld", c->actor.name,
+                             (long long)batch.base_offset);
         }
         while (record_iterator_next(&iterator, &record)) {
             if (!is_aborted(in, ended, &batch, &record) && !(batch.attributes & BATCH_CONTROL) &&

@@ -11,6 +11,7 @@ unit_test(test_log_compact SOURCES test_log_compact.c fixture.c file_format_chec
 unit_test(test_log_cleaner_schedule SOURCES test_log_cleaner_schedule.c keyed_log_fixture.c fixture.c
   USES log simenv env wire base)
 unit_test(test_log_compaction_rules SOURCES test_log_compaction_rules.c keyed_log_fixture.c fixture.c USES log simenv env wire base)
+unit_test(test_log_held_tombstones SOURCES test_log_held_tombstones.c keyed_log_fixture.c fixture.c USES log simenv env wire base)
 unit_test(test_log_epoch_checkpoint SOURCES test_log_epoch_checkpoint.c keyed_log_fixture.c fixture.c USES log simenv env wire base)
 unit_test(test_log_low_space SOURCES test_log_low_space.c fixture.c USES log simenv env wire base)
 unit_test(test_log_offset_gaps SOURCES test_log_offset_gaps.c keyed_log_fixture.c fixture.c USES log simenv env wire base)

@@ -428,6 +428,7 @@ struct buf *fixture_read(struct log_fixture *fx, int64_t offset, uint32_t max_by
                             .min_one_batch = true,
                             .want_bytes = rng_below(&fx->rng, 2) == 0,
                             .copy_max_bytes = (uint32_t)rng_below(&fx->rng, 3) * 600,
+                            .for_consumer = fx->reads_as_consumer,
                             .done = on_read,
                             .ctx = fx};
     fx->completed = false;

@@ -51,6 +51,7 @@ struct log_fixture {
     bool keyed;    /* Generate uint32 keys and occasional tombstones. */
     uint32_t keys; /* Number of distinct keys; 0 means FIXTURE_KEYS. */
     bool tombstones_may_expire;
+    bool reads_as_consumer;
     bool deleting; /* log_delete() has been called. */
     bool deleted;  /* log_delete() has completed. */
     bool crashed;

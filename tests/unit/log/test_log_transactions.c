@@ -39,7 +39,8 @@ static void scan_batch(struct txn_scan *f, const uint8_t *data, const struct bat
 {
     int64_t *open = &f->open[batch->producer_id - 1000];
     if ((batch->attributes & BATCH_CONTROL) == 0) {
-        bool begins = (batch->attributes & BATCH_TRANSACTIONAL) != 0 && *open < 0;
+        bool begins =
+            (batch->attributes & BATCH_TRANSACTIONAL) != 0 && batch->records_count > 0 && *open < 0;
         *open = begins ? batch->base_offset : *open;
         return;
     }

@@ -194,6 +194,83 @@ static void test_later_epoch_batches_are_ignored(void **state)
     fixture_free(f);
 }
 
+static void count_stray(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    (void)data;
+    *(int *)ctx += strstr(path, "-stray/") != NULL && strstr(path, ".log") != NULL && size > 0;
+}
+
+static int stray_segments(struct fixture *f)
+{
+    int count = 0;
+    sim_disk_walk(f->node, log_dir_path(f->dir), count_stray, &count);
+    return count;
+}
+
+/* Responds with one batch at `offset`, and returns the offset of the follower's next fetch. */
+static int64_t send_compacted(struct peer *peer, struct uuid id, int64_t offset, int64_t removed)
+{
+    struct fetch_response_partition partition;
+    struct buf *batch = fixture_batch(-1, -1, "a value");
+    batch_set_base_offset(batch->data, offset);
+    batch_set_leader_epoch(batch->data, 0);
+    wire_struct_defaults(&wire_struct_fetch_response_partition, &partition);
+    partition.records = (struct wire_records){.data = batch->data, .size = (int32_t)batch->size};
+    partition.high_watermark = offset + 1;
+    partition.clean_offset = partition.removed_offset = removed;
+    fixture_run(peer->w, 2000);
+    respond_with(peer, id, &partition);
+    buf_unref(batch);
+    fixture_run(peer->w, 2000);
+    const struct fetch_request *request = peer->fetch->request;
+    return request->topics.items->partitions.items->fetch_offset;
+}
+
+static void set_isr_to_pair(struct fixture *f, struct uuid id)
+{
+    struct record_list list = {0};
+    put_isr(&list, id, 0, pair, 2);
+    fixture_apply(f, &list);
+}
+
+/* A follower that has missed a compaction keeps its old files until the new copy is in sync. */
+static void test_outdated_log_is_copied_again(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new(5);
+    struct peer peer = {.w = f};
+    peer.links = (struct replica_transport){on_send, on_cancel, &peer};
+    struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
+    fixture_close(f);
+    f->links = &peer.links;
+    fixture_open(f);
+    set_leader(f, id, LEADER);
+    fixture_apply_all(f);
+    assert_int_equal(send_compacted(&peer, id, 0, 0), 1);
+    assert_int_equal(send_compacted(&peer, id, 1, 1), 2);
+    set_isr_to_pair(f, id);
+    assert_int_equal(send_compacted(&peer, id, 7, 10), 2);
+    assert_int_equal(stray_segments(f), 0);
+    set_leader(f, id, LEADER);
+    assert_int_equal(send_compacted(&peer, id, 7, 10), 0);
+    assert_int_equal(stray_segments(f), 1);
+    /* The first responses only make the follower create its directory and save the offset. */
+    while (send_compacted(&peer, id, 7, 10) == 0) {
+    }
+    set_leader(f, id, LEADER);
+    assert_int_equal(send_compacted(&peer, id, 8, 10), 9);
+    /* The leader has removed more than the copy was free of. Only the first directory is kept. */
+    assert_int_equal(send_compacted(&peer, id, 20, 15), 0);
+    assert_int_equal(stray_segments(f), 1);
+    while (send_compacted(&peer, id, 20, 15) == 0) {
+    }
+    assert_int_equal(stray_segments(f), 1);
+    set_isr_to_pair(f, id);
+    fixture_run(f, 2000);
+    assert_int_equal(stray_segments(f), 0);
+    fixture_free(f);
+}
+
 /* After an epoch bump with the same leader, the partition leaves and rejoins the fetch session. The
  * next request must not list it as forgotten, or replication would stop. */
 static void test_rejoined_partition_stays_in_session(void **state)
@@ -316,6 +393,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_become_leader_during_truncation),
         cmocka_unit_test(test_later_epoch_batches_are_ignored),
+        cmocka_unit_test(test_outdated_log_is_copied_again),
         cmocka_unit_test(test_rejoined_partition_stays_in_session),
         cmocka_unit_test(test_new_dir_is_reported_after_open),
     };

@@ -40,6 +40,7 @@ public class SettingsTable {
         intend("extra", "leader.recovery.timeout.ms");
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
+        intend("extra", "log.cleaner.replica.timeout.ms");
         // These settings are not dynamic in Barnabas, which binds its listeners only at startup.
         intend("mode", "listeners", "listener.security.protocol.map");
         // Barnabas cannot load Java classes, so it accepts only the built-in replica selectors.

@@ -1,0 +1,296 @@
+/* Holds expired tombstones and markers until every replica has removed what they cancel.
+ *
+ * Happy path: the replicas compact at about the same pace, so nothing is held. A tombstone is
+ * removed once it is below every clean offset. A committed transaction's records can be replaced by
+ * records far beyond its marker, so a marker waits until every replica has compacted as far as this
+ * log had when it found the transaction empty.
+ *
+ * Failure modes: after log.cleaner.replica.timeout.ms, a pass removes what was held when the wait
+ * began, and a new wait begins. The removed offset then tells the absent replica to copy the log
+ * again.
+ *
+ * Crash safety: the removed offset is saved before the segments that it describes. If the file is
+ * missing, invalid, or older than a compaction by Kafka, the log assumes the worst. */
+#include <string.h>
+
+#include "broker/log/cleaner/compact.h"
+#include "broker/log/log_internal.h"
+#include "common/base/assert.h"
+#include "common/base/crc32c.h"
+
+enum { FILE_VERSION = 0, FILE_BYTES = 54, FILE_LIMIT_BYTES = 4096 };
+
+static int64_t min_i64(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static int64_t max_i64(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+bool expired_set_contains(struct expired_set set, const struct batch *batch)
+{
+    return (batch->attributes & BATCH_DELETE_HORIZON) && batch->base_timestamp <= set.time_ms &&
+           batch_next_offset(batch) <= set.end_offset;
+}
+
+static void encode_record(const struct removal_record *record, struct bytes *content)
+{
+    struct wire_out out = {0};
+    wire_put_i16(&out, FILE_VERSION);
+    wire_put_i64(&out, record->removed_offset);
+    wire_put_i64(&out, record->mapped_offset);
+    wire_put_i64(&out, record->held.end_offset);
+    wire_put_i64(&out, record->held.time_ms);
+    wire_put_i64(&out, record->waiting.end_offset);
+    wire_put_i64(&out, record->waiting.time_ms);
+    wire_put_i32(&out, (int32_t)crc32c(out.bytes.data, out.bytes.size));
+    ASSERT(out.bytes.size == FILE_BYTES);
+    *content = out.bytes;
+}
+
+static bool decode_record(const struct bytes *content, struct removal_record *record)
+{
+    if (content->size != FILE_BYTES) {
+        return false;
+    }
+    struct wire_in in = wire_in_of(content->data, content->size);
+    int16_t version = wire_get_i16(&in);
+    record->removed_offset = wire_get_i64(&in);
+    record->mapped_offset = wire_get_i64(&in);
+    record->held.end_offset = wire_get_i64(&in);
+    record->held.time_ms = wire_get_i64(&in);
+    record->waiting.end_offset = wire_get_i64(&in);
+    record->waiting.time_ms = wire_get_i64(&in);
+    return version == FILE_VERSION &&
+           (uint32_t)wire_get_i32(&in) == crc32c(content->data, FILE_BYTES - sizeof(uint32_t));
+}
+
+enum err removal_read(struct env_fs *fs, const char *log_path, struct removal_record *record,
+                      struct err_text *text)
+{
+    struct bytes content = {0};
+    char *path = path_join(log_path, REMOVAL_FILE);
+    enum err e = env_fs_read_file(fs, path, FILE_LIMIT_BYTES, &content, text);
+    if (e == ERR_TOO_LARGE || (e == ERR_NONE && !decode_record(&content, record))) {
+        *record = (struct removal_record){.removed_offset = -1};
+        e = ERR_NONE;
+    }
+    bytes_free(&content);
+    mem_free(path);
+    return e;
+}
+
+struct save_task {
+    struct task task;
+    struct bytes content;
+};
+
+static void save_run(struct task *task, struct env_fs *fs)
+{
+    const struct save_task *t = CONTAINER_OF(task, struct save_task, task);
+    task->error = file_replace_in(fs, task->path, REMOVAL_FILE, &t->content, &task->text);
+}
+
+static void save_finished(struct task *task)
+{
+    struct log *log = task->log;
+    ASSERT(log->removal.running_saves > 0);
+    log->removal.running_saves--;
+    if (task->error == ERR_NONE) {
+        return;
+    }
+    log->removal.changed = true;
+    err_wrap(&task->text, "cannot save the compaction state of %s", log->name);
+    if (task->error == ERR_NO_SPACE) {
+        disk_space_mark_full(log->dir, &task->text);
+    } else {
+        log_fail(log, task->error, &task->text);
+    }
+}
+
+static void save_release(struct task *task)
+{
+    bytes_free(&CONTAINER_OF(task, struct save_task, task)->content);
+}
+
+/* If the save cannot start now, the next call makes up for it. */
+static void save_record(struct log *log)
+{
+    static const struct task_ops task_ops = {save_run, save_finished, save_release};
+    if (!log->removal.changed || log->state != LOG_OPEN || log->failed || log_is_paused(log) ||
+        !partition_ensure_created(log)) {
+        return;
+    }
+    struct save_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
+    encode_record(&log->removal.record, &task->content);
+    log->removal.changed = false;
+    log->removal.running_saves++;
+    task_submit(&task->task, cleaner_queue(log->dir));
+}
+
+static void update_record(struct log *log, const struct removal_record *record)
+{
+    log->removal.changed |= memcmp(record, &log->removal.record, sizeof *record) != 0;
+    log->removal.record = *record;
+    save_record(log);
+}
+
+bool removal_is_saved(const struct log *log)
+{
+    return !log->removal.changed && log->removal.running_saves == 0;
+}
+
+/* Returns the offset up to which this log's own compaction has come. */
+static int64_t compacted_offset(const struct log *log)
+{
+    int64_t offset = log->entry->first_dirty_offset;
+    return offset <= log->assigned ? offset : -1;
+}
+
+void removal_init(struct log *log, const struct removal_record *record)
+{
+    int64_t assumed = compacted_offset(log);
+    log->removal = (struct log_removal){.record = *record, .replicas = {INT64_MAX, INT64_MAX}};
+    if (record->removed_offset < 0) {
+        /* The offset may have come from another replica, so only the high watermark bounds it. */
+        assumed = max_i64(assumed, log->high_watermark);
+        log_report(log, LOGGER_WARN,
+                   "%s/" REMOVAL_FILE " is corrupt and will be rewritten; a replica that is behind "
+                   "offset %lld will copy the partition again",
+                   log->path, (long long)assumed);
+    }
+    if (record->removed_offset < 0 || assumed > record->mapped_offset) {
+        log->removal.record = (struct removal_record){
+            .removed_offset = max_i64(assumed, record->removed_offset), .mapped_offset = assumed};
+        log->removal.changed = record->removed_offset < 0;
+    }
+}
+
+int64_t log_clean_offset(const struct log *log)
+{
+    return max_i64(max_i64(compacted_offset(log), log->removal.copied_clean_offset),
+                   max_i64(log->start, 1));
+}
+
+int64_t log_removed_offset(const struct log *log)
+{
+    return log->removal.record.removed_offset;
+}
+
+/* A consumer may read a record from an in-sync replica that has not compacted it away, and then
+ * continue on this one. It gets delete.retention.ms to reach the tombstone. */
+static bool in_sync_replica_needs_held(const struct log *log)
+{
+    int64_t in_sync = log->removal.replicas.in_sync;
+    return in_sync > 0 && in_sync < log->removal.record.held.end_offset;
+}
+
+static bool consumers_need_held(const struct log *log)
+{
+    return in_sync_replica_needs_held(log) || env_now_ms(log->env) < log->removal.visible_until_ms;
+}
+
+void log_set_replica_clean_offsets(struct log *log, struct replica_clean_offsets offsets)
+{
+    if (in_sync_replica_needs_held(log)) {
+        log->removal.visible_until_ms =
+            env_deadline_ms(env_now_ms(log->env), log->config->delete_retention_ms);
+    }
+    log->removal.replicas = offsets;
+}
+
+struct replica_clean_offsets log_replica_clean_offsets(const struct log *log)
+{
+    return log->removal.replicas;
+}
+
+struct expired_set removal_hidden_set(const struct log *log)
+{
+    struct expired_set hidden = log->removal.record.held;
+    hidden.end_offset =
+        consumers_need_held(log) ? 0 : min_i64(hidden.end_offset, compacted_offset(log));
+    return hidden;
+}
+
+int64_t log_removal_wait_ms(const struct log *log)
+{
+    const struct removal_record *record = &log->removal.record;
+    bool waits = log->config->compacted &&
+                 max_i64(log->removal.replicas.all, log->start) < record->held.end_offset;
+    return waits ? max_i64(env_wall_ms(log->env) - record->waiting.time_ms, 0) : -1;
+}
+
+struct removal_rule removal_rule_for(const struct log *log, int64_t dirty_offset)
+{
+    const struct removal_record *record = &log->removal.record;
+    int64_t timeout_ms = log->dir->cleaner.config.replica_timeout_ms;
+    int64_t now_ms = env_wall_ms(log->env);
+    int64_t mapped = max_i64(record->mapped_offset, dirty_offset);
+    int64_t clean = consumers_need_held(log) ? 0 : log->removal.replicas.all;
+    struct removal_rule rule = {.timed_out = clean < record->waiting.end_offset &&
+                                             now_ms - record->waiting.time_ms >= timeout_ms};
+    clean = timeout_ms == 0 ? INT64_MAX : rule.timed_out ? record->waiting.end_offset : clean;
+    rule.ends_wait = clean >= record->waiting.end_offset;
+    rule.removed_offset = min_i64(clean, mapped);
+    rule.tombstones = (struct expired_set){min_i64(clean, dirty_offset), now_ms};
+    if (clean >= mapped) {
+        rule.markers = rule.tombstones;
+    } else if (rule.ends_wait) {
+        rule.markers = record->waiting;
+    }
+    return rule;
+}
+
+void removal_on_step(struct log *log, const struct compaction *c)
+{
+    struct removal_record record = log->removal.record;
+    if (c->phase == COMPACTION_MAP) {
+        return;
+    }
+    record.mapped_offset = max_i64(record.mapped_offset, c->map_end);
+    if (c->removed_batches > 0) {
+        record.removed_offset = max_i64(record.removed_offset, c->rule.removed_offset);
+    }
+    if (c->phase == COMPACTION_DONE && c->held_end == 0) {
+        record.held = record.waiting = (struct expired_set){0};
+    } else if (c->phase == COMPACTION_DONE) {
+        record.held = (struct expired_set){c->held_end, c->now_ms};
+        if (c->rule.ends_wait) {
+            record.waiting = (struct expired_set){record.mapped_offset, c->now_ms};
+        }
+    }
+    update_record(log, &record);
+}
+
+void removal_on_truncate(struct log *log, int64_t offset)
+{
+    struct removal_record record = log->removal.record;
+    log->removal.copied_clean_offset = min_i64(log->removal.copied_clean_offset, offset);
+    record.removed_offset = min_i64(record.removed_offset, offset);
+    record.held.end_offset = min_i64(record.held.end_offset, offset);
+    record.waiting.end_offset = min_i64(record.waiting.end_offset, offset);
+    record.mapped_offset = min_i64(record.mapped_offset, offset);
+    update_record(log, &record);
+}
+
+bool log_copy_from(struct log *log, int64_t clean_offset, int64_t removed_offset)
+{
+    int64_t *copied = &log->removal.copied_clean_offset;
+    *copied = log->assigned == log->start ? clean_offset
+                                          : min_i64(*copied, max_i64(clean_offset, log->assigned));
+    if (removed_offset <= log->assigned) {
+        return true;
+    }
+    struct removal_record record = log->removal.record;
+    record.removed_offset = max_i64(record.removed_offset, removed_offset);
+    update_record(log, &record);
+    return removal_is_saved(log);
+}
+
+void log_end_copy(struct log *log)
+{
+    removal_on_truncate(log, log->assigned);
+}

@@ -1,0 +1,41 @@
+/* Decides when compaction may remove an expired tombstone or transaction marker. Event-loop thread
+ * only. Kafka decides by the delete horizon alone, so a replica that was offline keeps the records
+ * that they cancel. The idea of waiting for all replicas is Redpanda's coordinated compaction.
+ *
+ * clean offset    The log has no record that a tombstone or abort marker below this offset cancels,
+ *                 and no record that a later record below this offset replaces.
+ * removed offset  The log may lack tombstones and markers, but only ones that are of no use to a
+ *                 log with this clean offset. They are all below it.
+ * held            An expired tombstone or marker is held while it is kept for another replica.
+ *                 Consumers do not see it (consumer_view.h).
+ *
+ * Both offsets are exclusive. broker/replica/compaction.c exchanges them between the replicas. */
+#ifndef BROKER_LOG_CLEANER_REMOVAL_H
+#define BROKER_LOG_CLEANER_REMOVAL_H
+
+#include "broker/log/log.h"
+
+/* The result is at least 1, because the record at offset 0 cancels nothing. */
+int64_t log_clean_offset(const struct log *log);
+int64_t log_removed_offset(const struct log *log); /* 0 if nothing was ever removed */
+
+/* The lowest clean offsets of a partition's replicas. 0 means unknown. */
+struct replica_clean_offsets {
+    int64_t all;     /* Compaction removes only what is of no use to a log with this offset. */
+    int64_t in_sync; /* Consumers see the held batches that an in-sync replica still needs. */
+};
+
+/* Until the first call, a log assumes that it is the only replica. */
+void log_set_replica_clean_offsets(struct log *log, struct replica_clean_offsets offsets);
+struct replica_clean_offsets log_replica_clean_offsets(const struct log *log);
+/* Returns for how many milliseconds the log has held batches, or -1 unless some replica has not
+ * compacted up to them. */
+int64_t log_removal_wait_ms(const struct log *log);
+
+/* Prepares the log for appending batches from a log with these offsets. Returns true once it may
+ * append them. Until then, a job saves the removed offset, and the caller must try again. */
+bool log_copy_from(struct log *log, int64_t clean_offset, int64_t removed_offset);
+/* Lowers the offsets to the log end offset. A log whose copy is incomplete has higher ones. */
+void log_end_copy(struct log *log);
+
+#endif

@@ -1,0 +1,232 @@
+/* Coordinates compaction between the replicas of a partition (broker/log/cleaner/removal.h).
+ *
+ * Happy path: each follower reports its clean offset in a private tag of Fetch. The leader returns
+ * the lowest one of all assigned replicas, and no replica removes a tombstone or marker beyond it.
+ * A new leader knows no clean offsets, so removal pauses until every replica has fetched from it.
+ *
+ * Failure modes:
+ * - A follower whose log ends below the leader's removed offset may keep records that the leader
+ *   can no longer cancel. It renames its directory and copies the partition again. The old
+ *   directory is deleted once the follower is in the ISR.
+ * - An Apache Kafka follower reports nothing. Its fetch offset takes the place of its clean offset,
+ *   because it has the tombstones and markers below that offset.
+ * - An Apache Kafka leader returns nothing, so its followers wait for their timeout. */
+#include "broker/replica/compaction.h"
+
+#include "broker/replica/replica_internal.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+/* In-sync replicas often compact a little later than the leader, which deserves no warning. */
+enum { WARN_AFTER_MS = 3600 * 1000, WARN_INTERVAL_MS = 10000 };
+
+/* A partition directory that is kept until the copy that replaces it is in sync. */
+struct outdated_copy {
+    struct log_dir *dir;
+    char *path;              /* NULL if there is none. */
+    const char *renaming_to; /* The path that the running rename will give the current log. */
+    int64_t removed_offset;  /* The removed offset that the old log ends below. */
+    bool is_incomplete;      /* The current log is itself an unfinished copy. */
+};
+
+static int64_t follower_clean_offset(const struct follower *follower)
+{
+    int64_t offset = follower->clean_offset > 0 ? follower->clean_offset : follower->end;
+    return offset > 1 ? offset : 1;
+}
+
+static void update_leader(struct replica *replica)
+{
+    int64_t own = replica->followers.count > 0 ? log_clean_offset(replica->log) : INT64_MAX;
+    struct replica_clean_offsets lowest = {own, own};
+    for (int32_t i = 0; i < replica->followers.count; i++) {
+        const struct follower *follower = &replica->followers.items[i];
+        int64_t offset = follower_clean_offset(follower);
+        if (offset < lowest.all) {
+            lowest.all = offset;
+        }
+        if (offset < lowest.in_sync && follower->end >= 0 && isr_has(replica, follower->id)) {
+            lowest.in_sync = offset;
+        }
+    }
+    log_set_replica_clean_offsets(replica->log, lowest);
+}
+
+int64_t compaction_reported_offset(const struct replica *replica)
+{
+    return replica->settings->log.compacted ? log_clean_offset(replica->log) : 0;
+}
+
+int64_t compaction_committed_offset(const struct replica *replica)
+{
+    int64_t removed = log_removed_offset(replica->log);
+    const struct outdated_copy *copy = replica->outdated_copy;
+    return copy != NULL && copy->removed_offset > removed ? copy->removed_offset : removed;
+}
+
+void compaction_forget_copy(struct replica *replica)
+{
+    if (replica->outdated_copy != NULL) {
+        mem_free(replica->outdated_copy->path);
+        mem_free(replica->outdated_copy);
+        replica->outdated_copy = NULL;
+    }
+}
+
+static void delete_outdated_copy(struct replica *replica)
+{
+    const struct outdated_copy *copy = replica->outdated_copy;
+    if (copy->path != NULL) {
+        replica_log_line(replica, LOGGER_INFO, "%s-%d: the new copy is in sync; deleting %s",
+                         replica->topic, replica->key.partition, copy->path);
+        log_dir_remove_stray(copy->dir, copy->path);
+    }
+    compaction_forget_copy(replica);
+}
+
+void compaction_advance(struct replica *replica)
+{
+    struct following *following = replica->following;
+    if (replica->leading && replica->settings->log.compacted) {
+        update_leader(replica);
+    }
+    if (following != NULL &&
+        following->last_sent.clean_offset != compaction_reported_offset(replica)) {
+        fetcher_mark_changed(replica);
+    }
+    if (replica->outdated_copy != NULL && replica->isr.count > 1 &&
+        isr_has(replica, replica->manager->config.broker_id) &&
+        replica->high_watermark >= replica->outdated_copy->removed_offset) {
+        delete_outdated_copy(replica);
+    }
+}
+
+bool compaction_is_waiting(const struct replica *replica)
+{
+    return replica->leading && log_removal_wait_ms(replica->log) >= 0;
+}
+
+void compaction_warn_if_waiting(struct replica *replica)
+{
+    struct replica_manager *manager = replica->manager;
+    const struct follower *slowest = NULL;
+    for (int32_t i = 0; i < replica->followers.count; i++) {
+        const struct follower *follower = &replica->followers.items[i];
+        if (slowest == NULL || follower_clean_offset(follower) < follower_clean_offset(slowest)) {
+            slowest = follower;
+        }
+    }
+    int64_t wait_ms = log_removal_wait_ms(replica->log);
+    if (slowest == NULL || wait_ms < (isr_has(replica, slowest->id) ? WARN_AFTER_MS : 0)) {
+        return;
+    }
+    bool warn = logger_limit_is_first(&manager->compaction_warning, env_now_ms(manager->env),
+                                      WARN_INTERVAL_MS);
+    replica_log_line(replica, warn ? LOGGER_WARN : LOGGER_INFO,
+                     "%s-%d: compaction has kept expired tombstones and transaction markers for "
+                     "%lld s, because broker %d has not compacted up to them. Start that broker or "
+                     "reassign the partition; they are removed anyway after "
+                     "log.cleaner.replica.timeout.ms",
+                     replica->topic, replica->key.partition, (long long)(wait_ms / 1000),
+                     slowest->id);
+}
+
+void compaction_on_fetch(struct replica *replica, struct follower *follower,
+                         const struct replica_fetch *fetch)
+{
+    bool changed = follower->clean_offset != fetch->clean_offset;
+    int64_t removed = log_removed_offset(replica->log);
+    /* A Barnabas follower acts on the removed offset itself. */
+    if (fetch->clean_offset == 0 && replica->settings->log.compacted &&
+        fetch->fetch_offset > log_start(replica->log) && fetch->fetch_offset < removed &&
+        !follower->is_below_removed) {
+        replica_log_line(replica, LOGGER_WARN,
+                         "%s-%d: broker %d resumes at offset %lld, but compaction has removed "
+                         "tombstones or transaction markers up to offset %lld. Its copy may keep "
+                         "deleted records; if it runs Apache Kafka, stop it and delete its copy",
+                         replica->topic, replica->key.partition, follower->id,
+                         (long long)fetch->fetch_offset, (long long)removed);
+    }
+    follower->is_below_removed = fetch->fetch_offset < removed;
+    follower->clean_offset = fetch->clean_offset;
+    if (changed) {
+        env_post(replica->manager->env, &replica->advance_post);
+    }
+}
+
+void compaction_describe(const struct log *log, struct fetch_response_partition *part)
+{
+    if (log_configuration(log)->compacted || log_removed_offset(log) > 0) {
+        struct replica_clean_offsets lowest = log_replica_clean_offsets(log);
+        part->clean_offset = log_clean_offset(log);
+        part->removed_offset = log_removed_offset(log);
+        part->lowest_clean_offset = lowest.all;
+        part->lowest_in_sync_clean_offset = lowest.in_sync;
+    }
+}
+
+/* Returns true if the leader may have removed a tombstone or marker that this log needs. */
+static bool is_outdated(const struct replica *replica, int64_t removed_offset)
+{
+    const struct log *log = replica->log;
+    int64_t end = log_assigned_end(log);
+    return end > log_start(log) && removed_offset > end && removed_offset > log_clean_offset(log) &&
+           removed_offset > replica->following->accepted_removed_offset;
+}
+
+void compaction_set_aside(struct replica *replica,
+                          void (*done)(void *ctx, enum err error, const struct err_text *text))
+{
+    replica->outdated_copy->renaming_to =
+        log_dir_set_aside(replica->dir, replica->topic, replica->key.partition, done, replica);
+}
+
+void compaction_on_set_aside(struct replica *replica)
+{
+    struct outdated_copy *copy = replica->outdated_copy;
+    const char *path = copy->renaming_to;
+    /* An interrupted copy is worth less than the directory that it was meant to replace. */
+    if (copy->is_incomplete || copy->path != NULL) {
+        log_dir_remove_stray(replica->dir, path);
+    } else {
+        copy->dir = replica->dir;
+        copy->path = mem_strdup(path);
+    }
+}
+
+static void copy_again(struct replica *replica, int64_t removed_offset)
+{
+    int64_t end = log_assigned_end(replica->log);
+    replica_log_line(replica, LOGGER_WARN,
+                     "%s-%d: the log ends at offset %lld, but broker %d has removed tombstones or "
+                     "transaction markers up to offset %lld; copying the partition again",
+                     replica->topic, replica->key.partition, (long long)end,
+                     replica->following->source, (long long)removed_offset);
+    if (replica->outdated_copy == NULL) {
+        replica->outdated_copy = mem_zalloc(sizeof *replica->outdated_copy);
+    }
+    replica->outdated_copy->removed_offset = removed_offset;
+    replica->outdated_copy->is_incomplete = end < log_removed_offset(replica->log);
+    replica_replace_log(replica);
+}
+
+enum compaction_verdict compaction_check_response(struct replica *replica,
+                                                  const struct fetch_response_partition *part)
+{
+    ASSERT(replica->following != NULL);
+    if (is_outdated(replica, part->removed_offset)) {
+        /* The leader soon removes this follower from the ISR, because it stops fetching. A
+         * recovering leader stays in the ISR, and serves no client until it has its copy. */
+        if (replica->move != NULL ||
+            (replica->recovery == NULL && isr_has(replica, replica->manager->config.broker_id))) {
+            return COMPACTION_OUTDATED;
+        }
+        copy_again(replica, part->removed_offset);
+        return COMPACTION_COPYING_AGAIN;
+    }
+    log_set_replica_clean_offsets(
+        replica->log, (struct replica_clean_offsets){part->lowest_clean_offset,
+                                                     part->lowest_in_sync_clean_offset});
+    replica->following->accepted_removed_offset = part->removed_offset;
+    return COMPACTION_UP_TO_DATE;
+}

@@ -1,0 +1,47 @@
+/* The exchange of compaction progress between the replicas of a partition (see compaction.c). */
+#ifndef BROKER_REPLICA_COMPACTION_H
+#define BROKER_REPLICA_COMPACTION_H
+
+#include "broker/log/cleaner/removal.h"
+#include "broker/replica/replica.h"
+#include "common/wire/messages.h"
+
+struct follower;
+
+/* Fills in the private tags of a Fetch response for another replica. Call it before the read, and
+ * take the removed offset again afterwards if the tags were set: a compaction may run meanwhile. */
+void compaction_describe(const struct log *log, struct fetch_response_partition *part);
+
+/* The rest is private to the replica module. */
+
+/* Returns an offset that is known to be committed. An unfinished copy ends below it. */
+int64_t compaction_committed_offset(const struct replica *replica);
+/* Called whenever an offset or the ISR may have changed. */
+void compaction_advance(struct replica *replica);
+/* Returns true if this leader holds tombstones or markers that a follower has not compacted. */
+bool compaction_is_waiting(const struct replica *replica);
+void compaction_warn_if_waiting(struct replica *replica);
+void compaction_on_fetch(struct replica *replica, struct follower *follower,
+                         const struct replica_fetch *fetch);
+/* Returns the clean offset for a follower's Fetch request, or 0 if the topic is not compacted. */
+int64_t compaction_reported_offset(const struct replica *replica);
+
+enum compaction_verdict {
+    COMPACTION_UP_TO_DATE,
+    COMPACTION_OUTDATED,     /* The log must not grow, and cannot be replaced yet. */
+    COMPACTION_COPYING_AGAIN /* The replica has stopped following, and its log is closing. */
+};
+
+/* Applies the private tags of a successful Fetch response, before its records are appended. */
+enum compaction_verdict compaction_check_response(struct replica *replica,
+                                                  const struct fetch_response_partition *part);
+
+/* Renames the directory of a closed log that has missed a compaction. `done` must call
+ * compaction_on_set_aside if the rename has succeeded. */
+void compaction_set_aside(struct replica *replica,
+                          void (*done)(void *ctx, enum err error, const struct err_text *text));
+void compaction_on_set_aside(struct replica *replica);
+/* Frees the replica's record of its old directory, and leaves that directory on disk. */
+void compaction_forget_copy(struct replica *replica);
+
+#endif

@@ -1,0 +1,192 @@
+/* Checks the files of compacted replicas: a replica that holds a deleted record must hold its
+ * tombstone, and one that holds a transaction's records must hold its marker, once its high
+ * watermark has passed them. Such a violation is permanent, so occasional scans find it. */
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/log/cleaner/removal.h"
+#include "common/base/mem.h"
+#include "common/wire/batch.h"
+#include "tests/sim/checkers/replica_state_internal.h"
+
+enum { SCAN_INTERVAL_US = 300000, BATCH_MAX_BYTES = 1 << 20 };
+
+/* A sparse array that reads as 0 where nothing was stored. */
+struct table {
+    int64_t *items;
+    size_t count;
+    size_t capacity;
+};
+
+struct compaction_history {
+    struct table markers;                /* By offset: the producer ID plus 1. */
+    struct table tombstones;             /* By the number of a deleted key: the offset. */
+    int64_t highest_offset[SERVERS_MAX]; /* The most that each server could have reported. */
+    int64_t next_scan_us[SERVERS_MAX];
+};
+
+struct scan {
+    struct compaction_history *history;
+    int64_t high_watermark;
+    bool has_deleted_keys;
+    bool unusable;           /* Segments are being swapped. */
+    struct table present;    /* By offset: 1 for a tombstone or marker. */
+    struct table txn_data;   /* By offset: the producer ID plus 1. */
+    struct table key_values; /* By the number of a deleted key: the offset of its value plus 1. */
+};
+
+static int64_t table_get(const struct table *table, int64_t index)
+{
+    return (size_t)index < table->count ? table->items[index] : 0;
+}
+
+static void table_set(struct table *table, int64_t index, int64_t value)
+{
+    while (table->count <= (size_t)index) {
+        *MEM_PUSH(table->items, table->count, table->capacity) = 0;
+    }
+    table->items[index] = value;
+}
+
+void compaction_history_free(struct compaction_history *history)
+{
+    if (history != NULL) {
+        mem_free(history->markers.items);
+        mem_free(history->tombstones.items);
+        mem_free(history);
+    }
+}
+
+static void scan_deleted_keys(struct scan *scan, const uint8_t *data, const struct batch *batch)
+{
+    struct record_iterator walk;
+    struct record record;
+    if (record_iterator_init(&walk, data, batch->size, BATCH_MAX_BYTES, NULL) != ERR_NONE) {
+        return;
+    }
+    while (record_iterator_next(&walk, &record)) {
+        int key = 0;
+        memcpy(&key, record.key.data, sizeof key);
+        if (record.value.size >= 0) {
+            table_set(&scan->key_values, -key, record.offset + 1);
+        } else {
+            table_set(&scan->history->tombstones, -key, record.offset);
+            table_set(&scan->present, record.offset, 1);
+        }
+    }
+    record_iterator_free(&walk);
+}
+
+static void scan_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    struct scan *scan = ctx;
+    const char *suffix = strrchr(path, '.');
+    struct batch batch;
+    scan->unusable = scan->unusable || (suffix != NULL && strcmp(suffix, ".swap") == 0);
+    for (size_t at = 0; suffix != NULL && strcmp(suffix, ".log") == 0 && at < size &&
+                        batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE &&
+                        batch_next_offset(&batch) <= scan->high_watermark;
+         at += batch.size) {
+        if (batch.records_count == 0) {
+            continue;
+        }
+        if (batch.attributes & BATCH_CONTROL) {
+            table_set(&scan->history->markers, batch.base_offset, batch.producer_id + 1);
+            table_set(&scan->present, batch.base_offset, 1);
+        } else if (batch.attributes & BATCH_TRANSACTIONAL) {
+            table_set(&scan->txn_data, batch.base_offset, batch.producer_id + 1);
+        } else if (scan->has_deleted_keys) {
+            scan_deleted_keys(scan, data + at, &batch);
+        }
+    }
+}
+
+static void require(const struct scan *scan, const struct tracked_log *tracked,
+                    const struct server *server, int64_t record, int64_t offset, const char *what)
+{
+    if (offset < scan->high_watermark && !table_get(&scan->present, offset)) {
+        report_violation(&server->simulation->status,
+                         "server %d has the record at offset %lld of %s, but not its %s at offset "
+                         "%lld",
+                         server->id, (long long)record, tracked->name, what, (long long)offset);
+    }
+}
+
+static void check_scan(const struct scan *scan, const struct tracked_log *tracked,
+                       const struct server *server)
+{
+    const struct compaction_history *history = scan->history;
+    for (int64_t key = 0; (size_t)key < scan->key_values.count; key++) {
+        if (table_get(&scan->key_values, key) > 0 && table_get(&history->tombstones, key) > 0) {
+            require(scan, tracked, server, table_get(&scan->key_values, key) - 1,
+                    table_get(&history->tombstones, key), "tombstone");
+        }
+    }
+    for (int64_t offset = 0; (size_t)offset < scan->txn_data.count; offset++) {
+        int64_t producer = table_get(&scan->txn_data, offset);
+        for (int64_t next = offset; producer > 0 && (size_t)next < history->markers.count; next++) {
+            if (table_get(&history->markers, next) == producer) {
+                require(scan, tracked, server, offset, next, "transaction marker");
+                break;
+            }
+        }
+    }
+}
+
+/* Without a timeout or a reassignment, nothing may be removed beyond the end of any replica. */
+static void check_removed_offset(const struct tracked_log *tracked, const struct server *server,
+                                 const struct replica *replica)
+{
+    struct simulation *run = server->simulation;
+    int64_t removed = log_removed_offset(replica_log(replica));
+    const struct image_partition *partition =
+        image_partition_of(server->broker->image, replica_topic_id(replica), tracked->partition);
+    if (run->reassigns || run->config.compaction_timeout_ms >= 0 || partition == NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        int32_t id = partition->replicas.ids[i];
+        int64_t reached = tracked->compaction->highest_offset[id - 1];
+        if (removed > reached && removed > 1) {
+            report_violation(&run->status,
+                             "server %d has removed tombstones or markers of %s up to offset %lld, "
+                             "but server %d has only reached offset %lld",
+                             server->id, tracked->name, (long long)removed, id, (long long)reached);
+        }
+    }
+}
+
+void compaction_note_replica(struct tracked_log *tracked, const struct server *server,
+                             const struct log *log)
+{
+    if (tracked->compaction == NULL) {
+        tracked->compaction = mem_zalloc(sizeof *tracked->compaction);
+    }
+    int64_t *highest = &tracked->compaction->highest_offset[server->id - 1];
+    *highest = log_end(log) > *highest ? log_end(log) : *highest;
+    *highest = log_clean_offset(log) > *highest ? log_clean_offset(log) : *highest;
+}
+
+void compaction_check_replica(struct tracked_log *tracked, const struct server *server,
+                              const struct replica *replica)
+{
+    int64_t now_us = sim_now_us(server->simulation->sim);
+    struct compaction_history *history = tracked->compaction;
+    if (now_us < history->next_scan_us[server->id - 1]) {
+        return;
+    }
+    history->next_scan_us[server->id - 1] = now_us + SCAN_INTERVAL_US;
+    char path[256];
+    struct scan scan = {.history = history,
+                        .high_watermark = replica_high_watermark(replica),
+                        .has_deleted_keys = strcmp(tracked->topic, TXN_TABLE_TOPIC) == 0};
+    snprintf(path, sizeof path, "%s/%s", server_replica_dir(server, replica), tracked->name);
+    sim_disk_walk(server->node, path, scan_file, &scan);
+    if (!scan.unusable) {
+        check_scan(&scan, tracked, server);
+    }
+    mem_free(scan.present.items);
+    mem_free(scan.txn_data.items);
+    mem_free(scan.key_values.items);
+    check_removed_offset(tracked, server, replica);
+}
