@@ -15,8 +15,8 @@ from record_batch_builder import batch_of
 CLUSTER = ApacheCluster if JARS else Cluster
 PRODUCE, CONSUMER_GROUP_HEARTBEAT = 0, 68
 # Without partition verification (KIP-890), a batch outside any transaction starts a hanging one.
-SETTINGS = ['transaction.partition.verification.enable=false', 'offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=3',
-            'offsets.topic.replication.factor=1', 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1']
+SETTINGS = ['transaction.partition.verification.enable=false', 'offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=3']
+ONE_REPLICA = ['offsets.topic.replication.factor=1', 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1']
 AUTHORIZER = ['authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'allow.everyone.if.no.acl.found=true']
 
 
@@ -150,7 +150,7 @@ class Transactions(IncidentTest):
         self.expect_on_screen([':group modern', 'Enter'], 'rebalance waits for tests@127.0.0.1 .*member silent', r'tests \(awaited\)')
 
     def test_transaction_hidden_by_an_acl_is_not_hanging(self):
-        self.start(CLUSTER(1, *SETTINGS, *AUTHORIZER))
+        self.start(CLUSTER(1, *SETTINGS, *ONE_REPLICA, *AUTHORIZER))
         self.change('topic', 'create', 'open', '1', '1')
         self.begin(self.producer('payments-1'), 'open')
         self.write_stray_batch('open', 900000, 0)
