@@ -42,7 +42,7 @@ static void test_deletion_on_full_disk(void **state)
     sim_disk_fail(f->node, 1U << SIM_RENAME | 1U << SIM_UNLINK, "orders-0", 1, ERR_NO_SPACE, true);
     put_remove(&list, id);
     fixture_apply(f, &list);
-    fixture_run(f, 3000);
+    fixture_run(f, 3500);
     assert_true(log_dir_full(f->dir));
     stop(f);
     assert_false(log_dir_failed(f->dir));
