@@ -75,6 +75,8 @@ extern const size_t wire_key_count;
 
 /* Returns the in-memory size of the field's value, or of one element if the field is an array. */
 size_t wire_element_size(const struct wire_field *field);
+/* Returns true if the field's value at `at` is its default, which a tagged field omits. */
+bool wire_field_is_default(const struct wire_field *f, const uint8_t *at);
 
 static inline bool wire_field_exists(const struct wire_field *f, int16_t version)
 {

@@ -175,7 +175,7 @@ static bool number_is_default(const struct wire_field *f, const void *at)
     }
 }
 
-static bool is_default(const struct wire_field *f, const uint8_t *at)
+bool wire_field_is_default(const struct wire_field *f, const uint8_t *at)
 {
     bool null = f->flags & WIRE_DEFAULT_NULL;
     if (f->flags & WIRE_ARRAY) {
@@ -204,7 +204,7 @@ static bool is_default(const struct wire_field *f, const uint8_t *at)
 static bool struct_is_default(const struct wire_struct *type, const uint8_t *at)
 {
     for (int i = 0; i < type->count; i++) {
-        if (!is_default(&type->fields[i], at + type->fields[i].offset)) {
+        if (!wire_field_is_default(&type->fields[i], at + type->fields[i].offset)) {
             return false;
         }
     }
@@ -232,14 +232,14 @@ static void put_tags(struct encoder *e, const struct wire_struct *type, const ui
     uint64_t count = 0;
     for (int i = 0; i < type->count; i++) {
         const struct wire_field *f = &type->fields[i];
-        count += wire_field_is_tagged(f, e->version) && !is_default(f, from + f->offset);
+        count += wire_field_is_tagged(f, e->version) && !wire_field_is_default(f, from + f->offset);
     }
     wire_put_uvarint(e->out, count);
     for (int16_t tag = -1; count > 0;) {
         const struct wire_field *f = next_tagged_field(type, e->version, tag);
         ASSERT(f != NULL);
         tag = f->tag;
-        if (is_default(f, from + f->offset)) {
+        if (wire_field_is_default(f, from + f->offset)) {
             continue;
         }
         struct wire_out inner = {0};
@@ -262,7 +262,7 @@ static void put_struct(struct encoder *e, const struct wire_struct *type, const 
     for (int i = 0; i < type->count; i++) {
         const struct wire_field *f = &type->fields[i];
         if (!wire_field_exists(f, e->version)) {
-            if (!(f->flags & WIRE_IGNORABLE) && !is_default(f, base + f->offset)) {
+            if (!(f->flags & WIRE_IGNORABLE) && !wire_field_is_default(f, base + f->offset)) {
                 fail_unsupported(e);
             }
         } else if (!wire_field_is_tagged(f, e->version)) {
