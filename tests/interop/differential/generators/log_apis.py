@@ -37,7 +37,7 @@ def logs(s):
     for suffix, partitions in ('a', 2), ('b', 1):
         create_topic(s, suffix, partitions, {name: s.choice(values) for name, values in options.items() if s.chance(0.3)})
     s.run_step('InitProducerId', s.pick_version('InitProducerId'))
-    if s.is_sweep or s.chance(0.2):
+    if s.is_sweep:
         pipeline_requests(s)
     return s.state
 
