@@ -14,6 +14,7 @@
 #include "broker/config/config_loader.h"
 #include "broker/configuration.h"
 #include "common/base/hash.h"
+#include "common/base/mem.h"
 
 struct program {
     struct os *os;
@@ -184,6 +185,35 @@ static int with_settings(struct os *os, struct logger *logger, const struct opti
     return code;
 }
 
+static enum inspect_status dump_files(struct env_fs *fs, const struct options *options)
+{
+    enum inspect_status status = INSPECT_INTACT;
+    char *list = mem_strdup(options->dump_files != NULL ? options->dump_files : "");
+    for (char *rest = list; options->dump_files != NULL && rest != NULL;) {
+        status = inspect_worst(status, inspect_dump_file(fs, strsep(&rest, ","), &options->dump));
+    }
+    mem_free(list);
+    for (int i = 0; i < options->path_count; i++) {
+        status = inspect_worst(status, inspect_dump_file(fs, options->paths[i], &options->dump));
+    }
+    return status;
+}
+
+static int inspect(struct os *os, const struct options *options)
+{
+    signal(SIGPIPE, SIG_DFL); /* The output is often piped to head or less. */
+    os_block_sighup(false);
+    enum inspect_status status =
+        options->dump_log
+            ? dump_files(os_fs(os), options)
+            : inspect_verify_dirs(os_env(os), os_fs(os), options->paths, options->path_count);
+    if (fflush(stdout) != 0 || ferror(stdout)) {
+        fputs("barnabasd: cannot write all of the output\n", stderr);
+        return INSPECT_FAILED;
+    }
+    return (int)status;
+}
+
 /* Replaces each @FILE argument of --add-scram with the file's contents. */
 static enum err read_scram_files(struct options *options, struct err_text *text)
 {
@@ -226,7 +256,8 @@ int main(int argc, char **argv)
         return report_error(BROKER_EXIT_FAILED, text.text);
     }
     hash_set_key(env_random(os_env(os)), env_random(os_env(os)));
-    int code = with_settings(os, &logger, &options);
+    bool inspects = (options.dump_log || options.verify) && !options.help;
+    int code = inspects ? inspect(os, &options) : with_settings(os, &logger, &options);
     os_free(os);
     signal(SIGHUP, SIG_IGN); /* The log may take seconds to drain. */
     log_output_close();

@@ -2,6 +2,7 @@
 
 #include <getopt.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/manpage_generator.h"
@@ -13,6 +14,9 @@ enum option_id {
     OPT_NO_INITIAL_CONTROLLERS,
     OPT_ADD_SCRAM,
     OPT_SET,
+    OPT_FILES,
+    OPT_DECODER,
+    OPT_MAX_BYTES,
     OPT_HELP
 };
 
@@ -24,6 +28,8 @@ static const struct option_row {
     enum option_id id;
     size_t field_offset;
     const char *help;
+    bool for_dump;             /* The option belongs to dump-log. */
+    enum dump_decoder decoder; /* for OPT_DECODER */
 } rows[] = {
     {"format", NULL, STORE(format),
      .help = "format empty log directories and exit (a normal start also formats them)"},
@@ -31,6 +37,33 @@ static const struct option_row {
      .help = "after the permanent loss of most controllers, show a plan that makes this stopped "
              "controller "
              "the only voter"},
+    {"dump-log", "FILE...", STORE(dump_log),
+     .help = "print .log, .index, .timeindex, .txnindex, .snapshot and metadata .checkpoint files, "
+             "as kafka-dump-log does"},
+    {"verify", "DIR...", STORE(verify),
+     .help = "check every file in the log directories of a stopped node, without changing any"},
+    {"--files", "FILE,...", OPT_FILES, .for_dump = true,
+     .help = "when dumping, name the files as kafka-dump-log requires"},
+    {"--deep-iteration", NULL, STORE(dump.deep_iteration), .for_dump = true,
+     .help = "when dumping, print a line for each record"},
+    {"--print-data-log", NULL, STORE(dump.print_data_log), .for_dump = true,
+     .help = "when dumping, also print keys and values as text"},
+    {"--cluster-metadata-decoder", NULL, OPT_DECODER, .for_dump = true,
+     .decoder = DUMP_CLUSTER_METADATA,
+     .help = "when dumping, decode metadata records, with secrets hidden"},
+    {"--offsets-decoder", NULL, OPT_DECODER, .for_dump = true, .decoder = DUMP_OFFSETS,
+     .help = "when dumping, decode the records of __consumer_offsets"},
+    {"--transaction-log-decoder", NULL, OPT_DECODER, .for_dump = true,
+     .decoder = DUMP_TRANSACTION_LOG,
+     .help = "when dumping, decode the records of __transaction_state"},
+    {"--skip-record-metadata", NULL, STORE(dump.skip_record_metadata), .for_dump = true,
+     .help = "when dumping, print only the key and value of each record"},
+    {"--max-bytes", "SIZE", OPT_MAX_BYTES, .for_dump = true,
+     .help = "when dumping, print only the batches within the first SIZE bytes"},
+    {"--verify-index-only", NULL, STORE(dump.verify_index_only), .for_dump = true,
+     .help = "when dumping, compare indexes with their segments, but print no entries"},
+    {"--index-sanity-check", NULL, STORE(dump.index_sanity_check), .for_dump = true,
+     .help = "when dumping, check only the structure of indexes"},
     {"--lost", "IDS", STORE(recovery.lost),
      .help = "when recovering, the nodes whose disks are gone, such as 2,3"},
     {"--survivors", "DIR", STORE(recovery.survivors),
@@ -81,7 +114,7 @@ static const struct option_row {
 };
 
 /* The first COMMANDS rows are commands, and the others are options. */
-enum { COMMANDS = 2, ROWS = sizeof rows / sizeof rows[0] };
+enum { COMMANDS = 4, ROWS = sizeof rows / sizeof rows[0] };
 
 static enum err choose_voters(struct options *out, enum broker_format_voters voters,
                               struct err_text *text)
@@ -95,13 +128,35 @@ static enum err choose_voters(struct options *out, enum broker_format_voters vot
     return ERR_NONE;
 }
 
+static enum err choose_decoder(struct options *out, enum dump_decoder decoder,
+                               struct err_text *text)
+{
+    if (out->dump.decoder != DUMP_TEXT && out->dump.decoder != decoder) {
+        err_set(text, "only one decoder can be used: dump each topic's files separately");
+        return ERR_INVALID;
+    }
+    out->dump.decoder = decoder;
+    return ERR_NONE;
+}
+
+static enum err parse_max_bytes(struct options *out, const char *value, struct err_text *text)
+{
+    char *end = NULL;
+    out->dump.max_bytes = strtoll(value, &end, 10);
+    if (end == value || *end != '\0' || out->dump.max_bytes < 0) {
+        err_set(text, "--max-bytes %.80s: expected a number of bytes", value);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
 static enum err apply(const struct option_row *row, const char *value, struct options *out,
                       struct err_text *text)
 {
     void *field = (char *)out + row->field_offset;
     switch (row->id) {
     case OPT_STORE:
-        if (row->argument != NULL) {
+        if (row->argument != NULL && row >= rows + COMMANDS) {
             *(const char **)field = value;
         } else {
             *(bool *)field = true;
@@ -132,6 +187,17 @@ static enum err apply(const struct option_row *row, const char *value, struct op
         }
         out->sets[out->set_count++] = value;
         break;
+    case OPT_FILES:
+        if (out->dump_files != NULL) {
+            err_set(text, "--files can be given only once: separate the files with commas");
+            return ERR_INVALID;
+        }
+        out->dump_files = value;
+        break;
+    case OPT_DECODER:
+        return choose_decoder(out, row->decoder, text);
+    case OPT_MAX_BYTES:
+        return parse_max_bytes(out, value, text);
     case OPT_HELP:
         out->help = true;
         out->help_settings = value != NULL && strcmp(value, "settings") == 0;
@@ -163,6 +229,32 @@ static enum err check_recovery(const struct options *options, struct err_text *t
     return ERR_INVALID;
 }
 
+/* dump-log and verify read no settings, so they share no option with the other commands. */
+static enum err check_inspection(const struct options *options, const bool used[ROWS],
+                                 struct err_text *text)
+{
+    const char *command = options->dump_log ? "dump-log" : options->verify ? "verify" : NULL;
+    if (options->help) {
+        return ERR_NONE;
+    }
+    for (int i = 0; i < ROWS; i++) {
+        if (used[i] && rows[i].for_dump && !options->dump_log) {
+            err_set(text, "%s requires the dump-log command", rows[i].name);
+            return ERR_INVALID;
+        }
+        if (used[i] && !rows[i].for_dump && command != NULL && strcmp(rows[i].name, command) != 0) {
+            err_set(text, "%s cannot be used with the %s command", rows[i].name, command);
+            return ERR_INVALID;
+        }
+    }
+    if (command != NULL && options->path_count == 0 && options->dump_files == NULL) {
+        err_set(text, "%s requires at least one %s", command,
+                options->dump_log ? "file" : "log directory");
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text)
 {
     /* getopt_long returns POSITIONAL for a non-option, and FIRST_ROW + i for rows[i]. */
@@ -175,10 +267,15 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
         long_options[i - COMMANDS] =
             (struct option){rows[i].name + 2, has_arg, NULL, FIRST_ROW + i};
     }
-    *out = (struct options){0};
+    bool used[ROWS] = {false};
+    *out = (struct options){.dump.max_bytes = INT64_MAX, .paths = argv + 1};
     for (optind = 1; optind < argc;) {
-        const char *argument = argv[optind];
+        char *argument = argv[optind];
         int code = getopt_long(argc, argv, "-:", long_options, NULL);
+        if (code == POSITIONAL && (out->dump_log || out->verify)) {
+            out->paths[out->path_count++] = argument; /* This overwrites a parsed argument. */
+            continue;
+        }
         for (int i = 0; code == POSITIONAL && i < COMMANDS; i++) {
             code = strcmp(argument, rows[i].name) == 0 ? FIRST_ROW + i : code;
         }
@@ -194,6 +291,7 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
                     strchr(argument, '=') != NULL ? "=..." : "");
             return ERR_INVALID;
         }
+        used[code - FIRST_ROW] = true;
         if (apply(&rows[code - FIRST_ROW], optarg, out, text) != ERR_NONE) {
             return ERR_INVALID;
         }
@@ -207,22 +305,28 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
                       "the format command");
         return ERR_INVALID;
     }
-    return check_recovery(out, text);
+    return check_inspection(out, used, text) != ERR_NONE ? ERR_INVALID : check_recovery(out, text);
 }
 
 static const struct exit_row {
     const char *code;
     const char *meaning;
 } exits[] = {
-    {"0", "clean shutdown"},
+    {"0", "clean shutdown; verify and dump-log found no problem"},
     {"1", "fatal error while running"},
     {"2", "invalid arguments or settings"},
     {"3", "cannot start: a port or directory is unavailable, the data belongs to another cluster "
           "or node, or the metadata is unsupported"},
+    {"4", "verify found only an incomplete write, which the next start removes"},
+    {"5", "verify or dump-log found a wrong index or other file that the node rebuilds"},
+    {"6", "verify or dump-log found damaged records, or damage to a file that cannot be rebuilt"},
+    {"7", "verify or dump-log could not read everything, or the directory is in use"},
 };
 
 static const char summary[] = "a message broker that speaks the Apache Kafka protocol";
-static const char usage[] = "barnabasd [format|recover-quorum] [--config FILE] [OPTION]...";
+static const char *const usages[] = {
+    "barnabasd [format|recover-quorum] [--config FILE] [OPTION]...",
+    "barnabasd dump-log [OPTION]... FILE...", "barnabasd verify DIR..."};
 
 static void option_text(const struct option_row *row, char out[60])
 {
@@ -247,7 +351,11 @@ static void print_entry(const char *term, int width, const char *text)
 void options_help(void)
 {
     char left[60];
-    printf("barnabasd: %s\n\nusage: %s\n\n", summary, usage);
+    printf("barnabasd: %s\n\n", summary);
+    for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
+        printf("%-6s %s\n", i == 0 ? "usage:" : "", usages[i]);
+    }
+    printf("\n");
     for (int i = 0; i < ROWS; i++) {
         option_text(&rows[i], left);
         print_entry(left, 27, rows[i].help);
@@ -263,7 +371,9 @@ void options_man(struct bytes *to)
     char left[60];
     man_begin(to, "barnabasd", 8, BARNABAS_VERSION, summary);
     man_heading(to, "SYNOPSIS");
-    man_command(to, usage);
+    for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
+        man_command(to, usages[i]);
+    }
     man_heading(to, "DESCRIPTION");
     man_text(to, "barnabasd stores topics as partitioned, replicated logs, on a single node or in "
                  "a cluster. It uses the Kafka protocol for clients, replication and the metadata "

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "broker/inspect/inspect.h"
 #include "broker/server/broker.h"
 #include "broker/server/quorum_recovery.h"
 #include "common/base/buf.h"
@@ -12,6 +13,12 @@
 enum { OPTIONS_SETS_MAX = 64, OPTIONS_SCRAM_MAX = 64 };
 
 struct options {
+    bool dump_log;
+    struct dump_log_options dump;
+    const char *dump_files; /* The argument of --files, or NULL. */
+    bool verify;
+    char **paths; /* The files of dump-log, or the directories of verify. */
+    int path_count;
     bool recover_quorum;
     struct quorum_recovery_options recovery;
     bool format;
@@ -33,8 +40,8 @@ struct options {
     bool verbose;
 };
 
-/* Parses the command line. Strings in `out` point into argv. On error, returns ERR_INVALID and
- * describes the offending argument in `text`. */
+/* Parses the command line. Strings in `out` point into argv, whose order may change. On error,
+ * returns ERR_INVALID and describes the offending argument in `text`. */
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text);
 void options_help(void);
 /* Appends the barnabasd(8) manual page, except for the list of settings, to `to`. */

@@ -205,8 +205,8 @@ enum err env_fs_sync_all(struct env_fs *fs, struct env_file *file, struct err_te
 enum err env_fs_list(struct env_fs *fs, const char *path,
                      void (*each)(void *ctx, const char *name, bool is_dir), void *ctx,
                      struct err_text *text);
-/* Exclusive advisory lock on a file open for writing, held until its last reference is dropped;
- * ERR_IN_USE when another process holds it. */
+/* Advisory lock, held until the file's last reference is dropped; ERR_IN_USE when another process
+ * holds it. Handles that are not open for writing may share it. */
 enum err env_fs_lock(struct env_fs *fs, struct env_file *file, struct err_text *text);
 /* Gets the available and total bytes of the file system that contains `path`. */
 enum err env_fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,

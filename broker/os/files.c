@@ -456,7 +456,8 @@ static enum err fs_lock(struct env_fs *fs, struct env_file *file, struct err_tex
 {
     (void)fs;
     const struct os_file *f = os_file(file);
-    struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    bool is_read_only = (fcntl(f->fd, F_GETFL) & O_ACCMODE) == O_RDONLY;
+    struct flock whole = {.l_type = is_read_only ? F_RDLCK : F_WRLCK, .l_whence = SEEK_SET};
     if (fcntl(f->fd, F_OFD_SETLK, &whole) == 0) {
         return ERR_NONE;
     }

@@ -7,7 +7,7 @@ _barnabasd() {
     elif [ "$previous" = = ] || "$program" --help | grep -qE -- "^  ${previous//[^a-z-]/} [A-Z]"; then
         return # Bash completes an option's value as a file name.
     else
-        candidates="format recover-quorum $("$program" --help | sed -nE 's/^  (--[a-z-]+).*/\1/p')"
+        candidates="format recover-quorum dump-log verify $("$program" --help | sed -nE 's/^  (--[a-z-]+).*/\1/p')"
     fi
     mapfile -t COMPREPLY < <(compgen -W "$candidates" -- "$current")
 }

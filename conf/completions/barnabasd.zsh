@@ -6,5 +6,5 @@ if [[ $previous == --set ]]; then
 elif compset -P '*=' || $program --help | grep -qE -- "^  ${previous//[^a-z-]/} [A-Z]"; then
     _files
 else
-    compadd -- format recover-quorum $($program --help | sed -nE 's/^  (--[a-z-]+).*/\1/p')
+    compadd -- format recover-quorum dump-log verify $($program --help | sed -nE 's/^  (--[a-z-]+).*/\1/p')
 fi

@@ -126,7 +126,7 @@ HAVE_JAVA=
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas barnabas-joins-kafka migration console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
+        for name in java-client kafka-dump-log barnabasd-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas barnabas-joins-kafka migration console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
         return
     fi
     download_kafka_jars || { FAILED=$((FAILED + 1)); return; }
@@ -249,6 +249,26 @@ dump_logs() {
     done
 }
 
+# Checks that barnabasd dump-log prints what kafka-dump-log prints for these options and files.
+same_dump() {
+    local options=$1 files
+    shift
+    files=$(IFS=,; echo "$*")
+    "${JAVA[@]}" org.apache.kafka.tools.DumpLogSegments $options --files "$files" >"$WORK/theirs.out" 2>/dev/null
+    "$BARNABASD" dump-log $options --files "$files" >"$WORK/ours.out" || return 1
+    diff -a "$WORK/theirs.out" "$WORK/ours.out" | head -n 20 | cut -c 1-600
+    cmp -s "$WORK/theirs.out" "$WORK/ours.out"
+}
+
+compare_dumps() {
+    local -x JAVA_TOOL_OPTIONS='-Dfile.encoding=UTF-8 -Dstdout.encoding=UTF-8'
+    same_dump --print-data-log "$WORK"/{plain,compacted}/topic-3/0*.{log,index,timeindex,txnindex,snapshot} &&
+        same_dump --cluster-metadata-decoder "$WORK"/data/__cluster_metadata-0/*.log &&
+        same_dump --offsets-decoder "$WORK"/data/__consumer_offsets-*/*.log &&
+        same_dump --transaction-log-decoder "$WORK"/data/__transaction_state-*/*.log &&
+        "$BARNABASD" verify "$WORK/data"
+}
+
 packages_need $PACKAGES_BUILD $PACKAGES_TEST || exit 2
 if [ -n "$PRESET" ]; then
     [ -f "$BUILD/build.ninja" ] || cmake --preset "$PRESET" >"$WORK/configure.out" 2>&1 || { cat "$WORK/configure.out"; exit 1; }
@@ -278,6 +298,7 @@ else
     grep -A 20 'ERROR\|runtime error' "$WORK/broker.log" | head -n 40
 fi
 [ -z "$HAVE_JAVA" ] || try kafka-dump-log dump_logs
+[ -z "$HAVE_JAVA" ] || try barnabasd-dump-log compare_dumps
 [ -z "$HAVE_JAVA" ] || try differential differential
 [ -z "$HAVE_JAVA" ] || try sasl-with-kafka "$CACHE/python/bin/python" -B -m tests.interop.differential.sasl
 [ -z "$HAVE_JAVA" ] || secure_clients

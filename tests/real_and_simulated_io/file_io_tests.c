@@ -62,7 +62,6 @@ static void opening(struct suite_job *j, struct env_fs *fs)
     struct env_iov iov = {(const uint8_t *)"x", 1};
     JOB_CHECK(j, env_fs_write(fs, file, &iov, 1, 0, &text) != ERR_NONE);
     JOB_CHECK(j, error_names_path(&text, path));
-    JOB_CHECK(j, env_fs_lock(fs, file, &text) != ERR_NONE); /* Locking requires write access. */
     JOB_CHECK(j, holds(fs, file, "one", 3));
     env_file_unref(file);
     JOB_CHECK(j,
@@ -276,7 +275,12 @@ static void locking(struct suite_job *j, struct env_fs *fs)
     JOB_CHECK(j, env_fs_lock(fs, second, &text) == ERR_IN_USE);
     env_file_unref(kept);
     JOB_CHECK(j, env_fs_lock(fs, second, &text) == ERR_NONE);
+    struct env_file *reader = NULL;
+    JOB_CHECK(j, env_fs_open(fs, path, ENV_OPEN_READ, &reader, &text) == ERR_NONE);
+    JOB_CHECK(j, env_fs_lock(fs, reader, &text) == ERR_IN_USE);
     env_file_unref(second);
+    JOB_CHECK(j, env_fs_lock(fs, reader, &text) == ERR_NONE);
+    env_file_unref(reader);
 }
 
 static void a_lock_is_held_until_the_last_reference(struct env_fixture *w)

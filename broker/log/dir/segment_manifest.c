@@ -92,19 +92,27 @@ static bool parse_line(const char *line, char *name, struct uuid *topic_id,
            k->unindexed_bytes >= 0 && k->unindexed_bytes <= INT32_MAX;
 }
 
+bool manifest_has_valid_checksum(const void *text, size_t size)
+{
+    char tail[TAIL_BYTES + 1];
+    if (size < TAIL_BYTES) {
+        return false;
+    }
+    snprintf(tail, sizeof tail, "crc %08x\n", crc32c(text, size - TAIL_BYTES));
+    return memcmp((const char *)text + size - TAIL_BYTES, tail, TAIL_BYTES) == 0;
+}
+
 /* Returns true if the manifest has the expected broker epoch and a valid checksum. */
 static bool is_valid(const char *text, size_t size, int64_t broker_epoch)
 {
     char head[HEAD_BYTES];
-    char tail[TAIL_BYTES + 1];
     int length =
         snprintf(head, sizeof head, "segment manifest 3, broker epoch %" PRId64 "\n", broker_epoch);
     ASSERT(length > 0 && (size_t)length < sizeof head);
     if (size < (size_t)length + TAIL_BYTES || memcmp(text, head, (size_t)length) != 0) {
         return false;
     }
-    snprintf(tail, sizeof tail, "crc %08x\n", crc32c(text, size - TAIL_BYTES));
-    return memcmp(text + size - TAIL_BYTES, tail, TAIL_BYTES) == 0;
+    return manifest_has_valid_checksum(text, size);
 }
 
 bool manifest_is_version_1(const struct bytes *text)

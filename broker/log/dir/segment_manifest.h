@@ -1,5 +1,5 @@
 /* The segment manifest, .barnabas-segments, lets a start after a clean shutdown avoid reading any
- * segment. Private to the log module.
+ * segment. Private to the log module and barnabasd verify.
  *
  * Kafka's files do not record a segment's size, first timestamp or unindexed bytes. A clean
  * shutdown therefore writes them, with the topic ID, as one line per segment. Kafka ignores the
@@ -21,6 +21,7 @@ void manifest_record_log(struct dir_entry *entry, const struct log *log);
 void manifest_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out);
 /* True if the file was written by a version of Barnabas that did not validate produced records. */
 bool manifest_is_version_1(const struct bytes *text);
+bool manifest_has_valid_checksum(const void *text, size_t size);
 /* Calls `each` for every segment in the manifest, unless its checksum or broker epoch does not
  * match. Appends a NUL byte to `text`. */
 void manifest_parse(struct bytes *text, int64_t broker_epoch,

@@ -1,0 +1,266 @@
+/* Checks a log directory: takes its lock, reads its top-level files, and visits its partitions.
+ *
+ * Directories that end in -delete, -stray or -future are skipped, because the node serves nothing
+ * from them. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/inspect/verify_internal.h"
+#include "broker/log/dir/segment_manifest.h"
+#include "broker/quorum/quorum.h"
+
+/* The lock also keeps the node from starting during the check. A directory without the file has
+ * never been opened, or is a partial copy. */
+static bool lock_directory(struct verify *v, struct env_file **lock)
+{
+    struct verify_file file = {NULL, DIR_LOCK_FILE};
+    struct err_text text = {""};
+    char *path = verify_path(v, file);
+    enum err e = env_fs_open(v->fs, path, ENV_OPEN_READ, lock, &text);
+    e = e == ERR_NONE ? env_fs_lock(v->fs, *lock, &text) : e;
+    mem_free(path);
+    if (e == ERR_IN_USE) {
+        verify_report(v, INSPECT_FAILED, (struct verify_file){0},
+                      "stop the node first. A running node checks its own files in the background.",
+                      "another process uses this log directory");
+    } else if (e != ERR_NONE && e != ERR_NOT_FOUND) {
+        verify_report(v, INSPECT_FAILED, file, NULL, "%s", text.text);
+    }
+    return e == ERR_NONE || e == ERR_NOT_FOUND;
+}
+
+static enum err parse_meta(const void *data, size_t size, void *out, struct err_text *text)
+{
+    return meta_parse(data, size, out, text);
+}
+
+/* Returns false if this is not a log directory. */
+static bool verify_identity(struct verify *v)
+{
+    struct log_dir_meta meta;
+    struct text_file kind = {parse_meta, &meta,
+                             "restore or correct the file, and remove its " CHECKED_COPY_SUFFIX
+                             " copy. The node does not start with it."};
+    enum checked_state state = verify_text_file(v, (struct verify_file){NULL, DIR_META_FILE}, kind);
+    bool is_formatted = state != CHECKED_ABSENT && state != CHECKED_MISSING;
+    if (!is_formatted) {
+        verify_report(v, INSPECT_FAILED, (struct verify_file){0},
+                      "name an entry of log.dirs or metadata.log.dir, or restore the file.",
+                      "this is not a log directory, because it has no " DIR_META_FILE);
+    }
+    return is_formatted;
+}
+
+static enum err parse_checkpoint(const void *data, size_t size, void *out, struct err_text *text)
+{
+    enum err e = checkpoint_parse(data, size, out, text);
+    if (e != ERR_NONE) {
+        checkpoint_free(out);
+        *(struct checkpoint *)out = (struct checkpoint){0};
+    }
+    return e;
+}
+
+static int compare_lines(const void *left, const void *right)
+{
+    const struct checkpoint_line *a = left;
+    const struct checkpoint_line *b = right;
+    int order = (a->partition > b->partition) - (a->partition < b->partition);
+    return order != 0 ? order : strcmp(a->topic, b->topic);
+}
+
+int64_t verify_checkpointed_offset(const struct checkpoint *checkpoint, const char *partition)
+{
+    char topic[LOG_NAME_MAX];
+    struct checkpoint_line key = {.topic = topic};
+    const struct checkpoint_line *line =
+        checkpoint->count > 0 &&
+                partition_name_parse(partition, topic, sizeof topic, &key.partition)
+            ? bsearch(&key, checkpoint->lines, checkpoint->count, sizeof key, compare_lines)
+            : NULL;
+    return line != NULL ? line->offset : 0;
+}
+
+static void read_checkpoints(struct verify *v)
+{
+    struct checkpoint *checkpoints[CHECKPOINTS] = {&v->high_watermarks, &v->recovery_points,
+                                                   &v->log_starts, &v->first_dirty_offsets};
+    int lost_count = 0;
+    for (int i = 0; i < CHECKPOINTS; i++) {
+        struct verify_file file = {NULL, dir_checkpoint_names[i]};
+        struct text_file kind = {parse_checkpoint, checkpoints[i], NULL};
+        if (checkpoints[i] == &v->recovery_points && lost_count > 0 && !v->clean) {
+            kind.remedy = "the node needs the recovery points or the high watermarks after a "
+                          "crash. Remove both files, which may truncate records, or replace the "
+                          "directory.";
+        }
+        lost_count += verify_text_file(v, file, kind) == CHECKED_LOST;
+        if (checkpoints[i]->count > 0) {
+            qsort(checkpoints[i]->lines, checkpoints[i]->count, sizeof *checkpoints[i]->lines,
+                  compare_lines);
+        }
+    }
+}
+
+/* Returns false if the file is missing or unreadable. */
+static bool read_top_level_file(struct verify *v, const char *name, struct bytes *content)
+{
+    struct verify_file file = {NULL, name};
+    struct err_text text = {""};
+    char *path = verify_path(v, file);
+    enum err e = env_fs_read_file(v->fs, path, CHECKPOINT_LIMIT_BYTES, content, &text);
+    mem_free(path);
+    if (e != ERR_NONE && e != ERR_NOT_FOUND) {
+        verify_report(v, INSPECT_FAILED, file, NULL, "%s", text.text);
+    }
+    return e == ERR_NONE;
+}
+
+/* Kafka leaves the clean shutdown marker in a directory that holds only the metadata log, so the
+ * manifest may be out of date for that log. */
+static void on_manifest_entry(void *ctx, const char *name, const struct uuid *topic_id,
+                              const struct manifest_entry *segment)
+{
+    struct verify *v = ctx;
+    (void)topic_id;
+    if (strcmp(name, QUORUM_TOPIC "-0") != 0) {
+        *MEM_PUSH(v->manifest, v->manifest_count, v->manifest_capacity) =
+            (struct listed_segment){mem_strdup(name), *segment};
+    }
+}
+
+static int compare_listed(const void *left, const void *right)
+{
+    const struct listed_segment *a = left;
+    const struct listed_segment *b = right;
+    int order = strcmp(a->partition, b->partition);
+    return order != 0 ? order
+                      : (a->entry.base_offset > b->entry.base_offset) -
+                            (a->entry.base_offset < b->entry.base_offset);
+}
+
+static void read_shutdown_state(struct verify *v)
+{
+    struct bytes marker = {0};
+    struct bytes manifest = {0};
+    v->clean = read_top_level_file(v, DIR_CLEAN_FILE, &marker);
+    if (v->clean && read_top_level_file(v, DIR_MANIFEST_FILE, &manifest)) {
+        if (!manifest_has_valid_checksum(manifest.data, manifest.size)) {
+            verify_report(v, INSPECT_REBUILDABLE, (struct verify_file){NULL, DIR_MANIFEST_FILE},
+                          NULL, "the file does not match its checksum");
+        }
+        manifest_parse(&manifest, clean_shutdown_parse(marker.data, marker.size), on_manifest_entry,
+                       v);
+    }
+    if (v->manifest_count > 0) {
+        qsort(v->manifest, v->manifest_count, sizeof *v->manifest, compare_listed);
+    }
+    bytes_free(&marker);
+    bytes_free(&manifest);
+}
+
+static int compare_names(const void *left, const void *right)
+{
+    return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+static void find_missing_partitions(struct verify *v, const struct listing *dirs)
+{
+    const char *reported = "";
+    for (size_t i = 0; i < v->manifest_count; i++) {
+        const char *name = v->manifest[i].partition;
+        if (v->manifest[i].entry.size > 0 && strcmp(name, reported) != 0 &&
+            (dirs->count == 0 ||
+             bsearch(&name, dirs->names, dirs->count, sizeof name, compare_names) == NULL)) {
+            verify_report(v, INSPECT_DAMAGED, (struct verify_file){name, NULL},
+                          "start the node, which copies the partition from its leader. If it has "
+                          "no other replica, restore the directory from a backup first.",
+                          "the partition had records at the last shutdown, but is missing");
+            reported = name;
+        }
+    }
+}
+
+struct size_count {
+    struct verify *v;
+    const char *dir_path;
+};
+
+/* A file that cannot be opened is reported when it is checked. */
+static void count_segment(void *ctx, const char *name, bool is_dir)
+{
+    const struct size_count *count = ctx;
+    struct env_file *file = NULL;
+    int64_t base_offset = 0;
+    int64_t size = 0;
+    if (!is_dir && segment_name_parse(name, ".log", &base_offset) &&
+        segment_open_file(count->v->fs, count->dir_path, base_offset, ".log", ENV_OPEN_READ, &file,
+                          NULL) == ERR_NONE &&
+        env_fs_size(count->v->fs, file, &size, NULL) == ERR_NONE) {
+        count->v->total_bytes += size;
+    }
+    env_file_unref(file);
+}
+
+static bool is_partition(const char *name)
+{
+    char topic[LOG_NAME_MAX];
+    int32_t partition = 0;
+    return partition_name_parse(name, topic, sizeof topic, &partition);
+}
+
+static void verify_partitions(struct verify *v)
+{
+    struct listing dirs = {0};
+    if (verify_list(v, NULL, &dirs)) {
+        find_missing_partitions(v, &dirs);
+    }
+    for (size_t i = 0; i < dirs.count; i++) {
+        char *path = path_join(v->path, dirs.names[i]);
+        if (is_partition(dirs.names[i])) {
+            (void)env_fs_list(v->fs, path, count_segment, &(struct size_count){v, path}, NULL);
+        }
+        mem_free(path);
+    }
+    verify_progress(v, 0);
+    for (size_t i = 0; i < dirs.count; i++) {
+        if (is_partition(dirs.names[i])) {
+            verify_partition(v, dirs.names[i]);
+        }
+    }
+    listing_free(&dirs);
+}
+
+static enum inspect_status verify_dir(struct env *env, struct env_fs *fs, const char *path)
+{
+    struct verify v = {.env = env, .fs = fs, .path = path};
+    struct env_file *lock = NULL;
+    if (lock_directory(&v, &lock) && verify_identity(&v)) {
+        read_shutdown_state(&v);
+        read_checkpoints(&v);
+        verify_bootstrap_checkpoint(&v);
+        verify_partitions(&v);
+    }
+    env_file_unref(lock);
+    checkpoint_free(&v.high_watermarks);
+    checkpoint_free(&v.recovery_points);
+    checkpoint_free(&v.log_starts);
+    checkpoint_free(&v.first_dirty_offsets);
+    for (size_t i = 0; i < v.manifest_count; i++) {
+        mem_free(v.manifest[i].partition);
+    }
+    mem_free(v.manifest);
+    return verify_summarize(&v);
+}
+
+enum inspect_status inspect_verify_dirs(struct env *env, struct env_fs *fs, char *const *paths,
+                                        int count)
+{
+    enum inspect_status status = INSPECT_INTACT;
+    for (int i = 0; i < count; i++) {
+        status = inspect_worst(status, verify_dir(env, fs, paths[i]));
+    }
+    return status;
+}
